@@ -4,7 +4,7 @@ import {
   adminConfigs,
   clientConfigs,
   consumerConfigs,
-  descriptors,
+  configDescriptors,
   producerConfigs,
   queueConsumerConfigs,
   suggestionFor,
@@ -37,7 +37,7 @@ const spellings = (name) => [camelCase(name), camelCase(name.replace(/\.ms$/, ''
 
 /** Returns the declaration of each member by name. */
 function members(table, facts) {
-  const settings = descriptors(table).map((descriptor) => [
+  const settings = configDescriptors(table).map((descriptor) => [
     descriptor.name,
     `/** ${descriptor.doc.replaceAll('*/', '*\\/')} _${facts(descriptor)}_ */
     readonly ${quote(descriptor.name)}?: ${valueType(descriptor)} | undefined;`,
@@ -45,7 +45,7 @@ function members(table, facts) {
   const synonyms = Object.entries(table.synonyms ?? {}).filter(([, key]) => key in table.specs);
   const foreign = [...synonyms.map(([name]) => name), ...Object.keys(table.elsewhere ?? {})];
   const others = [
-    ...descriptors(table).flatMap(({ name }) => spellings(name)),
+    ...configDescriptors(table).flatMap(({ name }) => spellings(name)),
     ...foreign.flatMap((name) => [name, camelCase(name)]),
   ];
   const hints = [...new Set(others)]

@@ -8,7 +8,7 @@ import {
   adminConfigs,
   brokerConfigs,
   consumerConfigs,
-  descriptors,
+  configDescriptors,
   environmentName,
   formatSetting,
   groupConfigs,
@@ -59,7 +59,7 @@ function facts(descriptor, withEnvironment) {
 }
 
 function section(title, introduction, table, withEnvironment = false) {
-  const entries = descriptors(table).map(
+  const entries = configDescriptors(table).map(
     (descriptor) =>
       `- ${code(descriptor.name)}: ${descriptor.doc.replaceAll('<', '\\<')}\n\n  _${facts(descriptor, withEnvironment)}_\n`,
   );

@@ -159,8 +159,8 @@ export class Cluster {
   async quorum(withinMs = 10_000): Promise<DescribedQuorum> {
     return eventually('the quorum status of the leader', withinMs, async () => {
       const leader = await this.#leader(undefined);
-      const told = await leader?.call(quorumService.DescribeQuorum, {});
-      return told === undefined || told.error !== null ? undefined : told;
+      const reported = await leader?.call(quorumService.DescribeQuorum, {});
+      return reported === undefined || reported.error !== null ? undefined : reported;
     });
   }
 
@@ -176,14 +176,14 @@ export class Cluster {
   }
 
   async #leader(except: ClusterNode | undefined): Promise<ClusterNode | undefined> {
-    const asked = this.nodes.filter((node) => node !== except && node.server.isRunning);
-    const answers = await Promise.allSettled(
-      asked.map((node) => node.call(quorumService.DescribeQuorum, { timeoutMs: 500 }, 1_000)),
+    const requested = this.nodes.filter((node) => node !== except && node.server.isRunning);
+    const responses = await Promise.allSettled(
+      requested.map((node) => node.call(quorumService.DescribeQuorum, { timeoutMs: 500 }, 1_000)),
     );
-    return asked.find(({ id }, at) => {
-      const answer = answers[at]!;
+    return requested.find(({ id }, at) => {
+      const response = responses[at]!;
       // Other nodes forward the request to the leader, so compare the node id.
-      return answer.status === 'fulfilled' && answer.value.error === null && answer.value.nodeId === id;
+      return response.status === 'fulfilled' && response.value.error === null && response.value.nodeId === id;
     });
   }
 }

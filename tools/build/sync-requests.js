@@ -6,8 +6,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 const indexes = [
   { name: 'api', file: 'requests.ts', declaredWith: 'defineRequest' },
   { name: 'api', file: 'streams.ts', declaredWith: 'defineStream' },
-  { name: 'kafka', file: 'apis.ts', declaredWith: 'api' },
-  { name: 'kafka', file: 'handlers.ts', declaredWith: 'serve' },
+  { name: 'kafka', file: 'apis.ts', declaredWith: 'defineApi' },
+  { name: 'kafka', file: 'handlers.ts', declaredWith: 'defineHandler' },
 ];
 
 function exportsIn(folder, declaredWith) {

@@ -2,7 +2,7 @@
 // one that has stopped.
 import { setTimeout as pause } from 'node:timers/promises';
 
-const LOOK_MS = 20;
+const CHECK_INTERVAL_MS = 20;
 
 export class AckWatch {
   /** Total number of acknowledgements in the run. */
@@ -40,7 +40,7 @@ export class AckWatch {
     for (;;) {
       const silent = [...this.#last].filter(([, at]) => at < since).map(([tp]) => tp);
       if (silent.length === 0 || performance.now() - since > withinMs) return silent;
-      await pause(LOOK_MS);
+      await pause(CHECK_INTERVAL_MS);
     }
   }
 

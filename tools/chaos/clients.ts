@@ -101,21 +101,21 @@ export class ChaosClients {
     value: number,
   ): void {
     const tp = `${at.topic}-${at.partition}`;
-    this.#history.tell('invoke', id, tp, value);
+    this.#history.record('invoke', id, tp, value);
     if (id === 0 && this.#planted < (this.#load.plantedLosses ?? 0)) {
       this.#planted++;
-      this.#history.tell('ok', id, tp, value, 0);
+      this.#history.record('ok', id, tp, value, 0);
       return;
     }
     const settled = producer.send({ ...at, value: `${value}` });
     void settled.then(
       (receipt: Receipt) => {
         this.#watch.acked(tp);
-        this.#history.tell('ok', id, tp, value, receipt.offset);
+        this.#history.record('ok', id, tp, value, receipt.offset);
       },
       (error: unknown) => {
         // After an error the record may or may not have been written.
-        this.#history.tell('info', id, tp, value);
+        this.#history.record('info', id, tp, value);
         this.#failed(String(error));
       },
     );
@@ -139,7 +139,7 @@ export class ChaosClients {
           const tp = `${batch.topic}-${batch.partition}`;
           for (const { offset, valueBytes } of batch) {
             const value = Number(Buffer.from(valueBytes!).toString());
-            this.#history.tell('poll', 'reader', tp, offset, value, batch.highWatermark);
+            this.#history.record('poll', 'reader', tp, offset, value, batch.highWatermark);
             this.#positions.set(tp, offset + 1);
           }
         }
@@ -164,7 +164,7 @@ export async function readAll(load: Workload, history: RecordedHistory, withinMs
       if (performance.now() > deadline) throw new Error(`the final read misses ${left} records`);
       for (const record of await consumer.poll({ timeoutMs: 500 })) {
         const value = Number(Buffer.from(record.valueBytes!).toString());
-        history.tell('finalRead', `${record.topic}-${record.partition}`, record.offset, value);
+        history.record('finalRead', `${record.topic}-${record.partition}`, record.offset, value);
         left--;
       }
     }

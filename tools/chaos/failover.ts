@@ -31,7 +31,7 @@ const TOPIC = 'failover';
 const NODES = 3;
 const SEND_EVERY_MS = 10;
 const BACK_MS = 60_000;
-const GIVE_UP_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /** Sends small batches to one partition continuously, and tracks their acknowledgements. */
 class SteadySender {
@@ -59,10 +59,10 @@ class SteadySender {
 
   /** Returns when the first record sent after `sinceMs` is acknowledged. */
   async acknowledgedAfter(sinceMs: number): Promise<number> {
-    const deadline = performance.now() + GIVE_UP_MS;
+    const deadline = performance.now() + TIMEOUT_MS;
     while (this.newestSentMs < sinceMs) {
       if (this.#failure !== undefined) throw this.#failure as Error;
-      if (performance.now() > deadline) throw new Error(`nothing acknowledged within ${GIVE_UP_MS} ms`);
+      if (performance.now() > deadline) throw new Error(`nothing acknowledged within ${TIMEOUT_MS} ms`);
       const acknowledged = new Promise<void>((resolve) => (this.#onAck = resolve));
       await Promise.race([acknowledged, pause(1_000)]);
     }
@@ -79,30 +79,30 @@ class SteadySender {
 /** Reads a partition from its current end, and tracks when the newest received record was sent. */
 class SteadyReader {
   readonly #consumer: Consumer<Uint8Array, string>;
-  readonly #isOver: Promise<void>;
+  readonly #isDone: Promise<void>;
   #newestSentMs = -1;
   #isClosing = false;
 
   constructor(brokers: readonly string[], partition: number, config: Profile['clientConfig']) {
     this.#consumer = new Consumer({ brokers, config, valueDeserializer: stringDeserializer });
     this.#consumer.assign([{ topic: TOPIC, partition, position: 'end' }]);
-    this.#isOver = this.#read();
-    this.#isOver.catch(() => undefined);
+    this.#isDone = this.#read();
+    this.#isDone.catch(() => undefined);
   }
 
   /** Returns when the first record sent after `sinceMs` is received. */
   async readAfter(sinceMs: number): Promise<number> {
-    const deadline = performance.now() + GIVE_UP_MS;
+    const deadline = performance.now() + TIMEOUT_MS;
     while (this.#newestSentMs < sinceMs) {
-      if (performance.now() > deadline) throw new Error(`nothing read within ${GIVE_UP_MS} ms`);
-      await Promise.race([this.#isOver, pause(2)]);
+      if (performance.now() > deadline) throw new Error(`nothing read within ${TIMEOUT_MS} ms`);
+      await Promise.race([this.#isDone, pause(2)]);
     }
     return performance.now();
   }
 
   async close(): Promise<void> {
     this.#isClosing = true;
-    await this.#isOver;
+    await this.#isDone;
     await this.#consumer.close();
   }
 

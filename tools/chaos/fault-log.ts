@@ -66,7 +66,7 @@ export class FaultLog {
     const watch = this.#watch;
     const number = this.strikes.length + 1;
     const title = `${name} #${number}`;
-    this.#history.tell('faultBegan', name);
+    this.#history.record('faultBegan', name);
     watch.forget();
     const atMs = this.elapsedMs;
     let beganMs = performance.now();
@@ -77,11 +77,11 @@ export class FaultLog {
       this.longestBetweenMs = Math.max(this.longestBetweenMs, Math.round(now - this.#struckMs));
       this.#struckMs = now;
       if (isFirst) [beganMs, before, isFirst] = [now, watch.acknowledged, false];
-      this.#tell(`${title}: ${what}`);
+      this.#notify(`${title}: ${what}`);
     });
     const lastedMs = Math.round(performance.now() - beganMs);
     const acknowledged = watch.acknowledged - before;
-    this.#history.tell('faultHealed');
+    this.#history.record('faultHealed');
     const silent = await watch.silent(this.#silentMs);
     const pausesMs = watch.pauses();
     const isPromised = isWhole && fault.promise === 'progress';
@@ -89,19 +89,19 @@ export class FaultLog {
     const [tp, pauseMs] = worstPause(pausesMs);
     if (isPromised && acknowledged < MIN_PROGRESS) {
       const what = `${title}: ${acknowledged} acknowledged in ${lastedMs} ms, not ${MIN_PROGRESS}; ${tp} paused ${pauseMs} ms`;
-      this.#history.tell('noProgressDuringFault', what);
+      this.#history.record('noProgressDuringFault', what);
     }
     if (silent.length > 0) {
       const what = `${title}: ${silent.join(', ')} acknowledged nothing for ${this.#silentMs} ms after it ended`;
-      this.#history.tell('noProgressAfterHeal', what);
+      this.#history.record('noProgressAfterHeal', what);
     }
     const hurried = isWhole ? '' : '; began before all replicas were in sync';
-    this.#tell(
+    this.#notify(
       `${title} ended after ${lastedMs} ms, ${acknowledged} acknowledged during it; longest pause ${pauseMs} ms, ${tp}${hurried}`,
     );
   }
 
-  #tell(line: string): void {
+  #notify(line: string): void {
     this.#say(`${(this.elapsedMs / 1_000).toFixed(1).padStart(7)} s  ${line}`);
   }
 }

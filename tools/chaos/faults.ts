@@ -3,7 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Admin, PartitionOutcome } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import type { PeerLinks } from '@tidemark/launcher';
+import type { PeerProxies } from '@tidemark/launcher';
 import { eventually } from '../../test/eventually.ts';
 import { type Cluster, type ClusterNode } from '../../test/integration/cluster.ts';
 import { hangDisk, hangingCalls } from './hanging-disk.ts';
@@ -12,7 +12,7 @@ import type { SmallDisk } from './small-disk.ts';
 
 export interface FaultContext {
   readonly cluster: Cluster;
-  readonly links: PeerLinks;
+  readonly links: PeerProxies;
   readonly admin: Admin;
   readonly topics: readonly string[];
   /** Returns a random integer below `bound`. */
@@ -37,8 +37,8 @@ export interface Fault {
   /** The fault keeps all replicas in sync. */
   readonly isGentle?: true;
   readonly skipped?: (context: FaultContext) => string | undefined;
-  /** Resolves when the fault has ended. Calls `told` with a description once it has started. */
-  readonly run: (context: FaultContext, told: (what: string) => void) => Promise<void>;
+  /** Resolves when the fault has ended. Calls `notify` with a description once it has started. */
+  readonly run: (context: FaultContext, notify: (what: string) => void) => Promise<void>;
 }
 
 async function leaderOfSome({ cluster, admin, topics, draw }: FaultContext): Promise<ClusterNode> {
@@ -75,9 +75,9 @@ function kill(name: string, pick: Pick): Fault {
   return {
     name,
     promise: 'progress',
-    run: async (context, told) => {
+    run: async (context, notify) => {
       const node = await pick(context);
-      told(`node ${node.id}`);
+      notify(`node ${node.id}`);
       await killed(context, node, () => pause(context.shortMs));
     },
   };
@@ -92,10 +92,10 @@ function freeze(
   return {
     name,
     promise,
-    run: async (context, told) => {
+    run: async (context, notify) => {
       const node = await pick(context);
       node.server.freeze();
-      told(`node ${node.id}`);
+      notify(`node ${node.id}`);
       try {
         await pause(lasts(context));
       } finally {
@@ -105,14 +105,14 @@ function freeze(
   };
 }
 
-function network(name: string, pick: Pick, begin: (links: PeerLinks, id: number) => void): Fault {
+function network(name: string, pick: Pick, begin: (links: PeerProxies, id: number) => void): Fault {
   return {
     name,
     promise: 'progress',
-    run: async (context, told) => {
+    run: async (context, notify) => {
       const node = await pick(context);
       begin(context.links, node.id);
-      told(`node ${node.id}`);
+      notify(`node ${node.id}`);
       try {
         await pause(context.longMs);
       } finally {
@@ -125,9 +125,9 @@ function network(name: string, pick: Pick, begin: (links: PeerLinks, id: number)
 const rollingRestart: Fault = {
   name: 'rolling-restart',
   promise: 'none',
-  run: async ({ cluster, admin, topics }, told) => {
+  run: async ({ cluster, admin, topics }, notify) => {
     for (const node of cluster.nodes) {
-      told(`node ${node.id}`);
+      notify(`node ${node.id}`);
       const code = await node.server.stop();
       if (code !== 0) throw new Error(`node ${node.id} exited with ${code} on SIGTERM`);
       await node.start();
@@ -139,14 +139,14 @@ const rollingRestart: Fault = {
 const INSIST_MS = 60_000;
 
 /** Retries while the cluster is busy, for example with the previous fault. */
-async function insist<T>(ask: () => Promise<T>): Promise<T> {
+async function insist<T>(send: () => Promise<T>): Promise<T> {
   const deadline = performance.now() + INSIST_MS;
   for (;;) {
     try {
-      return await ask();
+      return await send();
     } catch (error) {
-      const isPassing = error instanceof TidemarkError && error.retriable;
-      if (!isPassing || performance.now() > deadline) throw error;
+      const isRetriable = error instanceof TidemarkError && error.retriable;
+      if (!isRetriable || performance.now() > deadline) throw error;
       await pause(250);
     }
   }
@@ -170,14 +170,14 @@ const electLeaders: Fault = {
   name: 'elect-leaders',
   promise: 'none',
   isGentle: true,
-  run: async (context, told) => {
+  run: async (context, notify) => {
     const { admin, shortMs } = context;
     const { topic, partition, replicas } = await somePartition(context);
     const brokerIds = [...replicas.slice(1), replicas[0]!];
     await insist(async () => checked(await admin.reassignPartitions([{ topic, partition, brokerIds }])));
     // It is fine if the replica already leads or is not in sync at the moment.
     await insist(() => admin.electLeaders('preferred'));
-    told(`${topic}-${partition}: ${replicas.join(',')} -> ${brokerIds.join(',')}`);
+    notify(`${topic}-${partition}: ${replicas.join(',')} -> ${brokerIds.join(',')}`);
     await pause(shortMs / 2);
   },
 };
@@ -186,12 +186,12 @@ const electLeaders: Fault = {
 const reassign: Fault = {
   name: 'reassign',
   promise: 'none',
-  run: async (context, told) => {
+  run: async (context, notify) => {
     const { admin, cluster, topics } = context;
     const { topic, partition, replicas } = await somePartition(context);
     const gone = replicas[context.draw(replicas.length)]!;
     const fewer = replicas.filter((id) => id !== gone);
-    told(
+    notify(
       `${topic}-${partition}: ${replicas.join(',')} -> ${fewer.join(',')} -> ${[gone, ...fewer].join(',')}`,
     );
     await moved(admin, topic, partition, fewer);
@@ -220,14 +220,14 @@ const transferController: Fault = {
   name: 'transfer-controller',
   promise: 'none',
   isGentle: true,
-  run: async ({ admin, shortMs }, told) => {
+  run: async ({ admin, shortMs }, notify) => {
     const { leaderId } = await insist(() => admin.describeQuorum());
     // The answer may be lost with the old leader, so check first whether the leadership has already moved.
     const next = await insist(async () => {
       const known = (await admin.describeQuorum()).leaderId;
       return known === leaderId ? await admin.transferLeadership() : known;
     });
-    told(`from node ${leaderId} to node ${next}`);
+    notify(`from node ${leaderId} to node ${next}`);
     await pause(shortMs / 2);
   },
 };
@@ -236,7 +236,7 @@ const transferController: Fault = {
 const membership: Fault = {
   name: 'membership',
   promise: 'progress',
-  run: async (context, told) => {
+  run: async (context, notify) => {
     const { admin, cluster, draw } = context;
     const { voters } = await admin.describeQuorum();
     const voter = voters[draw(voters.length)]!;
@@ -251,7 +251,7 @@ const membership: Fault = {
       await admin.removeVoter({ nodeId, directoryId });
       return undefined;
     });
-    told(`node ${nodeId} was removed from the quorum and killed`);
+    notify(`node ${nodeId} was removed from the quorum and killed`);
     await killed(context, node, () => pause(context.shortMs));
     await eventually(`node ${nodeId} a voter`, 60_000, async () => {
       if (await votes()) return true;
@@ -265,17 +265,17 @@ const diskFull: Fault = {
   name: 'disk-full',
   promise: 'none',
   skipped: ({ disk }) => (typeof disk === 'string' ? disk : undefined),
-  run: async ({ disk, shortMs }, told) => {
+  run: async ({ disk, shortMs }, notify) => {
     if (typeof disk === 'string') throw new Error(disk);
     disk.small.fill();
-    told(`node ${disk.node.id}`);
+    notify(`node ${disk.node.id}`);
     try {
       await pause(shortMs);
     } finally {
       disk.small.free();
     }
     if (disk.node.server.isRunning) return;
-    told(`node ${disk.node.id} has stopped and is being restarted`);
+    notify(`node ${disk.node.id} has stopped and is being restarted`);
     await disk.node.start();
   },
 };
@@ -287,13 +287,13 @@ const hangingDisk: Fault = {
   name: 'hang-disk',
   promise: 'progress',
   skipped: ({ cannotHang }) => cannotHang,
-  run: async (context, told) => {
+  run: async (context, notify) => {
     const { draw, longMs } = context;
     const isController = draw(2) === 0;
     const node = await (isController ? controller : leaderOfSome)(context);
     const calls = ([['syncs'], ['writes'], hangingCalls] as const)[draw(3)]!;
     const release = hangDisk(node.server.directory, calls);
-    told(`${calls.join(', ')} of node ${node.id}${isController ? ', the active controller' : ''}`);
+    notify(`${calls.join(', ')} of node ${node.id}${isController ? ', the active controller' : ''}`);
     try {
       await pause(Math.max(longMs, MIN_HANG_MS));
     } finally {
@@ -306,7 +306,7 @@ const hangingDisk: Fault = {
 const replaceDisk: Fault = {
   name: 'replace-disk',
   promise: 'progress',
-  run: async (context, told) => {
+  run: async (context, notify) => {
     const { admin, cluster, topics, disk } = context;
     const inSync = (): Promise<void> => fullIsr(admin, topics, cluster.nodes.length, 60_000);
     // Otherwise the node could have the only copy of some records.
@@ -315,7 +315,7 @@ const replaceDisk: Fault = {
     const votingDirectory = async (): Promise<string | undefined> =>
       (await admin.describeQuorum()).voters.find(({ nodeId }) => nodeId === node.id)?.directoryId;
     const lost = await insist(votingDirectory);
-    told(`node ${node.id}`);
+    notify(`node ${node.id}`);
     await killed(context, node, async () => {
       if (typeof disk !== 'string' && disk.node === node) disk.small.empty();
       else await node.wipe();

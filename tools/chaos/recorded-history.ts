@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import {
   historyLine,
   parseHistoryLine,
-  tell,
+  applyHistoryEvent,
   type HistoryChecker,
   type HistoryEvent,
 } from '@tidemark/simulation';
@@ -27,13 +27,13 @@ export class RecordedHistory {
     this.#file = openSync(path, 'wx');
   }
 
-  tell(...event: HistoryEvent): void {
+  record(...event: HistoryEvent): void {
     if (this.#isClosed) return;
     const line = `${historyLine(performance.now() - this.#beganMs, event)}\n`;
     this.#lines.push(line);
     this.#chars += line.length;
     if (this.#chars >= BUFFERED_CHARS) this.#write();
-    tell(this.#checker, event);
+    applyHistoryEvent(this.#checker, event);
   }
 
   /** Ignores all later events. Idempotent. */
@@ -54,6 +54,6 @@ export class RecordedHistory {
 
 export async function replay(path: string, checker: HistoryChecker): Promise<void> {
   for await (const line of createInterface({ input: createReadStream(path), crlfDelay: Infinity })) {
-    tell(checker, parseHistoryLine(line));
+    applyHistoryEvent(checker, parseHistoryLine(line));
   }
 }

@@ -7,7 +7,7 @@ import { appendFile, readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Admin } from '@tidemark/client';
-import { PeerLinks } from '@tidemark/launcher';
+import { PeerProxies } from '@tidemark/launcher';
 import { HistoryChecker, SimPrng, type HistoryReport } from '@tidemark/simulation';
 import { Cluster, type ClusterNode } from '../../test/integration/cluster.ts';
 import { AckWatch } from './ack-watch.ts';
@@ -77,7 +77,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     minAcknowledged: options.minAcknowledged ?? 1,
   });
   const history = new RecordedHistory(join(folder, 'history.jsonl'), checker);
-  const links = new PeerLinks();
+  const links = new PeerProxies();
   const small = smallDisk(options);
   const hanging =
     options.only?.includes('hang-disk') === false ? 'not chosen' : hangingDiskEnvironment(folder);
@@ -218,7 +218,7 @@ class InSyncWatch {
     const lastedMs = now - this.#wholeMs;
     if (missing === 0) this.#wholeMs = now;
     else if (lastedMs > UNDER_REPLICATED_MS) {
-      this.#history.tell(
+      this.#history.record(
         'noFullIsr',
         `${missing} partitions have replicas that are not in sync, for ${lastedMs} ms`,
       );
@@ -238,7 +238,7 @@ async function inSync(admin: Admin, history: RecordedHistory): Promise<void> {
   try {
     await fullIsr(admin, TOPICS, NODES.length, ISR_MS);
   } catch (error) {
-    history.tell('noFullIsr', String(error));
+    history.record('noFullIsr', String(error));
   }
 }
 
@@ -265,7 +265,7 @@ async function stopAndCompare(
           bytes += chunk.length;
         }
       }
-      history.tell('replica', tp, node.id, `${hash.digest('hex').slice(0, 16)} of ${bytes} bytes`);
+      history.record('replica', tp, node.id, `${hash.digest('hex').slice(0, 16)} of ${bytes} bytes`);
     }
   }
 }

@@ -13,7 +13,7 @@ const TOPIC = 'soak';
 const PARTITIONS = 6;
 const REPLICAS = 3;
 const VALUE = Buffer.alloc(1_000, 'soak');
-const LOOK_EVERY_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 const REPORT_EVERY_MS = 60_000;
 /** Maximum number of unacknowledged records. */
 const MAX_IN_FLIGHT = 5_000;
@@ -38,7 +38,7 @@ async function run(values: Options): Promise<Verdict> {
   let read = 0;
   let longestMs = 0;
   let shrunk = 0;
-  let isOver = false;
+  let isDone = false;
   const changes: string[] = [];
 
   const cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings });
@@ -50,7 +50,7 @@ async function run(values: Options): Promise<Verdict> {
     const began = performance.now();
     const clients = [produce(), consume()];
     await Promise.race([watch(admin, began), ...clients]);
-    isOver = true;
+    isDone = true;
     await Promise.all(clients);
   } finally {
     await cluster.dispose();
@@ -67,11 +67,11 @@ async function run(values: Options): Promise<Verdict> {
     const producer = new Producer({ brokers: cluster.addresses(), config: clientConfig });
     let sent = 0;
     let inFlight = 0;
-    let onRoom: (() => void) | undefined;
+    let onSpaceAvailable: (() => void) | undefined;
     let failure: unknown;
-    while (!isOver) {
+    while (!isDone) {
       if (failure !== undefined) throw failure as Error;
-      if (inFlight >= MAX_IN_FLIGHT) await new Promise<void>((resolve) => (onRoom = resolve));
+      if (inFlight >= MAX_IN_FLIGHT) await new Promise<void>((resolve) => (onSpaceAvailable = resolve));
       const sentMs = performance.now();
       inFlight++;
       producer
@@ -85,7 +85,7 @@ async function run(values: Options): Promise<Verdict> {
         )
         .finally(() => {
           inFlight--;
-          onRoom?.();
+          onSpaceAvailable?.();
         });
     }
     await producer.close();
@@ -96,7 +96,7 @@ async function run(values: Options): Promise<Verdict> {
     consumer.assign(
       Array.from({ length: PARTITIONS }, (_, partition) => ({ topic: TOPIC, partition, position: 'end' })),
     );
-    while (!isOver) read += (await consumer.poll({ timeoutMs: 100 })).length;
+    while (!isDone) read += (await consumer.poll({ timeoutMs: 100 })).length;
     await consumer.close();
   }
 
@@ -104,7 +104,7 @@ async function run(values: Options): Promise<Verdict> {
     let before = await stateOf(admin);
     let reportedMs = began;
     while (performance.now() - began < forMs) {
-      await pause(LOOK_EVERY_MS);
+      await pause(POLL_INTERVAL_MS);
       const now = await stateOf(admin);
       const minute = ((performance.now() - began) / 60_000).toFixed(1);
       for (const [what, value] of now.values) {

@@ -1,4 +1,4 @@
-export { type Authorizer, AclAuthorizer, aclAuthorizerOf, openToAll } from './access/authorizer.ts';
+export { type Authorizer, AclAuthorizer, aclAuthorizerOf, allowAllAuthorizer } from './access/authorizer.ts';
 export { ANONYMOUS_CALLER, type Caller } from './access/caller.ts';
 export { ownerPolicy } from './access/owner-policy.ts';
 export {
@@ -7,10 +7,10 @@ export {
   type StreamDefinition,
   type StreamHandler,
 } from './message-stream.ts';
-export * from './node.ts';
+export * from './node-context.ts';
 export type * from './ports.ts';
-export { ClientQuotas, maxHeldBytes } from './quotas/client-quotas.ts';
-export type { Call, RequestDefinition } from './request.ts';
+export { ClientQuotas, maxThrottledBytes } from './quotas/client-quotas.ts';
+export type { ApiCall, RequestDefinition } from './request.ts';
 export * as requests from './generated/requests.ts';
 export { FetchReaders } from './requests/log/fetch-readers.ts';
 export * as streams from './generated/streams.ts';
@@ -18,8 +18,8 @@ export { forwardedRequests, requestOfRpc } from './request-table.ts';
 export { runRequest, type OnDenied } from './run-request.ts';
 export { TrafficMeter } from './traffic/traffic-meter.ts';
 export { partitionHealth, type PartitionHealth } from './requests/cluster/partition-health.ts';
-export { checkDuplicates } from './requests/duplicates.ts';
-export { mayRepeatPartition } from './requests/partitions.ts';
+export { checkDuplicates } from './requests/duplicate-limit.ts';
+export { mayRepeatPartition } from './requests/partition-validation.ts';
 export { allowedOperations, groupsWithVisibleConfigs, mayJoinGroup } from './access/permission-queries.ts';
 export { featuresOf, METADATA_FEATURE } from './requests/cluster/features.ts';
 export { configuredHeartbeatMs } from './requests/groups/member-heartbeat.ts';

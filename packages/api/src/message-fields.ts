@@ -1,7 +1,7 @@
 // Names of the fields of requests and responses, checked by the compiler, and access to a field by such a name. TypeScript cannot derive the
 // type of a field from a filtered key of a generic message, so the functions here assert what the types of the names guarantee.
 
-import type { WireError } from '@tidemark/messages';
+import type { ResponseError } from '@tidemark/messages';
 
 /** The names of the fields of `Message` whose values have the type `Value`. */
 export type FieldOf<Message, Value> = keyof Message &
@@ -16,7 +16,8 @@ type ElementOf<List> = List extends readonly (infer Element)[] ? Element : never
 export type ListItem<Message> = ElementOf<Message[ListField<Message>]>;
 
 /** `'error'` if an error alone is a valid `Message`. */
-export type ErrorField<Message> = keyof Message & ({ error: WireError } extends Message ? 'error' : never);
+export type ErrorField<Message> = keyof Message &
+  ({ error: ResponseError } extends Message ? 'error' : never);
 
 /** The names of the lists whose elements can be errors, and that alone are a valid `Message`. */
 export type ResultsField<Message> = ListField<Message> &
@@ -35,13 +36,13 @@ export const fieldOf = <Message, Value>(message: Message, field: FieldOf<Message
 export const listOf = <Message>(message: Message, field: ListField<Message>): readonly ListItem<Message>[] =>
   (message[field] ?? []) as readonly ListItem<Message>[];
 
-export const errorOf = <Message>(message: Message, field: ErrorField<Message>) =>
-  message[field] as Partial<WireError> | null | undefined;
+export const outcomeError = <Message>(message: Message, field: ErrorField<Message>) =>
+  message[field] as Partial<ResponseError> | null | undefined;
 
-export const errorResponse = <Response>(field: ErrorField<Response>, error: WireError): Response =>
+export const errorResponse = <Response>(field: ErrorField<Response>, error: ResponseError): Response =>
   ({ [field]: error }) as Response;
 
 export const resultsResponse = <Response>(
   field: ResultsField<Response>,
-  results: readonly { readonly error: WireError }[],
+  results: readonly { readonly error: ResponseError }[],
 ): Response => ({ [field]: results }) as Response;

@@ -8,7 +8,7 @@ export interface MessageStream<Received, Sent> {
   /** The W3C trace context with which the client opened the stream. */
   readonly traceParent: string | undefined;
   /** True if the stream has ended for any reason. Nothing can be sent any more. */
-  readonly isOver: boolean;
+  readonly isClosed: boolean;
   /** True if the client has not yet taken everything that was sent. */
   readonly isBehind: boolean;
   /** Calls `listener` for each message, in order. Must be set when the stream is opened. A thrown error fails the stream. Produced records are borrowed. */
@@ -23,7 +23,7 @@ export interface MessageStream<Received, Sent> {
   /** Resolves when the transport has accepted the message or the stream has ended. Only one call may be pending. */
   sent(message: Sent): Promise<void>;
   /** A request failed whose client expects no response (`acks=0`). Kafka clients notice this when the connection is closed. */
-  refused?(): void;
+  onRejected?(): void;
   /** Ends the stream successfully. */
   end(): void;
   /** Ends the stream with an error, under the rules of `RequestDefinition.handle`. */

@@ -3,7 +3,7 @@
 import type { ProduceTrace } from '@tidemark/replica';
 
 /** A structured log. */
-export interface Log {
+export interface RequestLogger {
   isLevelEnabled(level: 'debug'): boolean;
   debug(fields: object, message: string): void;
   warn(fields: object, message: string): void;
@@ -23,7 +23,7 @@ export interface RequestMetrics {
   rpc(name: string): RequestCounters;
   readonly security: {
     /** Counts a request, or a part of one, that an ACL has denied. */
-    refusedCall(reason: 'denied'): void;
+    rejectedCall(reason: 'denied'): void;
     /** Counts a request or stream that a quota has delayed or rejected. */
     throttled(quota: string): void;
   };

@@ -1,13 +1,13 @@
 // Finds a request by the name of its RPC, for callers that know the name only at run time.
 
 import { decodeUtf8, encodeUtf8, errorTable, TidemarkError } from '@tidemark/core';
-import type { WireError } from '@tidemark/messages';
+import type { ResponseError } from '@tidemark/messages';
 import { ANONYMOUS_CALLER } from './access/caller.ts';
 import * as requests from './generated/requests.ts';
-import type { NodeContext } from './node.ts';
-import type { Call, RequestDefinition } from './request.ts';
+import type { NodeContext } from './node-context.ts';
+import type { ApiCall, RequestDefinition } from './request.ts';
 
-type AnyRequest = RequestDefinition<NodeContext, unknown, { readonly error?: WireError | null }>;
+type AnyRequest = RequestDefinition<NodeContext, unknown, { readonly error?: ResponseError | null }>;
 
 const byRpc = new Map<string, unknown>(
   Object.entries(requests).map(([name, request]) => [name[0]!.toUpperCase() + name.slice(1), request]),
@@ -37,11 +37,11 @@ export function forwardedRequests(
   };
 }
 
-const forwardedCall: Call = {
+const forwardedCall: ApiCall = {
   caller: ANONYMOUS_CALLER,
   traceParent: undefined,
   requestId: '',
-  isOver: false,
+  isClosed: false,
   onEnd: () => undefined,
   reset: () => undefined,
 };

@@ -1,19 +1,19 @@
 // How a request is declared: one object with its name, the permissions it needs and its handler. `runRequest` applies authorization, quotas
 // and metrics in the same way for every protocol.
 
-import type { AccessRule, ItemsRule } from './access/access-rule.ts';
+import type { AccessRule, PerItemAccessRule } from './access/access-rule.ts';
 import type { Caller } from './access/caller.ts';
 import type { ErrorField, FieldOf } from './message-fields.ts';
 
 /** One request as its protocol adapter received it. */
-export interface Call {
+export interface ApiCall {
   readonly caller: Caller;
   /** The W3C trace context that the client sent. */
   readonly traceParent: string | undefined;
   /** Identifies the request in the log. */
   readonly requestId: string;
   /** True if the client has disconnected or given up before the response. */
-  readonly isOver: boolean;
+  readonly isClosed: boolean;
   /** Calls `listener` once, when the response has been sent or the client has disconnected. */
   onEnd(listener: () => void): void;
   /**
@@ -26,12 +26,12 @@ export interface Call {
 }
 
 /** The fields that a request needs in order to be forwarded. */
-export interface Forwarding<Request, Response> {
+export interface ForwardingFields<Request, Response> {
   readonly timeout: FieldOf<Request, number>;
   readonly error: ErrorField<Response>;
 }
 
-export const toActiveController = { timeout: 'timeoutMs', error: 'error' } as const;
+export const forwardToController = { timeout: 'timeoutMs', error: 'error' } as const;
 
 export interface RequestDefinition<Context, Request, Response> {
   /** The name of the RPC. Also used in metrics and in the log. */
@@ -41,20 +41,20 @@ export interface RequestDefinition<Context, Request, Response> {
   readonly mutations?: (request: Request, context: Context) => number;
   /** Size of the records in the request, in bytes. Limits the memory of requests that wait for a quota. */
   readonly recordBytes?: (request: Request) => number;
-  /** Set it to `toActiveController` if only that node can respond. Others forward the request if the client cannot reach it. */
-  readonly forwarded?: Forwarding<Request, Response>;
+  /** Set it to `forwardToController` if only that node can respond. Others forward the request if the client cannot reach it. */
+  readonly forwarded?: ForwardingFields<Request, Response>;
   /** Throws `MalformedRequest` or `TidemarkError` if the request fails as a whole. Any other error is a bug and ends the process. */
-  readonly handle: (context: Context, request: Request, call: Call) => Promise<Response> | Response;
+  readonly handle: (context: Context, request: Request, call: ApiCall) => Promise<Response> | Response;
 }
 
 /** The quota of mutations rejects a request item by item, so it needs a rule that names the items. */
 type MutationsHaveItems<Request, Response> =
   | { readonly mutations?: undefined }
-  | { readonly allow: ItemsRule<Request, Response> };
+  | { readonly allow: PerItemAccessRule<Request, Response> };
 
 /** Declares a request. The types are those of `handle`; everything else is checked against them. */
 export const defineRequest = <Context, Request, Response extends object>(
   definition: {
-    readonly handle: (context: Context, request: Request, call: Call) => Promise<Response> | Response;
+    readonly handle: (context: Context, request: Request, call: ApiCall) => Promise<Response> | Response;
   } & NoInfer<RequestDefinition<Context, Request, Response> & MutationsHaveItems<Request, Response>>,
 ): RequestDefinition<Context, Request, Response> => definition;

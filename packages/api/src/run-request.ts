@@ -4,13 +4,13 @@
 import { decodeUtf8, encodeUtf8, errorTable, isFailure, TidemarkError } from '@tidemark/core';
 import { Authorization } from './access/authorization.ts';
 import type { Caller } from './access/caller.ts';
-import { topicNamesIn } from './access/topic-permission.ts';
-import { errorOf, errorResponse, fieldOf } from './message-fields.ts';
-import type { NodeContext } from './node.ts';
-import { throttled } from './quotas/throttle.ts';
-import type { Call, Forwarding, RequestDefinition } from './request.ts';
+import { topicNameResolver } from './access/topic-permission.ts';
+import { outcomeError, errorResponse, fieldOf } from './message-fields.ts';
+import type { NodeContext } from './node-context.ts';
+import { throttleRequest } from './quotas/throttle.ts';
+import type { ApiCall, ForwardingFields, RequestDefinition } from './request.ts';
 import { quorumError } from './requests/quorum/controller-hint.ts';
-import { timeoutOf } from './requests/within-time.ts';
+import { requestTimeoutOf } from './requests/request-timeout.ts';
 
 /** Called once for each request that an ACL has denied, completely or in part. */
 export type OnDenied = (name: string, caller: Caller) => void;
@@ -22,7 +22,7 @@ export async function runRequest<Context extends NodeContext, Request, Response 
   context: Context,
   definition: RequestDefinition<Context, Request, Response>,
   request: NoInfer<Request>,
-  call: Call,
+  call: ApiCall,
   onDenied: OnDenied = () => undefined,
 ): Promise<Response> {
   const { clock, log, metrics } = context;
@@ -30,7 +30,7 @@ export async function runRequest<Context extends NodeContext, Request, Response 
   const startedMs = clock.monotonicMs();
   let failed = true;
   try {
-    const response = await answer(context, definition, request, call, onDenied);
+    const response = await respond(context, definition, request, call, onDenied);
     failed = hasError(response);
     return response;
   } finally {
@@ -43,11 +43,11 @@ export async function runRequest<Context extends NodeContext, Request, Response 
   }
 }
 
-async function answer<Context extends NodeContext, Request, Response extends object>(
+async function respond<Context extends NodeContext, Request, Response extends object>(
   context: Context,
   definition: RequestDefinition<Context, Request, Response>,
   request: NoInfer<Request>,
-  call: Call,
+  call: ApiCall,
   onDenied: OnDenied,
 ): Promise<Response> {
   const { authorizer, clock, metadata, metrics, quotas } = context;
@@ -56,13 +56,13 @@ async function answer<Context extends NodeContext, Request, Response extends obj
     throw new TidemarkError('NETWORK_EXCEPTION', `the disk of node ${context.self} hangs: use another node`);
   }
   const { caller } = call;
-  const topicNames = topicNamesIn(() => metadata.image);
+  const topicNames = topicNameResolver(() => metadata.image);
   const authorization = new Authorization({
     authorizer,
     caller,
     topicNames,
     onDenied: () => {
-      metrics.security.refusedCall('denied');
+      metrics.security.rejectedCall('denied');
       onDenied(definition.name, caller);
     },
   });
@@ -70,7 +70,7 @@ async function answer<Context extends NodeContext, Request, Response extends obj
   if ('response' in permitted) return permitted.response;
   const { complete } = permitted;
   const isFree = quotas.isOff || definition.allow.kind === 'open';
-  const busy = isFree ? undefined : await throttled(context, definition, permitted.request, call);
+  const busy = isFree ? undefined : await throttleRequest(context, definition, permitted.request, call);
   if (busy !== undefined) return complete(busy);
   const startedMs = clock.monotonicMs();
   const pending = definition.handle(context, permitted.request, call);
@@ -98,15 +98,15 @@ const NOT_CONTROLLER = errorTable.NOT_CONTROLLER.code;
 async function orForwarded<Request, Response>(
   context: NodeContext,
   name: string,
-  fields: Forwarding<Request, Response>,
+  fields: ForwardingFields<Request, Response>,
   request: Request,
   response: Response,
 ): Promise<Response> {
-  const error = errorOf(response, fields.error);
+  const error = outcomeError(response, fields.error);
   const isElsewhere = error?.code === NOT_CONTROLLER && error.controller?.host === '';
   if (!isElsewhere) return response;
   const bytes = encodeUtf8(JSON.stringify(request));
-  const timeoutMs = timeoutOf({ timeoutMs: fieldOf<Request, number>(request, fields.timeout) });
+  const timeoutMs = requestTimeoutOf({ timeoutMs: fieldOf<Request, number>(request, fields.timeout) });
   const forwarded = await context.metadata.forward(name, bytes, timeoutMs);
   if (isFailure(forwarded)) return errorResponse(fields.error, quorumError(context, forwarded));
   return JSON.parse(decodeUtf8(forwarded.response)) as Response;

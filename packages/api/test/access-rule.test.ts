@@ -11,9 +11,9 @@ import {
   onTransactionalId,
 } from '../src/access/access-rule.ts';
 import { Authorization } from '../src/access/authorization.ts';
-import { openToAll } from '../src/access/authorizer.ts';
+import { allowAllAuthorizer } from '../src/access/authorizer.ts';
 import { ANONYMOUS_CALLER } from '../src/access/caller.ts';
-import { defineRequest, toActiveController } from '../src/request.ts';
+import { defineRequest, forwardToController } from '../src/request.ts';
 
 interface Request {
   groupId: string;
@@ -66,7 +66,7 @@ describe('an access rule', () => {
     // @ts-expect-error: the limit reads a field that the request lacks
     defineRequest({ name, handle, allow: filter, recordBytes: ({ size }: { size: number }) => size });
     // @ts-expect-error: the request has no timeout
-    defineRequest({ name, handle, allow: filter, forwarded: toActiveController });
+    defineRequest({ name, handle, allow: filter, forwarded: forwardToController });
   });
 
   describe('of several parts', () => {
@@ -76,7 +76,10 @@ describe('an access rule', () => {
       allow: allOf(onGroup('read'), onTopics('partitions', 'read')),
     });
     const authorization = new Authorization({
-      authorizer: { ...openToAll, allows: (_caller, _operation, _type, resource) => resource !== 'secret' },
+      authorizer: {
+        ...allowAllAuthorizer,
+        allows: (_caller, _operation, _type, resource) => resource !== 'secret',
+      },
       caller: ANONYMOUS_CALLER,
       topicNames: ({ topic }) => [topic!],
       onDenied: () => undefined,

@@ -1,20 +1,20 @@
-import type { BrokerId, PartitionIndex } from '@tidemark/core';
 import { expect } from 'chai';
+import type { BrokerId, PartitionIndex } from '@tidemark/core';
 import {
-  FAR_BEHIND_OFFSETS,
+  MAX_OBSERVER_LAG,
   healthReasons,
   type HealthReason,
 } from '../src/requests/cluster/cluster-health.ts';
 import { partitionHealth } from '../src/requests/cluster/partition-health.ts';
 import type { QuorumStatus } from '../src/requests/quorum/quorum-context.ts';
-import { configOf, imageOf, progress, quorumOf, replica, type ImageStory } from './quorum-story.ts';
+import { configOf, imageOf, progress, quorumOf, replica, type ImageScenario } from './quorum-scenario.ts';
 
 const config = configOf();
 const calm = quorumOf({ voterIds: [1, 2, 3], replicas: [progress(2, 110, 5), progress(3, 110, 5)] });
-const allUp: ImageStory = { brokers: [{ id: 1 }, { id: 2 }, { id: 3 }] };
+const allUp: ImageScenario = { brokers: [{ id: 1 }, { id: 2 }, { id: 3 }] };
 
-function reasons(story: ImageStory, quorum: QuorumStatus = calm, self = 1): readonly HealthReason[] {
-  return healthReasons({ self: replica(self), image: imageOf(story), quorum, config });
+function reasons(scenario: ImageScenario, quorum: QuorumStatus = calm, self = 1): readonly HealthReason[] {
+  return healthReasons({ self: replica(self), image: imageOf(scenario), quorum, config });
 }
 
 const whats = (found: readonly HealthReason[]) => found.map(({ what, severity }) => `${severity} ${what}`);
@@ -40,10 +40,10 @@ describe('cluster health', () => {
   });
 
   it('lists a hanging disk first, as critical until other nodes have taken over', () => {
-    const withHang = (story: ImageStory) =>
+    const withHang = (scenario: ImageScenario) =>
       healthReasons({
         self: replica(1),
-        image: imageOf(story),
+        image: imageOf(scenario),
         quorum: calm,
         config,
         hanging: [replica(2).nodeId],
@@ -125,12 +125,12 @@ describe('cluster health', () => {
   });
 
   it('uses min.insync.replicas of the topic if it is set', () => {
-    const story = {
+    const scenario = {
       ...allUp,
       topics: { strict: [{ replicas: [1, 2, 3], isr: [1, 2], leader: 1 }] },
       configs: { strict: { 'min.insync.replicas': '3' } },
     };
-    expect(whats(reasons(story))).to.deep.equal(['critical under-min-isr-partitions']);
+    expect(whats(reasons(scenario))).to.deep.equal(['critical under-min-isr-partitions']);
   });
 
   it('does not count the new replica of a reassignment as under-replicated', () => {
@@ -140,7 +140,7 @@ describe('cluster health', () => {
   });
 
   it('lists a stopped node before its consequences', () => {
-    const story = {
+    const scenario = {
       brokers: [{ id: 1 }, { id: 2 }, { id: 3, fenced: true }],
       topics: {
         orders: [
@@ -150,7 +150,7 @@ describe('cluster health', () => {
       },
     };
     const quorum = quorumOf({ voterIds: [1, 2, 3], replicas: [progress(2, 110, 5), progress(3, 50, 2_001)] });
-    expect(whats(reasons(story, quorum))).to.deep.equal([
+    expect(whats(reasons(scenario, quorum))).to.deep.equal([
       'warning fenced-brokers',
       'warning silent-voters',
       'critical offline-partitions',
@@ -227,8 +227,8 @@ describe('quorum health', () => {
           }),
         ),
       );
-    expect(lagging(20_000 - FAR_BEHIND_OFFSETS, 5)).to.deep.equal([]);
-    expect(lagging(20_000 - FAR_BEHIND_OFFSETS - 1, 5)).to.deep.equal(['warning lagging-observers']);
+    expect(lagging(20_000 - MAX_OBSERVER_LAG, 5)).to.deep.equal([]);
+    expect(lagging(20_000 - MAX_OBSERVER_LAG - 1, 5)).to.deep.equal(['warning lagging-observers']);
     expect(lagging(0, 60_000)).to.deep.equal([]);
   });
 });

@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { failure, type Failure } from '@tidemark/core';
 import type { FetchOffsetsRequestOutput } from '@tidemark/messages';
 import { fetchOffsets } from '../src/requests/groups/fetch-offsets.ts';
-import type { BrokerContext, Call } from '@tidemark/api';
+import type { BrokerContext, ApiCall } from '@tidemark/api';
 
 const request = { groupId: 'copy', memberId: '', partitions: [], allPartitions: true, requireStable: true };
 
@@ -27,9 +27,9 @@ function replacedBroker(
     },
   };
   return async (changes: Partial<FetchOffsetsRequestOutput> = {}): Promise<string> => {
-    const asked = { ...request, ...changes } as FetchOffsetsRequestOutput;
-    const answer = await fetchOffsets.handle(context as unknown as BrokerContext, asked, {} as Call);
-    return answer.error?.name ?? 'ok';
+    const requested = { ...request, ...changes } as FetchOffsetsRequestOutput;
+    const response = await fetchOffsets.handle(context as unknown as BrokerContext, requested, {} as ApiCall);
+    return response.error?.name ?? 'ok';
   };
 }
 
@@ -39,8 +39,8 @@ describe('FetchOffsets at a broker that was replaced as coordinator', () => {
   });
 
   it('fails if no controller answers', async () => {
-    const answer = await replacedBroker(true, failure('REQUEST_TIMED_OUT'))();
-    expect(answer).to.equal('COORDINATOR_NOT_AVAILABLE');
+    const response = await replacedBroker(true, failure('REQUEST_TIMED_OUT'))();
+    expect(response).to.equal('COORDINATOR_NOT_AVAILABLE');
   });
 
   it('does not ask the controller for other groups, or if the caller accepts offsets that may change', async () => {

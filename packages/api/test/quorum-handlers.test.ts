@@ -2,39 +2,47 @@ import { expect } from 'chai';
 import { failure, type TidemarkError } from '@tidemark/core';
 import { adminService, clusterService, quorumService } from '@tidemark/grpc';
 import {
-  openToAll,
+  allowAllAuthorizer,
   requests,
   requestOfRpc,
   runRequest,
   forwardedRequests,
-  type Call,
+  type ApiCall,
   type NodeContext,
 } from '../src/index.ts';
-import { contextOf, directory, imageOf, progress, quorumOf, replica, StoryNode } from './quorum-story.ts';
+import {
+  contextOf,
+  directory,
+  imageOf,
+  progress,
+  quorumOf,
+  replica,
+  ScenarioNode,
+} from './quorum-scenario.ts';
 
 const three = { brokers: [{ id: 1 }, { id: 2 }, { id: 3 }, { id: 4 }] };
 const replicas = [progress(2, 110, 12), progress(3, 60, 900), progress(4, 100, 30, false)];
 
-function leader(): StoryNode {
-  return new StoryNode(imageOf(three), quorumOf({ voterIds: [1, 2, 3], replicas }));
+function leader(): ScenarioNode {
+  return new ScenarioNode(imageOf(three), quorumOf({ voterIds: [1, 2, 3], replicas }));
 }
 
-function follower(): StoryNode {
-  return new StoryNode(imageOf(three), quorumOf({ voterIds: [1, 2, 3], role: 'follower' }), 2);
+function follower(): ScenarioNode {
+  return new ScenarioNode(imageOf(three), quorumOf({ voterIds: [1, 2, 3], role: 'follower' }), 2);
 }
 
-function lost(): StoryNode {
+function lost(): ScenarioNode {
   const status = quorumOf({ voterIds: [1, 2, 3], role: 'prospective', leader: undefined });
-  return new StoryNode(imageOf(three), status, 2);
+  return new ScenarioNode(imageOf(three), status, 2);
 }
 
-const client = { caller: { principal: 'User:ann', host: '', clientId: '' } } as unknown as Call;
+const client = { caller: { principal: 'User:ann', host: '', clientId: '' } } as unknown as ApiCall;
 
 /** The parts of a node that requests about the cluster need. */
-const nodeContext = (node: StoryNode, listenerName = 'CLIENT'): NodeContext =>
+const nodeContext = (node: ScenarioNode, listenerName = 'CLIENT'): NodeContext =>
   ({
     ...contextOf(node, listenerName),
-    authorizer: openToAll,
+    authorizer: allowAllAuthorizer,
     quotas: { isOff: true },
     metrics: { rpc: () => ({ observe: () => undefined }) },
     log: { isLevelEnabled: () => false },
@@ -49,22 +57,22 @@ async function call<I, O>(
     responseDeserialize(bytes: Buffer): O;
   },
   { name }: { readonly name: string },
-  node: StoryNode,
+  node: ScenarioNode,
   request: I,
   listenerName = 'CLIENT',
 ): Promise<O> {
   const arrived = method.requestDeserialize(method.requestSerialize(request));
   const definition = requestOfRpc(name)!;
-  const answer = (await runRequest(nodeContext(node, listenerName), definition, arrived, client)) as never;
-  return method.responseDeserialize(method.responseSerialize(answer));
+  const response = (await runRequest(nodeContext(node, listenerName), definition, arrived, client)) as never;
+  return method.responseDeserialize(method.responseSerialize(response));
 }
 
 describe('DescribeQuorum', () => {
   it('on the leader, returns the progress of all replicas after a read barrier', async () => {
     const node = leader();
-    const answer = await call(quorumService.DescribeQuorum, requests.describeQuorum, node, {});
+    const response = await call(quorumService.DescribeQuorum, requests.describeQuorum, node, {});
     expect(node.barriers).to.equal(1);
-    expect(answer).to.deep.include({
+    expect(response).to.deep.include({
       error: null,
       nodeId: 1,
       role: 'QUORUM_ROLE_LEADER',
@@ -77,7 +85,7 @@ describe('DescribeQuorum', () => {
       appliedOffset: 100,
       snapshotOffset: -1,
     });
-    expect(answer.voters).to.deep.equal([
+    expect(response.voters).to.deep.equal([
       {
         nodeId: 1,
         directoryId: directory(1),
@@ -109,7 +117,7 @@ describe('DescribeQuorum', () => {
         state: 'QUORUM_REPLICA_STATE_REPLICATING',
       },
     ]);
-    expect(answer.observers.map((each) => [each.nodeId, each.lag, each.host])).to.deep.equal([
+    expect(response.observers.map((each) => [each.nodeId, each.lag, each.host])).to.deep.equal([
       [4, 10, 'host-4'],
     ]);
   });
@@ -130,7 +138,7 @@ describe('DescribeQuorum', () => {
   });
 
   it('on a follower, returns the leader ID even if the leader has no client listener', async () => {
-    const node = new StoryNode(imageOf({}), quorumOf({ voterIds: [1, 2, 3], role: 'follower' }), 2);
+    const node = new ScenarioNode(imageOf({}), quorumOf({ voterIds: [1, 2, 3], role: 'follower' }), 2);
     node.onForward = () => Promise.resolve(failure('NOT_CONTROLLER'));
     const { error } = await call(quorumService.DescribeQuorum, requests.describeQuorum, node, {});
     expect(error?.controller).to.deep.equal({ leaderId: 1, host: '', port: 0 });
@@ -139,8 +147,8 @@ describe('DescribeQuorum', () => {
   it('forwards the request if clients cannot reach the leader', async () => {
     const controllers = imageOf({});
     const voterIds = [1, 2, 3];
-    const one = new StoryNode(controllers, quorumOf({ voterIds, replicas }), 1);
-    const broker = new StoryNode(controllers, quorumOf({ voterIds, role: 'observer' }), 4);
+    const one = new ScenarioNode(controllers, quorumOf({ voterIds, replicas }), 1);
+    const broker = new ScenarioNode(controllers, quorumOf({ voterIds, role: 'observer' }), 4);
     const served = forwardedRequests(nodeContext(one));
     broker.onForward = async (method, bytes) => {
       try {
@@ -152,9 +160,9 @@ describe('DescribeQuorum', () => {
     const quorum = () => call(quorumService.DescribeQuorum, requests.describeQuorum, broker, {});
     const health = () =>
       call(clusterService.DescribeClusterHealth, requests.describeClusterHealth, broker, {});
-    const answer = await quorum();
-    expect(answer).to.deep.include({ error: null, nodeId: 1, role: 'QUORUM_ROLE_LEADER' });
-    expect(answer.voters.map(({ lag }) => lag)).to.deep.equal([0, 0, 50]);
+    const response = await quorum();
+    expect(response).to.deep.include({ error: null, nodeId: 1, role: 'QUORUM_ROLE_LEADER' });
+    expect(response.voters.map(({ lag }) => lag)).to.deep.equal([0, 0, 50]);
     expect(await health()).to.deep.include({ error: null, nodeId: 1, complete: true });
     // After losing leadership, the node returns NOT_CONTROLLER, and the client looks for the new leader.
     one.quorum = quorumOf({ voterIds, role: 'follower', leader: replica(3) });
@@ -165,23 +173,23 @@ describe('DescribeQuorum', () => {
   it('does not forward if clients can reach the leader or stale data is allowed', async () => {
     const node = follower();
     node.onForward = () => Promise.reject(new Error('forwarded'));
-    const ask = (allowStale: boolean) =>
+    const send = (allowStale: boolean) =>
       call(quorumService.DescribeQuorum, requests.describeQuorum, node, {
         allowStale,
       });
-    expect((await ask(false)).error?.controller?.host).to.equal('host-1');
-    expect((await ask(true)).nodeId).to.equal(2);
+    expect((await send(false)).error?.controller?.host).to.equal('host-1');
+    expect((await send(true)).nodeId).to.equal(2);
   });
 
   it('is forwarded for Kafka clients, which do not follow the address of the controller', async () => {
     const node = follower();
-    const asked: string[] = [];
+    const requested: string[] = [];
     node.onForward = (method) => {
-      asked.push(method);
+      requested.push(method);
       return Promise.resolve({ ok: true, response: Buffer.from('{"nodeId":1}') });
     };
-    const answer = await call(quorumService.DescribeQuorum, requests.describeQuorum, node, {}, 'KAFKA');
-    expect([answer.nodeId, ...asked]).to.deep.equal([1, 'DescribeQuorum']);
+    const response = await call(quorumService.DescribeQuorum, requests.describeQuorum, node, {}, 'KAFKA');
+    expect([response.nodeId, ...requested]).to.deep.equal([1, 'DescribeQuorum']);
   });
 
   it('on a leader deposed during the read barrier, returns the new leader', async () => {
@@ -196,20 +204,25 @@ describe('DescribeQuorum', () => {
 
   it('without a majority, returns local data only if stale data is allowed', async () => {
     const node = lost();
-    const refused = await call(quorumService.DescribeQuorum, requests.describeQuorum, node, {});
-    expect(refused.error).to.include({ name: 'NOT_CONTROLLER', controller: null });
-    const answer = await call(quorumService.DescribeQuorum, requests.describeQuorum, node, {
+    const rejected = await call(quorumService.DescribeQuorum, requests.describeQuorum, node, {});
+    expect(rejected.error).to.include({ name: 'NOT_CONTROLLER', controller: null });
+    const response = await call(quorumService.DescribeQuorum, requests.describeQuorum, node, {
       allowStale: true,
     });
     expect(node.barriers).to.equal(0);
-    expect(answer).to.deep.include({ error: null, leaderId: -1, role: 'QUORUM_ROLE_PROSPECTIVE', nodeId: 2 });
-    expect(answer.voters.map(({ nodeId, lag, lastContactMs }) => [nodeId, lag, lastContactMs])).to.deep.equal(
-      [
-        [1, -1, -1],
-        [2, -1, -1],
-        [3, -1, -1],
-      ],
-    );
+    expect(response).to.deep.include({
+      error: null,
+      leaderId: -1,
+      role: 'QUORUM_ROLE_PROSPECTIVE',
+      nodeId: 2,
+    });
+    expect(
+      response.voters.map(({ nodeId, lag, lastContactMs }) => [nodeId, lag, lastContactMs]),
+    ).to.deep.equal([
+      [1, -1, -1],
+      [2, -1, -1],
+      [3, -1, -1],
+    ]);
   });
 });
 
@@ -284,7 +297,7 @@ describe('quorum voter changes', () => {
 });
 
 describe('DescribeCluster', () => {
-  const story = {
+  const scenario = {
     brokers: [{ id: 1 }, { id: 2, fenced: true }, { id: 4, leaving: true }],
     topics: {
       orders: [
@@ -294,11 +307,11 @@ describe('DescribeCluster', () => {
       ],
     },
   };
-  const node = () => new StoryNode(imageOf(story), quorumOf({ voterIds: [1, 2, 3], replicas: [] }));
+  const node = () => new ScenarioNode(imageOf(scenario), quorumOf({ voterIds: [1, 2, 3], replicas: [] }));
 
   it('lists brokers and voters with their roles and endpoints', async () => {
-    const answer = await call(clusterService.DescribeCluster, requests.describeCluster, node(), {});
-    expect(answer).to.deep.include({
+    const response = await call(clusterService.DescribeCluster, requests.describeCluster, node(), {});
+    expect(response).to.deep.include({
       error: null,
       clusterId: 'cluster',
       controllerId: 1,
@@ -309,28 +322,28 @@ describe('DescribeCluster', () => {
       underReplicatedPartitionCount: 3,
       features: [{ name: 'metadata.version', level: 1 }],
     });
-    expect(answer.nodes.map(({ id, roles, membership }) => [id, roles.length, membership])).to.deep.equal([
+    expect(response.nodes.map(({ id, roles, membership }) => [id, roles.length, membership])).to.deep.equal([
       [1, 2, 'QUORUM_MEMBERSHIP_VOTER'],
       [2, 2, 'QUORUM_MEMBERSHIP_VOTER'],
       [3, 1, 'QUORUM_MEMBERSHIP_VOTER'],
       [4, 1, 'QUORUM_MEMBERSHIP_OBSERVER'],
     ]);
-    expect(answer.nodes[1]).to.deep.include({ fenced: true, brokerEpoch: 102, rack: 'r2' });
-    expect(answer.nodes[2]).to.deep.include({
+    expect(response.nodes[1]).to.deep.include({ fenced: true, brokerEpoch: 102, rack: 'r2' });
+    expect(response.nodes[2]).to.deep.include({
       roles: ['NODE_ROLE_CONTROLLER'],
       brokerEpoch: -1,
       endpoints: [{ name: 'PEER', host: 'host-3', port: 9291 }],
     });
-    expect(answer.nodes[3]).to.include({ inControlledShutdown: true });
-    expect(answer.nodes[3]?.endpoints).to.have.length(3);
+    expect(response.nodes[3]).to.include({ inControlledShutdown: true });
+    expect(response.nodes[3]?.endpoints).to.have.length(3);
   });
 
   it('returns local data with an error if the read barrier fails, and skips the barrier if stale data is allowed', async () => {
     const alone = node();
     alone.onBarrier = () => failure('REQUEST_TIMED_OUT');
-    const answer = await call(clusterService.DescribeCluster, requests.describeCluster, alone, {});
-    expect(answer.error?.name).to.equal('REQUEST_TIMED_OUT');
-    expect(answer.brokers).to.have.length(3);
+    const response = await call(clusterService.DescribeCluster, requests.describeCluster, alone, {});
+    expect(response.error?.name).to.equal('REQUEST_TIMED_OUT');
+    expect(response.brokers).to.have.length(3);
     const stale = await call(clusterService.DescribeCluster, requests.describeCluster, alone, {
       allowStale: true,
     });
@@ -340,26 +353,26 @@ describe('DescribeCluster', () => {
 });
 
 describe('DescribeClusterHealth', () => {
-  const ask = (node: StoryNode, allowStale = false) =>
+  const send = (node: ScenarioNode, allowStale = false) =>
     call(clusterService.DescribeClusterHealth, requests.describeClusterHealth, node, { allowStale });
 
   it('is complete only on the leader', async () => {
-    const answer = await ask(leader());
-    expect(answer).to.deep.include({
+    const response = await send(leader());
+    expect(response).to.deep.include({
       error: null,
       healthy: true,
       complete: true,
       reasons: [],
       controllerId: 1,
     });
-    expect((await ask(follower())).error).to.deep.include({ name: 'NOT_CONTROLLER' });
-    expect(await ask(follower(), true)).to.deep.include({ error: null, complete: false, nodeId: 2 });
+    expect((await send(follower())).error).to.deep.include({ name: 'NOT_CONTROLLER' });
+    expect(await send(follower(), true)).to.deep.include({ error: null, complete: false, nodeId: 2 });
   });
 
   it('is answered by any node if there is no leader', async () => {
-    const answer = await ask(lost());
-    expect(answer).to.deep.include({ error: null, healthy: false, complete: false, controllerId: -1 });
-    expect(answer.reasons.map(({ what, severity }) => [what, severity])).to.deep.equal([
+    const response = await send(lost());
+    expect(response).to.deep.include({ error: null, healthy: false, complete: false, controllerId: -1 });
+    expect(response.reasons.map(({ what, severity }) => [what, severity])).to.deep.equal([
       ['no-controller', 'HEALTH_SEVERITY_CRITICAL'],
     ]);
   });
@@ -368,7 +381,7 @@ describe('DescribeClusterHealth', () => {
 describe('leader elections and partition reassignments', () => {
   it('elect leaders of all or of selected partitions, with a result for each', async () => {
     const node = follower();
-    node.answer = {
+    node.response = {
       partitions: [
         { topic: 'a', partition: 0, ok: true },
         { topic: 'a', partition: 1, ...failure('ELECTION_NOT_NEEDED') },
@@ -392,14 +405,14 @@ describe('leader elections and partition reassignments', () => {
 
   it('reassign partitions to other brokers, or cancel a reassignment', async () => {
     const node = follower();
-    node.answer = { partitions: [{ topic: 'a', partition: 0, ok: true }] };
-    const answer = await call(adminService.ReassignPartitions, requests.reassignPartitions, node, {
+    node.response = { partitions: [{ topic: 'a', partition: 0, ok: true }] };
+    const response = await call(adminService.ReassignPartitions, requests.reassignPartitions, node, {
       partitions: [
         { topic: 'a', partition: 0, brokerIds: [3, 1] },
         { topic: 'a', partition: 1 },
       ],
     });
-    expect(answer.results[0]).to.deep.include({ topic: 'a', partition: 0, error: null });
+    expect(response.results[0]).to.deep.include({ topic: 'a', partition: 0, error: null });
     expect(node.submitted).to.deep.equal([
       {
         type: 'reassignPartitions',
@@ -410,16 +423,16 @@ describe('leader elections and partition reassignments', () => {
         allowReplicationFactorChange: true,
       },
     ]);
-    node.answer = failure('NOT_CONTROLLER');
-    const refused = await call(adminService.ReassignPartitions, requests.reassignPartitions, node, {});
-    expect(refused.error?.controller?.leaderId).to.equal(1);
+    node.response = failure('NOT_CONTROLLER');
+    const rejected = await call(adminService.ReassignPartitions, requests.reassignPartitions, node, {});
+    expect(rejected.error?.controller?.leaderId).to.equal(1);
   });
 
   it('list all or selected ongoing reassignments', async () => {
     const moving = { replicas: [1, 2, 3], isr: [1, 2], leader: 1, adding: [3], removing: [1] };
     const still = { replicas: [1, 2], isr: [1, 2], leader: 1 };
     const image = imageOf({ ...three, topics: { b: [still, moving], a: [moving] } });
-    const node = new StoryNode(image, quorumOf({ voterIds: [1, 2, 3] }));
+    const node = new ScenarioNode(image, quorumOf({ voterIds: [1, 2, 3] }));
     const list = (request: Parameters<typeof adminService.ListPartitionReassignments.requestSerialize>[0]) =>
       call(adminService.ListPartitionReassignments, requests.listPartitionReassignments, node, request);
     const all = await list({});
@@ -446,15 +459,15 @@ describe('leader elections and partition reassignments', () => {
 
 describe('DescribeConfigs', () => {
   it('returns changes that were acknowledged before, or an error for each resource', async () => {
-    const story = (value: string) =>
+    const scenario = (value: string) =>
       imageOf({
         ...three,
         topics: { a: [{ replicas: [1], isr: [1], leader: 1 }] },
         configs: { a: { 'retention.ms': value } },
       });
-    const node = new StoryNode(story('1000'), quorumOf({ voterIds: [1, 2, 3] }));
+    const node = new ScenarioNode(scenario('1000'), quorumOf({ voterIds: [1, 2, 3] }));
     node.onBarrier = () => {
-      node.image = story('2000');
+      node.image = scenario('2000');
       return undefined;
     };
     const resources = [{ type: 'CONFIG_RESOURCE_TYPE_TOPIC', name: 'a' }] as const;

@@ -8,11 +8,18 @@ import {
   type QuotaName,
 } from '@tidemark/controller';
 import { SimClock } from '@tidemark/simulation';
-import { openToAll, requests, runRequest, ClientQuotas, type Call, type NodeContext } from '../src/index.ts';
+import {
+  allowAllAuthorizer,
+  requests,
+  runRequest,
+  ClientQuotas,
+  type ApiCall,
+  type NodeContext,
+} from '../src/index.ts';
 import { findQuota } from '../src/quotas/quota-lookup.ts';
 import { TokenBucket } from '../src/quotas/token-bucket.ts';
 
-const noMetrics = { refusedCall: () => undefined, throttled: () => undefined };
+const noMetrics = { rejectedCall: () => undefined, throttled: () => undefined };
 
 describe('token bucket', () => {
   it('allows at most the rate, the burst and one overdraft over any period', () => {
@@ -233,7 +240,7 @@ describe('request_percentage quota', () => {
     );
     const context = {
       clock,
-      authorizer: openToAll,
+      authorizer: allowAllAuthorizer,
       quotas: new ClientQuotas(clock, () => image.access, noMetrics),
       metadata: { image },
       metrics: { rpc: () => ({ observe: () => undefined }), security: noMetrics },
@@ -247,25 +254,25 @@ describe('request_percentage quota', () => {
         return {};
       },
     };
-    const ask = (clientId: string) => {
-      const state = { isAnswered: false };
-      const call = { caller: { principal: 'User:ANONYMOUS', host: '', clientId } } as unknown as Call;
-      void runRequest(context, definition as never, {}, call).then(() => (state.isAnswered = true));
+    const send = (clientId: string) => {
+      const state = { hasResponse: false };
+      const call = { caller: { principal: 'User:ANONYMOUS', host: '', clientId } } as unknown as ApiCall;
+      void runRequest(context, definition as never, {}, call).then(() => (state.hasResponse = true));
       return state;
     };
     // The quota allows 100 ms per second, with a burst of the same size.
     workMs = 300;
-    const first = ask('greedy');
+    const first = send('greedy');
     await time.advance(0);
-    expect(first.isAnswered).to.equal(true);
+    expect(first.hasResponse).to.equal(true);
     workMs = 0;
-    const second = ask('greedy');
-    const other = ask('other');
+    const second = send('greedy');
+    const other = send('other');
     await time.advance(0);
-    expect([second.isAnswered, other.isAnswered]).to.deep.equal([false, true]);
+    expect([second.hasResponse, other.hasResponse]).to.deep.equal([false, true]);
     await time.advance(1_500);
-    expect(second.isAnswered).to.equal(false);
+    expect(second.hasResponse).to.equal(false);
     await time.advance(600);
-    expect(second.isAnswered).to.equal(true);
+    expect(second.hasResponse).to.equal(true);
   });
 });

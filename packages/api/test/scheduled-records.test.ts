@@ -3,7 +3,7 @@ import { failure } from '@tidemark/core';
 import { BatchBuilder } from '@tidemark/record';
 import { encodePayload } from '@tidemark/schedule';
 import { expect } from 'chai';
-import { openToAll, type BrokerContext, type Call } from '@tidemark/api';
+import { allowAllAuthorizer, type BrokerContext, type ApiCall } from '@tidemark/api';
 import { cancelScheduledRecords } from '../src/requests/schedule/cancel-scheduled-records.ts';
 import { putRecurringRecords } from '../src/requests/schedule/put-recurring-records.ts';
 import { listScheduledRecords } from '../src/requests/schedule/list-scheduled-records.ts';
@@ -11,7 +11,7 @@ import { listScheduledRecords } from '../src/requests/schedule/list-scheduled-re
 /** A broker with a scheduled record of `sizeBytes` in each partition. With `isReplaced`, it does not know yet that there is another leader. */
 function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
   const payload = encodePayload({ key: null, value: new Uint8Array(sizeBytes), headers: [] });
-  const answers = {
+  const responses = {
     list: { records: [{ offset: 0, dueMs: 1, sizeBytes }] },
     read: { isWaiting: true, dueMs: 1, payload },
     cancel: { result: 'NOT_FOUND' },
@@ -31,7 +31,7 @@ function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
   };
   const context = {
     metadata: { readBarrier },
-    authorizer: openToAll,
+    authorizer: allowAllAuthorizer,
     quotas: { of: () => ({ waitMs: () => 0, use: () => 0 }) },
     replicas: {
       findPartition: ({ topic, partition }: { readonly topic: string; readonly partition: number }) => ({
@@ -45,7 +45,10 @@ function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
       }),
     },
     scheduleForwarder: { accepted: () => Promise.resolve(undefined) },
-    schedules: { isUsed: true, askWithin: (call: keyof typeof answers) => Promise.resolve(answers[call]) },
+    schedules: {
+      isUsed: true,
+      sendWithTimeout: (call: keyof typeof responses) => Promise.resolve(responses[call]),
+    },
   };
   return context as unknown as BrokerContext;
 }
@@ -57,7 +60,7 @@ describe('ListScheduledRecords', () => {
         return { topic: 't', topicId: '', partition, fromOffset: 0 };
       });
       const request = { partitions, maxCount: 0, includeContent: true } as ListScheduledRecordsRequestOutput;
-      const { results } = await listScheduledRecords.handle(brokerWith(sizeBytes), request, {} as Call);
+      const { results } = await listScheduledRecords.handle(brokerWith(sizeBytes), request, {} as ApiCall);
       const records = results!.flatMap((each) => each.records ?? []);
       expect(records).to.have.length(8);
       return records.filter(({ content }) => content != null).length;
@@ -72,7 +75,7 @@ describe('PutRecurringRecords', () => {
     const context = { ...brokerWith(10), metadata: { image } } as unknown as BrokerContext;
     const record = { topic: 't', topicId: '', partition: 0, name: 'n', timeZone: '', content: null };
     const records = ['0 3 * * *', ' @daily'].map((cron) => ({ ...record, cron }));
-    const { results } = await putRecurringRecords.handle(context, { records }, {} as Call);
+    const { results } = await putRecurringRecords.handle(context, { records }, {} as ApiCall);
     for (const { error } of results!) expect(error?.message).to.contain('needs metadata.version 2');
   });
 });
@@ -82,7 +85,7 @@ describe('CancelScheduledRecords', () => {
     const cancel = async (offset: number): Promise<unknown> => {
       const records = [{ topic: 't', topicId: '', partition: 0, offset }];
       const request = { records };
-      const { results } = await cancelScheduledRecords.handle(brokerWith(10), request, {} as Call);
+      const { results } = await cancelScheduledRecords.handle(brokerWith(10), request, {} as ApiCall);
       return results![0]!.result;
     };
     expect([await cancel(0), await cancel(1)]).to.deep.equal(['ALREADY_DELIVERED', 'NOT_FOUND']);
@@ -90,7 +93,7 @@ describe('CancelScheduledRecords', () => {
 
   it('does not report a record as missing before a new leader has been asked', async () => {
     const request = { records: [{ topic: 't', topicId: '', partition: 0, offset: 1 }] };
-    const { results } = await cancelScheduledRecords.handle(brokerWith(10, true), request, {} as Call);
+    const { results } = await cancelScheduledRecords.handle(brokerWith(10, true), request, {} as ApiCall);
     expect(results![0]!.error).to.include({ name: 'NOT_LEADER_OR_FOLLOWER' });
   });
 });

@@ -34,15 +34,15 @@ export class ByteBudget {
   }
 
   /** Takes the bytes immediately if they fit and the queue is empty. */
-  tryTake(bytes: number): boolean {
+  tryAcquire(bytes: number): boolean {
     if (this.#waiters.length > 0 || !this.#fits(bytes)) return false;
     this.#usedBytes += bytes;
     return true;
   }
 
   /** Takes the bytes now or after queueing. Resolves with false when the queue is full or the budget is closed. */
-  take(bytes: number): Promise<boolean> {
-    if (this.tryTake(bytes)) return Promise.resolve(true);
+  acquire(bytes: number): Promise<boolean> {
+    if (this.tryAcquire(bytes)) return Promise.resolve(true);
     if (this.#closed || this.#waiters.length >= this.#maxWaiters) return Promise.resolve(false);
     const waitsAlone = this.#waiters.length === 0;
     if (!waitsAlone && this.#waitingBytes + bytes > this.#maxWaitingBytes) return Promise.resolve(false);
@@ -50,7 +50,7 @@ export class ByteBudget {
     return new Promise((admit) => this.#waiters.push({ bytes, admit }));
   }
 
-  giveBack(bytes: number): void {
+  release(bytes: number): void {
     this.#usedBytes -= bytes;
     for (let next = this.#waiters[0]; next !== undefined && this.#fits(next.bytes); next = this.#waiters[0]) {
       this.#waiters.shift();

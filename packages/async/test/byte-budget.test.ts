@@ -7,16 +7,16 @@ describe('a byte budget', () => {
   it('admits requests in order, even if later ones are smaller', async () => {
     const budget = new ByteBudget(100, 10);
     const admitted: string[] = [];
-    const take = (name: string, bytes: number): void => {
-      void budget.take(bytes).then((ok) => admitted.push(`${name}:${ok}`));
+    const acquire = (name: string, bytes: number): void => {
+      void budget.acquire(bytes).then((ok) => admitted.push(`${name}:${ok}`));
     };
-    take('a', 80);
-    take('b', 50);
-    take('c', 10);
+    acquire('a', 80);
+    acquire('b', 50);
+    acquire('c', 10);
     await settled();
     expect(admitted).to.deep.equal(['a:true']);
-    expect(budget.tryTake(1), 'no request overtakes the waiting ones').to.equal(false);
-    budget.giveBack(80);
+    expect(budget.tryAcquire(1), 'no request overtakes the waiting ones').to.equal(false);
+    budget.release(80);
     await settled();
     expect(admitted).to.deep.equal(['a:true', 'b:true', 'c:true']);
     expect(budget.usedBytes).to.equal(60);
@@ -24,32 +24,32 @@ describe('a byte budget', () => {
 
   it('admits a request above the limit if it is the only one', async () => {
     const budget = new ByteBudget(100, 10);
-    expect(await budget.take(500)).to.equal(true);
-    expect(budget.tryTake(1)).to.equal(false);
-    budget.giveBack(500);
-    expect(budget.tryTake(1)).to.equal(true);
+    expect(await budget.acquire(500)).to.equal(true);
+    expect(budget.tryAcquire(1)).to.equal(false);
+    budget.release(500);
+    expect(budget.tryAcquire(1)).to.equal(true);
   });
 
   it('rejects requests if too many wait, and all of them when it is closed', async () => {
     const budget = new ByteBudget(10, 1);
-    expect(await budget.take(10)).to.equal(true);
-    const waiting = budget.take(1);
-    expect(await budget.take(1)).to.equal(false);
+    expect(await budget.acquire(10)).to.equal(true);
+    const waiting = budget.acquire(1);
+    expect(await budget.acquire(1)).to.equal(false);
     budget.close();
     expect(await waiting).to.equal(false);
   });
 
   it('rejects requests if too many bytes wait, except for a single large one', async () => {
     const budget = new ByteBudget(100, 10, 100);
-    expect(await budget.take(100)).to.equal(true);
+    expect(await budget.acquire(100)).to.equal(true);
     const admitted: string[] = [];
-    void budget.take(90).then((ok) => admitted.push(`first:${ok}`));
-    expect(await budget.take(20), 'waiting requests also use memory').to.equal(false);
-    budget.giveBack(100);
+    void budget.acquire(90).then((ok) => admitted.push(`first:${ok}`));
+    expect(await budget.acquire(20), 'waiting requests also use memory').to.equal(false);
+    budget.release(100);
     await settled();
     expect(admitted).to.deep.equal(['first:true']);
-    void budget.take(500).then((ok) => admitted.push(`large:${ok}`));
-    budget.giveBack(90);
+    void budget.acquire(500).then((ok) => admitted.push(`large:${ok}`));
+    budget.release(90);
     await settled();
     expect(admitted).to.deep.equal(['first:true', 'large:true']);
   });
@@ -59,13 +59,13 @@ describe('a byte budget', () => {
       fc.asyncProperty(fc.array(fc.integer({ min: 1, max: 150 }), { maxLength: 30 }), async (sizes) => {
         const budget = new ByteBudget(100, 1000);
         const held: number[] = [];
-        const done = sizes.map((bytes) => budget.take(bytes).then(() => held.push(bytes)));
+        const done = sizes.map((bytes) => budget.acquire(bytes).then(() => held.push(bytes)));
         for (let round = 0; round < sizes.length; round++) {
           await settled();
           expect(budget.usedBytes).to.equal(held.reduce((sum, each) => sum + each, 0));
           expect(budget.usedBytes <= 100 || held.length === 1).to.equal(true);
           const first = held.shift();
-          if (first !== undefined) budget.giveBack(first);
+          if (first !== undefined) budget.release(first);
         }
         await Promise.all(done);
       }),

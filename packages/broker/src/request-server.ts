@@ -7,7 +7,7 @@ import {
   FetchReaders,
   forwardedRequests,
   isBrokerContext,
-  maxHeldBytes,
+  maxThrottledBytes,
   ownerPolicy,
   TrafficMeter,
   type OnDenied,
@@ -76,7 +76,12 @@ export class RequestServer {
 function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSignal): ServerContext {
   const { self, clusterId, metadata, codecs, broker } = node;
   const { config, clock, metrics } = process;
-  const quotas = new ClientQuotas(clock, () => metadata.image.access, metrics.security, maxHeldBytes(config));
+  const quotas = new ClientQuotas(
+    clock,
+    () => metadata.image.access,
+    metrics.security,
+    maxThrottledBytes(config),
+  );
   metadata.onImage(({ access }, previous) => {
     if (access.quotas !== previous.access.quotas) quotas.changed();
   });

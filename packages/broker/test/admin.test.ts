@@ -176,16 +176,16 @@ describe('GetMetadata', () => {
   });
 
   it('creates missing topics only with auto.create.topics.enable', async () => {
-    const ask = async (of: TestBroker) =>
+    const send = async (of: TestBroker) =>
       (await of.call(clusterService.GetMetadata, { topics: [{ name: 'wanted' }, { name: '__schedules' }] }))
         .topics;
-    expect((await ask(broker)).map((each) => each.error?.name)).to.deep.equal([
+    expect((await send(broker)).map((each) => each.error?.name)).to.deep.equal([
       'UNKNOWN_TOPIC_OR_PARTITION',
       'UNKNOWN_TOPIC_OR_PARTITION',
     ]);
     const eager = await TestBroker.start({ 'auto.create.topics.enable': 'true' });
     try {
-      const [wanted, inner] = await ask(eager);
+      const [wanted, inner] = await send(eager);
       expect(wanted?.partitions).to.have.length(1);
       expect(inner?.error?.name).to.equal('UNKNOWN_TOPIC_OR_PARTITION');
       expect((await eager.produce({ topic: 'wanted', batches: batchOf(['x']) })).error).to.equal(null);

@@ -276,9 +276,9 @@ describe('a SASL listener', () => {
       operation: 'describe',
     });
     const request = { users: ['ann'], includeSalts: true };
-    const refused = await reader.call(securityService.DescribeScramCredentials, request);
-    expect(refused.error?.name).to.equal('CLUSTER_AUTHORIZATION_FAILED');
-    expect(refused.credentials).to.deep.equal([]);
+    const rejected = await reader.call(securityService.DescribeScramCredentials, request);
+    expect(rejected.error?.name).to.equal('CLUSTER_AUTHORIZATION_FAILED');
+    expect(rejected.credentials).to.deep.equal([]);
     const allowed = await secured.admin.call(securityService.DescribeScramCredentials, request);
     expect(allowed.credentials[0]!.salt).to.have.length(24);
   });

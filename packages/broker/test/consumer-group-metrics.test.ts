@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
 import { groupService } from '@tidemark/grpc';
 import { writeConsumerGroupMetrics } from '../src/metrics/consumer-group-metrics.ts';
-import { Exposition } from '../src/metrics/exposition.ts';
-import { StoryMember, type Call } from './group-story.ts';
+import { PrometheusWriter } from '../src/metrics/prometheus-writer.ts';
+import { ScenarioMember, type Call } from './group-scenario.ts';
 import { batchOf, TestBroker, testConfig } from './harness.ts';
 
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0', 'offsets.topic.num.partitions': '2' };
@@ -57,7 +57,7 @@ describe('consumer group metrics', () => {
     await start();
     await commitAlone(call, 'alone', [1, 3]);
     const group = 'say "hi"';
-    const member = new StoryMember(call, group, ['orders']);
+    const member = new ScenarioMember(call, group, ['orders']);
     await served(call, group);
     const joined = await member.join();
     expect(joined.error).to.equal(null);
@@ -85,7 +85,7 @@ describe('consumer group metrics', () => {
   it('omit whole groups beyond metrics.max.group.partitions, starting with those without members', async () => {
     await start({ 'metrics.max.group.partitions': '5' });
     for (const name of ['a', 'b']) await commitAlone(call, name, [1, 1]);
-    const member = new StoryMember(call, 'watched', ['orders']);
+    const member = new ScenarioMember(call, 'watched', ['orders']);
     await served(call, 'watched');
     await member.join();
     await member.sync('orders', { [member.memberId]: [0, 1] });
@@ -128,7 +128,7 @@ describe('consumer group lag', () => {
         fetchOffsets: () => ({ ok: true, offsets: committed }),
       },
     } as unknown as BrokerContext;
-    const page = new Exposition();
+    const page = new PrometheusWriter();
     await writeConsumerGroupMetrics(page, context);
     const lines = page.text.split('\n').filter((line) => !line.startsWith('#') && line !== '');
     const topic = 'consumergroup="g",topic="orders"';

@@ -28,7 +28,7 @@ const MAX_GROWTH = 250 * 1024 * 1024;
 /** RPCs that may wait until their deadline: for records, for group members, for an internal topic, or for a voter to catch up. */
 const PATIENT = ['Fetch', 'ShareFetch', 'JoinGroup', 'SyncGroup', 'AlterShareGroupOffsets', 'AddVoter'];
 /** Statuses that a client may receive. An internal error or a lack of memory is a failure of the test. */
-const ANSWERS: readonly (status | undefined)[] = [
+const RESPONSES: readonly (status | undefined)[] = [
   status.OK,
   status.INVALID_ARGUMENT,
   status.NOT_FOUND,
@@ -153,11 +153,13 @@ describe('a broker that receives random requests', () => {
       await broker.createTopic('t', 3);
       for (const method of methods) {
         const bytes = round % 16 === 0 ? requests.noise() : requests.of(method.requestType);
-        const told = `${method.name} ${bytes.toString('hex')} (seed ${SEED}, round ${round})`;
+        const reported = `${method.name} ${bytes.toString('hex')} (seed ${SEED}, round ${round})`;
         const code = await unary(method, bytes);
-        const answers = PATIENT.includes(method.name) ? [...ANSWERS, status.DEADLINE_EXCEEDED] : ANSWERS;
-        expect(answers, `${told}: ${status[code ?? status.OK]}`).to.include(code);
-        expect(delay.max / 1e6, told).to.be.below(MAX_STALL_MS);
+        const responses = PATIENT.includes(method.name)
+          ? [...RESPONSES, status.DEADLINE_EXCEEDED]
+          : RESPONSES;
+        expect(responses, `${reported}: ${status[code ?? status.OK]}`).to.include(code);
+        expect(delay.max / 1e6, reported).to.be.below(MAX_STALL_MS);
       }
     }
     delay.disable();
@@ -182,8 +184,8 @@ describe('a broker that receives random requests', () => {
           round % 16 === 0 ? requests.noise() : requests.of(method.requestType),
         );
         const code = await stream(method, messages);
-        const told = `${method.name} ${messages.map((each) => each.toString('hex')).join(' ')}`;
-        expect([...ANSWERS, undefined], `${told}: ${status[code ?? status.OK]}`).to.include(code);
+        const reported = `${method.name} ${messages.map((each) => each.toString('hex')).join(' ')}`;
+        expect([...RESPONSES, undefined], `${reported}: ${status[code ?? status.OK]}`).to.include(code);
       }
     }
     await isWell(`seed ${SEED}`);

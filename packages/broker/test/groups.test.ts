@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { adminService, clusterService, groupService, logService } from '@tidemark/grpc';
 import type { JoinGroupResponseOutput, SyncGroupResponseOutput } from '@tidemark/messages';
-import { committed, StoryMember, type Call } from './group-story.ts';
+import { committed, ScenarioMember, type Call } from './group-scenario.ts';
 import { batchOf, TestBroker } from './harness.ts';
 
 const OFFSETS = '__consumer_offsets';
@@ -50,7 +50,7 @@ describe('GroupService', () => {
 
   it('serves two members: join, sync, heartbeat, commit, fetch, leave', async () => {
     await served(broker, 'g');
-    const [one, two] = [new StoryMember(call, 'g', ['orders']), new StoryMember(call, 'g', ['orders'])];
+    const [one, two] = [new ScenarioMember(call, 'g', ['orders']), new ScenarioMember(call, 'g', ['orders'])];
     const alone = await one.join();
     expect(alone).to.deep.include({
       error: null,
@@ -63,8 +63,8 @@ describe('GroupService', () => {
 
     // The second member makes the first one rejoin.
     const joining = two.join();
-    let told: string | undefined;
-    while (told !== 'REBALANCE_IN_PROGRESS') told = (await one.heartbeat()).error?.name;
+    let reported: string | undefined;
+    while (reported !== 'REBALANCE_IN_PROGRESS') reported = (await one.heartbeat()).error?.name;
     const joined: JoinGroupResponseOutput[] = await Promise.all([one.join(), joining]);
     expect(joined.map(({ generationId, leader }) => [generationId, leader])).to.deep.equal([
       [2, one.memberId],
@@ -163,7 +163,7 @@ describe('GroupService', () => {
 
   it('updates the metrics of groups and requests', async () => {
     await served(broker, 'g');
-    await new StoryMember(call, 'g', []).commit({ topic: 'orders', partition: 0, offset: 1 });
+    await new ScenarioMember(call, 'g', []).commit({ topic: 'orders', partition: 0, offset: 1 });
     while ((await call(groupService.ListGroups, {})).error !== null);
     const page = await (await fetch(`http://127.0.0.1:${broker.broker.ports.get('HTTP')}/metrics`)).text();
     expect(page).to.contain('tidemark_groups{state="Empty"} 1\n');
@@ -174,7 +174,7 @@ describe('GroupService', () => {
 
   it('keeps committed offsets across a restart', async () => {
     await served(broker, 'simple');
-    const outside = new StoryMember(call, 'simple', []);
+    const outside = new ScenarioMember(call, 'simple', []);
     for (let offset = 1; offset <= 50; offset++) {
       expect((await outside.commit({ topic: 'orders', partition: 1, offset })).error).to.equal(null);
     }
@@ -187,7 +187,7 @@ describe('GroupService', () => {
   it('deletes the committed offsets of a deleted topic', async () => {
     await served(broker, 'g');
     await broker.createTopic('gone', 1);
-    const outside = new StoryMember(call, 'g', []);
+    const outside = new ScenarioMember(call, 'g', []);
     await outside.commit(
       { topic: 'gone', partition: 0, offset: 5 },
       { topic: 'orders', partition: 0, offset: 6 },
@@ -202,7 +202,7 @@ describe('GroupService', () => {
 
   it('returns NOT_COORDINATOR to a member that waits for a rebalance when the node shuts down', async () => {
     await served(broker, 'g');
-    const [one, two] = [new StoryMember(call, 'g', ['orders']), new StoryMember(call, 'g', ['orders'])];
+    const [one, two] = [new ScenarioMember(call, 'g', ['orders']), new ScenarioMember(call, 'g', ['orders'])];
     await one.join();
     await one.sync('orders', { [one.memberId]: [0] });
     const waiting = two.join();
@@ -391,12 +391,12 @@ describe('GroupService with random requests', () => {
         .map((request) => () => broker.call(groupService.FindCoordinator, request)),
     );
     // Some requests are still waiting for other members to join.
-    const asked = fc.sample(calls, { numRuns: 400, seed: 7 }).map((call) => call());
-    const answered = Promise.all(asked.map((answer) => answer.catch(() => undefined)));
-    const outside = new StoryMember((method, request) => broker.call(method, request), 'sound', []);
+    const requested = fc.sample(calls, { numRuns: 400, seed: 7 }).map((call) => call());
+    const responded = Promise.all(requested.map((response) => response.catch(() => undefined)));
+    const outside = new ScenarioMember((method, request) => broker.call(method, request), 'sound', []);
     expect((await outside.commit({ topic: 'orders', partition: 0, offset: 3 })).error).to.equal(null);
     await broker.stop();
-    await answered;
+    await responded;
     expect(failed).to.equal(undefined);
   });
 });

@@ -84,10 +84,16 @@ export class TestBroker {
   call<I, O>(method: Method<I, O>, request: I): Promise<O> {
     return new Promise((resolve, reject) => {
       const { path, requestSerialize, responseDeserialize } = method;
-      this.client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, (error, answer) => {
-        if (error) reject(error);
-        else resolve(answer!);
-      });
+      this.client.makeUnaryRequest(
+        path,
+        requestSerialize,
+        responseDeserialize,
+        request,
+        (error, response) => {
+          if (error) reject(error);
+          else resolve(response!);
+        },
+      );
     });
   }
 

@@ -22,7 +22,7 @@ describe('a broker that receives hostile input', () => {
     expect(error).to.equal(null);
   });
 
-  const refusal = async (batches: Buffer, topic = 't'): Promise<string | undefined> => {
+  const errorOf = async (batches: Buffer, topic = 't'): Promise<string | undefined> => {
     const before = (await broker.fetch({ topic: 't' })).highWatermark;
     const { error, baseOffset } = await broker.produce({ topic, batches });
     expect(baseOffset).to.equal(-1);
@@ -36,14 +36,14 @@ describe('a broker that receives hostile input', () => {
   };
 
   it('rejects corrupt batches and batches with a wrong length', async () => {
-    expect(await refusal(changed((batch) => (batch[70]! ^= 1)))).to.equal('CORRUPT_MESSAGE');
-    expect(await refusal(batchOf(['x']).subarray(0, 40))).to.equal('CORRUPT_MESSAGE');
-    expect(await refusal(changed((batch) => batch.writeInt32BE(2 ** 30, 8)))).to.equal('MESSAGE_TOO_LARGE');
-    expect(await refusal(changed((batch) => batch.writeInt32BE(-5, 8)))).to.equal('CORRUPT_MESSAGE');
-    expect(await refusal(changed((batch) => batch.writeInt32BE(batch.length, 8)))).to.equal(
+    expect(await errorOf(changed((batch) => (batch[70]! ^= 1)))).to.equal('CORRUPT_MESSAGE');
+    expect(await errorOf(batchOf(['x']).subarray(0, 40))).to.equal('CORRUPT_MESSAGE');
+    expect(await errorOf(changed((batch) => batch.writeInt32BE(2 ** 30, 8)))).to.equal('MESSAGE_TOO_LARGE');
+    expect(await errorOf(changed((batch) => batch.writeInt32BE(-5, 8)))).to.equal('CORRUPT_MESSAGE');
+    expect(await errorOf(changed((batch) => batch.writeInt32BE(batch.length, 8)))).to.equal(
       'CORRUPT_MESSAGE',
     );
-    expect(await refusal(Buffer.alloc(0))).to.equal('INVALID_RECORD');
+    expect(await errorOf(Buffer.alloc(0))).to.equal('INVALID_RECORD');
   });
 
   it('rejects a decompression bomb without decompressing it in full', async () => {
@@ -55,7 +55,7 @@ describe('a broker that receives hostile input', () => {
       },
     };
     const before = process.memoryUsage().rss;
-    const name = await refusal(batchOf(['bomb'], { compression: 'gzip', codecs }));
+    const name = await errorOf(batchOf(['bomb'], { compression: 'gzip', codecs }));
     expect(name).to.equal('MESSAGE_TOO_LARGE');
     expect(process.memoryUsage().rss - before).to.be.below(160 * MIB);
   });
@@ -67,18 +67,18 @@ describe('a broker that receives hostile input', () => {
       return Buffer.concat([Buffer.from('04224d184040c0', 'hex'), length, bytes, Buffer.alloc(4)]);
     };
     const codecs = { ...nodeCodecs(), lz4: { ...nodeCodecs().lz4, compress: linked } };
-    expect(await refusal(batchOf(['x'], { compression: 'lz4', codecs }))).to.equal('INVALID_RECORD');
+    expect(await errorOf(batchOf(['x'], { compression: 'lz4', codecs }))).to.equal('INVALID_RECORD');
   });
 
   it('rejects batches that are too large or from the future, control batches, and invalid topics', async () => {
-    expect(await refusal(batchOf(['x'.repeat(1_100_000)]))).to.equal('MESSAGE_TOO_LARGE');
-    expect(await refusal(batchOf(['x'], { timestampMs: Date.now() + 7_200_000 }))).to.equal(
+    expect(await errorOf(batchOf(['x'.repeat(1_100_000)]))).to.equal('MESSAGE_TOO_LARGE');
+    expect(await errorOf(batchOf(['x'], { timestampMs: Date.now() + 7_200_000 }))).to.equal(
       'INVALID_TIMESTAMP',
     );
-    expect(await refusal(batchOf(['x'], { isControl: true }))).to.equal('INVALID_RECORD');
-    expect(await refusal(batchOf(['x']), 'unknown')).to.equal('UNKNOWN_TOPIC_OR_PARTITION');
-    expect(await refusal(batchOf(['x']), '../x')).to.equal('INVALID_TOPIC_EXCEPTION');
-    expect(await refusal(batchOf(['x']), '.')).to.equal('INVALID_TOPIC_EXCEPTION');
+    expect(await errorOf(batchOf(['x'], { isControl: true }))).to.equal('INVALID_RECORD');
+    expect(await errorOf(batchOf(['x']), 'unknown')).to.equal('UNKNOWN_TOPIC_OR_PARTITION');
+    expect(await errorOf(batchOf(['x']), '../x')).to.equal('INVALID_TOPIC_EXCEPTION');
+    expect(await errorOf(batchOf(['x']), '.')).to.equal('INVALID_TOPIC_EXCEPTION');
   });
 
   it('validates leader epochs, offsets and contradictory fields', async () => {
@@ -207,7 +207,7 @@ describe('a broker that receives hostile input', () => {
     });
     // Each stream may hold two pushes regardless of its credit: the one being sent and the next one.
     let held = 0;
-    for (let look = 0; look < 40; look++) {
+    for (let attempt = 0; attempt < 40; attempt++) {
       await broker.fetch({ topic: 'backlog' }, { maxBytes: 1 });
       held = Math.max(held, await page());
     }
@@ -234,15 +234,15 @@ describe('a broker that receives hostile input', () => {
     const head = Buffer.alloc(5);
     head.writeUInt32BE(message.length, 1);
     const COUNT = 20;
-    const answered = async (): Promise<number> => {
+    const onResponse = async (): Promise<number> => {
       const page = await globalThis.fetch(`http://127.0.0.1:${broker.broker.ports.get('HTTP')}/metrics`);
       const count = /^tidemark_request_latency_seconds_count\{rpc="ProduceStream"\} (\d+)/m;
       return Number(count.exec(await page.text())?.[1] ?? 0);
     };
-    const before = await answered();
+    const before = await onResponse();
     for (let sent = 0; sent < COUNT; sent++) stream.write(Buffer.concat([head, message]));
     let seen = 0;
-    for (let look = 0; look < 40; look++) seen = (await answered()) - before;
+    for (let attempt = 0; attempt < 40; attempt++) seen = (await onResponse()) - before;
     session.destroy();
     expect(seen).to.be.within(1, 5);
   });

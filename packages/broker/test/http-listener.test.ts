@@ -89,11 +89,11 @@ describe('HttpListener', () => {
       for (let at = 0; at < 40; at++) slow.push(await slowReader());
       expect(rendered).to.be.at.least(8);
       for (const path of ['healthz', 'metrics']) {
-        const answer = await fetch(`http://127.0.0.1:${port}/${path}`, {
+        const response = await fetch(`http://127.0.0.1:${port}/${path}`, {
           signal: AbortSignal.timeout(5_000),
         });
-        expect(answer.status, path).to.equal(200);
-        if (path === 'metrics') expect((await answer.text()).length).to.equal(text.length);
+        expect(response.status, path).to.equal(200);
+        if (path === 'metrics') expect((await response.text()).length).to.equal(text.length);
       }
       expect(process.memoryUsage().rss - before).to.be.below(300 * 1024 * 1024);
       for (const socket of slow) socket.destroy();
@@ -107,8 +107,10 @@ describe('HttpListener', () => {
         await once(socket, 'connect');
         silent.push(socket);
       }
-      const answer = await fetch(`http://127.0.0.1:${port}/healthz`, { signal: AbortSignal.timeout(5_000) });
-      expect(answer.status).to.equal(200);
+      const response = await fetch(`http://127.0.0.1:${port}/healthz`, {
+        signal: AbortSignal.timeout(5_000),
+      });
+      expect(response.status).to.equal(200);
       for (const socket of silent) socket.destroy();
     });
 
@@ -133,11 +135,11 @@ describe('HttpListener', () => {
     it('serves many requests on one connection', async () => {
       const agent = new Agent({ keepAlive: true, maxSockets: 1 });
       for (let at = 0; at < 20; at++) {
-        const [answer] = (await once(get({ port, path: '/metrics', agent }), 'response')) as [
+        const [response] = (await once(get({ port, path: '/metrics', agent }), 'response')) as [
           IncomingMessage,
         ];
         let length = 0;
-        for await (const chunk of answer) length += (chunk as Buffer).length;
+        for await (const chunk of response) length += (chunk as Buffer).length;
         expect(length).to.equal(text.length);
       }
       agent.destroy();

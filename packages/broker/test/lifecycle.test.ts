@@ -9,10 +9,7 @@ import { DiskError, type Disk } from '@tidemark/core';
 import { healthService, logService } from '@tidemark/grpc';
 import { batchOf, silent, temporaryFolder, testConfig, TestBroker } from './harness.ts';
 
-const refusalOf = async (
-  folder: string,
-  settings: Readonly<Record<string, string>> = {},
-): Promise<string> => {
+const errorOf = async (folder: string, settings: Readonly<Record<string, string>> = {}): Promise<string> => {
   try {
     const broker = await startBroker({ config: testConfig(folder, settings), log: silent });
     await broker.close(0);
@@ -53,7 +50,7 @@ describe('broker lifecycle', () => {
     const running = await TestBroker.start();
     const folder = temporaryFolder();
     try {
-      const line = await refusalOf(join(folder, 'data'), {
+      const line = await errorOf(join(folder, 'data'), {
         listeners: `CLIENT://127.0.0.1:${running.port},HTTP://127.0.0.1:0`,
       });
       expect(line).to.match(/CLIENT 127\.0\.0\.1:\d+: the port is in use; stop the process that uses it/);
@@ -67,7 +64,7 @@ describe('broker lifecycle', () => {
   it('refuses to start if another process uses the log directory', async () => {
     const running = await TestBroker.start();
     try {
-      expect(await refusalOf(running.folder)).to.contain('is in use by another process');
+      expect(await errorOf(running.folder)).to.contain('is in use by another process');
       // The process that holds the lock is not affected.
       expect((await running.createTopic('still')).error).to.equal(null);
     } finally {
@@ -81,14 +78,14 @@ describe('broker lifecycle', () => {
     await first.stop(true);
     try {
       const before = readFileSync(join(first.folder, 'meta.properties'), 'utf8');
-      expect(await refusalOf(first.folder, { 'node.id': '7' })).to.match(
+      expect(await errorOf(first.folder, { 'node.id': '7' })).to.match(
         /node\.id is 7, but .* belongs to node 1/,
       );
-      expect(await refusalOf(first.folder, { 'cluster.id': 'x' })).to.match(
+      expect(await errorOf(first.folder, { 'cluster.id': 'x' })).to.match(
         /cluster\.id is x, but .* belongs to/,
       );
       rmSync(join(first.folder, '__cluster_metadata-0'), { recursive: true });
-      expect(await refusalOf(first.folder)).to.contain('has partitions (data-0');
+      expect(await errorOf(first.folder)).to.contain('has partitions (data-0');
       expect(readFileSync(join(first.folder, 'meta.properties'), 'utf8')).to.equal(before);
       expect(readdirSync(first.folder)).to.include('data-0');
     } finally {
@@ -187,8 +184,8 @@ describe('broker lifecycle', () => {
     const lost = await running.produce({ topic: 't', batches: batchOf(['lost']) });
     expect(lost.error?.name).to.equal('KAFKA_STORAGE_ERROR');
     expect(await running.broker.failed).to.be.instanceOf(DiskError);
-    const refused = await running.produce({ topic: 't', batches: batchOf(['refused']) });
-    expect(refused.error?.name).to.equal('KAFKA_STORAGE_ERROR');
+    const rejected = await running.produce({ topic: 't', batches: batchOf(['refused']) });
+    expect(rejected.error?.name).to.equal('KAFKA_STORAGE_ERROR');
     await running.stop(true);
     expect(readdirSync(folder)).to.not.include('.clean-shutdown');
     const second = await TestBroker.start({}, folder);

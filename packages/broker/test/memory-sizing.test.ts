@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import { largestPeerMessageBytes } from '../src/network/peer-limits.ts';
 import { withMemoryDefaults } from '../src/process/memory-defaults.ts';
 import { cgroupLimitBytes } from '../src/process/memory-limit.ts';
-import { memoryNeededBytes, memoryParts, warnOfMemory } from '../src/process/memory-sizing.ts';
+import { memoryNeededBytes, memoryBreakdown, warnIfMemoryLow } from '../src/process/memory-sizing.ts';
 import { testConfig } from './harness.ts';
 
 const MIB = 1024 * 1024;
@@ -33,7 +33,7 @@ describe('memory sizing', () => {
     it(`fits into the container of ${name} with a margin of 64 MiB`, () => {
       const { config: given, memoryBytes, heapBytes } = composeFile(name);
       const config = withMemoryDefaults(given, memoryBytes, heapBytes);
-      const parts = JSON.stringify(memoryParts(config, heapBytes));
+      const parts = JSON.stringify(memoryBreakdown(config, heapBytes));
       expect(memoryNeededBytes(config, heapBytes), parts).to.be.at.most(memoryBytes - 64 * MIB);
     });
   }
@@ -42,9 +42,9 @@ describe('memory sizing', () => {
     const { config, heapBytes } = composeFile('docker-compose.yml');
     const lines: string[] = [];
     const log = { warn: (_fields: unknown, line: string) => lines.push(line) } as unknown as Logger;
-    warnOfMemory(config, log, 1100 * MIB, heapBytes);
+    warnIfMemoryLow(config, log, 1100 * MIB, heapBytes);
     expect(lines).to.deep.equal([]);
-    warnOfMemory(config, log, 512 * MIB, heapBytes);
+    warnIfMemoryLow(config, log, 512 * MIB, heapBytes);
     expect(lines[0]).to.match(/add up to \d+ MiB, but only 512/);
   });
 });

@@ -3,14 +3,14 @@
 import { expect } from 'chai';
 import {
   acceptedScramCredentials,
-  NO_ACCESS,
+  EMPTY_ACCESS_IMAGE,
   scramKey,
   type AccessImage,
   type ScramCredential,
 } from '@tidemark/controller';
 import { scramMechanisms, type Clock, type ScramMechanism } from '@tidemark/core';
 import { parseClientFirst, ScramClient, scramKeysOf } from '@tidemark/net';
-import { AuthenticationLimit } from '../src/security/authentication-limit.ts';
+import { AuthenticationThrottle } from '../src/security/authentication-throttle.ts';
 import { ScramExchanges } from '../src/security/scram-exchanges.ts';
 import { TokenSessions } from '../src/security/token-sessions.ts';
 
@@ -18,7 +18,7 @@ const ENDS_AT_MS = 5_000;
 
 class Login {
   nowMs = 1_000;
-  access: AccessImage = NO_ACCESS;
+  access: AccessImage = EMPTY_ACCESS_IMAGE;
   readonly mechanism: ScramMechanism;
   readonly clock: Clock = {
     wallMs: () => this.nowMs,
@@ -99,7 +99,7 @@ describe('password rotation', () => {
   it('resets the count of failed logins when the overlap begins and ends, but not in between', async () => {
     const login = new Login('SCRAM-SHA-256');
     await login.setPassword('old');
-    const limit = new AuthenticationLimit(login.clock, 0, (user) =>
+    const limit = new AuthenticationThrottle(login.clock, 0, (user) =>
       scramMechanisms.flatMap((mechanism) => login.credentialsOf(user, mechanism)),
     );
     const lockOut = async (): Promise<void> => {

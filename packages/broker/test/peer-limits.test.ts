@@ -1,8 +1,8 @@
 // Followers must be able to receive every message that a leader can create, regardless of the limits for client requests.
 
 import { expect } from 'chai';
-import { ThreeNodes } from '../../net/test/peer-story.ts';
-import { receiveMemories } from '../src/listeners/listeners.ts';
+import { ThreeNodes } from '../../net/test/peer-scenario.ts';
+import { createListenerMemoryPools } from '../src/listeners/listeners.ts';
 import { largestPeerMessageBytes, peerQueueBytes } from '../src/network/peer-limits.ts';
 import { testConfig } from './harness.ts';
 
@@ -25,7 +25,7 @@ describe('the largest message of a leader', () => {
       const three = await ThreeNodes.start({
         maxQueuedBytes: peerQueueBytes(config),
         maxMessageBytes: largestPeerMessageBytes(config),
-        received: receiveMemories(config).PEER,
+        received: createListenerMemoryPools(config).PEER,
       });
       const [leader, follower] = three.nodes;
       const arrived = new Promise<number>((resolve) => {

@@ -71,7 +71,7 @@ describe('Produce and Fetch', () => {
     const batches = batchOf(Array.from({ length: count }, () => 'x'));
     expect((await broker.produce({ topic: 'small', batches })).error).to.equal(null);
     let next = 0;
-    let answers = 0;
+    let responses = 0;
     while (next < count) {
       const { records } = await broker.fetch(
         { topic: 'small', fetchOffset: next, partitionMaxBytes: 2 ** 31 - 1 },
@@ -80,9 +80,9 @@ describe('Produce and Fetch', () => {
       expect(records.length).to.be.within(1, MAX_DECODED_BYTES / 64);
       expect(records[0]?.offset).to.equal(next);
       next += records.length;
-      answers += 1;
+      responses += 1;
     }
-    expect([next, answers]).to.deep.equal([count, 3]);
+    expect([next, responses]).to.deep.equal([count, 3]);
   });
 
   it('count headers towards the limit for decoded records', async () => {
@@ -245,13 +245,13 @@ describe('a long poll', () => {
         { topic: 't', partition: 1 },
       ],
     });
-    let answered = false;
+    let responded = false;
     void waiting.then(() => {
-      answered = true;
+      responded = true;
     });
     await broker.produce({ topic: 't', partition: 0, batches: batch });
     await broker.produce({ topic: 't', partition: 2, batches: batch });
-    expect(answered).to.equal(false);
+    expect(responded).to.equal(false);
     await broker.produce({ topic: 't', partition: 1, batches: batch });
     const { results } = await waiting;
     expect(results.map((each) => each.batches.length)).to.deep.equal([batch.length, batch.length]);

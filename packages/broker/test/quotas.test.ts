@@ -138,9 +138,9 @@ describe('client quotas', function () {
     const { path, requestSerialize, responseDeserialize } = logService.ProduceStream;
     const stream = caller('raised').client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
     stream.on('error', () => undefined);
-    const answers = on(stream, 'data');
+    const responses = on(stream, 'data');
     const next = async (): Promise<readonly [number, number]> => {
-      const { value } = (await answers.next()) as { value: [ProduceStreamResponseOutput] };
+      const { value } = (await responses.next()) as { value: [ProduceStreamResponseOutput] };
       return [value[0].correlationId, value[0].response!.throttleMs];
     };
     const send = (correlationId: number): void => {
@@ -179,15 +179,18 @@ describe('client quotas', function () {
   it('apply to automatically created topics', async () => {
     await limit('greedy-asker-of-topics', 'controller_mutation_rate', 1);
     const greedy = caller('greedy-asker-of-topics');
-    const asked = async (from: TestCaller, names: readonly string[]): Promise<(string | undefined)[]> => {
+    const sendRequest = async (
+      from: TestCaller,
+      names: readonly string[],
+    ): Promise<(string | undefined)[]> => {
       const { topics } = await from.call(clusterService.GetMetadata, {
         topics: names.map((name) => ({ name })),
       });
       return topics.map(({ error }) => error?.name);
     };
     const many = Array.from({ length: 15 }, (_, at) => `made-${at}`);
-    expect(await asked(greedy, many)).to.deep.equal(many.map(() => undefined));
-    expect(await asked(greedy, ['too-many'])).to.deep.equal(['UNKNOWN_TOPIC_OR_PARTITION']);
-    expect(await asked(caller('other'), ['too-many'])).to.deep.equal([undefined]);
+    expect(await sendRequest(greedy, many)).to.deep.equal(many.map(() => undefined));
+    expect(await sendRequest(greedy, ['too-many'])).to.deep.equal(['UNKNOWN_TOPIC_OR_PARTITION']);
+    expect(await sendRequest(caller('other'), ['too-many'])).to.deep.equal([undefined]);
   });
 });

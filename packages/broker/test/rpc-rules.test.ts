@@ -73,11 +73,11 @@ interface Case {
   readonly refused: string;
 }
 
-const on = (method: object, request: object, needs: Binding, refused: string): Case => ({
+const on = (method: object, request: object, needs: Binding, rejected: string): Case => ({
   method: method as CallDefinition<never, unknown>,
   request,
   needs,
-  refused,
+  refused: rejected,
 });
 
 const TOPIC = 'TOPIC_AUTHORIZATION_FAILED';
@@ -85,7 +85,7 @@ const GROUP = 'GROUP_AUTHORIZATION_FAILED';
 const TRANSACTIONAL_ID = 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED';
 const CLUSTER = 'status PERMISSION_DENIED';
 const partition = { topic: 'orders', partition: 0 };
-const refusedTopicConfig = { resource: { type: 'CONFIG_RESOURCE_TYPE_TOPIC', name: 'orders' } };
+const rejectedTopicConfig = { resource: { type: 'CONFIG_RESOURCE_TYPE_TOPIC', name: 'orders' } };
 const salt = Buffer.alloc(24);
 const key = Buffer.alloc(32);
 
@@ -193,7 +193,7 @@ const cases: Readonly<Record<string, Case>> = {
   ),
   'AdminService/DescribeConfigs': on(
     adminService.DescribeConfigs,
-    { resources: [refusedTopicConfig.resource] },
+    { resources: [rejectedTopicConfig.resource] },
     topic('describe-configs'),
     TOPIC,
   ),
@@ -205,7 +205,7 @@ const cases: Readonly<Record<string, Case>> = {
   ),
   'AdminService/AlterConfigs': on(
     adminService.AlterConfigs,
-    { resources: [{ ...refusedTopicConfig, changes: [] }], validateOnly: true },
+    { resources: [{ ...rejectedTopicConfig, changes: [] }], validateOnly: true },
     topic('alter-configs'),
     TOPIC,
   ),
@@ -467,7 +467,7 @@ const paths = Object.values(definitions).flatMap((service) =>
   Object.values(service as unknown as Record<string, { path: string }>).map(({ path }) => path),
 );
 
-interface Answer {
+interface Response {
   readonly error?: { readonly name: string } | null;
   readonly [list: string]: unknown;
 }
@@ -475,9 +475,9 @@ interface Answer {
 /** Returns `served`, the name of the first error, `empty`, or the status. */
 async function outcome(caller: TestCaller, { method, request }: Case): Promise<string> {
   try {
-    const answer = (await caller.call(method, request as never)) as Answer;
-    const lists = Object.values(answer).filter((value) => Array.isArray(value)) as Answer[][];
-    const errors = [answer, ...lists.flat()].flatMap((each) => each.error?.name ?? []);
+    const response = (await caller.call(method, request as never)) as Response;
+    const lists = Object.values(response).filter((value) => Array.isArray(value)) as Response[][];
+    const errors = [response, ...lists.flat()].flatMap((each) => each.error?.name ?? []);
     if (errors.length > 0) return errors[0]!;
     return lists.length > 0 && lists.every((list) => list.length === 0) ? 'empty' : 'served';
   } catch (error) {
@@ -488,8 +488,8 @@ async function outcome(caller: TestCaller, { method, request }: Case): Promise<s
 /** Polls until the condition holds, for at most 10 s. */
 describe('RPC authorization', () => {
   it('is tested for every RPC', () => {
-    const told = [...Object.keys(cases), ...Object.keys(elsewhere)];
-    expect([...new Set(paths.map(shortName))].sort()).to.deep.equal(told.sort());
+    const reported = [...Object.keys(cases), ...Object.keys(elsewhere)];
+    expect([...new Set(paths.map(shortName))].sort()).to.deep.equal(reported.sort());
   });
 
   describe('on a running broker', () => {
@@ -507,15 +507,15 @@ describe('RPC authorization', () => {
         });
         if (coordinators[0]!.error !== null) return false;
         const offsets = ['orders', 'secrets'].map((name) => ({ topic: name, partition: 0, offset: 7 }));
-        const asked = { groupId: 'payers', generationId: -1, offsets };
-        const { error } = await secured.admin.call(groupService.CommitOffsets, asked);
+        const requested = { groupId: 'payers', generationId: -1, offsets };
+        const { error } = await secured.admin.call(groupService.CommitOffsets, requested);
         return error === null;
       });
       await until(async () => {
         const found = { transactionalIds: ['copy'] };
         await secured.admin.call(transactionService.FindTransactionCoordinators, found);
-        const asked = { transactionalId: 'copy', transactionTimeoutMs: 10_000 };
-        const { error } = await secured.admin.call(logService.InitProducerId, asked);
+        const requested = { transactionalId: 'copy', transactionTimeoutMs: 10_000 };
+        const { error } = await secured.admin.call(logService.InitProducerId, requested);
         return error === null;
       });
       ann = await secured.as('ann');
@@ -570,9 +570,9 @@ describe('RPC authorization', () => {
           .results[0]!;
       expect((await offsetsOf()).error?.name).to.equal(TOPIC);
       // The errors must not reveal the name.
-      const refused = `topic with ID ${topicId}`;
-      expect(results[0]!.error?.message).to.equal(`User:ann may not read ${refused}`);
-      expect((await offsetsOf()).error?.message).to.equal(`User:ann may not describe ${refused}`);
+      const rejected = `topic with ID ${topicId}`;
+      expect(results[0]!.error?.message).to.equal(`User:ann may not read ${rejected}`);
+      expect((await offsetsOf()).error?.message).to.equal(`User:ann may not describe ${rejected}`);
       await secured.allow(topic('describe', 'secrets'));
       const { results: named } = await ann.call(logService.Fetch, {
         partitions: [{ topicId, partition: 0, fetchOffset: 0 }],
@@ -623,24 +623,24 @@ describe('RPC authorization', () => {
       const all = () => ann.call(groupService.FetchOffsets, { groupId: 'payers', allPartitions: true });
       const remove = () => ann.call(groupService.DeleteOffsets, { groupId: 'payers', partitions });
       const refresh = () => ann.call(groupService.RefreshOffsets, { groupId: 'payers', partitions });
-      const told = (results: readonly { topic: string; error: { name: string } | null }[]): string[] =>
+      const notify = (results: readonly { topic: string; error: { name: string } | null }[]): string[] =>
         results.map(({ topic: name, error }) => `${name} ${error?.name ?? 'ok'}`);
 
       // Topic permissions alone do not give access to the group.
       await secured.allow(topic('all'), topic('all', 'secrets'));
-      for (const asked of [commit, fetched, all, remove, refresh]) {
-        expect((await asked()).error?.name).to.equal(GROUP);
+      for (const sendRequest of [commit, fetched, all, remove, refresh]) {
+        expect((await sendRequest()).error?.name).to.equal(GROUP);
       }
       await secured.admin.call(securityService.DeleteAcls, { filters: [{}] });
 
       await secured.allow(group('read'), group('delete'), topic('read'));
-      expect(told((await commit()).results)).to.deep.equal(['orders ok', `secrets ${TOPIC}`]);
-      expect(told((await refresh()).results)).to.deep.equal(['orders ok', `secrets ${TOPIC}`]);
+      expect(notify((await commit()).results)).to.deep.equal(['orders ok', `secrets ${TOPIC}`]);
+      expect(notify((await refresh()).results)).to.deep.equal(['orders ok', `secrets ${TOPIC}`]);
       expect((await fetched()).error?.name).to.equal(TOPIC);
       expect((await all()).offsets.map(({ topic: name, offset }) => `${name} ${offset}`)).to.deep.equal([
         'orders 8',
       ]);
-      const removed = told((await remove()).results);
+      const removed = notify((await remove()).results);
       expect(removed).to.deep.equal(['orders ok', `secrets ${TOPIC}`]);
       await secured.allow(topic('read', 'secrets'));
       expect((await fetched()).offsets.map(({ topic: name, offset }) => `${name} ${offset}`)).to.deep.equal([
@@ -659,11 +659,11 @@ describe('RPC authorization', () => {
           topics: starts.map(({ topic }) => ({ topic })),
         });
       await secured.allow(topic('all'), topic('all', 'secrets'));
-      for (const asked of [alter, remove]) expect((await asked()).error?.name).to.equal(GROUP);
+      for (const sendRequest of [alter, remove]) expect((await sendRequest()).error?.name).to.equal(GROUP);
       await secured.admin.call(securityService.DeleteAcls, { filters: [{}] });
       await secured.allow(group('read', share.groupId), group('delete', share.groupId), topic('read'));
-      for (const asked of [alter, remove]) {
-        const { error, results } = await asked();
+      for (const sendRequest of [alter, remove]) {
+        const { error, results } = await sendRequest();
         expect([error, ...results.map((each) => each.error?.name)]).to.deep.equal([null, undefined, TOPIC]);
       }
     });
@@ -671,30 +671,30 @@ describe('RPC authorization', () => {
     it('requires permission for the transactional ID, the group and the topics of a transaction', async () => {
       const ids = { transactionalId: 'copy', producerId: 9_999, producerEpoch: 0 };
       const offset = { ...partition, offset: 1 };
-      const asked = [
+      const requested = [
         () => ann.call(logService.InitProducerId, { transactionalId: 'copy', transactionTimeoutMs: 10_000 }),
         () => ann.call(transactionService.AddPartitionsToTxn, { ...ids, partitions: [partition] }),
         () => ann.call(transactionService.AddOffsetsToTxn, { ...ids, groupId: 'payers' }),
         () => ann.call(transactionService.TxnOffsetCommit, { ...ids, groupId: 'payers', offsets: [offset] }),
       ];
-      const told = async (): Promise<readonly (string | undefined)[]> => {
+      const notify = async (): Promise<readonly (string | undefined)[]> => {
         const names: (string | undefined)[] = [];
-        for (const ask of asked) {
-          const answer: {
+        for (const send of requested) {
+          const response: {
             error: { name: string } | null;
             results?: readonly { error: { name: string } | null }[];
-          } = await ask();
-          names.push((answer.error ?? answer.results?.[0]?.error)?.name);
+          } = await send();
+          names.push((response.error ?? response.results?.[0]?.error)?.name);
         }
         return names;
       };
       await secured.allow(topic('all'), group('all'));
-      expect(await told()).to.deep.equal(asked.map(() => TRANSACTIONAL_ID));
+      expect(await notify()).to.deep.equal(requested.map(() => TRANSACTIONAL_ID));
       await secured.admin.call(securityService.DeleteAcls, { filters: [{}] });
       await secured.allow(transactionalId('write'));
-      expect(await told()).to.deep.equal([undefined, TOPIC, GROUP, GROUP]);
+      expect(await notify()).to.deep.equal([undefined, TOPIC, GROUP, GROUP]);
       await secured.allow(group('read'));
-      expect((await told()).slice(2)).to.deep.equal(['INVALID_PRODUCER_ID_MAPPING', TOPIC]);
+      expect((await notify()).slice(2)).to.deep.equal(['INVALID_PRODUCER_ID_MAPPING', TOPIC]);
     });
 
     it('asks only clients that may write to a transactional ID about its prepared transaction', async () => {
@@ -708,40 +708,40 @@ describe('RPC authorization', () => {
       expect(kept.error?.name).to.equal('INVALID_TXN_STATE');
       // The producer has 1 ms to end the transaction.
       await new Promise((resolve) => setTimeout(resolve, 2));
-      const asked = async (caller: TestCaller): Promise<readonly object[]> =>
+      const sendRequest = async (caller: TestCaller): Promise<readonly object[]> =>
         (await caller.call(transactionService.PollPreparedTransactions, { transactionalIdPrefix: 'co' }))
           .transactions;
       await secured.allow(transactionalId('describe'));
-      expect(await asked(ann)).to.deep.equal([]);
+      expect(await sendRequest(ann)).to.deep.equal([]);
       await secured.allow(transactionalId('write'));
-      const [question] = await asked(ann);
+      const [question] = await sendRequest(ann);
       expect(question).to.include(prepared);
-      expect(await asked(secured.admin), 'not due again').to.deep.equal([]);
+      expect(await sendRequest(secured.admin), 'not due again').to.deep.equal([]);
       const ended = { ...prepared, commit: true, transactionVersion: 2 };
       expect((await ann.call(transactionService.EndTxn, ended)).error).to.equal(null);
     });
 
     it('requires a topic for the dead letters of a group that keeps them, and permission to write to it', async () => {
-      const told = async (value: string): Promise<string | undefined> => {
+      const notify = async (value: string): Promise<string | undefined> => {
         const resource = { type: 'CONFIG_RESOURCE_TYPE_GROUP', name: 'payers' } as const;
         const changes = [{ name: 'errors.deadletterqueue.topic.name', value }];
         const { results } = await ann.call(adminService.AlterConfigs, { resources: [{ resource, changes }] });
         return results[0]?.error?.name;
       };
       await secured.allow(group('alter-configs'));
-      expect(await told('orders')).to.equal(TOPIC);
+      expect(await notify('orders')).to.equal(TOPIC);
       await secured.allow(topic('write'));
-      expect(await told('orders')).to.equal(undefined);
-      expect(await told('')).to.equal(undefined);
+      expect(await notify('orders')).to.equal(undefined);
+      expect(await notify('')).to.equal(undefined);
       await secured.allow(topic('write', 'missing'));
-      expect(await told('missing')).to.equal('INVALID_CONFIG');
+      expect(await notify('missing')).to.equal('INVALID_CONFIG');
       const clean = async (value: string): Promise<void> => {
         const resource = { type: 'CONFIG_RESOURCE_TYPE_TOPIC', name: 'orders' } as const;
         const changes = [{ name: 'cleanup.policy', value }];
         await secured.admin.call(adminService.AlterConfigs, { resources: [{ resource, changes }] });
       };
       await clean('compact');
-      expect(await told('orders')).to.equal('INVALID_CONFIG');
+      expect(await notify('orders')).to.equal('INVALID_CONFIG');
       await clean('delete');
     });
 
@@ -774,26 +774,26 @@ describe('RPC authorization', () => {
     it('supports prefixed ACLs and hosts', async () => {
       await secured.broker.createTopic('app-1');
       const produce = { partitions: [{ topic: 'app-1', partition: 0, batches: batchOf(['x']) }] };
-      const told = async (): Promise<string | undefined> =>
+      const notify = async (): Promise<string | undefined> =>
         (await ann.call(logService.Produce, produce)).results[0]!.error?.name;
       await secured.allow({ ...topic('write', 'app-'), patternType: 'prefixed', host: '10.0.0.1' });
-      expect(await told()).to.equal(TOPIC);
+      expect(await notify()).to.equal(TOPIC);
       await secured.allow({ ...topic('write', 'app-'), patternType: 'prefixed', host: '127.0.0.1' });
-      expect(await told()).to.equal(undefined);
+      expect(await notify()).to.equal(undefined);
       await secured.allow({ ...topic('write', 'app-1'), principal: 'User:*', permission: 'deny' });
-      expect(await told()).to.equal(TOPIC);
+      expect(await notify()).to.equal(TOPIC);
     });
 
     it('requires write access to the transactional ID of a producer', async () => {
       await secured.broker.createTopic('orders');
       await secured.allow(topic('write'));
       const partitions = [{ topic: 'orders', partition: 0, batches: batchOf(['x']) }];
-      const told = async (transactionalId: string): Promise<string | undefined> =>
+      const notify = async (transactionalId: string): Promise<string | undefined> =>
         (await ann.call(logService.Produce, { partitions, transactionalId })).results[0]!.error?.name;
-      expect(await told('payments')).to.equal('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
+      expect(await notify('payments')).to.equal('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
       await secured.allow({ ...topic('write'), resourceType: 'transactional-id', resourceName: 'payments' });
-      expect(await told('payments')).to.equal(undefined);
-      expect(await told('refunds')).to.equal('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
+      expect(await notify('payments')).to.equal(undefined);
+      expect(await notify('refunds')).to.equal('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
     });
 
     it('re-evaluates permissions of a metadata watch on each change', async () => {
@@ -802,11 +802,11 @@ describe('RPC authorization', () => {
       const request = { topics: [{ name: 'orders' }] };
       const watch = ann.client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, request);
       watch.on('error', () => undefined);
-      const answers = watch[Symbol.asyncIterator]() as AsyncIterator<{
+      const responses = watch[Symbol.asyncIterator]() as AsyncIterator<{
         metadata: { topics: { error: { name: string } | null }[] };
       }>;
       const shown = async (): Promise<string> => {
-        const { value } = await answers.next();
+        const { value } = await responses.next();
         const { metadata } = value as { metadata: { topics: { error: { name: string } | null }[] } };
         return metadata.topics[0]!.error?.name ?? 'described';
       };
@@ -852,13 +852,13 @@ describe('RPC authorization', () => {
       await secured.broker.createTopic('orders');
       const { path, requestSerialize, responseDeserialize } = logService.ProduceStream;
       const produce = ann.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-      const answers = produce[Symbol.asyncIterator]() as AsyncIterator<{
+      const results = produce[Symbol.asyncIterator]() as AsyncIterator<{
         response: { results: { error: { name: string } | null }[] };
       }>;
       const send = async (correlationId: number): Promise<string | undefined> => {
         const partitions = [{ topic: 'orders', partition: 0, batches: batchOf(['y']) }];
         produce.write({ correlationId, request: { partitions } });
-        const { value } = await answers.next();
+        const { value } = await results.next();
         return (value as { response: { results: { error: { name: string } | null }[] } }).response.results[0]!
           .error?.name;
       };
@@ -905,14 +905,14 @@ describe('RPC authorization', () => {
         shareMethod.responseDeserialize,
       );
       const responses = share[Symbol.asyncIterator]();
-      const asked = async (): Promise<string | undefined> => {
+      const sendRequest = async (): Promise<string | undefined> => {
         share.write({ fetch: { groupId: 'payers', memberId: 'm' } });
         const { value } = (await responses.next()) as IteratorYieldResult<ShareStreamResponseOutput>;
         return value.fetch!.error?.name;
       };
-      expect(await asked()).to.equal(GROUP);
+      expect(await sendRequest()).to.equal(GROUP);
       await secured.allow(group('read'));
-      expect(await asked()).to.equal('GROUP_ID_NOT_FOUND');
+      expect(await sendRequest()).to.equal('GROUP_ID_NOT_FOUND');
       share.on('error', () => undefined);
       share.cancel();
     });

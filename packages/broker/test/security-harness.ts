@@ -34,10 +34,16 @@ export class TestCaller {
   call<I, O>(method: CallDefinition<I, O>, request: I): Promise<O> {
     const { path, requestSerialize, responseDeserialize } = method;
     return new Promise((resolve, reject) => {
-      this.client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, (error, answer) => {
-        if (error) reject(error);
-        else resolve(answer!);
-      });
+      this.client.makeUnaryRequest(
+        path,
+        requestSerialize,
+        responseDeserialize,
+        request,
+        (error, response) => {
+          if (error) reject(error);
+          else resolve(response!);
+        },
+      );
     });
   }
 }

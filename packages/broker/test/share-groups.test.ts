@@ -27,11 +27,11 @@ describe('share groups over gRPC', () => {
     for (;;) {
       const subscribedTopics = memberEpoch === 0 ? { names: ['orders'] } : null;
       const request = { ...member, memberEpoch, subscribedTopics };
-      const answer = await broker.call(groupService.ShareGroupHeartbeat, request);
-      if (answer.error?.retriable === true) continue;
-      expect(answer.error).to.equal(null);
-      ({ memberEpoch } = answer);
-      if ((answer.assignment?.partitions.length ?? 0) > 0) return;
+      const response = await broker.call(groupService.ShareGroupHeartbeat, request);
+      if (response.error?.retriable === true) continue;
+      expect(response.error).to.equal(null);
+      ({ memberEpoch } = response);
+      if ((response.assignment?.partitions.length ?? 0) > 0) return;
     }
   };
 
@@ -93,9 +93,9 @@ describe('share groups over gRPC', () => {
     const stream = broker.shareStream();
     stream.send({ correlationId: 1, fetch: waiting });
     stream.send({ correlationId: 2, acknowledge: { ...member, memberId: 'stranger' } });
-    const refused = await stream.next();
-    expect(refused).to.deep.include({ correlationId: 2, fetch: null });
-    expect(refused!.acknowledge!.error!.name).to.equal('UNKNOWN_MEMBER_ID');
+    const rejected = await stream.next();
+    expect(rejected).to.deep.include({ correlationId: 2, fetch: null });
+    expect(rejected!.acknowledge!.error!.name).to.equal('UNKNOWN_MEMBER_ID');
     await broker.produce({ topic: 'orders', batches: batchOf(['6']) });
     const delivered = await stream.next();
     expect(delivered).to.deep.include({ correlationId: 1, acknowledge: null });
@@ -143,8 +143,8 @@ describe('share groups over gRPC', () => {
     expect(await acknowledge('b', [one(0, 'UNSPECIFIED')])).to.equal('INVALID_REQUEST');
     const partitions = Array.from({ length: 100_001 }, () => ({ topic: 'o' }));
     for (const wrong of [{ maxRecords: -1 }, { maxBytes: -1 }, { maxWaitMs: -1 }, { partitions }]) {
-      const refused = await fetch('b', wrong).catch((error: unknown) => error);
-      expect(refused).to.include({ code: status.INVALID_ARGUMENT });
+      const rejected = await fetch('b', wrong).catch((error: unknown) => error);
+      expect(rejected).to.include({ code: status.INVALID_ARGUMENT });
     }
   });
   it('answer waiting requests of a stream before the broker stops', async () => {

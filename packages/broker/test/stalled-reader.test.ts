@@ -36,10 +36,10 @@ const requests = {
 
 describe('a stalled reader', () => {
   for (const name of ['FetchStream', 'Fetch'] as const) {
-    it(`of ${name} is disconnected when other clients need its memory`, () => story(name));
+    it(`of ${name} is disconnected when other clients need its memory`, () => scenario(name));
   }
 
-  async function story(name: keyof typeof requests): Promise<void> {
+  async function scenario(name: keyof typeof requests): Promise<void> {
     const clock = new HeldClock();
     const folder = temporaryFolder();
     const config = testConfig(folder, {
@@ -58,9 +58,9 @@ describe('a stalled reader', () => {
       request: I,
     ): Promise<O> =>
       new Promise((resolve, reject) => {
-        client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, (error, answer) => {
+        client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, (error, response) => {
           if (error) reject(error);
-          else resolve(answer!);
+          else resolve(response!);
         });
       });
     const inFlight = async (): Promise<number> => {
@@ -90,11 +90,11 @@ describe('a stalled reader', () => {
       if (name === 'Fetch') stream.end(message);
       else stream.write(message);
       while ((await inFlight()) < 1_000_000) await new Promise(setImmediate);
-      let answer: FetchResponseOutput | undefined;
+      let response: FetchResponseOutput | undefined;
       const fetching = call(logService.Fetch, { partitions: [{ topic: 't' }] }).then((each) => {
-        answer = each;
+        response = each;
       });
-      while (answer === undefined) {
+      while (response === undefined) {
         clock.expire();
         await new Promise(setImmediate);
       }

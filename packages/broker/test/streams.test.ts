@@ -30,9 +30,9 @@ describe('ProduceStream', () => {
     }
     stream.call.end?.();
     const offsets = new Map<number, number>();
-    for (let answer = await stream.next(); answer !== undefined; answer = await stream.next()) {
-      expect(answer.response?.results[0]?.error).to.equal(null);
-      offsets.set(answer.correlationId, answer.response!.results[0]!.baseOffset);
+    for (let response = await stream.next(); response !== undefined; response = await stream.next()) {
+      expect(response.response?.results[0]?.error).to.equal(null);
+      offsets.set(response.correlationId, response.response!.results[0]!.baseOffset);
     }
     expect(offsets.size).to.equal(COUNT);
     for (const [id, offset] of offsets) expect(offset).to.equal(id);
@@ -58,10 +58,10 @@ describe('ProduceStream', () => {
       stream.send({ correlationId, request: { partitions: [{ topic: 't', partition: 2, batches }] } });
     }
     stream.call.end?.();
-    const answers = [await stream.next(), await stream.next()].sort(
+    const responses = [await stream.next(), await stream.next()].sort(
       (a, b) => a!.correlationId - b!.correlationId,
     );
-    expect(answers.map((each) => each?.response?.results[0]?.error?.name)).to.deep.equal([
+    expect(responses.map((each) => each?.response?.results[0]?.error?.name)).to.deep.equal([
       'CORRUPT_MESSAGE',
       undefined,
     ]);
@@ -85,12 +85,12 @@ describe('ProduceStream', () => {
       });
     }
     stream.call.end?.();
-    let answered = 0;
-    for (let answer = await stream.next(); answer !== undefined; answer = await stream.next()) {
-      expect(answer.response?.results[0]?.error).to.equal(null);
-      answered += 1;
+    let responded = 0;
+    for (let response = await stream.next(); response !== undefined; response = await stream.next()) {
+      expect(response.response?.results[0]?.error).to.equal(null);
+      responded += 1;
     }
-    expect(answered).to.equal(COUNT);
+    expect(responded).to.equal(COUNT);
   });
 });
 

@@ -108,7 +108,7 @@ describe('the tokens of OAUTHBEARER clients', () => {
 
   it('does not start without usable keys', async () => {
     const missing = pathToFileURL(join(folder, 'missing.json')).href;
-    const refused = await open({ 'sasl.oauthbearer.jwks.endpoint.url': missing }).catch(String);
-    expect(refused).to.contain('OAUTHBEARER has no usable keys').and.to.contain('missing.json');
+    const rejected = await open({ 'sasl.oauthbearer.jwks.endpoint.url': missing }).catch(String);
+    expect(rejected).to.contain('OAUTHBEARER has no usable keys').and.to.contain('missing.json');
   });
 });

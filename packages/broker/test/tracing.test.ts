@@ -37,7 +37,7 @@ describe('broker tracing', () => {
         responseDeserialize,
         request,
         metadata,
-        (error, answer) => (error ? reject(error) : resolve(answer!)),
+        (error, response) => (error ? reject(error) : resolve(response!)),
       );
     });
   }
@@ -118,15 +118,15 @@ describe('broker tracing', () => {
 describe('follower tracing', () => {
   it('records a span per replicated response, and still updates the metrics', () => {
     const collector = new SpanCollector();
-    const told: unknown[] = [];
+    const reported: unknown[] = [];
     const observer = new Tracing(() => collector, new NodeClock()).beside({
       staged: () => undefined,
       isrChanged: () => undefined,
       damageFound: () => undefined,
-      followed: (...told1) => void told.push(told1),
+      followed: (...event) => void reported.push(event),
     });
     observer.followed('orders-0', 2 as never, 100, 5);
-    expect(told).to.deep.equal([['orders-0', 2, 100, 5]]);
+    expect(reported).to.deep.equal([['orders-0', 2, 100, 5]]);
     const [span] = collector.spans;
     expect(span).to.deep.include({ name: 'follow', parent: undefined });
     expect(span!.attributes).to.deep.equal({

@@ -66,11 +66,11 @@ describe('DescribeTraffic and DescribeLogDirs', () => {
   });
 
   it('reject a limit above 10,000', async () => {
-    const refused = await traffic({ limit: 10_001 }).then(
+    const rejected = await traffic({ limit: 10_001 }).then(
       () => 'accepted',
       (error: unknown) => String(error),
     );
-    expect(refused).to.include('limit is 10001; it must be 0 to 10000');
+    expect(rejected).to.include('limit is 10001; it must be 0 to 10000');
   });
 
   it('report the free space of the log directory', async () => {

@@ -3,7 +3,7 @@ import { Metadata, status } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { MetadataImage } from '@tidemark/controller';
 import { streams } from '@tidemark/api';
-import { streamCall } from '../src/grpc/grpc-stream.ts';
+import { streamCallHandler } from '../src/grpc/grpc-stream.ts';
 
 /** The parts of a call that the handler uses. */
 class WatchCall extends EventEmitter {
@@ -46,7 +46,7 @@ describe('WatchMetadata on a broker that loses contact with the controller', () 
       metrics: { rpc: () => ({ streams: 0 }) },
       metadata: { image: MetadataImage.empty(), leader: undefined, onImage: () => () => undefined },
     };
-    const watch = streamCall(context as never, streams.watchMetadata as never) as unknown as (
+    const watch = streamCallHandler(context as never, streams.watchMetadata as never) as unknown as (
       call: WatchCall,
     ) => void;
     const call = new WatchCall();

@@ -9,7 +9,7 @@ import {
   type ConfigKeys,
 } from '@tidemark/config';
 import type { ClientConfig, OperationContext } from '@tidemark/operations';
-import { answerTimeoutMs } from './broker-answers.ts';
+import { responseTimeoutMs } from './broker-responses.ts';
 import type { ClusterSettings, CommandContext } from './command-context.ts';
 import { usageFailure } from './exit.ts';
 
@@ -118,7 +118,7 @@ export function withOperations<T>(
       get signal() {
         return interruption.signal;
       },
-      brokerTimeoutMs: answerTimeoutMs(cluster),
+      brokerTimeoutMs: responseTimeoutMs(cluster),
       clientOptions: (defaults, required) => clientOptions(cluster, defaults, required),
     }),
   );

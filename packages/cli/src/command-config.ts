@@ -4,7 +4,7 @@ import { parseProperties } from '@tidemark/config';
 import { usageFailure } from './exit.ts';
 
 /** Kafka settings that have their own command-line option and are ignored in the file. */
-const SAID_ELSEWHERE: ReadonlySet<string> = new Set(['bootstrap.servers']);
+const SET_ELSEWHERE: ReadonlySet<string> = new Set(['bootstrap.servers']);
 
 export function commandConfig(file: string | undefined): Readonly<Record<string, string>> {
   if (file === undefined || file === '') return {};
@@ -17,7 +17,7 @@ export function commandConfig(file: string | undefined): Readonly<Record<string,
   }
   return Object.fromEntries(
     parseProperties(text)
-      .filter(({ name }) => !SAID_ELSEWHERE.has(name))
+      .filter(({ name }) => !SET_ELSEWHERE.has(name))
       .map(({ name, value }) => [name, value]),
   );
 }

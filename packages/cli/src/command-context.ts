@@ -4,7 +4,7 @@ import type { Readable, Writable } from 'node:stream';
 import type { OffsetSpec } from '@tidemark/operations';
 import { usageFailure } from './exit.ts';
 import type { Interruption } from './interruption.ts';
-import { assumedZone, parseOffsetSpec } from './offset-spec.ts';
+import { assumedTimeZoneNote, parseOffsetSpec } from './offset-spec.ts';
 import type { OutputFormat } from './output/report.ts';
 
 export interface CommandIo {
@@ -53,7 +53,7 @@ export interface CommandContext {
 }
 
 /** Runs a command. Returns the exit code, or undefined for 0. */
-export type CommandRun<Options> = (
+export type CommandHandler<Options> = (
   context: CommandContext,
   args: readonly string[],
   options: Options,
@@ -74,26 +74,26 @@ export function parseBrokers(text: string): readonly string[] {
 }
 
 /** Parses `name=value`. The value may be empty or contain more equals signs. */
-export function parseAssignment(text: string): readonly [name: string, value: string] {
+export function parseKeyValue(text: string): readonly [name: string, value: string] {
   const at = text.indexOf('=');
   if (at < 1) throw usageFailure(`"${text}" is not of the form name=value`);
   return [text.slice(0, at).trim(), text.slice(at + 1)];
 }
 
-export function parseAssignments(texts: readonly string[]): Readonly<Record<string, string>> {
-  return Object.fromEntries(texts.map(parseAssignment));
+export function parseKeyValues(texts: readonly string[]): Readonly<Record<string, string>> {
+  return Object.fromEntries(texts.map(parseKeyValue));
 }
 
 /** Parses a position from an option. If the time has no time zone, prints the assumed one to stderr. */
-export function readPosition({ io }: Pick<CommandContext, 'io'>, text: string): OffsetSpec {
+export function parsePositionOption({ io }: Pick<CommandContext, 'io'>, text: string): OffsetSpec {
   const spec = parseOffsetSpec(text, Date.now());
-  const note = assumedZone(text);
+  const note = assumedTimeZoneNote(text);
   if (note !== undefined) io.stderr.write(`${note}\n`);
   return spec;
 }
 
 /** Writes a chunk and waits for the reader if necessary. Returns false if the stream is closed. */
-export async function write(stream: Writable, chunk: string | Uint8Array): Promise<boolean> {
+export async function writeWithBackpressure(stream: Writable, chunk: string | Uint8Array): Promise<boolean> {
   if (stream.destroyed || stream.errored !== null) return false;
   if (!stream.write(chunk)) {
     await new Promise<void>((resolve) => {

@@ -2,7 +2,7 @@
 // `run-command-line.ts` prints both. `toCommandFailure` converts all other errors.
 import type { BrokersUnreachable } from '@tidemark/client';
 import { TidemarkError, type ErrorName } from '@tidemark/core';
-import { adviceFor, isOperationError } from './operation-hints.ts';
+import { operationErrorHint, isOperationError } from './operation-hints.ts';
 
 /** Scripts depend on these values, so they must not change. */
 export const exitCodes = { ok: 0, failure: 1, usage: 2, unhealthy: 3, notFound: 4 } as const;
@@ -97,7 +97,7 @@ function hintOf(error: TidemarkError): string | undefined {
 export function toCommandFailure(error: unknown): CommandFailure {
   if (error instanceof CommandFailure) return error;
   if (isOperationError(error)) {
-    const { exit, hint } = adviceFor(error.problem);
+    const { exit, hint } = operationErrorHint(error.problem);
     // A failed resend only adds to the message of its cause.
     const advice =
       error.problem.type === 'resend-failed'

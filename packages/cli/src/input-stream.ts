@@ -13,7 +13,10 @@ export function openInput(io: CommandIo, path: string | undefined): Readable {
 }
 
 /** Ends without an error when `stop` is aborted, even while waiting for input. */
-export async function* chunks(input: Readable, stop: AbortSignal): AsyncGenerator<Buffer, void, undefined> {
+export async function* readChunks(
+  input: Readable,
+  stop: AbortSignal,
+): AsyncGenerator<Buffer, void, undefined> {
   const end = (): void => void input.destroy();
   stop.addEventListener('abort', end, { once: true });
   try {

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // The entry point of the `tidemark` command: connects the command to the streams and signals of the process. To start quickly, each command loads its own
 // code only when it runs.
-import { write } from './command-context.ts';
+import { writeWithBackpressure } from './command-context.ts';
 import { exitCodes } from './exit.ts';
 import { tuneHeap } from './heap-settings.ts';
 import { Interruption } from './interruption.ts';
@@ -38,5 +38,5 @@ const exitCode = await runCommandLine(
   interruption,
 );
 // Wait until the output has been written, then exit even if connections or timers are still open.
-await write(process.stdout, '');
+await writeWithBackpressure(process.stdout, '');
 process.exit(exitCode);

@@ -19,7 +19,7 @@ function parseUnixTime(digits: string, text: string): number {
 
 /**
  * Parses a date (midnight) or a date and time. Without a time zone it is in UTC, so that scripts work the same everywhere (see
- * `assumedZone`).
+ * `assumedTimeZoneNote`).
  */
 function parseIsoTime(iso: string, text: string): number {
   const zoned = /^\d{4}-\d{2}-\d{2}T[\d:.]+$/.test(iso) ? `${iso}Z` : iso;
@@ -35,7 +35,7 @@ function parseCountOf(digits: string, text: string): number {
 }
 
 /** Returns a message if UTC was assumed for a time without a time zone, or undefined. */
-export function assumedZone(text: string): string | undefined {
+export function assumedTimeZoneNote(text: string): string | undefined {
   const match = /^@(\d{4}-\d{2}-\d{2}(?:T[\d:.]+)?)$/.exec(text);
   return match === null
     ? undefined

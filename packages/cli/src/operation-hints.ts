@@ -16,7 +16,7 @@ const failure = (hint?: string): Advice => ({ exit: 'failure', hint });
 const usage = (hint?: string): Advice => ({ exit: 'usage', hint });
 const notFound = (hint?: string): Advice => ({ exit: 'notFound', hint });
 
-export function adviceFor(problem: OperationProblem): Advice {
+export function operationErrorHint(problem: OperationProblem): Advice {
   switch (problem.type) {
     case 'invalid-input':
       return usage(problem.suggestion);

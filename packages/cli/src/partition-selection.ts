@@ -1,5 +1,5 @@
 // Parses partition selectors, record names and broker lists from the command line.
-import type { RecordName, TopicSelector } from '@tidemark/operations';
+import type { RecordAddress, TopicSelector } from '@tidemark/operations';
 import { usageFailure } from './exit.ts';
 
 /** Parses `TOPIC` or `TOPIC:PARTITION`. */
@@ -11,7 +11,7 @@ export function parseTopicSelector(text: string): TopicSelector {
 }
 
 /** Parses `TOPIC:PARTITION:OFFSET`, the name of one record. */
-export function parseRecordName(text: string, hint = 'e.g. orders:0:47'): RecordName {
+export function parseRecordAddress(text: string, hint = 'e.g. orders:0:47'): RecordAddress {
   const match = /^([a-zA-Z0-9._-]{1,249}):(\d{1,9}):(\d{1,15})$/.exec(text);
   if (match === null)
     throw usageFailure(`${JSON.stringify(text)} is not a record; use TOPIC:PARTITION:OFFSET`, hint);

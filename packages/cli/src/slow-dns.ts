@@ -8,7 +8,7 @@ const SLOW_LOOKUP_MS = 200;
 /** A request may need lookups for the first broker, for probes of all addresses, and for the controller. Node runs two at a time. */
 const LOOKUPS_IN_SEQUENCE = 5;
 
-export async function withDnsAllowance(context: CommandContext): Promise<CommandContext> {
+export async function extendTimeoutsForSlowDns(context: CommandContext): Promise<CommandContext> {
   const { cluster } = context;
   if (cluster.patient) return context;
   const host = cluster.brokers[0]!.replace(/^\[|\]?:\d+$/g, '');

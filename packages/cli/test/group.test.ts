@@ -5,13 +5,13 @@ import { TidemarkError } from '@tidemark/core';
 import {
   formatPartitions,
   groupRows,
-  groupSituation,
+  fetchGroupStatus,
   GroupWatch,
   topicLags,
-  type GroupSituation,
+  type GroupStatus,
 } from '@tidemark/operations';
-import { explainGroup, explanationView, groupView } from '../src/commands/group/group-view.ts';
-import { lineView, screenView } from '../src/commands/group/group-watch.ts';
+import { explainGroup, groupExplanationView, groupView } from '../src/commands/group/group-view.ts';
+import { groupWatchLines, groupWatchScreen } from '../src/commands/group/group-watch.ts';
 import { parseTopicSelector } from '../src/partition-selection.ts';
 
 const NOW = 1_700_000_000_000;
@@ -68,7 +68,7 @@ const ranges = new Map([
   ['orders:2', { startOffset: 0, endOffset: 7 }],
 ]);
 
-function situation(info: GroupInfo, committed: readonly CommittedOffset[]): GroupSituation {
+function situation(info: GroupInfo, committed: readonly CommittedOffset[]): GroupStatus {
   const partitions = groupRows(info, committed, ranges);
   const totalLag = partitions.reduce((sum, { lag }) => sum + Math.max(0, lag), 0);
   return { ...info, partitions, totalLag, blocked: [] };
@@ -117,7 +117,7 @@ describe('group describe', () => {
           Promise.resolve(targets.map(({ spec }) => ({ offset: spec === 'start' ? 0 : 10 }))),
       }) as unknown as Admin;
     const lagsOf = async (info: GroupInfo): Promise<readonly number[]> => {
-      const { totalLag } = await groupSituation(admin(info), 'billing');
+      const { totalLag } = await fetchGroupStatus(admin(info), 'billing');
       const listed = await topicLags(admin(info), ['billing']);
       return [totalLag, listed.reduce((sum, { lag }) => sum + lag, 0)];
     };
@@ -138,7 +138,7 @@ describe('group describe', () => {
       groupOffsets: () => Promise.resolve([]),
       shareGroupOffsets: () => Promise.resolve([{ topic: 'orders', partition: 0, startOffset: 4, lag: 7 }]),
     } as unknown as Admin;
-    const [head, partitions, table] = groupView(await groupSituation(admin, 'billing'), false, NOW);
+    const [head, partitions, table] = groupView(await fetchGroupStatus(admin, 'billing'), false, NOW);
     expect(head)
       .to.match(/^TYPE +share$/m)
       .and.to.match(/^EPOCH +3$/m)
@@ -150,7 +150,7 @@ describe('group describe', () => {
     expect(await topicLags(admin, ['billing'])).to.deep.equal([
       { groupId: 'billing', topic: 'orders', lag: 7 },
     ]);
-    expect(explainGroup(await groupSituation(admin, 'billing')).unread).to.deep.equal([]);
+    expect(explainGroup(await fetchGroupStatus(admin, 'billing')).unread).to.deep.equal([]);
   });
 
   it('shows a summary and a table of partitions', () => {
@@ -174,7 +174,7 @@ orders          1          -   25   20  two
       ['one (10.0.0.1)', 6],
     ]);
     expect(explanation.unread).to.deep.equal([{ topic: 'orders', partition: 2 }]);
-    const text = explanationView(explanation, NOW).join('\n');
+    const text = groupExplanationView(explanation, NOW).join('\n');
     expect(text).to.contain(
       '1m 00s ago, ended generation 2: three-1 left: the application has not polled for',
     );
@@ -217,7 +217,7 @@ orders          1          -   25   20  two
       'with isolation.level=read_committed, there are no more records',
     );
     for (const state of ['Stable', 'Empty']) {
-      const text = explanationView(explainGroup({ ...reading, state }), NOW).join('\n');
+      const text = groupExplanationView(explainGroup({ ...reading, state }), NOW).join('\n');
       expect(text).to.include(
         'Blocked for consumers with isolation.level=read_committed:\n  orders 0: 6 records',
       );
@@ -287,8 +287,8 @@ describe('group watch', () => {
     expect(watch.seen(twin, NOW).changes.map(({ text }) => text)).to.deep.equal([
       'rebalance: three-1 left: another',
     ]);
-    const anew = { ...before, rebalances: [{ ...first!, timestampMs: NOW + 5 }] };
-    expect(watch.seen(anew, NOW).changes).to.have.length(1);
+    const recreated = { ...before, rebalances: [{ ...first!, timestampMs: NOW + 5 }] };
+    expect(watch.seen(recreated, NOW).changes).to.have.length(1);
   });
 
   it('shows read and write rates in one line', () => {
@@ -299,9 +299,9 @@ describe('group watch', () => {
       committedOffset: row.committedOffset + 100,
       endOffset: row.endOffset + 30,
     }));
-    const look = watch.seen({ ...before, partitions: rows }, NOW + 2000);
-    expect(look.rates).to.deep.equal({ readPerSecond: 150, writtenPerSecond: 45 });
-    expect(lineView(look)).to.equal(
+    const observation = watch.seen({ ...before, partitions: rows }, NOW + 2000);
+    expect(observation.rates).to.deep.equal({ readPerSecond: 150, writtenPerSecond: 45 });
+    expect(groupWatchLines(observation)).to.equal(
       '22:13:22  billing  Stable  generation 3  2 members  lag 16  reads 150/s, written 45/s\n',
     );
   });
@@ -312,7 +312,7 @@ describe('group watch', () => {
     expect(watch.unanswered(error, NOW), 'nothing to show yet').to.equal(undefined);
     watch.seen(before, NOW);
     const texts = [watch.unanswered(error, NOW), watch.unanswered(error, NOW), watch.seen(before, NOW)].map(
-      (look) => look!.changes.map(({ type }) => type),
+      (observation) => observation!.changes.map(({ type }) => type),
     );
     expect(texts).to.deep.equal([['no-answer'], [], ['answers-again']]);
   });
@@ -325,8 +325,8 @@ describe('group watch', () => {
       lag: partition,
     }));
     watch.seen(before, NOW);
-    const look = watch.seen({ ...situation(twoLeft, []), partitions }, NOW + 2000);
-    const text = screenView(look, watch.remembered, false, 40);
+    const observation = watch.seen({ ...situation(twoLeft, []), partitions }, NOW + 2000);
+    const text = groupWatchScreen(observation, watch.remembered, false, 40);
     expect(text.split('\n').length).to.be.at.most(40);
     expect(text).to.match(/^orders +39 +4 +10 +39 +one$/m);
     expect(text).to.match(/^\d+ more with an equal or smaller lag$/m);

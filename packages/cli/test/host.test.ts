@@ -1,11 +1,11 @@
 // Tests what `host.brokers` derives from one configuration, and how it merges the metrics of its brokers.
 import { expect } from 'chai';
 import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/config';
-import { brokerCount, hostBrokers, type Machine } from '../src/host/host-layout.ts';
-import { mergedMetrics } from '../src/host/merged-metrics.ts';
+import { brokerCount, hostBrokers, type MachineInfo } from '../src/host/host-layout.ts';
+import { mergeMetrics } from '../src/host/merged-metrics.ts';
 
 const GIB = 1024 ** 3;
-const machine: Machine = { cores: 4, memoryBytes: 16 * GIB, hostName: 'here', entries: [] };
+const machine: MachineInfo = { cores: 4, memoryBytes: 16 * GIB, hostName: 'here', entries: [] };
 
 function configOf(lines: readonly string[], flags = {}): BrokerConfig {
   const resolved = resolveConfig(brokerConfigs, { file: lines.join('\n'), flags });
@@ -66,7 +66,7 @@ describe('the brokers of a host', () => {
   });
 
   it('follow the cores and the memory, but never become fewer than have data', () => {
-    const count = (parts: Partial<Machine>) =>
+    const count = (parts: Partial<MachineInfo>) =>
       brokerCount(configOf(['host.brokers=0']), { ...machine, ...parts });
     expect(count({})).to.equal(4);
     expect(count({ memoryBytes: 2.5 * GIB })).to.equal(2);
@@ -88,7 +88,7 @@ describe('the metrics of a host', () => {
   it('have one header for each family, and the node ID in each sample', () => {
     const page = (id: number) =>
       `# HELP a A.\n# TYPE a gauge\na 1\n\n# TYPE b histogram\nb_bucket{le="1"} 2\nb_sum{} 3\n# TYPE c gauge\nc{v="x",node_id="${id}"} 1\n`;
-    expect(mergedMetrics(new Map([1, 2].map((id) => [id, page(id)]))).split('\n')).to.deep.equal([
+    expect(mergeMetrics(new Map([1, 2].map((id) => [id, page(id)]))).split('\n')).to.deep.equal([
       '# HELP a A.',
       '# TYPE a gauge',
       'a{node_id="1"} 1',

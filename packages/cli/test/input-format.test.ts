@@ -21,14 +21,14 @@ const text = (bytes: Uint8Array | null): string | null =>
 const pairs = (records: readonly ParsedRecord[]) => records.map(({ key, value }) => [text(key), text(value)]);
 
 /** Splits the bytes into pieces of the given sizes. */
-function inPieces(bytes: Buffer, sizes: readonly number[]): Buffer[] {
-  const pieces: Buffer[] = [];
+function inChunks(bytes: Buffer, sizes: readonly number[]): Buffer[] {
+  const chunks: Buffer[] = [];
   let at = 0;
   for (const size of sizes) {
-    pieces.push(bytes.subarray(at, at + size));
+    chunks.push(bytes.subarray(at, at + size));
     at += size;
   }
-  return [...pieces, bytes.subarray(at)];
+  return [...chunks, bytes.subarray(at)];
 }
 
 describe('input format', () => {
@@ -132,7 +132,7 @@ describe('input format', () => {
               return String(error);
             }
           };
-          expect(attempt(inPieces(bytes, sizes))).to.deep.equal(attempt([bytes]));
+          expect(attempt(inChunks(bytes, sizes))).to.deep.equal(attempt([bytes]));
         },
       ),
       { numRuns: 2_000 },

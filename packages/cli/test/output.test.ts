@@ -189,12 +189,12 @@ describe('progress output', () => {
     const silent = sink(false);
     new ProgressLine(silent, { forced: false, nowMs: 0 }).update('x', 1, 1, 10_000);
     expect(silent.written).to.deep.equal([]);
-    const asked = sink(false);
-    const line = new ProgressLine(asked, { forced: true, nowMs: 0 });
+    const requested = sink(false);
+    const line = new ProgressLine(requested, { forced: true, nowMs: 0 });
     line.update('read', 1, 1, 500);
     line.update('read', 10, 1, 2_000);
     line.clear();
-    expect(asked.written).to.deep.equal(['read 10 records, 1 B, 5/s\n']);
+    expect(requested.written).to.deep.equal(['read 10 records, 1 B, 5/s\n']);
   });
 });
 

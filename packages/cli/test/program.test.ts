@@ -22,7 +22,7 @@ async function run(...args: readonly string[]): Promise<Outcome> {
   const program = makeProgram({
     io: { stdin, stdout, stderr, environment: {} },
     interruption: new Interruption(),
-    setExitCode: (answered) => (code = answered),
+    setExitCode: (responded) => (code = responded),
   });
   try {
     await program.parseAsync(['node', 'tidemark', ...args]);

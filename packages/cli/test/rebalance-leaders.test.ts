@@ -6,7 +6,7 @@ import { TidemarkError } from '@tidemark/core';
 import { balanceLeaderPlan, leaderChanges } from '@tidemark/operations';
 import type { CommandContext } from '../src/command-context.ts';
 import { rebalanceLeaders } from '../src/commands/partition/rebalance-leaders.ts';
-import type { RunOptions } from '../src/commands/partition/run-moves.ts';
+import type { RunMovesOptions } from '../src/commands/partition/run-moves.ts';
 import { Interruption } from '../src/interruption.ts';
 
 class Text extends Writable {
@@ -18,7 +18,7 @@ class Text extends Writable {
   }
 }
 
-interface Place {
+interface PartitionRef {
   replicas: readonly number[];
   leaderId: number;
 }
@@ -26,8 +26,8 @@ interface Place {
 /** Topic `orders` on brokers 1 to 3. Elections follow the order of the replicas. */
 class FakeAdmin {
   readonly calls: string[] = [];
-  readonly places: readonly Place[];
-  refusal: TidemarkError | undefined;
+  readonly places: readonly PartitionRef[];
+  rejection: TidemarkError | undefined;
   refusals = Infinity;
 
   constructor(...places: readonly (readonly [leaderId: number, ...replicas: number[]])[]) {
@@ -59,7 +59,7 @@ class FakeAdmin {
 
   electLeaders(_: 'preferred', partitions: readonly { readonly partition: number }[]): Promise<unknown> {
     this.calls.push(`elect ${partitions.map(({ partition }) => partition).join()}`);
-    const error = this.refusals-- > 0 ? this.refusal : undefined;
+    const error = this.refusals-- > 0 ? this.rejection : undefined;
     if (error === undefined) {
       for (const { partition } of partitions)
         this.places[partition]!.leaderId = this.places[partition]!.replicas[0]!;
@@ -68,7 +68,7 @@ class FakeAdmin {
   }
 }
 
-function start(admin: FakeAdmin, options: RunOptions) {
+function start(admin: FakeAdmin, options: RunMovesOptions) {
   const [stdout, stderr] = [new Text(), new Text()];
   const context: CommandContext = {
     io: { stdin: Readable.from([]), stdout, stderr, environment: {} },
@@ -114,7 +114,7 @@ describe('cluster rebalance --by leaders', () => {
 
   it('retries the election of a replica that is not in sync yet', async () => {
     const admin = new FakeAdmin([3, 1, 3]);
-    admin.refusal = new TidemarkError('PREFERRED_LEADER_NOT_AVAILABLE');
+    admin.rejection = new TidemarkError('PREFERRED_LEADER_NOT_AVAILABLE');
     admin.refusals = 1;
     expect(await start(admin, { yes: true }).done).to.equal(true);
     expect(admin.calls).to.deep.equal(['elect 0', 'elect 0']);
@@ -123,7 +123,7 @@ describe('cluster rebalance --by leaders', () => {
 
   it('reports rejected elections', async () => {
     const admin = new FakeAdmin([3, 1, 3]);
-    admin.refusal = new TidemarkError('NOT_CONTROLLER', 'no controller');
+    admin.rejection = new TidemarkError('NOT_CONTROLLER', 'no controller');
     const { stderr, done } = start(admin, { yes: true });
     expect(await done).to.equal(false);
     expect(stderr.text).to.match(/1 of 1 leaders did not change, e\.g\. orders:0: .*no controller/);

@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { expect } from 'chai';
 import { TidemarkError } from '@tidemark/core';
 import { restartRows } from '@tidemark/operations';
-import { waitForRestart, type CheckNodes } from '../src/commands/cluster/restart-check.ts';
+import { waitForRestart, type RestartCheck } from '../src/commands/cluster/restart-check.ts';
 import { Interruption } from '../src/interruption.ts';
 
 const voter = (nodeId: number, lastContactMs = 100) =>
@@ -28,7 +28,7 @@ const single = { ...partition([1]), replicaIds: [1], minInsyncReplicas: 1 };
 const quorum = { leaderId: 1, voters: [1, 2, 3].map((id) => voter(id)) };
 
 describe('waiting for a restart', () => {
-  async function wait(check: CheckNodes, timeoutMs?: number) {
+  async function wait(check: RestartCheck, timeoutMs?: number) {
     const stderr = new PassThrough({ encoding: 'utf8' });
     const context = {
       cluster: { brokers: [], clientConfig: {}, patient: timeoutMs !== undefined, timeoutMs: timeoutMs ?? 1 },

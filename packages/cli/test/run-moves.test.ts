@@ -5,7 +5,7 @@ import type { Admin, ConfigAlteration, PartitionMove, TopicDescription } from '@
 import { TidemarkError } from '@tidemark/core';
 import { beginReassignment, type SizedPartition } from '@tidemark/operations';
 import type { CommandContext } from '../src/command-context.ts';
-import { runMoves, type RunOptions } from '../src/commands/partition/run-moves.ts';
+import { runMoves, type RunMovesOptions } from '../src/commands/partition/run-moves.ts';
 import { Interruption } from '../src/interruption.ts';
 
 class Text extends Writable {
@@ -95,7 +95,7 @@ describe('partition moves', () => {
       progress: false,
       interruption: new Interruption(),
     };
-    const options = { yes, throttle: 1000, ...given } as RunOptions;
+    const options = { yes, throttle: 1000, ...given } as RunMovesOptions;
     return { stderr, done: runMoves(context, admin as unknown as Admin, [place], plan, options, prepare) };
   }
 
@@ -122,10 +122,10 @@ describe('partition moves', () => {
     const plan = [{ topic: 'orders', partition: 0, replicas: [1, 3] }];
     const begin = (admin: FakeAdmin) =>
       beginReassignment(admin as unknown as Admin, plan, { throttle: 1000 });
-    const refusing = new FakeAdmin(() => new TidemarkError('BROKER_ID_NOT_REGISTERED'));
-    const { outcomes, throttle } = await begin(refusing);
+    const rejecting = new FakeAdmin(() => new TidemarkError('BROKER_ID_NOT_REGISTERED'));
+    const { outcomes, throttle } = await begin(rejecting);
     expect([outcomes[0]!.error?.error, throttle]).to.deep.equal(['BROKER_ID_NOT_REGISTERED', '']);
-    expect(refusing.configs).to.have.property('size', 0);
+    expect(rejecting.configs).to.have.property('size', 0);
     const accepting = new FakeAdmin((replicas) => replicas);
     expect((await begin(accepting)).throttle).to.include('throttled to 1000 bytes/s');
     expect(accepting.configs.get('3/follower.replication.throttled.rate')).to.equal('1000');

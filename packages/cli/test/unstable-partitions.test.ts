@@ -3,7 +3,10 @@ import { expect } from 'chai';
 import type { Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import { unstablePartitions, type OpenTransaction, type UnstablePartition } from '@tidemark/operations';
-import { transactionSteps, waitTexts } from '../src/commands/transaction/unstable-view.ts';
+import {
+  suggestTransactionFixes,
+  describeBlockingTransactions,
+} from '../src/commands/transaction/blocking-transactions-view.ts';
 
 const NOW = 1_700_000_000_000;
 
@@ -17,7 +20,7 @@ const producer = (producerId: number, transactionStartOffset: number) => ({
 });
 
 /** A cluster in which partition 0 is stable up to offset 10 and partition 1 up to its end. */
-const admin = (answers: Partial<Admin> = {}): Admin =>
+const admin = (responses: Partial<Admin> = {}): Admin =>
   ({
     listOffsets: (targets: readonly object[], { isolationLevel = '' } = {}) =>
       Promise.resolve(
@@ -34,7 +37,7 @@ const admin = (answers: Partial<Admin> = {}): Admin =>
       Promise.resolve({ transactions: [{ transactionalId: 'copy-1', producerId: 4 }], incomplete: [] }),
     describeTransaction: (transactionalId: string) =>
       Promise.resolve({ transactionalId, producerId: 4, state: 'Ongoing', startTimestampMs: NOW - 300_000 }),
-    ...answers,
+    ...responses,
   }) as unknown as Admin;
 
 const ends = [0, 1].map((partition) => ({ topic: 'orders', partition, highWatermark: 25 }));
@@ -72,7 +75,9 @@ describe('partitions with an open transaction', () => {
   });
 
   it('are described once for each transaction', () => {
-    expect(waitTexts([unstable(0, copy1), unstable(1, copy1), unstable(2, undefined)], NOW)).to.deep.equal([
+    expect(
+      describeBlockingTransactions([unstable(0, copy1), unstable(1, copy1), unstable(2, undefined)], NOW),
+    ).to.deep.equal([
       'orders 0-1: 30 records are waiting behind the last stable offsets, because the transaction of copy-1 (producer ID 4) has been open since 2023-11-14T22:08:20.000Z (5m 00s)',
       'orders 2: 15 records are waiting behind the last stable offset (10), because a transaction is open',
     ]);
@@ -80,7 +85,7 @@ describe('partitions with an open transaction', () => {
 
   it('lead to commands for this transaction, depending on its state', () => {
     const commands = (transaction: OpenTransaction): readonly string[] =>
-      transactionSteps([unstable(0, transaction)]).map(({ command }) => command);
+      suggestTransactionFixes([unstable(0, transaction)]).map(({ command }) => command);
     const [describe, abort] = ['tidemark transaction describe copy-1', 'tidemark transaction abort copy-1'];
     expect(commands(copy1)).to.deep.equal([describe, abort]);
     expect(commands({ ...copy1, state: 'Prepared' })).to.deep.equal([describe, abort]);

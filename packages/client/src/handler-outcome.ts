@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
 
 /** The message of an error, otherwise the value as text. Never throws. */
-export function thrownText(thrown: unknown): string {
+export function errorMessageOf(thrown: unknown): string {
   try {
     const value: unknown = thrown instanceof Error ? thrown.message : thrown;
     return typeof value === 'string' ? value : inspect(value, { breakLength: Infinity });
@@ -14,18 +14,18 @@ export function thrownText(thrown: unknown): string {
 
 const MAX_CAUSES = 5;
 
-/** `thrownText` with the causes that it does not mention. Node's network errors say little or nothing without them. Never throws. */
-export function failureText(thrown: unknown): string {
-  let text = thrownText(thrown);
+/** `errorMessageOf` with the causes that it does not mention. Node's network errors say little or nothing without them. Never throws. */
+export function errorMessageWithCauses(thrown: unknown): string {
+  let text = errorMessageOf(thrown);
   try {
     const causes = causesOf(thrown);
     for (let at = 0; at < Math.min(causes.length, MAX_CAUSES); at++) {
       const cause = causes[at];
-      const part = cause instanceof TidemarkError ? cause.detail : thrownText(cause);
+      const part = cause instanceof TidemarkError ? cause.detail : errorMessageOf(cause);
       if (!text.includes(part)) text += text === '' ? part : `: ${part}`;
       causes.push(...causesOf(cause));
     }
-    return text === '' && thrown instanceof Error ? thrownText(thrown.name) : text;
+    return text === '' && thrown instanceof Error ? errorMessageOf(thrown.name) : text;
   } catch {
     return text;
   }

@@ -66,7 +66,7 @@ export type { ProducerInterceptor } from './producer/interceptors.ts';
 export type { ProducerMetrics } from './producer/producer-metrics.ts';
 
 export { Consumer } from './consumer/consumer.ts';
-export type { PollOptions } from './consumer/application-reads.ts';
+export type { PollOptions } from './consumer/consumer-poller.ts';
 export type {
   Assignment,
   ConsumerCloseOptions,
@@ -81,7 +81,7 @@ export type { GroupEvent, GroupEventListener } from './group/group-events.ts';
 export { CommitFailed } from './group/offset-commits.ts';
 export type { CommitOptions, OffsetToCommit } from './group/offset-commits.ts';
 export type { RebalanceListener } from './group/rebalance-listener.ts';
-export type { AssignAllOptions, AssignmentChange } from './consumer/whole-topics.ts';
+export type { AssignAllOptions, AssignmentChange } from './consumer/all-partitions-assigner.ts';
 export { LogTruncationError } from './fetch/log-truncation.ts';
 export type { UnreadDeletion } from './fetch/deleted-records.ts';
 export type { LogTruncation, ResumedTruncation } from './fetch/log-truncation.ts';
@@ -98,7 +98,7 @@ export { exchangeOf } from './request/request-headers.ts';
 export type { ReplyAddress } from './request/request-headers.ts';
 export { Requester } from './request/requester.ts';
 export type { RequesterOptions, RequestOptions } from './request/requester.ts';
-export type { ReplyOptions } from './request/replies.ts';
+export type { ReplyOptions } from './request/reply-sender.ts';
 
 export { Admin } from './admin/admin.ts';
 export type { AdminOptions, ChangeOptions } from './admin/admin.ts';
@@ -106,7 +106,7 @@ export type * from './admin/schedules.ts';
 export type { CancelJobOutcome, JobIdCalls, LocatedJob } from './admin/job-ids.ts';
 export type * from './admin/security.ts';
 export type * from './admin/admin-types.ts';
-export type * from './admin/load-types.ts';
+export type * from './admin/usage-types.ts';
 export type {
   GroupInfo,
   GroupList,

@@ -179,13 +179,13 @@ export interface FieldCodec<T> extends DescribedCodec {
 export type FieldCodecs = Readonly<Record<string, DescribedCodec & Pick<FieldCodec<unknown>, 'read'>>>;
 
 /** The type of a codec's values. */
-export type TypeOf<C extends Pick<FieldCodec<unknown>, 'read'>> = ReturnType<C['read']>;
+export type CodecValue<C extends Pick<FieldCodec<unknown>, 'read'>> = ReturnType<C['read']>;
 
 /** The object type of fields. Fields that may be undefined are optional. */
 export type FieldsOf<F extends FieldCodecs> = {
-  readonly [K in keyof F as undefined extends TypeOf<F[K]> ? never : K]: TypeOf<F[K]>;
+  readonly [K in keyof F as undefined extends CodecValue<F[K]> ? never : K]: CodecValue<F[K]>;
 } & {
-  readonly [K in keyof F as undefined extends TypeOf<F[K]> ? K : never]?: TypeOf<F[K]>;
+  readonly [K in keyof F as undefined extends CodecValue<F[K]> ? K : never]?: CodecValue<F[K]>;
 };
 
 /** An integer from `minimum` (0 or -1) to `maximum`. The type parameter is the branded type of the result. */
@@ -269,7 +269,7 @@ export function optional<T>(codec: FieldCodec<T>): FieldCodec<T | undefined> {
  * An optional field that a later version has appended to a message. Earlier versions do not write it, and do not read this far. Only other
  * trailing fields can follow, and these must be undefined if this one is.
  */
-export function trailing<T>(codec: FieldCodec<T>): FieldCodec<T | undefined> {
+export function trailingOptional<T>(codec: FieldCodec<T>): FieldCodec<T | undefined> {
   return {
     write: (writer, value) => {
       if (value !== undefined) codec.write(writer, value);

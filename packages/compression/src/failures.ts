@@ -4,14 +4,14 @@ import { failure, type Failure } from '@tidemark/core';
 
 type Algorithm = 'gzip' | 'snappy' | 'lz4' | 'zstd';
 
-export function tooLarge(algorithm: Algorithm, maxBytes: number): Failure {
+export function tooLargeFailure(algorithm: Algorithm, maxBytes: number): Failure {
   return failure(
     'MESSAGE_TOO_LARGE',
     `The ${algorithm} data decompresses to more than the limit of ${maxBytes} bytes. Send smaller batches.`,
   );
 }
 
-export function corrupt(algorithm: Algorithm, cause: string): Failure {
+export function corruptDataFailure(algorithm: Algorithm, cause: string): Failure {
   return failure(
     'CORRUPT_MESSAGE',
     `The ${algorithm} data is corrupt: ${cause.replace(/\.$/, '')}. Send the batch again.`,
@@ -19,6 +19,6 @@ export function corrupt(algorithm: Algorithm, cause: string): Failure {
 }
 
 /** The error message of any thrown value. */
-export function causeOf(thrown: unknown): string {
+export function errorMessageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }

@@ -4,7 +4,7 @@
 import { failure } from '@tidemark/core';
 import type { CompressionCodec, Inflated } from '@tidemark/record';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { corrupt, tooLarge } from './failures.ts';
+import { corruptDataFailure, tooLargeFailure } from './failures.ts';
 
 export function gzipCodec(): CompressionCodec {
   return {
@@ -13,12 +13,12 @@ export function gzipCodec(): CompressionCodec {
       try {
         // zlib requires a limit of at least 1, so a limit of 0 is checked below.
         const inflated = gunzipSync(bytes, { maxOutputLength: Math.max(1, maxBytes) });
-        return inflated.length > maxBytes ? tooLarge('gzip', maxBytes) : { ok: true, bytes: inflated };
+        return inflated.length > maxBytes ? tooLargeFailure('gzip', maxBytes) : { ok: true, bytes: inflated };
       } catch (error) {
         const { code, message } = error as NodeJS.ErrnoException;
-        if (code === 'ERR_BUFFER_TOO_LARGE') return tooLarge('gzip', maxBytes);
+        if (code === 'ERR_BUFFER_TOO_LARGE') return tooLargeFailure('gzip', maxBytes);
         if (code === 'Z_MEM_ERROR') return failure('UNKNOWN_SERVER_ERROR', `gzip: ${message}`);
-        return corrupt('gzip', message);
+        return corruptDataFailure('gzip', message);
       }
     },
   };

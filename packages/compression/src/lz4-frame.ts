@@ -2,8 +2,8 @@
 // each block. Stops as soon as the size exceeds the limit, so that a compression bomb costs no memory and little time. Format:
 // lz4_Frame_format.md and lz4_Block_format.md of the LZ4 project, 1.6.
 
-export const MAGIC = 0x184d2204;
-export const STORED_BIT = 0x80000000;
+export const LZ4_MAGIC = 0x184d2204;
+export const UNCOMPRESSED_BLOCK_BIT = 0x80000000;
 const MIN_MATCH = 4;
 
 export type FrameSize =
@@ -15,7 +15,8 @@ const broken = (cause: string): FrameSize => ({ kind: 'broken', cause });
 
 /** `bytes` must contain exactly one frame. */
 export function lz4FrameSize(bytes: Uint8Array, maxBytes: number): FrameSize {
-  if (bytes.length < 7 || uint32(bytes, 0) !== MAGIC) return broken('it does not begin with an LZ4 frame');
+  if (bytes.length < 7 || uint32(bytes, 0) !== LZ4_MAGIC)
+    return broken('it does not begin with an LZ4 frame');
   const flags = bytes[4]!;
   if (flags >> 6 !== 1 || (flags & 0x02) !== 0)
     return broken(`frame flags 0x${flags.toString(16)} are unknown`);
@@ -43,10 +44,10 @@ export function lz4FrameSize(bytes: Uint8Array, maxBytes: number): FrameSize {
     const header = uint32(bytes, at);
     at += 4;
     if (header === 0) break;
-    const length = header % STORED_BIT;
+    const length = header % UNCOMPRESSED_BLOCK_BIT;
     if (length > maxBlockBytes || length > bytes.length - at)
       return broken('a block is larger than its maximum');
-    const size = header >= STORED_BIT ? length : blockSize(bytes, at, at + length, maxBlockBytes);
+    const size = header >= UNCOMPRESSED_BLOCK_BIT ? length : blockSize(bytes, at, at + length, maxBlockBytes);
     if (size < 0 || size > maxBlockBytes) return broken('a block has an invalid decompressed size');
     total += size;
     if (total > maxBytes) return { kind: 'too large' };

@@ -5,7 +5,7 @@
 import { decodeXerial, encodeXerial, type CompressionCodec, type SnappyBlockCodec } from '@tidemark/record';
 import { createRequire } from 'node:module';
 import type * as Snappy from 'snappy';
-import { causeOf, corrupt } from './failures.ts';
+import { errorMessageOf, corruptDataFailure } from './failures.ts';
 
 export function snappyCodec(): CompressionCodec {
   let loaded: SnappyBlockCodec | undefined;
@@ -24,7 +24,7 @@ function loadBlockCodec(): SnappyBlockCodec {
       try {
         return { ok: true, bytes: uncompressSync(bytes) as Uint8Array };
       } catch (error) {
-        return corrupt('snappy', causeOf(error));
+        return corruptDataFailure('snappy', errorMessageOf(error));
       }
     },
   };

@@ -26,7 +26,7 @@ export interface ZstdFrames {
   readonly widestWindowBytes: number;
 }
 
-export type ZstdMeasure = ZstdFrames | { readonly kind: 'broken'; readonly cause: string };
+export type ZstdFrameSizes = ZstdFrames | { readonly kind: 'broken'; readonly cause: string };
 
 interface FrameHeader {
   /** The position after the header. */
@@ -39,10 +39,10 @@ interface FrameHeader {
   readonly hasChecksum: boolean;
 }
 
-const broken = (cause: string): ZstdMeasure => ({ kind: 'broken', cause });
+const broken = (cause: string): ZstdFrameSizes => ({ kind: 'broken', cause });
 
 /** `bytes` must consist of one or more complete frames. */
-export function measureZstd(bytes: Uint8Array, allowedWindowBytes: number): ZstdMeasure {
+export function measureZstd(bytes: Uint8Array, allowedWindowBytes: number): ZstdFrameSizes {
   const wideWindowsAt: number[] = [];
   const bounds: number[] = [];
   let maxBytes = 0;

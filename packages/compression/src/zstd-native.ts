@@ -3,7 +3,7 @@
 
 import type { Inflated } from '@tidemark/record';
 import * as zlib from 'node:zlib';
-import { causeOf, corrupt, tooLarge } from './failures.ts';
+import { errorMessageOf, corruptDataFailure, tooLargeFailure } from './failures.ts';
 import type { BoundedZstd } from './zstd-wasm.ts';
 
 interface ZstdFunctions {
@@ -32,7 +32,9 @@ export function loadZstdNative(): BoundedZstd | undefined {
         }
       } catch (error) {
         const isTooMuch = (error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE';
-        return isTooMuch ? tooMuch(capacityBytes, maxBytes) : corrupt('zstd', causeOf(error));
+        return isTooMuch
+          ? tooMuch(capacityBytes, maxBytes)
+          : corruptDataFailure('zstd', errorMessageOf(error));
       }
       return { ok: true, bytes: parts.length === 1 ? parts[0]! : Buffer.concat(parts) };
     },
@@ -41,6 +43,6 @@ export function loadZstdNative(): BoundedZstd | undefined {
 
 /** If the capacity is below the limit, it is the maximum size according to the frames. Exceeding it means that the frames are invalid. */
 function tooMuch(capacityBytes: number, maxBytes: number): Inflated {
-  if (capacityBytes >= maxBytes) return tooLarge('zstd', maxBytes);
-  return corrupt('zstd', 'it decompresses to more than its frames declare');
+  if (capacityBytes >= maxBytes) return tooLargeFailure('zstd', maxBytes);
+  return corruptDataFailure('zstd', 'it decompresses to more than its frames declare');
 }

@@ -8,7 +8,7 @@ import type { Inflated } from '@tidemark/record';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { causeOf, corrupt, tooLarge } from './failures.ts';
+import { errorMessageOf, corruptDataFailure, tooLargeFailure } from './failures.ts';
 
 /** ZSTD_error_dstSize_tooSmall, the only decoder error that means that the limit was exceeded. */
 const DESTINATION_TOO_SMALL = 70;
@@ -75,13 +75,14 @@ type Trouble = { readonly code: number } | { readonly thrown: unknown } | 'no me
 function decompressFailure(trouble: Trouble, capacityBytes: number, maxBytes: number): Failure {
   // If the capacity is below the limit, it is the maximum size according to the frames. Exceeding it means that the frames are invalid.
   const isFull = typeof trouble === 'object' && 'code' in trouble && trouble.code === DESTINATION_TOO_SMALL;
-  if (trouble === 'no memory' || (isFull && capacityBytes >= maxBytes)) return tooLarge('zstd', maxBytes);
-  return corrupt('zstd', reasonOf(trouble));
+  if (trouble === 'no memory' || (isFull && capacityBytes >= maxBytes))
+    return tooLargeFailure('zstd', maxBytes);
+  return corruptDataFailure('zstd', reasonOf(trouble));
 }
 
 function reasonOf(trouble: Trouble): string {
   if (trouble === 'no memory') return 'there is no memory for it';
-  return 'code' in trouble ? `zstd error ${trouble.code}` : causeOf(trouble.thrown);
+  return 'code' in trouble ? `zstd error ${trouble.code}` : errorMessageOf(trouble.thrown);
 }
 
 function transform(
@@ -106,8 +107,8 @@ function transform(
     // The WebAssembly code has trapped. The allocator may be damaged, so the two buffers are not freed.
     return { thrown: error };
   }
-  const answer = zstd._ZSTD_isError(size) === 0 ? zstd.HEAPU8.slice(to, to + size) : { code: -(size | 0) };
+  const response = zstd._ZSTD_isError(size) === 0 ? zstd.HEAPU8.slice(to, to + size) : { code: -(size | 0) };
   zstd._free(from);
   zstd._free(to);
-  return answer;
+  return response;
 }

@@ -3,7 +3,7 @@
 // limit is reduced, because the decoder allocates the declared window.
 
 import type { CompressionCodec, Inflated } from '@tidemark/record';
-import { corrupt, tooLarge } from './failures.ts';
+import { corruptDataFailure, tooLargeFailure } from './failures.ts';
 import { measureZstd } from './zstd-frame.ts';
 import { loadZstdNative } from './zstd-native.ts';
 import { loadZstdWasm, type BoundedZstd } from './zstd-wasm.ts';
@@ -22,8 +22,8 @@ export function zstdCodec(): CompressionCodec {
     decompress(bytes: Uint8Array, maxBytes: number): Inflated {
       const windowLog = windowLogFor(maxBytes);
       const measured = measureZstd(bytes, 2 ** windowLog);
-      if (measured.kind === 'broken') return corrupt('zstd', measured.cause);
-      if (measured.minBytes > maxBytes) return tooLarge('zstd', maxBytes);
+      if (measured.kind === 'broken') return corruptDataFailure('zstd', measured.cause);
+      if (measured.minBytes > maxBytes) return tooLargeFailure('zstd', maxBytes);
       const frames = narrowed(bytes, measured.wideWindowsAt, windowLog);
       return zstd().decompress(frames, measured.bounds, Math.min(measured.maxBytes, maxBytes), maxBytes);
     },

@@ -108,8 +108,8 @@ describe('decompression bombs', () => {
       Buffer.from('090000', 'hex'),
       Buffer.of(7),
     ]);
-    const answer = codecs.zstd.decompress(bomb, BOUND);
-    expect(answer.ok && [...answer.bytes]).to.deep.equal([7]);
+    const response = codecs.zstd.decompress(bomb, BOUND);
+    expect(response.ok && [...response.bytes]).to.deep.equal([7]);
     expect(peakMib() - before).to.be.below(ALLOWED_MIB);
   });
 });

@@ -33,9 +33,9 @@ describe('each codec', () => {
     it(`${name}: returns MESSAGE_TOO_LARGE for one byte more than the size limit`, () => {
       for (const size of [1, 100, 32 * 1024, 32 * 1024 + 1, 70_000, 300_000]) {
         const packed = codec.compress(new Uint8Array(size).fill(65));
-        const answer = codec.decompress(packed, size - 1);
-        expect(answer, `${size} bytes`).to.include({ ok: false, error: 'MESSAGE_TOO_LARGE' });
-        expect(answer.ok ? '' : answer.message).to.contain(name);
+        const response = codec.decompress(packed, size - 1);
+        expect(response, `${size} bytes`).to.include({ ok: false, error: 'MESSAGE_TOO_LARGE' });
+        expect(response.ok ? '' : response.message).to.contain(name);
       }
     });
 
@@ -46,19 +46,22 @@ describe('each codec', () => {
       const packed = codec.compress(wide.subarray(500, 5500));
       const wider = new Uint8Array(packed.length + 20).fill(0xaa);
       wider.set(packed, 7);
-      const answer = codec.decompress(wider.subarray(7, 7 + packed.length), 5000);
-      expect(answer.ok && Buffer.compare(answer.bytes, bytes)).to.equal(0);
+      const response = codec.decompress(wider.subarray(7, 7 + packed.length), 5000);
+      expect(response.ok && Buffer.compare(response.bytes, bytes)).to.equal(0);
       expect(Buffer.compare(wider.subarray(7, 7 + packed.length), packed)).to.equal(0);
     });
 
     it(`${name}: returns CORRUPT_MESSAGE for truncated input`, () => {
       const packed = codec.compress(Uint8Array.from({ length: 3000 }, (_, index) => (index * index) >> 7));
       for (let length = 0; length < packed.length; length += length < 40 ? 1 : 37) {
-        const answer = codec.decompress(packed.subarray(0, length), 1 << 20);
+        const response = codec.decompress(packed.subarray(0, length), 1 << 20);
         // Xerial framing has no end marker, so data that is truncated between two blocks is valid.
-        if (name === 'snappy' && length === 16) expect(answer.ok && answer.bytes.length).to.equal(0);
+        if (name === 'snappy' && length === 16) expect(response.ok && response.bytes.length).to.equal(0);
         else
-          expect(answer, `${length} of ${packed.length}`).to.include({ ok: false, error: 'CORRUPT_MESSAGE' });
+          expect(response, `${length} of ${packed.length}`).to.include({
+            ok: false,
+            error: 'CORRUPT_MESSAGE',
+          });
       }
     });
 

@@ -53,9 +53,9 @@ describe('damaged compressed data', () => {
         }
         const maxBytes = random(4) === 0 ? random(4000) : BOUND;
         const damaged = random(5) === 0 ? bytes.subarray(0, random(bytes.length + 1)) : bytes;
-        const answer = codecs[name].decompress(damaged, maxBytes);
-        if (answer.ok) expect(answer.bytes.length).to.be.at.most(maxBytes);
-        const outcome = answer.ok ? 'accepted' : answer.error;
+        const response = codecs[name].decompress(damaged, maxBytes);
+        if (response.ok) expect(response.bytes.length).to.be.at.most(maxBytes);
+        const outcome = response.ok ? 'accepted' : response.error;
         if (!(outcome in seen)) throw new Error(`round ${round}: ${outcome}`);
         seen[outcome as keyof typeof seen] += 1;
       }
@@ -69,9 +69,9 @@ describe('damaged compressed data', () => {
     const random = randomFrom(seed);
     for (let round = 0; round < 4000; round++) {
       const bytes = Uint8Array.from({ length: random(200) }, () => random(256));
-      const answer = codecs[names[round % 4]!].decompress(bytes, BOUND);
+      const response = codecs[names[round % 4]!].decompress(bytes, BOUND);
       expect(
-        answer.ok || answer.error === 'CORRUPT_MESSAGE' || answer.error === 'MESSAGE_TOO_LARGE',
+        response.ok || response.error === 'CORRUPT_MESSAGE' || response.error === 'MESSAGE_TOO_LARGE',
       ).to.equal(true);
     }
   });
@@ -79,8 +79,8 @@ describe('damaged compressed data', () => {
   it('does not affect later calls of the codecs', () => {
     const input = Uint8Array.from({ length: 100_000 }, (_, index) => (index * index) >> 9);
     for (const name of names) {
-      const answer = codecs[name].decompress(codecs[name].compress(input), input.length);
-      expect(answer.ok && Buffer.compare(answer.bytes, input), name).to.equal(0);
+      const response = codecs[name].decompress(codecs[name].compress(input), input.length);
+      expect(response.ok && Buffer.compare(response.bytes, input), name).to.equal(0);
     }
   });
 });

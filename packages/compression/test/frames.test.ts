@@ -9,10 +9,10 @@ const le = (value: number, width: number): number[] =>
   Array.from({ length: width }, (_, index) => Math.floor(value / 2 ** (8 * index)) & 0xff);
 
 const inflate = (codec: typeof lz4, bytes: readonly number[], maxBytes = bound): string => {
-  const answer = codec.decompress(Uint8Array.from(bytes), maxBytes);
-  return answer.ok
-    ? `${answer.bytes.length}: ${Buffer.from(answer.bytes.subarray(0, 20)).toString()}`
-    : answer.error;
+  const response = codec.decompress(Uint8Array.from(bytes), maxBytes);
+  return response.ok
+    ? `${response.bytes.length}: ${Buffer.from(response.bytes.subarray(0, 20)).toString()}`
+    : response.error;
 };
 
 describe('LZ4 frames', () => {
@@ -113,8 +113,8 @@ describe('Zstandard frames', () => {
     for (const log of [11, 17, 20, 27, 30, 31, 41]) {
       const frame = [...magic, 0x00, (log - 10) << 3, ...text('wide')];
       expect(inflate(zstd, frame), `2^${log}`).to.equal('4: wide');
-      const refusal = zstd.kafkaRefusal!(Buffer.from(frame));
-      expect(refusal?.includes('window'), `2^${log}`).to.equal(log > 27 ? true : undefined);
+      const error = zstd.kafkaRefusal!(Buffer.from(frame));
+      expect(error?.includes('window'), `2^${log}`).to.equal(log > 27 ? true : undefined);
     }
   });
 

@@ -36,11 +36,11 @@ export interface ConfigTable<S extends ConfigSpecs> extends ConfigKeys {
   /** Defaults that depend on other settings. They must not depend on each other in a cycle. */
   readonly derived?: { readonly [N in ConfigName<S>]?: (config: Config<S>) => ValueOf<S[N]> };
   readonly rules?: readonly ConfigRule<S>[];
-  readonly compatibility?: Compatibility<S>;
+  readonly compatibility?: KafkaCompatibility<S>;
 }
 
 /** A setting as it was given, before it is validated. */
-export interface GivenSetting {
+export interface RawSetting {
   readonly name: string;
   readonly value: ConfigValue;
   readonly source: ConfigSource;
@@ -55,15 +55,15 @@ export interface IgnoredSetting {
 }
 
 /** How a table accepts a configuration that was written for Kafka. The functions see only the valid settings. */
-export interface Compatibility<S extends ConfigSpecs> {
+export interface KafkaCompatibility<S extends ConfigSpecs> {
   /** Reads Kafka's environment variables. They take precedence over the file, but not over Tidemark's variables. */
   variables(environment: Readonly<Record<string, string | undefined>>): {
-    readonly given: readonly GivenSetting[];
+    readonly given: readonly RawSetting[];
     readonly ignored: readonly IgnoredSetting[];
     readonly problems: readonly ConfigProblem[];
   };
   /** Returns the reason to ignore an invalid setting, or undefined if it is an error. */
-  tolerates(setting: GivenSetting, config: Config<S>): string | undefined;
+  tolerates(setting: RawSetting, config: Config<S>): string | undefined;
   /** Whether a later line of the file may override an earlier one. */
   allowsDuplicates(config: Config<S>): boolean;
   /** The settings that other settings stand for. */
@@ -98,7 +98,7 @@ export function specOf(table: ConfigKeys, name: string): ConfigSpec | undefined 
 }
 
 /** Returns the descriptors in the order of the table. */
-export function descriptors(table: ConfigKeys): readonly ConfigDescriptor[] {
+export function configDescriptors(table: ConfigKeys): readonly ConfigDescriptor[] {
   return Object.entries(table.specs).map(([name, spec]) => ({ ...spec, name }));
 }
 
@@ -177,7 +177,7 @@ export class Config<S extends ConfigSpecs> {
       .filter((name) => !Object.hasOwn(this.table.specs, name))
       .sort()
       .map((name) => ({ ...this.#spec(name), name }));
-    return [...descriptors(this.table), ...given].map((descriptor) => ({
+    return [...configDescriptors(this.table), ...given].map((descriptor) => ({
       name: descriptor.name,
       value: this.shown(descriptor.name as ConfigName<S>),
       source: this.source(descriptor.name as ConfigName<S>),

@@ -105,7 +105,7 @@ export function int(value: number, rest: Extra & Bounds): ConfigSpec<'int'> {
   return spec('int', value, { min: 0, max: MAX_INT32, ...rest });
 }
 
-/** A 64-bit integer. Values above `LARGEST_LIMIT` become `NO_LIMIT`, which is rejected if there is a `max`. */
+/** A 64-bit integer. Values above `MAX_FINITE_LIMIT` become `NO_LIMIT`, which is rejected if there is a `max`. */
 export function long(value: number, rest: Extra & Bounds): ConfigSpec<'long'> {
   return spec('long', value, { min: 0, max: NO_LIMIT, ...rest });
 }

@@ -24,7 +24,7 @@ export function configNameOf(variable: string, prefix = ENVIRONMENT_PREFIX): str
  * Kubernetes adds variables for every Service to the environment of each pod, such as `TIDEMARK_PORT=tcp://...` for a Service named
  * `tidemark`, or `KAFKA_PORT` for one named `kafka`. These variables are not settings and must not prevent a node from starting.
  */
-export function isServiceLink(variable: string): boolean {
+export function isKubernetesServiceVariable(variable: string): boolean {
   return /^(TIDEMARK|KAFKA)_([A-Z0-9_]+_)?(SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)|PORT(_\d+_(TCP|UDP|SCTP)(_(ADDR|PORT|PROTO))?)?)$/.test(
     variable,
   );

@@ -8,7 +8,7 @@ export type { ConfigOverrides } from './overrides.ts';
 export { saslLogin } from './client/client-security-configs.ts';
 export {
   Config,
-  descriptors,
+  configDescriptors,
   type ConfigEntry,
   type ConfigKeys,
   type ConfigRule,
@@ -32,7 +32,7 @@ export * from './security/principal-mapping.ts';
 export * from './security/principals.ts';
 export * from './properties.ts';
 export * from './topic/replication-throttle.ts';
-export { parseQuantity, similarQuantity } from './quantity.ts';
+export { parseQuantity, suggestQuantity } from './quantity.ts';
 export * from './resolve.ts';
 export * from './security/security-configs.ts';
 export * from './security/security-rules.ts';

@@ -11,4 +11,4 @@ export const NO_LIMIT = Infinity;
  * The largest finite value of a `long`. The sum of such a value and a time or offset up to 2^52 is exact. Larger values are read as
  * `NO_LIMIT`: 2^52 ms are 142,000 years.
  */
-export const LARGEST_LIMIT = 2 ** 52 - 1;
+export const MAX_FINITE_LIMIT = 2 ** 52 - 1;

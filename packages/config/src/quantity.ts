@@ -31,7 +31,7 @@ export function parseQuantity(text: string, unit: 'ms' | 'bytes'): number | unde
  * For a number with an unknown unit, such as `7days`, returns the same number with a similar unit, such as `7d`. Returns undefined for any
  * other text.
  */
-export function similarQuantity(text: string, unit: 'ms' | 'bytes'): string | undefined {
+export function suggestQuantity(text: string, unit: 'ms' | 'bytes'): string | undefined {
   const match = /^(\d+(?:\.\d+)?)\s*([a-z]+)$/i.exec(text.trim());
   if (match === null || parseQuantity(`1${match[2]!}`, unit) !== undefined) return undefined;
   const name = match[2]!.toLowerCase();

@@ -1,18 +1,18 @@
 // Combines and validates settings from flags, environment variables, a file and the defaults, in this order of precedence. The caller reads
 // the file and the environment. All problems are reported together.
 
-import { sameName } from './client/other-client-names.ts';
+import { isSimilarSettingName } from './client/other-client-setting-names.ts';
 import {
   Config,
   specOf,
   type ConfigKeys,
   type ConfigSetting,
   type ConfigTable,
-  type GivenSetting,
+  type RawSetting,
   type IgnoredSetting,
 } from './config.ts';
 import type { ConfigSpecs, ConfigValue } from './descriptor.ts';
-import { configNameOf, environmentName, isServiceLink } from './environment.ts';
+import { configNameOf, environmentName, isKubernetesServiceVariable } from './environment.ts';
 import { NO_LIMIT } from './no-limit.ts';
 import { editDistance, nearestName, REDACTED, type ConfigProblem, type ConfigSource } from './problem.ts';
 import { parseProperties } from './properties.ts';
@@ -49,7 +49,7 @@ export function resolveConfig<S extends ConfigSpecs>(
   const file = fromFile(inputs);
   const settings = new Map<string, ConfigSetting>();
   const ignored = new Map(variables?.ignored.map((each) => [each.name, each]));
-  const invalid: (readonly [GivenSetting, ConfigProblem])[] = [];
+  const invalid: (readonly [RawSetting, ConfigProblem])[] = [];
   // Later layers take precedence. An invalid value is an error even if a later layer overrides it. Otherwise, the node would fail to start
   // once the override is removed.
   const layers = [
@@ -110,12 +110,13 @@ export function suggestionFor(
 ): { readonly key?: string | undefined; readonly text?: string | undefined } {
   const { elsewhere = {}, synonyms = {} } = table;
   const known = Object.keys(table.specs);
-  const text = Object.entries(elsewhere).find(([other]) => sameName(name, other))?.[1];
+  const text = Object.entries(elsewhere).find(([other]) => isSimilarSettingName(name, other))?.[1];
   if (text !== undefined) return { text };
   const synonym = Object.entries(synonyms).find(
-    ([other, key]) => sameName(name, other) && key in table.specs,
+    ([other, key]) => isSimilarSettingName(name, other) && key in table.specs,
   );
-  const key = known.find((each) => sameName(name, each)) ?? synonym?.[1] ?? nearestName(name, known);
+  const key =
+    known.find((each) => isSimilarSettingName(name, each)) ?? synonym?.[1] ?? nearestName(name, known);
   return key === undefined || (DELETES_DATA.test(key) && !isTypoOf(name, key)) ? {} : { key };
 }
 
@@ -161,7 +162,7 @@ function unknownKey(
   };
 }
 
-interface Line extends GivenSetting {
+interface Line extends RawSetting {
   readonly line: number;
 }
 
@@ -183,8 +184,8 @@ function duplicatesIn(file: readonly Line[]): readonly ConfigProblem[] {
   });
 }
 
-function fromEnvironment(table: ConfigKeys, inputs: ConfigInputs, problems: ConfigProblem[]): GivenSetting[] {
-  const given: GivenSetting[] = [];
+function fromEnvironment(table: ConfigKeys, inputs: ConfigInputs, problems: ConfigProblem[]): RawSetting[] {
+  const given: RawSetting[] = [];
   const environment = inputs.environment ?? {};
   for (const variable of Object.keys(environment).sort()) {
     const value = environment[variable];
@@ -194,7 +195,7 @@ function fromEnvironment(table: ConfigKeys, inputs: ConfigInputs, problems: Conf
     if (specOf(table, name) !== undefined) given.push({ name, value, source });
     else if (secretName(table, variable) !== undefined)
       readSecret(table, variable, value, inputs, given, problems);
-    else if (!isServiceLink(variable)) given.push({ name, value, source });
+    else if (!isKubernetesServiceVariable(variable)) given.push({ name, value, source });
   }
   return given;
 }
@@ -210,20 +211,20 @@ function readSecret(
   variable: string,
   path: string,
   inputs: ConfigInputs,
-  given: GivenSetting[],
+  given: RawSetting[],
   problems: ConfigProblem[],
 ): void {
   const name = secretName(table, variable)!;
   const source: ConfigSource = { kind: 'environment', where: `environment variable ${variable}` };
-  const refuse = (cause: string, remedy: string) =>
+  const reject = (cause: string, remedy: string) =>
     problems.push({ name, value: undefined, source, cause, remedy });
   const direct = environmentName(name);
   if (inputs.environment?.[direct] !== undefined) {
-    refuse(`${direct} is set too`, 'Remove one of the two variables.');
+    reject(`${direct} is set too`, 'Remove one of the two variables.');
     return;
   }
   if (inputs.readSecretFile === undefined) {
-    refuse('reading secrets from files is not supported here', `Set ${direct}.`);
+    reject('reading secrets from files is not supported here', `Set ${direct}.`);
     return;
   }
   try {
@@ -231,7 +232,7 @@ function readSecret(
     given.push({ name, value: inputs.readSecretFile(path).replace(/\r?\n$/, ''), source });
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    refuse(`the file cannot be read: ${why}`, 'Set the path of a readable file.');
+    reject(`the file cannot be read: ${why}`, 'Set the path of a readable file.');
   }
 }
 
@@ -239,7 +240,7 @@ function fromRecord(
   record: Readonly<Record<string, ConfigValue | undefined>> | undefined,
   kind: ConfigSource['kind'],
   where: (name: string) => string,
-): GivenSetting[] {
+): RawSetting[] {
   return Object.entries(record ?? {}).flatMap(([name, value]) =>
     value === undefined ? [] : [{ name, value, source: { kind, where: where(name) } }],
   );

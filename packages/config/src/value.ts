@@ -3,8 +3,8 @@
 
 import { unreachable } from '@tidemark/core';
 import type { ConfigSpec, ConfigType, ConfigValue } from './descriptor.ts';
-import { LARGEST_LIMIT, NO_LIMIT } from './no-limit.ts';
-import { parseQuantity, similarQuantity } from './quantity.ts';
+import { MAX_FINITE_LIMIT, NO_LIMIT } from './no-limit.ts';
+import { parseQuantity, suggestQuantity } from './quantity.ts';
 
 export type ParsedValue =
   | { readonly ok: true; readonly value: ConfigValue }
@@ -48,7 +48,7 @@ export function formatSetting(spec: ConfigSpec, value: ConfigValue): string {
 }
 
 /** Describes the valid values, for example `Use a whole number from 0 to 2147483647 (bytes).` */
-export function legalValues(spec: ConfigSpec): string {
+export function describeValidValues(spec: ConfigSpec): string {
   switch (spec.type) {
     case 'boolean':
       return 'Use true or false.';
@@ -96,12 +96,12 @@ function orList(values: readonly string[]): string {
 }
 
 function typedValue(spec: ConfigSpec, input: ConfigValue): ParsedValue {
-  const refuse = (cause: string): ParsedValue => ({ ok: false, cause, remedy: legalValues(spec) });
+  const reject = (cause: string): ParsedValue => ({ ok: false, cause, remedy: describeValidValues(spec) });
   const text = formatConfigValue(input, spec.type).trim();
   switch (spec.type) {
     case 'boolean': {
       const lower = text.toLowerCase();
-      if (lower !== 'true' && lower !== 'false') return refuse('is neither true nor false');
+      if (lower !== 'true' && lower !== 'false') return reject('is neither true nor false');
       return { ok: true, value: lower === 'true' };
     }
     case 'int':
@@ -109,38 +109,38 @@ function typedValue(spec: ConfigSpec, input: ConfigValue): ParsedValue {
       const digits = plainConfigText(spec, text);
       if (!/^[+-]?\d{1,20}$/.test(digits)) {
         const { unit } = spec;
-        const similar = unit === 'ms' || unit === 'bytes' ? similarQuantity(text, unit) : undefined;
-        if (similar === undefined) return refuse('is not a whole number');
+        const similar = unit === 'ms' || unit === 'bytes' ? suggestQuantity(text, unit) : undefined;
+        if (similar === undefined) return reject('is not a whole number');
         return { ok: false, cause: 'has an unknown unit', remedy: `Use e.g. ${similar}.` };
       }
       const exact = BigInt(digits);
-      if (exact > MAX_INT64 || exact < -MAX_INT64 - 1n) return refuse('does not fit into 64 bits');
+      if (exact > MAX_INT64 || exact < -MAX_INT64 - 1n) return reject('does not fit into 64 bits');
       const value = Number(exact);
       const isNoLimit =
         spec.type === 'long' &&
-        (value > LARGEST_LIMIT || value === spec.noLimit || (spec.anyNegative === true && value < 0));
+        (value > MAX_FINITE_LIMIT || value === spec.noLimit || (spec.anyNegative === true && value < 0));
       return { ok: true, value: isNoLimit ? NO_LIMIT : value };
     }
     case 'double': {
       const value = Number(text);
-      if (text === '' || !Number.isFinite(value)) return refuse('is not a number');
+      if (text === '' || !Number.isFinite(value)) return reject('is not a number');
       return { ok: true, value: value === Number.MAX_VALUE ? NO_LIMIT : value };
     }
     case 'list': {
       const members = text === '' ? [] : text.split(',').map((member) => member.trim());
-      if (members.includes('')) return refuse('has an empty item');
+      if (members.includes('')) return reject('has an empty item');
       const alien = members.find((member) => spec.values?.includes(member) === false);
-      if (alien !== undefined) return refuse(`${JSON.stringify(alien)} is not an allowed value`);
+      if (alien !== undefined) return reject(`${JSON.stringify(alien)} is not an allowed value`);
       // Kafka ignores duplicates in these lists.
       if (spec.values !== undefined) return { ok: true, value: [...new Set(members)] };
       const seen = new Set<string>();
       const twice = members.find((member) => seen.size === seen.add(member).size);
-      if (twice !== undefined) return refuse(`lists ${JSON.stringify(twice)} twice`);
+      if (twice !== undefined) return reject(`lists ${JSON.stringify(twice)} twice`);
       return { ok: true, value: members };
     }
     case 'enum': {
       const value = spec.values?.find((known) => known.toLowerCase() === text.toLowerCase());
-      if (value === undefined) return refuse('is not an allowed value');
+      if (value === undefined) return reject('is not an allowed value');
       return { ok: true, value };
     }
     case 'string':
@@ -156,7 +156,7 @@ function typedValue(spec: ConfigSpec, input: ConfigValue): ParsedValue {
 function outsideBounds(spec: ConfigSpec, value: ConfigValue): { cause: string; remedy: string } | undefined {
   if (typeof value !== 'number') return undefined;
   const { min, max } = spec;
-  const remedy = legalValues(spec);
+  const remedy = describeValidValues(spec);
   if (min !== undefined && value < min) return { cause: `is below the minimum of ${min}`, remedy };
   if (max !== undefined && value > max) return { cause: `is above the maximum of ${max}`, remedy };
   return undefined;

@@ -17,7 +17,7 @@ function role(...lines: readonly string[]) {
   return nodeRole(result.config);
 }
 
-function refusal(...lines: readonly string[]): string {
+function errorOf(...lines: readonly string[]): string {
   const result = resolved(...lines);
   return result.ok ? '' : describeProblems(result.problems);
 }
@@ -59,32 +59,32 @@ describe('the role of a node', () => {
       isController: false,
       membership: 'observer',
     });
-    expect(refusal('node.id=4', 'process.roles=broker')).to.contain('needs it to find the controllers');
-    expect(refusal('node.id=2', 'process.roles=broker', THREE)).to.contain(
+    expect(errorOf('node.id=4', 'process.roles=broker')).to.contain('needs it to find the controllers');
+    expect(errorOf('node.id=2', 'process.roles=broker', THREE)).to.contain(
       'lists this node (2), which does not have the controller role',
     );
   });
 
   it('requires at least one valid process role', () => {
-    expect(refusal('process.roles=')).to.contain('is empty');
-    expect(refusal('process.roles=controller,observer')).to.contain('broker, controller');
+    expect(errorOf('process.roles=')).to.contain('is empty');
+    expect(errorOf('process.roles=controller,observer')).to.contain('broker, controller');
   });
 
   it('requires a CLIENT listener for brokers and a PEER listener in a cluster', () => {
     const client = 'listeners=CLIENT://:9290';
     const peer = 'listeners=PEER://:9291';
-    expect(refusal(client)).to.equal('');
-    expect(refusal(peer)).to.contain('without a CLIENT listener');
-    expect(refusal(client, 'node.id=1', THREE)).to.contain('cannot reach a node without a PEER listener');
-    expect(refusal(client, 'controller.quorum.voters=1@a:9291')).to.equal('');
-    expect(refusal(client, 'process.roles=controller')).to.contain('the brokers cannot reach');
-    expect(refusal(peer, 'process.roles=controller', 'node.id=1', THREE)).to.equal('');
-    expect(refusal(client, 'process.roles=broker', 'node.id=4', THREE)).to.contain('PEER');
+    expect(errorOf(client)).to.equal('');
+    expect(errorOf(peer)).to.contain('without a CLIENT listener');
+    expect(errorOf(client, 'node.id=1', THREE)).to.contain('cannot reach a node without a PEER listener');
+    expect(errorOf(client, 'controller.quorum.voters=1@a:9291')).to.equal('');
+    expect(errorOf(client, 'process.roles=controller')).to.contain('the brokers cannot reach');
+    expect(errorOf(peer, 'process.roles=controller', 'node.id=1', THREE)).to.equal('');
+    expect(errorOf(client, 'process.roles=broker', 'node.id=4', THREE)).to.contain('PEER');
   });
 });
 
 describe('controller.quorum.voters', () => {
-  const voters = (text: string): string => refusal(`controller.quorum.voters=${text}`);
+  const voters = (text: string): string => errorOf(`controller.quorum.voters=${text}`);
 
   it('rejects invalid syntax, duplicate ids or addresses and unreachable addresses with a reason', () => {
     expect(voters('a:9291')).to.contain('is not a voter').and.to.contain('1@node-1:9291');
@@ -107,16 +107,16 @@ describe('controller.quorum.voters', () => {
   it('can be replaced by addresses without IDs', () => {
     const servers = (list: string) => ['process.roles=broker', `controller.quorum.bootstrap.servers=${list}`];
     expect(role(...servers('a:9093')).bootstrapServers).to.deep.equal([{ host: 'a', port: 9093 }]);
-    expect(refusal(...servers('1@a:9093'))).to.contain('Use host:port');
+    expect(errorOf(...servers('1@a:9093'))).to.contain('Use host:port');
   });
 });
 
 describe('cluster timeouts', () => {
   it('require a session longer than the heartbeat interval', () => {
-    expect(refusal('broker.session.timeout.ms=2000')).to.contain(
+    expect(errorOf('broker.session.timeout.ms=2000')).to.contain(
       'is not above broker.heartbeat.interval.ms (2000)',
     );
-    expect(refusal('broker.session.timeout.ms=2001')).to.equal('');
+    expect(errorOf('broker.session.timeout.ms=2001')).to.equal('');
   });
 
   it('have the same defaults as in Kafka', () => {

@@ -4,7 +4,7 @@ import {
   checkPrincipalPatterns,
   matchesPrincipal,
   PrincipalMapper,
-  principalsOf,
+  parsePrincipals,
 } from '@tidemark/config';
 
 const nameOf = (rules: string, subject: string): string | undefined =>
@@ -42,7 +42,7 @@ describe('the principal of a certificate', () => {
 
 describe('a list of principals', () => {
   it('is separated by semicolons and may contain prefixes', () => {
-    const patterns = principalsOf('User:CN=node-1,O=Example; User:CN=node-2*;');
+    const patterns = parsePrincipals('User:CN=node-1,O=Example; User:CN=node-2*;');
     expect(matchesPrincipal(patterns, 'User:CN=node-1,O=Example')).to.equal(true);
     expect(matchesPrincipal(patterns, 'User:CN=node-1,O=Example2')).to.equal(false);
     expect(matchesPrincipal(patterns, 'User:CN=node-27,O=Example')).to.equal(true);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { parseConfigValue, parseQuantity, similarQuantity, topicConfigs } from '@tidemark/config';
+import { parseConfigValue, parseQuantity, suggestQuantity, topicConfigs } from '@tidemark/config';
 
 describe('durations and sizes', () => {
   const cases: readonly (readonly [text: string, unit: 'ms' | 'bytes', value: number | undefined])[] = [
@@ -26,11 +26,11 @@ describe('durations and sizes', () => {
   }
 
   it('with an unknown unit get a suggestion with a known one', () => {
-    expect(similarQuantity('7days', 'ms')).to.equal('7d');
-    expect(similarQuantity('5 millis', 'ms')).to.equal('5ms');
-    expect(similarQuantity('3 apples', 'ms')).to.equal('3s');
-    expect(similarQuantity('2megs', 'bytes')).to.equal('2MiB');
-    for (const text of ['7d', '7', 'days']) expect(similarQuantity(text, 'ms')).to.equal(undefined);
+    expect(suggestQuantity('7days', 'ms')).to.equal('7d');
+    expect(suggestQuantity('5 millis', 'ms')).to.equal('5ms');
+    expect(suggestQuantity('3 apples', 'ms')).to.equal('3s');
+    expect(suggestQuantity('2megs', 'bytes')).to.equal('2MiB');
+    for (const text of ['7d', '7', 'days']) expect(suggestQuantity(text, 'ms')).to.equal(undefined);
     const parsed = parseConfigValue(topicConfigs.specs['retention.ms'], '7days');
     expect(parsed).to.deep.equal({ ok: false, cause: 'has an unknown unit', remedy: 'Use e.g. 7d.' });
   });

@@ -7,11 +7,11 @@ import {
   configNameOf,
   configTable,
   consumerConfigs,
-  descriptors,
+  configDescriptors,
   describeProblems,
   environmentName,
   int,
-  LARGEST_LIMIT,
+  MAX_FINITE_LIMIT,
   NO_LIMIT,
   password,
   producerConfigs,
@@ -26,7 +26,7 @@ function broker(inputs: ConfigInputs = {}) {
   return resolved.config;
 }
 
-function refusals(inputs: ConfigInputs): string[] {
+function rejections(inputs: ConfigInputs): string[] {
   const resolved = resolveConfig(brokerConfigs, inputs);
   return resolved.ok ? [] : describeProblems(resolved.problems).split('\n');
 }
@@ -63,7 +63,7 @@ describe('resolving a configuration', () => {
   it('reports all problems with value, source and remedy', () => {
     const file = 'log.segment.bytes=12\n\nlog.retention.msec=1\nnum.partitions=many\n';
     expect(
-      refusals({ file, fileName: 'server.properties', flags: { 'flush.policy': 'never' } }),
+      rejections({ file, fileName: 'server.properties', flags: { 'flush.policy': 'never' } }),
     ).to.deep.equal([
       'log.segment.bytes = "12" (server.properties:1): is below the minimum of 1048576. Use a whole number from 1048576 to 2147483647 (bytes), or with a unit, e.g. 50KiB.',
       'log.retention.msec = "1" (server.properties:3): unknown broker setting. Did you mean log.retention.ms?',
@@ -73,24 +73,24 @@ describe('resolving a configuration', () => {
   });
 
   it('suggests a variable name for an unknown environment variable', () => {
-    expect(refusals({ environment: { TIDEMARK_NUM_PARTITION: '3' } })).to.deep.equal([
+    expect(rejections({ environment: { TIDEMARK_NUM_PARTITION: '3' } })).to.deep.equal([
       'num.partition = "3" (environment variable TIDEMARK_NUM_PARTITION): unknown broker setting. Did you mean TIDEMARK_NUM_PARTITIONS?',
     ]);
   });
 
   it('suggests replacements for unknown Kafka settings', () => {
-    expect(refusals({ file: 'zookeeper.connect=zk:2181\n\nretention.ms=3' })).to.deep.equal([
+    expect(rejections({ file: 'zookeeper.connect=zk:2181\n\nretention.ms=3' })).to.deep.equal([
       'zookeeper.connect = "zk:2181" (config file:1): unknown broker setting. Tidemark does not use ZooKeeper; remove it.',
       'retention.ms = "3" (config file:3): unknown broker setting. The broker setting is called log.retention.ms.',
     ]);
   });
 
   it('rejects an invalid value even if a flag overrides it', () => {
-    expect(refusals({ file: 'node.id=-4', flags: { 'node.id': 4 } })).to.have.length(1);
+    expect(rejections({ file: 'node.id=-4', flags: { 'node.id': 4 } })).to.have.length(1);
   });
 
   it('rejects duplicate settings in the file', () => {
-    expect(refusals({ file: 'node.id=1\nnode.id=2' })).to.deep.equal([
+    expect(rejections({ file: 'node.id=1\nnode.id=2' })).to.deep.equal([
       'node.id (config file:2): is already set in line 1. Remove one of the two lines.',
     ]);
   });
@@ -104,15 +104,15 @@ describe('resolving a configuration', () => {
       TIDEMARK_HEADLESS_SERVICE_PORT: '9290',
       TIDEMARK_PROFILE: 'dev',
     };
-    expect(refusals({ environment, ignoredVariables: ['TIDEMARK_PROFILE'] })).to.deep.equal([]);
-    expect(refusals({ environment })).to.have.length(1);
+    expect(rejections({ environment, ignoredVariables: ['TIDEMARK_PROFILE'] })).to.deep.equal([]);
+    expect(rejections({ environment })).to.have.length(1);
   });
 
   it('reads Long.MAX_VALUE of Kafka as no limit and rejects larger values', () => {
     const most = broker({ file: 'log.flush.interval.messages=9223372036854775807' });
     expect(most.get('log.flush.interval.messages')).to.equal(NO_LIMIT);
     expect(most.shown('log.flush.interval.messages')).to.equal('9223372036854775807');
-    expect(refusals({ file: 'log.flush.interval.messages=9223372036854775808' })).to.have.length(1);
+    expect(rejections({ file: 'log.flush.interval.messages=9223372036854775808' })).to.have.length(1);
   });
 
   it('treats all forms of "no limit" as the same value, but shows the original text', () => {
@@ -125,29 +125,29 @@ describe('resolving a configuration', () => {
     expect(broker({ options: { 'log.retention.ms': NO_LIMIT } }).get('log.retention.ms')).to.equal(NO_LIMIT);
     expect(broker({}).get('log.retention.bytes')).to.equal(NO_LIMIT);
     expect(broker({}).shown('log.retention.bytes')).to.equal('-1');
-    expect(refusals({ file: 'log.roll.ms=-1' }), 'only where Kafka allows it').to.have.length(1);
-    expect(refusals({ file: 'log.cleaner.dedupe.buffer.size=9223372036854775807' })).to.have.length(1);
+    expect(rejections({ file: 'log.roll.ms=-1' }), 'only where Kafka allows it').to.have.length(1);
+    expect(rejections({ file: 'log.cleaner.dedupe.buffer.size=9223372036854775807' })).to.have.length(1);
     const rate = broker({ file: 'log.cleaner.io.max.bytes.per.second=1.7976931348623157E308' });
     expect(rate.get('log.cleaner.io.max.bytes.per.second')).to.equal(NO_LIMIT);
   });
 
   it('has no finite limit that loses precision when it is added to a time', () => {
-    const largest = broker({ file: `log.roll.ms=${LARGEST_LIMIT}` }).get('log.roll.ms');
-    expect(largest).to.equal(LARGEST_LIMIT);
+    const largest = broker({ file: `log.roll.ms=${MAX_FINITE_LIMIT}` }).get('log.roll.ms');
+    expect(largest).to.equal(MAX_FINITE_LIMIT);
     const farFutureMs = 2 ** 52;
     expect(BigInt(farFutureMs + largest)).to.equal(BigInt(farFutureMs) + BigInt(largest));
     for (const table of [brokerConfigs, topicConfigs, producerConfigs, consumerConfigs, adminConfigs]) {
-      for (const { name, default: value, max } of descriptors(table)) {
+      for (const { name, default: value, max } of configDescriptors(table)) {
         for (const number of [value, max ?? 0]) {
           if (typeof number !== 'number' || number === NO_LIMIT) continue;
-          expect(number, name).to.be.at.most(LARGEST_LIMIT);
+          expect(number, name).to.be.at.most(MAX_FINITE_LIMIT);
         }
       }
     }
   });
 
   it('does not accept property names of JavaScript objects', () => {
-    expect(refusals({ file: 'constructor=1\n__proto__=2\ntoString=3' })).to.have.length(3);
+    expect(rejections({ file: 'constructor=1\n__proto__=2\ntoString=3' })).to.have.length(3);
   });
 });
 
@@ -205,12 +205,12 @@ describe('invalid settings', () => {
 
   it('are rejected: a batch larger than a request, or a request larger than the queue', () => {
     expect(
-      refusals({ file: 'message.max.bytes=200000000\nmax.inflated.batch.bytes=200000000' })[0],
+      rejections({ file: 'message.max.bytes=200000000\nmax.inflated.batch.bytes=200000000' })[0],
     ).to.contain('socket.request.max.bytes');
-    expect(refusals({ file: 'queued.max.request.bytes=1024' })[0]).to.contain(
+    expect(rejections({ file: 'queued.max.request.bytes=1024' })[0]).to.contain(
       'the queue must be able to hold one request',
     );
-    expect(refusals({ file: 'queued.max.response.bytes=1024' })[0]).to.contain(
+    expect(rejections({ file: 'queued.max.response.bytes=1024' })[0]).to.contain(
       'the queue must be able to hold one response',
     );
   });

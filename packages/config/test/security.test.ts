@@ -15,7 +15,7 @@ function configOf(file: string, environment: Readonly<Record<string, string>> = 
   return resolved.config;
 }
 
-function refusal(file: string): string {
+function errorOf(file: string): string {
   const resolved = resolveConfig(brokerConfigs, { file });
   return resolved.ok ? '' : describeProblems(resolved.problems);
 }
@@ -67,7 +67,7 @@ describe('listener security', () => {
         'trusts no certificate authority',
       ],
     ] as const) {
-      expect(refusal(lines.join('\n')), lines.join(' ')).to.contain(says);
+      expect(errorOf(lines.join('\n')), lines.join(' ')).to.contain(says);
     }
   });
 

@@ -6,12 +6,12 @@ import {
   resolveConfig,
   retryDelayMs,
   shareRetryPolicy,
-  shareRetryRule,
+  checkShareRetry,
   shareRetrySpecs,
 } from '@tidemark/config';
 
 const specs = { ...shareRetrySpecs, 'share.delivery.count.limit': int(5, { doc: '' }) };
-const table = configTable({ title: 'group', specs, rules: [shareRetryRule] });
+const table = configTable({ title: 'group', specs, rules: [checkShareRetry] });
 
 /** Shortens the names of the settings: `delays` is `share.retry.delays`. */
 function resolve(settings: Record<string, string>) {

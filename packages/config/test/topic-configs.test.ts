@@ -5,7 +5,7 @@ import {
   checkBrokerOverrides,
   checkTopicOverrides,
   describeProblems,
-  descriptors,
+  configDescriptors,
   minInsyncReplicas,
   resolveConfig,
   topicConfigOf,
@@ -43,11 +43,11 @@ describe('topic configs', () => {
   });
 
   it('match the broker settings that they override', () => {
-    const byBroker = descriptors(brokerConfigs).flatMap(({ name, topicOverride }) =>
+    const byBroker = configDescriptors(brokerConfigs).flatMap(({ name, topicOverride }) =>
       topicOverride === undefined ? [] : [[topicOverride, name]],
     );
     expect(Object.fromEntries(byBroker)).to.deep.equal(topicToBrokerConfig);
-    for (const { name, brokerDefault, scope } of descriptors(topicConfigs)) {
+    for (const { name, brokerDefault, scope } of configDescriptors(topicConfigs)) {
       expect([brokerDefault, scope], name).to.deep.equal([
         topicToBrokerConfig[name as keyof typeof topicToBrokerConfig],
         'topic',

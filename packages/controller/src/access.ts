@@ -1,7 +1,7 @@
 // Access control data in the metadata: SCRAM credentials, ACLs and client quotas. Each value determines its key, and a later value with
 // the same key replaces the earlier one.
 
-import { optional, struct, text, type FieldsOf, type TypeOf } from '@tidemark/codec';
+import { optional, struct, text, type FieldsOf, type CodecValue } from '@tidemark/codec';
 import {
   aclOperations,
   aclPatternTypes,
@@ -10,21 +10,26 @@ import {
   scramMechanisms,
   type ScramMechanism,
 } from '@tidemark/core';
-import { int32, int64, ownBytes, wordOf } from './fields.ts';
+import { int32, int64, copiedBytes, enumOf } from './field-codecs.ts';
 import { ImageTable, type ImageTables } from './image/image-table.ts';
 import type { PersistentMap } from './image/persistent-map.ts';
 
 export const scramName = {
   /** Empty for the decoy credential. Its salt is the secret from which salts for unknown users are derived. */
   user: text,
-  mechanism: wordOf(...scramMechanisms),
+  mechanism: enumOf(...scramMechanisms),
 };
 export type ScramName = FieldsOf<typeof scramName>;
 
-export const scramSecret = { salt: ownBytes, storedKey: ownBytes, serverKey: ownBytes, iterations: int32() };
+export const scramSecret = {
+  salt: copiedBytes,
+  storedKey: copiedBytes,
+  serverKey: copiedBytes,
+  iterations: int32(),
+};
 /** The server's part of a SCRAM credential (RFC 5802). It can verify the password, but does not allow a login. */
 export const scramCredentialFields = struct({ ...scramName, ...scramSecret });
-export type ScramCredential = TypeOf<typeof scramCredentialFields>;
+export type ScramCredential = CodecValue<typeof scramCredentialFields>;
 
 export const previousScramSecret = {
   ...scramSecret,
@@ -38,15 +43,15 @@ export type PreviousScramCredential = FieldsOf<typeof scramName & typeof previou
 export const CLUSTER_RESOURCE = 'kafka-cluster';
 
 export const aclFields = {
-  resourceType: wordOf(...aclResourceTypes),
+  resourceType: enumOf(...aclResourceTypes),
   resourceName: text,
-  patternType: wordOf(...aclPatternTypes),
+  patternType: enumOf(...aclPatternTypes),
   /** `User:name`, or `User:*` for all users. */
   principal: text,
   /** The client's address, or `*`. */
   host: text,
-  operation: wordOf(...aclOperations),
-  permission: wordOf(...aclPermissions),
+  operation: enumOf(...aclOperations),
+  permission: enumOf(...aclPermissions),
 };
 export type AclBinding = FieldsOf<typeof aclFields>;
 
@@ -58,7 +63,7 @@ export const quotaNames = [
   'connection_creation_rate',
 ] as const;
 export type QuotaName = (typeof quotaNames)[number];
-export const quotaName = wordOf(...quotaNames);
+export const quotaName = enumOf(...quotaNames);
 
 /** The only quota of IP addresses. Users and clients have the others (KIP-612). */
 export const IP_QUOTA = 'connection_creation_rate';
@@ -113,7 +118,7 @@ export const previousScramTable = new ImageTable<PreviousScramCredential>('previ
 export const aclTable = new ImageTable<AclBinding>('acls', aclKey);
 export const quotaTable = new ImageTable<ClientQuota>('quotas', quotaKey);
 
-export function accessOf(tables: ImageTables): AccessImage {
+export function accessImageOf(tables: ImageTables): AccessImage {
   return {
     scram: scramTable.of({ tables }),
     previousScram: previousScramTable.of({ tables }),
@@ -122,10 +127,10 @@ export function accessOf(tables: ImageTables): AccessImage {
   };
 }
 
-export const NO_ACCESS: AccessImage = accessOf({});
+export const EMPTY_ACCESS_IMAGE: AccessImage = accessImageOf({});
 
 /** Key of the decoy credential; see `ScramCredential.user`. */
-export const DECOY_KEY = scramKey({ user: '', mechanism: 'SCRAM-SHA-256' });
+export const DECOY_CREDENTIAL_KEY = scramKey({ user: '', mechanism: 'SCRAM-SHA-256' });
 
 /** Returns the user's credential, but never the decoy. */
 export function scramCredential(

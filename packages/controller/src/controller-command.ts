@@ -5,8 +5,15 @@ import { type FieldCodecs, FieldReader, FieldWriter, flag, MalformedRecord } fro
 import { type Failure, isFailure } from '@tidemark/core';
 import type { CommandOf, CommandSchema, ResponseOf } from './commands/command.ts';
 import * as registry from './commands/registry.ts';
-import { failureFields } from './fields.ts';
-import { Fields, NewerVersion, readEnd, readFrame, undecodable, writeFrame } from './frame.ts';
+import { failureFields } from './field-codecs.ts';
+import {
+  FrameFields,
+  NewerVersion,
+  expectEndOfFrame,
+  readFrame,
+  decodeFailure,
+  writeFrame,
+} from './frame.ts';
 
 type AnyCommand = (typeof registry)[keyof typeof registry];
 export type ControllerCommand = CommandOf<AnyCommand>;
@@ -21,13 +28,13 @@ export const commandSchemas = Object.values(registry) as unknown as readonly Any
 
 interface Layout {
   readonly schema: AnySchema;
-  readonly fields: Fields;
-  readonly response: Fields;
+  readonly fields: FrameFields;
+  readonly response: FrameFields;
 }
 
 const layouts = commandSchemas.map((schema): Layout => {
   const { fields, optional, response } = schema;
-  return { schema, fields: new Fields(fields, optional), response: new Fields(response) };
+  return { schema, fields: new FrameFields(fields, optional), response: new FrameFields(response) };
 });
 const layoutByType = new Map(layouts.map((layout) => [layout.schema.type, layout]));
 const layoutByCode = new Map(layouts.map((layout) => [layout.schema.code, layout]));
@@ -57,10 +64,10 @@ export function decodeCommand(bytes: Uint8Array): DecodedCommand {
     const { type } = layout.schema;
     const command = { type };
     layout.fields.read(reader, command, type);
-    readEnd(reader);
+    expectEndOfFrame(reader);
     return { ok: true, command: command as unknown as ControllerCommand };
   } catch (error) {
-    return undecodable(error, 'command', SENT_BY_NEWER);
+    return decodeFailure(error, 'command', SENT_BY_NEWER);
   }
 }
 
@@ -69,11 +76,11 @@ type Outcome<T extends CommandType> = ControllerResponses[T] | Failure;
 
 export function encodeResponse<T extends CommandType>(type: T, outcome: Outcome<T>): Uint8Array {
   const { schema, response } = layoutByType.get(type)!;
-  const refused = isFailure(outcome);
+  const rejected = isFailure(outcome);
   const writer = new FieldWriter();
   writeFrame(writer, schema.code);
-  flag.write(writer, refused);
-  if (refused) failureFields.write(writer, outcome);
+  flag.write(writer, rejected);
+  if (rejected) failureFields.write(writer, outcome);
   else response.write(writer, outcome);
   return writer.finish();
 }
@@ -88,12 +95,12 @@ export function decodeResponse<T extends CommandType>(type: T, bytes: Uint8Array
     const { schema, response } = layoutByType.get(type)!;
     const code = readFrame(reader);
     if (code !== schema.code) throw new MalformedRecord(`answers type ${code}, not ${type}`);
-    const isRefused = flag.read(reader);
-    const outcome = isRefused ? failureFields.read(reader) : {};
-    if (!isRefused) response.read(reader, outcome, type);
-    readEnd(reader);
+    const isRejected = flag.read(reader);
+    const outcome = isRejected ? failureFields.read(reader) : {};
+    if (!isRejected) response.read(reader, outcome, type);
+    expectEndOfFrame(reader);
     return outcome as Outcome<T>;
   } catch (error) {
-    return undecodable(error, 'response', SENT_BY_NEWER);
+    return decodeFailure(error, 'response', SENT_BY_NEWER);
   }
 }

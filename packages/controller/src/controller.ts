@@ -3,10 +3,10 @@
 
 import type { BrokerConfig } from '@tidemark/config';
 import { failure, invariant } from '@tidemark/core';
-import type { CommandInput, Handled } from './commands/command.ts';
+import type { CommandInput, CommandResult } from './commands/command.ts';
 import { commandSchemaOf, type ControllerCommand, type ResponseTo } from './controller-command.ts';
 import { recordSchemaOf } from './metadata-record.ts';
-import { formatAbove, levelTooLow } from './metadata-version.ts';
+import { findUnsupportedFormat, metadataVersionTooLowMessage } from './metadata-version.ts';
 
 export class Controller {
   readonly #config: BrokerConfig;
@@ -20,18 +20,18 @@ export class Controller {
    * Returns the records and the response of a command. Without records, because nothing changes or the command only validates, the
    * response is valid at once. A command whose format is above the cluster's `metadata.version` fails with UNSUPPORTED_VERSION.
    */
-  handle<C extends ControllerCommand>(command: C, input: CommandInput): Handled<ResponseTo<C>> {
+  handle<C extends ControllerCommand>(command: C, input: CommandInput): CommandResult<ResponseTo<C>> {
     const schema = commandSchemaOf(command.type);
     const level = input.image.metadataVersion;
-    const needed = formatAbove(level, schema, command);
+    const needed = findUnsupportedFormat(level, schema, command);
     if (needed !== undefined)
-      return failure('UNSUPPORTED_VERSION', levelTooLow('This request', needed, level));
+      return failure('UNSUPPORTED_VERSION', metadataVersionTooLowMessage('This request', needed, level));
     const result = schema.handle(command, { ...input, config: this.#config });
     for (const record of result.ok ? result.records : []) {
       // Once committed, such a record would stop every node of the previous version.
-      const format = formatAbove(level, recordSchemaOf(record.type), record);
+      const format = findUnsupportedFormat(level, recordSchemaOf(record.type), record);
       invariant(format === undefined, 'a record is allowed by metadata.version', { format, level });
     }
-    return result as Handled<ResponseTo<C>>;
+    return result as CommandResult<ResponseTo<C>>;
   }
 }

@@ -7,7 +7,7 @@ import type { MetadataImage } from './image/metadata-image.ts';
 import type { MetadataRecord } from './metadata-record.ts';
 
 /** The records for a command that sets the dead-letter topic of a group, also to its current value, or removes it. */
-export function ownerRecords(
+export function deadLetterOwnerRecords(
   image: MetadataImage,
   groupId: string,
   topic: string | undefined,
@@ -30,7 +30,7 @@ export function ownerRecords(
 }
 
 /** A dead-letter topic that its owner creates again continues to get the dead letters. */
-export function recreationRecords(
+export function deadLetterRecreationRecords(
   image: MetadataImage,
   created: ReadonlyMap<string, TopicId>,
   creator: string | undefined,

@@ -6,7 +6,7 @@ import {
   type FieldReader,
   type FieldWriter,
   MalformedRecord,
-  type TypeOf,
+  type CodecValue,
 } from '@tidemark/codec';
 import { failure, type Failure } from '@tidemark/core';
 
@@ -30,12 +30,14 @@ export function readFrame(reader: FieldReader): number {
   return reader.unsigned();
 }
 
-export function readEnd(reader: FieldReader): void {
+export function expectEndOfFrame(reader: FieldReader): void {
   if (reader.left > 0) throw new MalformedRecord(`has ${reader.left} unexpected bytes at its end`);
 }
 
 /** The object type of optional fields. */
-export type OptionalFields<O extends FieldCodecs> = { readonly [N in keyof O]?: TypeOf<O[N]> | undefined };
+export type OptionalFields<O extends FieldCodecs> = {
+  readonly [N in keyof O]?: CodecValue<O[N]> | undefined;
+};
 
 type Values = Record<string, unknown>;
 
@@ -43,7 +45,7 @@ type Values = Record<string, unknown>;
  * Writes required fields, and those optional ones that are defined. A leading bitmap shows which of them follow: one byte for up to 7, and
  * there may be up to 31. A later version may append optional fields. Older versions then reject only the data that has them.
  */
-export class Fields {
+export class FrameFields {
   readonly #required: readonly (readonly [string, FieldCodec<unknown>])[];
   readonly #optional: readonly (readonly [string, FieldCodec<unknown>])[];
 
@@ -92,7 +94,7 @@ export class Fields {
 }
 
 /** Converts decoding errors and rethrows all others. `what` is what was decoded, and `newer` is the message for data of newer versions. */
-export function undecodable(error: unknown, what: string, newer: string): Failure {
+export function decodeFailure(error: unknown, what: string, newer: string): Failure {
   if (error instanceof MalformedRecord) return failure('CORRUPT_MESSAGE', `A ${what} ${error.message}.`);
   if (!(error instanceof NewerVersion)) throw error;
   return failure(

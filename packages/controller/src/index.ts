@@ -11,14 +11,14 @@ export {
   type ResponseTo,
 } from './controller-command.ts';
 export type * from './commands/registry.ts';
-export { type CommandContext, type CommandInput, type Handled } from './commands/command.ts';
+export { type CommandContext, type CommandInput, type CommandResult } from './commands/command.ts';
 export { Controller } from './controller.ts';
-export { drawTopicId } from './commands/create-topics.ts';
-export { fitsAclFilter } from './commands/delete-acls.ts';
+export { generateTopicId } from './commands/create-topics.ts';
+export { matchesAclFilter } from './commands/delete-acls.ts';
 export * from './brokers/broker-sessions.ts';
 export { isWitness, MAX_WITNESSES } from './brokers/broker-witnesses.ts';
 export * from './brokers/unreachable-brokers.ts';
-export * from './duties.ts';
+export * from './periodic-tasks.ts';
 export {
   decodeRecord,
   encodeRecord,
@@ -28,8 +28,8 @@ export {
   type PartitionRecord,
   type PartitionChangeRecord,
 } from './metadata-record.ts';
-export { NO_LEADER, type Endpoint, type LeaderId, type LeaderRecoveryState } from './fields.ts';
-export type { DamagedReplica, OfflineReplica } from './fields.ts';
+export { NO_LEADER, type Endpoint, type LeaderId, type LeaderRecoveryState } from './field-codecs.ts';
+export type { DamagedReplica, OfflineReplica } from './field-codecs.ts';
 export type { PartitionImage } from './image/partition-image.ts';
 export { recoveredImage } from './image/recovered-image.ts';
 export * from './image/image-builder.ts';
@@ -44,20 +44,24 @@ export {
   imageWrites,
 } from './image/stored-image.ts';
 export {
-  indexOf,
-  metricName,
+  buildReplicaIndex,
+  topicCollisionKey,
   MetadataImage,
   type BrokerImage,
   type TopicImage,
 } from './image/metadata-image.ts';
-export { imageInvariants } from './image/image-invariants.ts';
-export { formatLevels, levelTooLow, type Format } from './metadata-version.ts';
+export { checkImageInvariants } from './image/image-invariants.ts';
+export { formatLevels, metadataVersionTooLowMessage, type VersionedFormat } from './metadata-version.ts';
 export { PersistentMap } from './image/persistent-map.ts';
-export { changePartition, type PartitionRules, type WantedChange } from './partitions/partition-change.ts';
-export { MAX_SETTLED_PARTITIONS } from './partitions/partition-settling.ts';
+export {
+  changePartition,
+  type PartitionRules,
+  type RequestedPartitionChange,
+} from './partitions/partition-change.ts';
+export { MAX_RECONCILED_PARTITIONS } from './partitions/partition-reconciliation.ts';
 export {
   leaderCandidates,
-  type Holdings,
+  type ReplicaCounts,
   type ReplicaIndex,
   type TopicCounts,
 } from './image/replica-index.ts';
@@ -68,8 +72,8 @@ export {
   aclKey,
   CLUSTER_RESOURCE,
   IP_QUOTA,
-  DECOY_KEY,
-  NO_ACCESS,
+  DECOY_CREDENTIAL_KEY,
+  EMPTY_ACCESS_IMAGE,
   previousScramCredential,
   quotaEntity,
   quotaKey,

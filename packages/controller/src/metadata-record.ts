@@ -6,7 +6,14 @@
 
 import { type FieldCodecs, FieldReader, FieldWriter, MalformedRecord } from '@tidemark/codec';
 import { type Failure, type KeyValueEntry, METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
-import { Fields, NewerVersion, readEnd, readFrame, undecodable, writeFrame } from './frame.ts';
+import {
+  FrameFields,
+  NewerVersion,
+  expectEndOfFrame,
+  readFrame,
+  decodeFailure,
+  writeFrame,
+} from './frame.ts';
 import type { ImageDraft } from './image/image-draft.ts';
 import type { RecordOf, RecordSchema } from './records/record.ts';
 import * as registry from './records/registry.ts';
@@ -16,20 +23,24 @@ export type MetadataRecordType = MetadataRecord['type'];
 export type PartitionRecord = RecordOf<typeof registry.partition>;
 export type PartitionChangeRecord = RecordOf<typeof registry.partitionChange>;
 
-export type AnySchema = RecordSchema<string, FieldCodecs, FieldCodecs, FieldCodecs>;
+export type AnyRecordSchema = RecordSchema<string, FieldCodecs, FieldCodecs, FieldCodecs>;
 /** In the order of their codes. */
-export const recordSchemas = (Object.values(registry) as unknown as AnySchema[]).sort(
+export const recordSchemas = (Object.values(registry) as unknown as AnyRecordSchema[]).sort(
   (a, b) => a.code - b.code,
 );
 
 interface Layout {
-  readonly schema: AnySchema;
-  readonly key: Fields;
-  readonly fields: Fields;
+  readonly schema: AnyRecordSchema;
+  readonly key: FrameFields;
+  readonly fields: FrameFields;
 }
 
 const layouts = recordSchemas.map((schema): Layout => {
-  return { schema, key: new Fields(schema.key), fields: new Fields(schema.fields, schema.optional) };
+  return {
+    schema,
+    key: new FrameFields(schema.key),
+    fields: new FrameFields(schema.fields, schema.optional),
+  };
 });
 const layoutByType = new Map(layouts.map((layout) => [layout.schema.type, layout]));
 const layoutByCode = new Map(layouts.map((layout) => [layout.schema.code, layout]));
@@ -40,8 +51,8 @@ function readRecord(layout: Layout, keys: FieldReader, values: FieldReader): Met
   const record = { type };
   layout.key.readRequired(keys, record);
   layout.fields.read(values, record, type);
-  readEnd(keys);
-  readEnd(values);
+  expectEndOfFrame(keys);
+  expectEndOfFrame(values);
   const decoded = record as unknown as MetadataRecord;
   if (decoded.type !== 'featureLevel') return decoded;
   const { feature, level } = decoded;
@@ -66,10 +77,10 @@ export function encodeRecord(record: MetadataRecord): Uint8Array {
   return writer.finish();
 }
 
-export const recordSchemaOf = (type: MetadataRecordType): AnySchema => layoutByType.get(type)!.schema;
+export const recordSchemaOf = (type: MetadataRecordType): AnyRecordSchema => layoutByType.get(type)!.schema;
 
 /** Applies the record to the draft. `offset` is its offset in the metadata log. */
-export function replay(draft: ImageDraft, record: MetadataRecord, offset: number): void {
+export function replayRecord(draft: ImageDraft, record: MetadataRecord, offset: number): void {
   recordSchemaOf(record.type).apply(draft, record, offset);
 }
 
@@ -84,16 +95,17 @@ export function decodeRecord(bytes: Uint8Array): DecodedRecord {
     const reader = new FieldReader(bytes);
     return { ok: true, record: readRecord(layoutOf(readFrame(reader)), reader, reader) };
   } catch (error) {
-    return undecodable(error, 'metadata record', WRITTEN_BY_NEWER);
+    return decodeFailure(error, 'metadata record', NEWER_VERSION_MESSAGE);
   }
 }
 
-export const WRITTEN_BY_NEWER = 'It was written by a newer version: use that version to start this node.';
+export const NEWER_VERSION_MESSAGE =
+  'It was written by a newer version: use that version to start this node.';
 
 /** First byte of the keys of a stored image. */
 export const IMAGE_PREFIX = 0x69;
 
-export function entryKey({ type }: Pick<AnySchema, 'type'>, key: object): Uint8Array {
+export function entryKey({ type }: Pick<AnyRecordSchema, 'type'>, key: object): Uint8Array {
   const layout = layoutByType.get(type)!;
   const writer = new FieldWriter(32);
   writer.byte(IMAGE_PREFIX);
@@ -102,7 +114,7 @@ export function entryKey({ type }: Pick<AnySchema, 'type'>, key: object): Uint8A
   return writer.finish();
 }
 
-export function entryValue({ type }: Pick<AnySchema, 'type'>, fields: object): Uint8Array {
+export function entryValue({ type }: Pick<AnyRecordSchema, 'type'>, fields: object): Uint8Array {
   const writer = new FieldWriter(32);
   layoutByType.get(type)!.fields.write(writer, fields);
   return writer.finish();

@@ -46,22 +46,22 @@ export const formatLevels = {
   hostIds: 2,
 } as const;
 
-export type Format = keyof typeof formatLevels;
+export type VersionedFormat = keyof typeof formatLevels;
 
 /** Names the formats of a record type or command that was added or extended after level 1. */
-export interface Versioned<OptionalField extends PropertyKey = string> {
+export interface VersionedSchema<OptionalField extends PropertyKey = string> {
   /** The format that introduced the type. */
-  readonly format?: Format;
+  readonly format?: VersionedFormat;
   /** The format that introduced each later optional field. */
-  readonly fieldFormats?: { readonly [N in OptionalField]?: Format };
+  readonly fieldFormats?: { readonly [N in OptionalField]?: VersionedFormat };
 }
 
 /** The first format that `value`, a record or command of this schema, uses although `level` does not allow it. */
-export function formatAbove(
+export function findUnsupportedFormat(
   level: number,
-  { format, fieldFormats }: Versioned,
+  { format, fieldFormats }: VersionedSchema,
   value: object,
-): Format | undefined {
+): VersionedFormat | undefined {
   if (format !== undefined && formatLevels[format] > level) return format;
   for (const name in fieldFormats) {
     const each = fieldFormats[name]!;
@@ -71,6 +71,6 @@ export function formatAbove(
 }
 
 /** The message for a request that needs `format` while the cluster is at `level`. `what` is the subject of the sentence. */
-export function levelTooLow(what: string, format: Format, level: number): string {
+export function metadataVersionTooLowMessage(what: string, format: VersionedFormat, level: number): string {
   return `${what} needs ${METADATA_VERSION} ${formatLevels[format]}, but the cluster is at level ${level}. Upgrade all nodes, then run: tidemark cluster upgrade`;
 }

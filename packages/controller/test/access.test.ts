@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import {
   acceptedScramCredentials,
   CLUSTER_RESOURCE,
-  DECOY_KEY,
+  DECOY_CREDENTIAL_KEY,
   scramCredential,
   type AclBinding,
   type QuotaAlteration,
@@ -46,7 +46,7 @@ describe('SCRAM credentials', () => {
       'ok',
       'ok',
     ]);
-    const decoy = cluster.image.access.scram.get(DECOY_KEY)!;
+    const decoy = cluster.image.access.scram.get(DECOY_CREDENTIAL_KEY)!;
     expect(decoy.salt).to.have.length(32);
     expect(upsert(cluster, credential('ann', { iterations: 16384 }))).to.deep.equal(['ok']);
     expect(scramCredential(cluster.image.access, 'ann', 'SCRAM-SHA-256')?.iterations).to.equal(16384);
@@ -59,7 +59,7 @@ describe('SCRAM credentials', () => {
       deletions: ['ann', 'nobody', ''].map((user) => ({ user, mechanism: 'SCRAM-SHA-256' as const })),
     });
     expect(outcomes(results)).to.deep.equal(['ok', 'RESOURCE_NOT_FOUND', 'RESOURCE_NOT_FOUND']);
-    expect(cluster.image.access.scram.get(DECOY_KEY)?.salt).to.deep.equal(decoy.salt);
+    expect(cluster.image.access.scram.get(DECOY_CREDENTIAL_KEY)?.salt).to.deep.equal(decoy.salt);
   });
 
   it('are rejected if they are weak, invalid or duplicated', () => {

@@ -73,8 +73,8 @@ describe('altering configs', () => {
     const name = '__transaction_state';
     cluster.create({ name, configs: new Map([['cleanup.policy', 'compact']]) });
     for (const policy of ['delete', 'compact,delete', undefined]) {
-      const answer = alter(cluster, topic(name), { 'cleanup.policy': policy });
-      expect(answer, policy).to.include({ ok: false, error: 'INVALID_CONFIG' });
+      const response = alter(cluster, topic(name), { 'cleanup.policy': policy });
+      expect(response, policy).to.include({ ok: false, error: 'INVALID_CONFIG' });
     }
     expect(alter(cluster, topic(name), { 'segment.bytes': '2000000' }).ok).to.equal(true);
   });
@@ -187,8 +187,8 @@ describe('altering configs', () => {
   it('rejects unsupported values and unknown keys with a hint', () => {
     const cluster = TestCluster.withBrokers(2);
     cluster.create({ name: 'a', replicationFactor: 2 });
-    const refused = alter(cluster, topic('a'), { 'remote.storage.enable': 'true' });
-    expect(refused).to.have.property('message').that.contains('tiered storage is not supported');
+    const rejected = alter(cluster, topic('a'), { 'remote.storage.enable': 'true' });
+    expect(rejected).to.have.property('message').that.contains('tiered storage is not supported');
     const unknown = alter(cluster, topic('a'), { 'retention.sm': '3' });
     expect(unknown).to.have.property('message').that.contains('Did you mean retention.ms?');
   });

@@ -28,7 +28,7 @@ function propose(cluster: TestCluster, from: number, ...partitions: readonly Alt
 }
 
 /** Returns the error, or 'ok'. */
-function judge(cluster: TestCluster, isr: readonly number[], changes: Changes = {}, from = 1): string {
+function evaluate(cluster: TestCluster, isr: readonly number[], changes: Changes = {}, from = 1): string {
   const [result] = propose(cluster, from, proposal(cluster, isr, changes));
   return result!.ok ? 'ok' : result!.error;
 }
@@ -43,34 +43,34 @@ describe('an AlterPartition request (rule 5, KIP-497)', () => {
     const [same] = propose(cluster, 1, proposal(cluster, [1, 2]));
     expect(same).to.deep.include({ ok: true, partitionEpoch: 1 });
     expect(cluster.records, 'no record without a change').to.have.length(0);
-    expect(judge(cluster, [1, 2, 3])).to.equal('ok');
+    expect(evaluate(cluster, [1, 2, 3])).to.equal('ok');
     expect(cluster.partition('a')).to.deep.include({ isr: [1, 2, 3], partitionEpoch: 2 });
   });
 
   it('is rejected with stale or future epochs, or from a follower', () => {
     const cluster = cluster3();
-    expect(judge(cluster, [1, 2])).to.equal('ok');
+    expect(evaluate(cluster, [1, 2])).to.equal('ok');
     const stale = { partitionEpoch: 0 } as Changes;
-    expect(judge(cluster, [1], stale)).to.equal('INVALID_UPDATE_VERSION');
-    expect(judge(cluster, [1], { partitionEpoch: 2 } as Changes)).to.equal('NOT_CONTROLLER');
-    expect(judge(cluster, [1], { leaderEpoch: 1 } as Changes)).to.equal('NOT_CONTROLLER');
-    expect(judge(cluster, [2], {}, 2), 'a follower').to.equal('INVALID_REQUEST');
+    expect(evaluate(cluster, [1], stale)).to.equal('INVALID_UPDATE_VERSION');
+    expect(evaluate(cluster, [1], { partitionEpoch: 2 } as Changes)).to.equal('NOT_CONTROLLER');
+    expect(evaluate(cluster, [1], { leaderEpoch: 1 } as Changes)).to.equal('NOT_CONTROLLER');
+    expect(evaluate(cluster, [2], {}, 2), 'a follower').to.equal('INVALID_REQUEST');
     cluster.fence(1);
     cluster.heartbeat(1);
-    expect(judge(cluster, [1, 2], { leaderEpoch: 0 } as Changes)).to.equal('FENCED_LEADER_EPOCH');
+    expect(evaluate(cluster, [1, 2], { leaderEpoch: 0 } as Changes)).to.equal('FENCED_LEADER_EPOCH');
     expect(cluster.partition('a').isr).to.deep.equal([2]);
   });
 
   it('is rejected for an unknown topic or partition and for an invalid ISR', () => {
     const cluster = cluster3();
-    expect(judge(cluster, [1], { topicId: topicIdFromBytes(new Uint8Array(16)) })).to.equal(
+    expect(evaluate(cluster, [1], { topicId: topicIdFromBytes(new Uint8Array(16)) })).to.equal(
       'UNKNOWN_TOPIC_ID',
     );
-    expect(judge(cluster, [1], { partition: 7 } as Changes)).to.equal('UNKNOWN_TOPIC_OR_PARTITION');
-    expect(judge(cluster, [1, 9])).to.equal('INVALID_REQUEST');
-    expect(judge(cluster, [1, 2, 2])).to.equal('INVALID_REQUEST');
-    expect(judge(cluster, [2, 3]), 'without the leader').to.equal('INVALID_REQUEST');
-    expect(judge(cluster, [])).to.equal('INVALID_REQUEST');
+    expect(evaluate(cluster, [1], { partition: 7 } as Changes)).to.equal('UNKNOWN_TOPIC_OR_PARTITION');
+    expect(evaluate(cluster, [1, 9])).to.equal('INVALID_REQUEST');
+    expect(evaluate(cluster, [1, 2, 2])).to.equal('INVALID_REQUEST');
+    expect(evaluate(cluster, [2, 3]), 'without the leader').to.equal('INVALID_REQUEST');
+    expect(evaluate(cluster, [])).to.equal('INVALID_REQUEST');
     const twice = [proposal(cluster, [1, 2]), proposal(cluster, [1, 3])];
     const results = propose(cluster, 1, ...twice).map((result) => (result.ok ? 'ok' : result.error));
     expect(results).to.deep.equal(['ok', 'INVALID_REQUEST']);
@@ -91,18 +91,18 @@ describe('ISR eligibility (rule 9, KIP-841, KIP-903)', () => {
     const cluster = cluster3();
     const old = cluster.image.broker(3)!.epoch;
     cluster.fence(3);
-    expect(judge(cluster, [1, 2, 3]), 'fenced').to.equal('INELIGIBLE_REPLICA');
+    expect(evaluate(cluster, [1, 2, 3]), 'fenced').to.equal('INELIGIBLE_REPLICA');
     cluster.register(3);
-    expect(judge(cluster, [1, 2, 3]), 'registered, fenced').to.equal('INELIGIBLE_REPLICA');
+    expect(evaluate(cluster, [1, 2, 3]), 'registered, fenced').to.equal('INELIGIBLE_REPLICA');
     cluster.heartbeat(3);
     const epochOf = (id: number) => (id === 3 ? old : cluster.image.broker(id)!.epoch);
-    expect(judge(cluster, [1, 2, 3], { epochOf }), 'the previous incarnation caught up').to.equal(
+    expect(evaluate(cluster, [1, 2, 3], { epochOf }), 'the previous incarnation caught up').to.equal(
       'INELIGIBLE_REPLICA',
     );
-    expect(judge(cluster, [1, 2, 3])).to.equal('ok');
+    expect(evaluate(cluster, [1, 2, 3])).to.equal('ok');
     cluster.heartbeat(3, { wantShutDown: true });
     expect(cluster.partition('a').isr).to.deep.equal([1, 2]);
-    expect(judge(cluster, [1, 2, 3]), 'shutting down').to.equal('INELIGIBLE_REPLICA');
+    expect(evaluate(cluster, [1, 2, 3]), 'shutting down').to.equal('INELIGIBLE_REPLICA');
   });
 });
 
@@ -115,7 +115,7 @@ describe('an ISR change that completes a reassignment', () => {
       partitions: [{ topic: 'a', partition: 0, replicas: [2] }],
       allowReplicationFactorChange: false,
     });
-    expect(judge(cluster, [1, 2])).to.equal('NEW_LEADER_ELECTED');
+    expect(evaluate(cluster, [1, 2])).to.equal('NEW_LEADER_ELECTED');
     expect(cluster.partition('a')).to.deep.include({ replicas: [2], isr: [2], leader: 2 });
   });
 });

@@ -126,13 +126,13 @@ describe('restarting a broker (rule 8, KIP-966)', () => {
     cluster.flushPolicy = 'ack';
     cluster.create({ name: 'a', assignments });
     cluster.create({ name: 'b', assignments, configs: new Map([['flush.policy', 'ack']]) });
-    const tell = (name: string, value: string) => {
+    const notify = (name: string, value: string) => {
       const resource = { type: 'broker', name } as const;
       const resources = [{ resource, changes: [{ name: 'flush.policy', value }] }];
       cluster.must({ type: 'alterConfigs', resources, validateOnly: false });
     };
-    tell('', 'ack');
-    tell('2', 'os');
+    notify('', 'ack');
+    notify('2', 'os');
     cluster.fence(3);
     cluster.fence(2);
     cluster.register(2, '', 77);
@@ -141,8 +141,8 @@ describe('restarting a broker (rule 8, KIP-966)', () => {
       elr: [],
     });
     expect(cluster.partition('b'), 'the topic config has priority').to.deep.include({ isr: [1], elr: [2] });
-    tell('', 'os');
-    tell('3', 'ack');
+    notify('', 'os');
+    notify('3', 'ack');
     cluster.create({ name: 'c', assignments: [{ partition: 0, replicas: [1] }] });
     cluster.nowMs += SESSION_MS;
     cluster.register(1, '', 78);
@@ -195,7 +195,7 @@ describe('restarting a broker (rule 8, KIP-966)', () => {
     for (const id of [2, 3]) cluster.heartbeat(id);
     cluster.register(1, '', 77);
     cluster.heartbeat(1);
-    cluster.doDuties();
+    cluster.runDueTasks();
     expect(cluster.partition('a'), '2 would truncate its log to that of 1').to.deep.include({
       leader: 2,
       isr: [2],
@@ -215,7 +215,7 @@ describe('restarting a broker (rule 8, KIP-966)', () => {
     cluster.disks.set(1, 99);
     cluster.register(1, '', 79);
     cluster.heartbeat(1);
-    cluster.doDuties();
+    cluster.runDueTasks();
     expect(cluster.partition('a')).to.deep.include({
       leader: 3,
       isr: [3],
@@ -229,10 +229,10 @@ describe('restarting a broker (rule 8, KIP-966)', () => {
     cluster.fence(1);
     expect(cluster.records, 'bounded').to.have.length(1001);
     cluster.register(1, '', 5);
-    expect(cluster.image.holdings(1 as BrokerId)).to.include({ inSync: 0, eligible: 0, leads: 0 });
+    expect(cluster.image.replicaCounts(1 as BrokerId)).to.include({ inSync: 0, eligible: 0, leads: 0 });
     cluster.heartbeat(1);
-    cluster.doDuties();
-    expect(cluster.image.holdings(1 as BrokerId)).to.include({ inSync: 3000, leads: 3000 });
+    cluster.runDueTasks();
+    expect(cluster.image.replicaCounts(1 as BrokerId)).to.include({ inSync: 3000, leads: 3000 });
   });
 });
 
@@ -266,10 +266,10 @@ describe('a heartbeat', () => {
     const cluster = liveCluster(2);
     cluster.create({ name: 'a', partitionCount: 3000, replicationFactor: 2 });
     cluster.fence(1);
-    const unsettled = cluster.image.holdings(1 as BrokerId).inSync;
+    const unsettled = cluster.image.replicaCounts(1 as BrokerId).inSync;
     expect(unsettled).to.equal(2000);
     expect(states(cluster.heartbeat(1))).to.equal('fenced');
-    expect(cluster.doDuties()).to.deep.equal(['settlePartitions', 'settlePartitions']);
+    expect(cluster.runDueTasks()).to.deep.equal(['settlePartitions', 'settlePartitions']);
     expect(states(cluster.heartbeat(1))).to.equal('');
   });
 });
@@ -321,7 +321,7 @@ describe('controlled shutdown (rule 13)', () => {
     cluster.heartbeat(1, leave);
     cluster.heartbeat(2);
     expect(states(cluster.heartbeat(1, leave)), 'it still leads').to.equal('leaving');
-    cluster.doDuties();
+    cluster.runDueTasks();
     expect(states(cluster.heartbeat(1, leave)), '2 has not applied the last move').to.equal('leaving');
     cluster.heartbeat(2);
     expect(states(cluster.heartbeat(1, leave))).to.equal('fenced,may stop');
@@ -345,7 +345,7 @@ describe('controlled shutdown (rule 13)', () => {
       'INVALID_REPLICATION_FACTOR',
     ]);
     cluster.create({ name: 'b', partitionCount: 10, replicationFactor: 2 });
-    expect(cluster.image.holdings(1 as BrokerId).replicas).to.equal(0);
+    expect(cluster.image.replicaCounts(1 as BrokerId).replicas).to.equal(0);
     cluster.create({ name: 'c', assignments: [{ partition: 0, replicas: [1, 2] }] });
     expect(cluster.partition('c')).to.deep.include({ leader: 2, isr: [2] });
     cluster.fence(1);

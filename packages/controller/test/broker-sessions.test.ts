@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { BrokerSessions, RecentRefusals } from '@tidemark/controller';
+import { BrokerSessions, RefusedConnections } from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, Offset } from '@tidemark/core';
 import { SESSION_MS, TestCluster } from './cluster.ts';
 
@@ -64,18 +64,18 @@ describe('broker sessions', () => {
     const sessions = new BrokerSessions(9000, 500);
     sessions.reset(cluster.image, 0);
     const { epoch: first } = cluster.image.broker(1)!;
-    expect(sessions.refused(b(1), 1000), 'once').to.equal(false);
-    expect(sessions.refused(b(1), 1499), 'twice, but within the timeout').to.equal(false);
+    expect(sessions.onConnectionRefused(b(1), 1000), 'once').to.equal(false);
+    expect(sessions.onConnectionRefused(b(1), 1499), 'twice, but within the timeout').to.equal(false);
     sessions.touch(b(1), first, 1499);
-    expect(sessions.refused(b(1), 1600), 'a heartbeat was received since').to.equal(false);
-    expect(sessions.refused(b(1), 2099)).to.equal(false);
+    expect(sessions.onConnectionRefused(b(1), 1600), 'a heartbeat was received since').to.equal(false);
+    expect(sessions.onConnectionRefused(b(1), 2099)).to.equal(false);
     expect(sessions.expired(2099)).to.deep.equal([]);
-    expect(sessions.refused(b(1), 2100)).to.equal(true);
+    expect(sessions.onConnectionRefused(b(1), 2100)).to.equal(true);
     expect(sessions.expired(2100), 'only this broker').to.deep.equal([1]);
-    expect(sessions.refused(b(1), 2700), 'reported once').to.equal(false);
+    expect(sessions.onConnectionRefused(b(1), 2700), 'reported once').to.equal(false);
     sessions.touch(b(1), first, 2800);
     expect(sessions.isAlive(b(1), 11_799), 'a heartbeat starts a full session').to.equal(true);
-    expect(sessions.refused(b(3), 2800), 'unknown broker').to.equal(false);
+    expect(sessions.onConnectionRefused(b(3), 2800), 'unknown broker').to.equal(false);
   });
 
   it('list silent brokers: no recent heartbeat, or none to this controller yet', () => {
@@ -95,10 +95,10 @@ describe('broker sessions', () => {
     sessions.reset(cluster.image, nowMs);
     expect(cluster.tryRegister(1)).to.include({ ok: false, error: 'DUPLICATE_BROKER_REGISTRATION' });
     const { epoch } = cluster.image.broker(1)!;
-    sessions.refused(b(1), nowMs);
+    sessions.onConnectionRefused(b(1), nowMs);
     sessions.touch(b(1), epoch, nowMs);
     expect(cluster.tryRegister(1), 'a heartbeat was received since').to.include({ ok: false });
-    sessions.refused(b(1), nowMs);
+    sessions.onConnectionRefused(b(1), nowMs);
     expect(cluster.tryRegister(1)).to.include({ ok: true });
     expect(cluster.image.broker(1)!.epoch).to.be.above(epoch);
   });
@@ -107,19 +107,19 @@ describe('broker sessions', () => {
     const cluster = TestCluster.withBrokers(1);
     const patient = new BrokerSessions(9000, 0);
     patient.reset(cluster.image, 0);
-    for (const nowMs of [1, 2000, 8999]) expect(patient.refused(b(1), nowMs)).to.equal(false);
+    for (const nowMs of [1, 2000, 8999]) expect(patient.onConnectionRefused(b(1), nowMs)).to.equal(false);
     expect(patient.isAlive(b(1), 8999)).to.equal(true);
     const sessions = new BrokerSessions(9000, 500);
     sessions.reset(cluster.image, 0);
-    sessions.refused(b(1), 100);
+    sessions.onConnectionRefused(b(1), 100);
     sessions.reset(cluster.image, 1000);
-    expect(sessions.refused(b(1), 1100)).to.equal(false);
+    expect(sessions.onConnectionRefused(b(1), 1100)).to.equal(false);
     expect(sessions.expired(1100)).to.deep.equal([]);
   });
 
   it('are shorter for brokers that refused connections during a controller failover', () => {
     const cluster = TestCluster.withBrokers(3);
-    const refusals = new RecentRefusals(500);
+    const refusals = new RefusedConnections(500);
     for (const nowMs of [1000, 1400, 1800]) refusals.add(b(1), nowMs);
     for (const nowMs of [1000, 1600, 1900]) refusals.add(b(2), nowMs);
     refusals.add(b(3), 1000);
@@ -128,8 +128,8 @@ describe('broker sessions', () => {
     expect(sessions.expired(2000), '500 ms of refusals without a gap').to.deep.equal([1]);
     expect(sessions.isAlive(b(2), 2000), 'refused recently').to.equal(false);
     expect(sessions.isAlive(b(3), 2000), 'may have restarted since').to.equal(true);
-    expect(sessions.refused(b(2), 2099)).to.equal(false);
-    expect(sessions.refused(b(2), 2100), 'earlier refusals count').to.equal(true);
+    expect(sessions.onConnectionRefused(b(2), 2099)).to.equal(false);
+    expect(sessions.onConnectionRefused(b(2), 2100), 'earlier refusals count').to.equal(true);
   });
 
   it('of the previous controller start at its last heartbeat, with at least half the timeout left', () => {

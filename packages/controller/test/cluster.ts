@@ -6,14 +6,14 @@ import {
   BrokerSessions,
   Controller,
   decodeRecord,
-  duties,
+  dueTasks,
   encodeRecord,
-  FIRST_DUTIES,
-  imageInvariants,
+  INITIAL_TASK_STATE,
+  checkImageInvariants,
   MetadataImage,
   type ControllerCommand,
-  type DutyState,
-  type Handled,
+  type PeriodicTaskState,
+  type CommandResult,
   type HeartbeatCommand,
   type HeartbeatResponse,
   type MetadataRecord,
@@ -55,7 +55,7 @@ export class TestCluster {
   readonly config: BrokerConfig;
   onRecords: (records: readonly MetadataRecord[]) => void = () => undefined;
   readonly #controller: Controller;
-  #duties: DutyState = FIRST_DUTIES;
+  #tasks: PeriodicTaskState = INITIAL_TASK_STATE;
   readonly #prng: Prng;
 
   constructor(file = '', seed = 1) {
@@ -92,7 +92,7 @@ export class TestCluster {
     this.records = result.ok ? result.records.map(throughCodec) : [];
     this.image = applyRecords(this.image, this.records, base);
     this.onRecords(this.records);
-    const violations = imageInvariants(this.image, before);
+    const violations = checkImageInvariants(this.image, before);
     if (violations.length > 0) throw new Error(`${command.type}: ${violations.join('; ')}`);
     return result;
   }
@@ -133,7 +133,7 @@ export class TestCluster {
   }
 
   /** Sends a heartbeat and extends the session like the runtime. The broker is caught up unless `appliedOffset` is lower. */
-  heartbeat(id: number, wants: Partial<HeartbeatCommand> = {}): Handled<HeartbeatResponse> {
+  heartbeat(id: number, wants: Partial<HeartbeatCommand> = {}): CommandResult<HeartbeatResponse> {
     const brokerId = id as BrokerId;
     const brokerEpoch = this.image.broker(id)?.epoch ?? (0 as BrokerEpoch);
     const appliedOffset = (this.image.offset + 1) as Offset;
@@ -152,11 +152,11 @@ export class TestCluster {
   }
 
   /** Runs all pending duties. Returns the types of their commands. */
-  doDuties(limit = 100): string[] {
+  runDueTasks(limit = 100): string[] {
     const done: string[] = [];
     for (let round = 0; round < limit; round++) {
-      const { commands, state } = duties(this.image, this.sessions, this.nowMs, this.config, this.#duties);
-      this.#duties = state;
+      const { commands, state } = dueTasks(this.image, this.sessions, this.nowMs, this.config, this.#tasks);
+      this.#tasks = state;
       if (commands.length === 0) return done;
       for (const command of commands) {
         this.must(command);
@@ -172,7 +172,7 @@ export class TestCluster {
     while (this.nowMs < end) {
       this.nowMs = Math.min(end, this.nowMs + 2000);
       for (const id of ids) this.heartbeat(id);
-      this.doDuties();
+      this.runDueTasks();
     }
   }
 

@@ -20,7 +20,7 @@ const heartbeat: ControllerCommand = {
   appliedOffset: 5 as Offset,
 };
 
-function refusal(bytes: Uint8Array) {
+function errorOf(bytes: Uint8Array) {
   const decoded = decodeCommand(bytes);
   if (decoded.ok) throw new Error('was decoded');
   return decoded;
@@ -30,10 +30,10 @@ describe('the encoding of controller commands', () => {
   for (const type of commandTypes) {
     it(`round-trips ${type} and its response`, () => {
       fc.assert(
-        fc.property(commandOf(type), responseOf(type), anyFailure, (command, response, refused) => {
+        fc.property(commandOf(type), responseOf(type), anyFailure, (command, response, error) => {
           expect(decodeCommand(encodeCommand(command))).to.deep.equal({ ok: true, command });
           expect(decodeResponse(type, encodeResponse(type, response))).to.deep.equal(response);
-          expect(decodeResponse(type, encodeResponse(type, refused))).to.deep.equal(refused);
+          expect(decodeResponse(type, encodeResponse(type, error))).to.deep.equal(error);
         }),
         { numRuns: 200 },
       );
@@ -47,12 +47,12 @@ describe('the encoding of controller commands', () => {
           fc.double({ min: 0, max: 1, noNaN: true, maxExcluded: true }),
           (command, response, share) => {
             const sent = encodeCommand(command);
-            const answered = encodeResponse(type, response);
+            const responded = encodeResponse(type, response);
             const cut = (bytes: Uint8Array): Uint8Array => bytes.slice(0, Math.floor(bytes.length * share));
             for (const bytes of [cut(sent), Uint8Array.of(...sent, 0)]) {
-              expect(refusal(bytes).error).to.equal('CORRUPT_MESSAGE');
+              expect(errorOf(bytes).error).to.equal('CORRUPT_MESSAGE');
             }
-            for (const bytes of [cut(answered), Uint8Array.of(...answered, 0)]) {
+            for (const bytes of [cut(responded), Uint8Array.of(...responded, 0)]) {
               expect(decodeResponse(type, bytes)).to.include({ ok: false, error: 'CORRUPT_MESSAGE' });
             }
           },
@@ -92,10 +92,10 @@ describe('the encoding of controller commands', () => {
       ['reportOfflineReplicas', 21],
       ['rotateScramCredentials', 22],
     ]);
-    const answer = encodeResponse('registerBroker', { brokerEpoch: 7 as BrokerEpoch });
-    expect([...answer]).to.deep.equal([1, 2, 0, 0, 7]);
-    const refused = encodeResponse('fenceBroker', failure('NOT_CONTROLLER', 'no'));
-    expect([...refused]).to.deep.equal([
+    const response = encodeResponse('registerBroker', { brokerEpoch: 7 as BrokerEpoch });
+    expect([...response]).to.deep.equal([1, 2, 0, 0, 7]);
+    const rejected = encodeResponse('fenceBroker', failure('NOT_CONTROLLER', 'no'));
+    expect([...rejected]).to.deep.equal([
       1,
       3,
       1,
@@ -108,17 +108,17 @@ describe('the encoding of controller commands', () => {
 
   it('rejects commands of a newer version by name, and responses to another command', () => {
     const sent = encodeCommand(heartbeat);
-    expect(refusal(sent.with(0, 2))).to.include({ error: 'UNSUPPORTED_VERSION' });
-    expect(refusal(sent.with(1, 99)).message).to.contain('type 99');
-    expect(refusal(sent.with(2, 1)).message).to.contain('new fields of type heartbeat');
-    const answer = encodeResponse('settlePartitions', { changed: 1 });
-    expect(decodeResponse('settlePartitions', answer.with(0, 2))).to.include({
+    expect(errorOf(sent.with(0, 2))).to.include({ error: 'UNSUPPORTED_VERSION' });
+    expect(errorOf(sent.with(1, 99)).message).to.contain('type 99');
+    expect(errorOf(sent.with(2, 1)).message).to.contain('new fields of type heartbeat');
+    const response = encodeResponse('settlePartitions', { changed: 1 });
+    expect(decodeResponse('settlePartitions', response.with(0, 2))).to.include({
       error: 'UNSUPPORTED_VERSION',
     });
-    expect(decodeResponse('settlePartitions', answer.with(3, 1))).to.include({
+    expect(decodeResponse('settlePartitions', response.with(3, 1))).to.include({
       error: 'UNSUPPORTED_VERSION',
     });
-    expect(decodeResponse('balanceLeaders', answer)).to.include({ error: 'CORRUPT_MESSAGE' });
+    expect(decodeResponse('balanceLeaders', response)).to.include({ error: 'CORRUPT_MESSAGE' });
   });
 
   it('keeps the message of an unknown error', () => {
@@ -149,10 +149,10 @@ describe('the encoding of controller commands', () => {
     ]);
     for (const code of [7, 8, 10, 11, 12, 13, 14]) {
       const frame = Uint8Array.of(1, code, ...(before.get(code) ?? [0]), ...many);
-      expect(refusal(frame).message, `type ${code}`).to.contain(' in only ');
+      expect(errorOf(frame).message, `type ${code}`).to.contain(' in only ');
     }
     const configs = Uint8Array.of(1, 11, 0, 1, 1, 0x61, 0, 0, 0, ...many);
-    expect(refusal(configs).message).to.contain('entries');
+    expect(errorOf(configs).message).to.contain('entries');
   });
 
   it('keeps invalid client values for validation, but throws for malformed ids and fractions', () => {

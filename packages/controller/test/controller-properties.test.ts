@@ -6,8 +6,8 @@ import fc from 'fast-check';
 import { minInsyncReplicas, topicConfigOf } from '@tidemark/config';
 import {
   applyRecords,
-  imageInvariants,
-  indexOf,
+  checkImageInvariants,
+  buildReplicaIndex,
   type MetadataImage,
   type MetadataRecord,
   type PartitionImage,
@@ -142,7 +142,7 @@ class Life {
         cluster.pass(SESSION_MS + 1, ...step.alive);
         return;
       case 'duties':
-        cluster.doDuties();
+        cluster.runDueTasks();
         return;
       case 'rebalance':
         cluster.must({ type: 'balanceLeaders' });
@@ -188,9 +188,9 @@ class Life {
   /** After a crash, a replica may lack records that it had acknowledged. */
   #restart(id: number, isClean: boolean): void {
     const epoch = this.cluster.image.broker(id)?.epoch ?? -1;
-    const answer = this.cluster.tryRegister(id, '', this.#incarnation++, isClean ? epoch : -1);
-    if (!answer.ok) {
-      expect(answer.error).to.equal('DUPLICATE_BROKER_REGISTRATION');
+    const response = this.cluster.tryRegister(id, '', this.#incarnation++, isClean ? epoch : -1);
+    if (!response.ok) {
+      expect(response.error).to.equal('DUPLICATE_BROKER_REGISTRATION');
       return;
     }
     if (isClean) return;
@@ -228,13 +228,13 @@ class Life {
       partitions: [proposal],
     });
     if (!result.ok) throw new Error(result.message);
-    const [answer] = result.response.partitions;
-    if (answer!.ok || answer!.error === 'NEW_LEADER_ELECTED') {
+    const [response] = result.response.partitions;
+    if (response!.ok || response!.error === 'NEW_LEADER_ELECTED') {
       expect(behind, 'a late proposal was accepted').to.equal(0);
       for (const id of members) held.by.set(id, Math.max(held.by.get(id)!, held.committed));
       return;
     }
-    if (behind === 0) expect(answer!.error, answer!.message).to.equal('INELIGIBLE_REPLICA');
+    if (behind === 0) expect(response!.error, response!.message).to.equal('INELIGIBLE_REPLICA');
   }
 
   #reassign(index: number, replicas: readonly number[] | undefined): void {
@@ -329,8 +329,8 @@ describe('random cluster histories', () => {
         const { image } = life.cluster;
         const replayed = applyRecords(start, log, start.offset + 1);
         expect(plainImage(replayed)).to.deep.equal(plainImage(image));
-        expect(imageInvariants(image, start)).to.deep.equal([]);
-        expect(plain(image.index)).to.deep.equal(plain(indexOf(image.topics())));
+        expect(checkImageInvariants(image, start)).to.deep.equal([]);
+        expect(plain(image.index)).to.deep.equal(plain(buildReplicaIndex(image.topics())));
       }),
       { numRuns: 100 },
     );
@@ -345,7 +345,7 @@ describe('random cluster histories', () => {
         cluster.pass(SESSION_MS + 1);
         for (const id of BROKERS) cluster.register(id, '', 5000 + id, cluster.image.broker(id)!.epoch);
         for (const id of BROKERS) cluster.heartbeat(id);
-        cluster.doDuties();
+        cluster.runDueTasks();
         for (const { topic, partition } of life.partitions()) {
           expect(partition.leader, topic.name).to.not.equal(-1);
           expect(partition.isr.every((id) => cluster.image.isActive(id))).to.equal(true);

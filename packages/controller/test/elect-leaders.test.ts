@@ -69,9 +69,9 @@ describe('preferred leader election (KIP-460)', () => {
     cluster.create({ name: 'a', partitionCount: 10, replicationFactor: 2 });
     bounce(cluster, 1);
     catchUp(cluster, 'a');
-    const answers = elect(cluster, 'preferred');
-    expect(answers).to.have.length(5);
-    expect(answers.every((answer) => answer.endsWith(' ok'))).to.equal(true);
+    const responses = elect(cluster, 'preferred');
+    expect(responses).to.have.length(5);
+    expect(responses.every((response) => response.endsWith(' ok'))).to.equal(true);
     expect(elect(cluster, 'preferred')).to.deep.equal([]);
   });
 });
@@ -118,7 +118,7 @@ describe('unclean leader election', () => {
     allow({ type: 'topic', name: 'c' }, 'false');
     allow({ type: 'broker', name: '' }, 'true');
     cluster.sessions.reset(cluster.image, cluster.nowMs);
-    cluster.doDuties();
+    cluster.runDueTasks();
     expect(leaders(), 'the topic config has priority').to.deep.equal([2, 2, -1]);
     expect(allow({ type: 'broker', name: '1' }, 'true')).to.include({ error: 'INVALID_CONFIG' });
   });
@@ -165,7 +165,7 @@ describe('automatic leader rebalancing', () => {
     cluster.pass(1, 1, 2);
     bounce(cluster, 1);
     catchUp(cluster, 'a');
-    const led = () => cluster.image.holdings(1 as BrokerId).leads;
+    const led = () => cluster.image.replicaCounts(1 as BrokerId).leads;
     cluster.pass(59_000, 1, 2);
     expect(led(), 'not yet').to.equal(0);
     cluster.pass(2000, 1, 2);
@@ -181,13 +181,13 @@ describe('automatic leader rebalancing', () => {
     const three = { partitions: [0, 1, 2].map((partition) => ({ topic: 'a', partition })) };
     elect(cluster, 'preferred', three);
     cluster.pass(130_000, 1, 2);
-    expect(cluster.image.holdings(1 as BrokerId).leads, '2 of 5 are 40 %').to.equal(3);
+    expect(cluster.image.replicaCounts(1 as BrokerId).leads, '2 of 5 are 40 %').to.equal(3);
     const off = liveCluster(2, `${file}\nauto.leader.rebalance.enable=false`);
     off.create({ name: 'a', partitionCount: 10, replicationFactor: 2 });
     bounce(off, 1);
     catchUp(off, 'a');
     off.pass(130_000, 1, 2);
-    expect(off.image.holdings(1 as BrokerId).leads).to.equal(0);
+    expect(off.image.replicaCounts(1 as BrokerId).leads).to.equal(0);
   });
 
   it('continues soon if one pass was not enough', () => {
@@ -198,8 +198,8 @@ describe('automatic leader rebalancing', () => {
     cluster.heartbeat(1);
     catchUp(cluster, 'a');
     cluster.pass(60_000, 1, 2);
-    expect(cluster.image.holdings(1 as BrokerId).leads, '1000 in the first pass').to.equal(1000);
+    expect(cluster.image.replicaCounts(1 as BrokerId).leads, '1000 in the first pass').to.equal(1000);
     cluster.pass(2000, 1, 2);
-    expect(cluster.image.holdings(1 as BrokerId).leads).to.equal(2000);
+    expect(cluster.image.replicaCounts(1 as BrokerId).leads).to.equal(2000);
   });
 });

@@ -95,7 +95,7 @@ describe('witnesses on hosts with several brokers', () => {
     const unreachable = new UnreachableBrokers(1_200, 9_000);
     const report = silent.map((id) => ({ brokerId: id as BrokerId, brokerEpoch: image.broker(id)!.epoch }));
     for (const id of accusers) unreachable.reported(id as BrokerId, report, 0);
-    return unreachable.judge(
+    return unreachable.brokersToFence(
       image,
       1 as BrokerId,
       { silentMs: (id) => (silent.includes(id) ? 1_200 : 0) },

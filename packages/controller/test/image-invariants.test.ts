@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { applyRecords, imageInvariants, type MetadataRecord } from '@tidemark/controller';
+import { applyRecords, checkImageInvariants, type MetadataRecord } from '@tidemark/controller';
 import { TestCluster } from './cluster.ts';
 
 function cluster3(): TestCluster {
@@ -13,13 +13,13 @@ function found(cluster: TestCluster, ...changes: readonly object[]): readonly st
   const topicId = cluster.image.topicByName('a')!.id;
   const records = changes.map((change) => ({ type: 'partitionChange', topicId, partition: 0, ...change }));
   const { image } = cluster;
-  return imageInvariants(applyRecords(image, records as MetadataRecord[], image.offset + 1), image);
+  return checkImageInvariants(applyRecords(image, records as MetadataRecord[], image.offset + 1), image);
 }
 
 describe('image invariants', () => {
   it('hold after regular changes and for an unchanged image', () => {
     const cluster = cluster3();
-    expect(imageInvariants(cluster.image, cluster.image)).to.deep.equal([]);
+    expect(checkImageInvariants(cluster.image, cluster.image)).to.deep.equal([]);
     expect(found(cluster, { isr: [1, 2] })).to.deep.equal([]);
     expect(found(cluster, { isr: [2, 3], leader: 2 })).to.deep.equal([]);
   });
@@ -78,7 +78,7 @@ describe('image invariants', () => {
       topics: [{ name: 'a', totalCount: 2, assignments: [] }],
       validateOnly: false,
     });
-    const backwards = imageInvariants(before, cluster.image).join('; ');
+    const backwards = checkImageInvariants(before, cluster.image).join('; ');
     expect(backwards).to.contain('the offset decreased').and.contain('broker 1: the broker epoch decreased');
     expect(backwards).to.contain('without a new partition epoch').and.contain('the leader epoch decreased');
     expect(backwards).to.contain('fewer partitions');

@@ -82,7 +82,7 @@ describe('an offline replica', () => {
     report(cluster, 1);
     cluster.must({ type: 'balanceLeaders' });
     cluster.must({ type: 'electLeaders', election: 'preferred' });
-    cluster.doDuties();
+    cluster.runDueTasks();
     expect(cluster.partition('a').leader, 'not preferred while out of sync').to.equal(2);
     const { leaderEpoch, partitionEpoch, partition } = cluster.partition('a');
     const newIsr = [1, 2, 3].map((id) => ({ brokerId: b(id), brokerEpoch: cluster.image.broker(id)!.epoch }));

@@ -6,7 +6,7 @@ import { anyRecord } from './arbitraries.ts';
 
 const topicId = topicIdFromBytes(new Uint8Array(16).fill(7));
 
-function refusal(bytes: Uint8Array) {
+function errorOf(bytes: Uint8Array) {
   const decoded = decodeRecord(bytes);
   if (decoded.ok) throw new Error('was decoded');
   return decoded;
@@ -43,13 +43,13 @@ describe('the encoding of metadata records', () => {
     const record = encodeRecord({ type: 'removeTopic', topicId });
     const with_ = (at: number, value: number) =>
       Uint8Array.from(record, (byte, i) => (i === at ? value : byte));
-    expect(refusal(with_(0, 2))).to.include({ error: 'UNSUPPORTED_VERSION' });
-    expect(refusal(with_(0, 2)).message).to.contain('frame version 2');
-    expect(refusal(with_(1, 99)).message).to.contain('type 99');
-    expect(refusal(with_(18, 1)).message).to.contain('new fields of type removeTopic');
+    expect(errorOf(with_(0, 2))).to.include({ error: 'UNSUPPORTED_VERSION' });
+    expect(errorOf(with_(0, 2)).message).to.contain('frame version 2');
+    expect(errorOf(with_(1, 99)).message).to.contain('type 99');
+    expect(errorOf(with_(18, 1)).message).to.contain('new fields of type removeTopic');
     const future = encodeRecord({ type: 'featureLevel', feature: 'metadata.version', level: 99 });
-    expect(refusal(future)).to.include({ error: 'UNSUPPORTED_VERSION' });
-    expect(refusal(future).message).to.contain('metadata.version 99');
+    expect(errorOf(future)).to.include({ error: 'UNSUPPORTED_VERSION' });
+    expect(errorOf(future).message).to.contain('metadata.version 99');
   });
 
   it('rejects truncated records and surplus bytes', () => {
@@ -59,8 +59,8 @@ describe('the encoding of metadata records', () => {
         fc.double({ min: 0, max: 1, noNaN: true, maxExcluded: true }),
         (record, share) => {
           const bytes = encodeRecord(record);
-          expect(refusal(bytes.slice(0, Math.floor(bytes.length * share))).error).to.equal('CORRUPT_MESSAGE');
-          expect(refusal(Uint8Array.of(...bytes, 0)).error).to.equal('CORRUPT_MESSAGE');
+          expect(errorOf(bytes.slice(0, Math.floor(bytes.length * share))).error).to.equal('CORRUPT_MESSAGE');
+          expect(errorOf(Uint8Array.of(...bytes, 0)).error).to.equal('CORRUPT_MESSAGE');
         },
       ),
     );
@@ -76,9 +76,9 @@ describe('the encoding of metadata records', () => {
       { numRuns: 5000 },
     );
     const replicas = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f];
-    expect(refusal(Uint8Array.of(1, 8, ...new Uint8Array(21), ...replicas)).message).to.contain(' in only ');
+    expect(errorOf(Uint8Array.of(1, 8, ...new Uint8Array(21), ...replicas)).message).to.contain(' in only ');
     const tooLong = new Uint8Array(12).fill(0xff);
-    expect(refusal(Uint8Array.of(1, 1, 0, ...tooLong)).error).to.equal('CORRUPT_MESSAGE');
+    expect(errorOf(Uint8Array.of(1, 1, 0, ...tooLong)).error).to.equal('CORRUPT_MESSAGE');
   });
 
   it('throws for a malformed UUID', () => {

@@ -59,7 +59,7 @@ function loaded(entries: Iterable<KeyValueEntry>): MetadataImage {
   return result;
 }
 
-function refusal(entries: Iterable<KeyValueEntry>): Failure {
+function errorOf(entries: Iterable<KeyValueEntry>): Failure {
   const result = imageFromEntries(entries);
   if (result instanceof MetadataImage) throw new Error('was loaded');
   return result;
@@ -262,28 +262,28 @@ describe('loading a metadata image', () => {
     entries.with(index, { key: entries[index]!.key, value: change(entries[index]!.value) });
 
   it('rejects missing entries', () => {
-    expect(refusal(without(at(1))).message).to.contain('no offset');
-    expect(refusal(without(at(6))).message).to.contain('a record for an unknown topic');
-    expect(refusal(without(at(8))).message).to.match(/a partition record out of order|2 of the 3/);
+    expect(errorOf(without(at(1))).message).to.contain('no offset');
+    expect(errorOf(without(at(6))).message).to.contain('a record for an unknown topic');
+    expect(errorOf(without(at(8))).message).to.match(/a partition record out of order|2 of the 3/);
     const cut = without(at(8, 2));
-    expect(refusal(cut).message).to.contain('2 of the 3 partitions');
-    for (const entry of [refusal(without(at(1))), refusal(cut)])
+    expect(errorOf(cut).message).to.contain('2 of the 3 partitions');
+    for (const entry of [errorOf(without(at(1))), errorOf(cut)])
       expect(entry.error).to.equal('CORRUPT_MESSAGE');
   });
 
   it('rejects unordered, duplicate and foreign entries', () => {
-    expect(refusal([...entries.slice(1), entries[0]!]).message).to.contain('order');
-    expect(refusal([...entries, entries.at(-1)!]).message).to.contain('order');
-    expect(refusal([...entries, { key: Uint8Array.of(0x72, 1), value: Uint8Array.of(0) }]).error).to.equal(
+    expect(errorOf([...entries.slice(1), entries[0]!]).message).to.contain('order');
+    expect(errorOf([...entries, entries.at(-1)!]).message).to.contain('order');
+    expect(errorOf([...entries, { key: Uint8Array.of(0x72, 1), value: Uint8Array.of(0) }]).error).to.equal(
       'CORRUPT_MESSAGE',
     );
   });
 
   it('rejects entries of a newer version by name', () => {
     const newer = [
-      refusal([...entries, { key: Uint8Array.of(0x69, 99), value: Uint8Array.of(0) }]),
-      refusal(valued(at(8), (value) => value.with(0, 64))),
-      refusal(valued(at(3), () => Uint8Array.of(0, 99))),
+      errorOf([...entries, { key: Uint8Array.of(0x69, 99), value: Uint8Array.of(0) }]),
+      errorOf(valued(at(8), (value) => value.with(0, 64))),
+      errorOf(valued(at(3), () => Uint8Array.of(0, 99))),
     ];
     for (const { error } of newer) expect(error).to.equal('UNSUPPORTED_VERSION');
     expect(newer[0]!.message).to.contain('type 99');
@@ -294,7 +294,7 @@ describe('loading a metadata image', () => {
   it('rejects two topics with the same metric name', () => {
     const rename = (index: number): KeyValueEntry[] =>
       valued(index, () => Uint8Array.of(0, 7, ...Buffer.from('topic-1')));
-    expect([refusalOr(rename(at(6))), refusalOr(rename(at(6, 1)))]).to.include(
+    expect([errorOr(rename(at(6))), errorOr(rename(at(6, 1)))]).to.include(
       'A stored metadata image has two topics with the same name.',
     );
   });
@@ -363,7 +363,7 @@ describe('loading a metadata image', () => {
     );
   });
 
-  function refusalOr(mutated: readonly KeyValueEntry[]): string {
+  function errorOr(mutated: readonly KeyValueEntry[]): string {
     const result = imageFromEntries(mutated);
     return result instanceof MetadataImage ? 'an image' : result.message;
   }

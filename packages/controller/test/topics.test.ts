@@ -20,12 +20,12 @@ describe('creating topics', () => {
 
   it('creates fewer replicas on a small cluster, unless the replication factor is set explicitly', () => {
     expect(TestCluster.withBrokers(2).create({ name: 'a' })[0]).to.include({ replicationFactor: 2 });
-    const asked = TestCluster.withBrokers(2, { file: 'default.replication.factor=3' });
-    expect(asked.createErrors({ name: 'a' })).to.deep.equal(['INVALID_REPLICATION_FACTOR']);
-    expect(asked.createErrors({ name: 'a', replicationFactor: 3 })).to.deep.equal([
+    const requested = TestCluster.withBrokers(2, { file: 'default.replication.factor=3' });
+    expect(requested.createErrors({ name: 'a' })).to.deep.equal(['INVALID_REPLICATION_FACTOR']);
+    expect(requested.createErrors({ name: 'a', replicationFactor: 3 })).to.deep.equal([
       'INVALID_REPLICATION_FACTOR',
     ]);
-    expect(asked.createErrors({ name: 'a', replicationFactor: 2 })).to.deep.equal(['ok']);
+    expect(requested.createErrors({ name: 'a', replicationFactor: 2 })).to.deep.equal(['ok']);
   });
 
   it('returns a result for each topic in request order', () => {

@@ -8,7 +8,7 @@ const SESSION_MS = 9_000;
 const id = (broker: number): BrokerId => broker as BrokerId;
 
 /** The controller runs on broker 1. `silentMs` contains the measurements of its own node; brokers without an entry were never probed. */
-class Scene {
+class Fixture {
   readonly unreachable = new UnreachableBrokers(TIMEOUT_MS, SESSION_MS);
   readonly silentMs = new Map<number, number>();
   readonly image: MetadataImage;
@@ -27,75 +27,75 @@ class Scene {
     this.unreachable.reported(id(witness), reported, nowMs);
   }
 
-  judge(nowMs = 0): readonly number[] {
+  brokersToFence(nowMs = 0): readonly number[] {
     const own = { silentMs: (broker: BrokerId) => this.silentMs.get(broker) };
-    return this.unreachable.judge(this.image, id(1), own, nowMs);
+    return this.unreachable.brokersToFence(this.image, id(1), own, nowMs);
   }
 }
 
 describe('an unresponsive broker', () => {
   it('is fenced if neither the controller nor the other broker can reach it', () => {
-    const scene = new Scene(3);
-    scene.silentMs.set(2, TIMEOUT_MS);
-    expect(scene.judge(), 'only the controller').to.deep.equal([]);
-    scene.accuses(3, [2]);
-    expect(scene.judge()).to.deep.equal([2]);
+    const fixture = new Fixture(3);
+    fixture.silentMs.set(2, TIMEOUT_MS);
+    expect(fixture.brokersToFence(), 'only the controller').to.deep.equal([]);
+    fixture.accuses(3, [2]);
+    expect(fixture.brokersToFence()).to.deep.equal([2]);
   });
 
   it('is not fenced if the controller can reach it and only one follower cannot', () => {
-    const scene = new Scene(3);
-    scene.accuses(3, [2]);
-    expect(scene.judge()).to.deep.equal([]);
+    const fixture = new Fixture(3);
+    fixture.accuses(3, [2]);
+    expect(fixture.brokersToFence()).to.deep.equal([]);
   });
 
   it('is fenced if most other brokers cannot reach it, even if the controller can', () => {
-    const scene = new Scene(6);
-    for (const witness of [3, 4]) scene.accuses(witness, [2]);
-    expect(scene.judge()).to.deep.equal([]);
-    scene.accuses(5, [2]);
-    expect(scene.judge()).to.deep.equal([2]);
+    const fixture = new Fixture(6);
+    for (const witness of [3, 4]) fixture.accuses(witness, [2]);
+    expect(fixture.brokersToFence()).to.deep.equal([]);
+    fixture.accuses(5, [2]);
+    expect(fixture.brokersToFence()).to.deep.equal([2]);
   });
 
   it('is not fenced on the report of a broker that the controller cannot reach', () => {
-    const scene = new Scene(3);
-    scene.silentMs.set(2, TIMEOUT_MS).set(3, TIMEOUT_MS / 2);
-    scene.accuses(3, [2]);
-    expect(scene.judge()).to.deep.equal([]);
+    const fixture = new Fixture(3);
+    fixture.silentMs.set(2, TIMEOUT_MS).set(3, TIMEOUT_MS / 2);
+    fixture.accuses(3, [2]);
+    expect(fixture.brokersToFence()).to.deep.equal([]);
   });
 
   it('is not fenced before its session expires in a cluster of two', () => {
-    const scene = new Scene(2);
-    scene.silentMs.set(2, 10 * TIMEOUT_MS);
-    expect(scene.judge()).to.deep.equal([]);
+    const fixture = new Fixture(2);
+    fixture.silentMs.set(2, 10 * TIMEOUT_MS);
+    expect(fixture.brokersToFence()).to.deep.equal([]);
   });
 
   it('is not fenced on reports that are old, withdrawn or about another incarnation', () => {
-    const scene = new Scene(3);
-    scene.silentMs.set(2, TIMEOUT_MS);
-    scene.accuses(3, [2], 0);
-    expect(scene.judge(TIMEOUT_MS), 'old').to.deep.equal([]);
-    scene.accuses(3, [2], TIMEOUT_MS);
-    scene.accuses(3, [], TIMEOUT_MS);
-    expect(scene.judge(TIMEOUT_MS), 'withdrawn').to.deep.equal([]);
-    const brokerEpoch = (scene.epoch(2) - 1) as BrokerEpoch;
-    scene.unreachable.reported(id(3), [{ brokerId: id(2), brokerEpoch }], TIMEOUT_MS);
-    expect(scene.judge(TIMEOUT_MS), 'the previous incarnation').to.deep.equal([]);
+    const fixture = new Fixture(3);
+    fixture.silentMs.set(2, TIMEOUT_MS);
+    fixture.accuses(3, [2], 0);
+    expect(fixture.brokersToFence(TIMEOUT_MS), 'old').to.deep.equal([]);
+    fixture.accuses(3, [2], TIMEOUT_MS);
+    fixture.accuses(3, [], TIMEOUT_MS);
+    expect(fixture.brokersToFence(TIMEOUT_MS), 'withdrawn').to.deep.equal([]);
+    const brokerEpoch = (fixture.epoch(2) - 1) as BrokerEpoch;
+    fixture.unreachable.reported(id(3), [{ brokerId: id(2), brokerEpoch }], TIMEOUT_MS);
+    expect(fixture.brokersToFence(TIMEOUT_MS), 'the previous incarnation').to.deep.equal([]);
   });
 
   it('stays fenced longer each time, but not after a restart', () => {
-    const scene = new Scene(3);
+    const fixture = new Fixture(3);
     const fence = (nowMs: number): void => {
-      scene.silentMs.set(2, TIMEOUT_MS);
-      scene.accuses(3, [2], nowMs);
-      expect(scene.judge(nowMs)).to.deep.equal([2]);
+      fixture.silentMs.set(2, TIMEOUT_MS);
+      fixture.accuses(3, [2], nowMs);
+      expect(fixture.brokersToFence(nowMs)).to.deep.equal([2]);
     };
     const waitMs = (nowMs: number): number => {
       let waited = 0;
-      while (!scene.unreachable.mayServe(id(2), scene.epoch(2), nowMs + waited)) waited += 100;
+      while (!fixture.unreachable.mayServe(id(2), fixture.epoch(2), nowMs + waited)) waited += 100;
       return waited;
     };
     fence(0);
-    expect(scene.unreachable.mayServe(id(2), (scene.epoch(2) + 1) as BrokerEpoch, 0)).to.equal(true);
+    expect(fixture.unreachable.mayServe(id(2), (fixture.epoch(2) + 1) as BrokerEpoch, 0)).to.equal(true);
     expect(waitMs(0)).to.equal(1_200);
     fence(5_000);
     expect(waitMs(5_000)).to.equal(2_400);

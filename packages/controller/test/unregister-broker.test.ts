@@ -44,7 +44,7 @@ describe('unregistering a broker', () => {
     expect(heard).to.include({ error: 'INVALID_REQUEST' });
     expect(heard.ok ? '' : heard.message).to.contain('is still active');
     // The broker's address refuses connections, so the session need not expire first.
-    cluster.sessions.refused(4 as BrokerId, cluster.nowMs);
+    cluster.sessions.onConnectionRefused(4 as BrokerId, cluster.nowMs);
     expect(unregister(cluster, 4).ok).to.equal(true);
   });
 
@@ -52,8 +52,8 @@ describe('unregistering a broker', () => {
     const cluster = clusterOfFour();
     cluster.pass(SESSION_MS + 1, 1, 2, 4);
     expect(cluster.partition('orders').isr).not.to.include(3);
-    const refused = unregister(cluster, 3);
-    expect(refused).to.deep.include({
+    const rejected = unregister(cluster, 3);
+    expect(rejected).to.deep.include({
       error: 'INVALID_REQUEST',
       message: 'Broker 3 has 1 replica, in orders. Move them to other brokers first.',
     });

@@ -5,7 +5,7 @@ import { CoordinatedPartition, Coordinator, defaultCoordinatorLimits } from '@ti
 import {
   DeadlineQueue,
   failure,
-  Timeline,
+  TimelineMap,
   type BrokerId,
   type DecodedRecord,
   type EncodedRecord,
@@ -56,7 +56,7 @@ class CounterShard implements Shard<CounterTypes> {
   readonly skipsReplaced: boolean;
   /** The names in all replayed records. */
   readonly replayed: string[] = [];
-  readonly #counts = new Timeline<Count>();
+  readonly #counts = new TimelineMap<Count>();
   /** In wall clock time. */
   readonly #deadlines = new DeadlineQueue();
 
@@ -100,8 +100,8 @@ class CounterShard implements Shard<CounterTypes> {
 
   handle({ requestId, name, add, keepMs }: CounterTypes['request'], time: ShardTime): Output {
     if (add === 0) {
-      const refused = failure('INVALID_REQUEST', 'add must not be 0');
-      return this.#output(time, [], [{ requestId, response: refused }]);
+      const error = failure('INVALID_REQUEST', 'add must not be 0');
+      return this.#output(time, [], [{ requestId, response: error }]);
     }
     const total = (this.#counts.latest(name).get('')?.total ?? 0) + add;
     const expiresMs = time.timestampMs + keepMs;
@@ -157,7 +157,7 @@ class CounterPartition extends CoordinatedPartition<CounterTypes> {
   }
 
   read(name: string): number | string | undefined {
-    return this.refusal()?.error ?? this.#shard.read(name);
+    return this.rejection()?.error ?? this.#shard.read(name);
   }
 }
 
@@ -224,7 +224,7 @@ export class CounterNode extends ReplicaNode {
   /** Adds to a counter. `seen` is the total or the error, once there is one. */
   add(name: string, add: number, keepMs = 3_600_000): { seen: number | string | undefined } {
     const outcome: { seen: number | string | undefined } = { seen: undefined };
-    void this.coordinator.ask(name, { name, add, keepMs }).answer.then((response) => {
+    void this.coordinator.send(name, { name, add, keepMs }).response.then((response) => {
       outcome.seen = response.ok ? response.total : response.error;
     });
     return outcome;

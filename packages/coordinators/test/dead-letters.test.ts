@@ -25,8 +25,8 @@ describe('dead letters of share groups', () => {
       while (cursor.next()) {
         const headers = new Map(cursor.headers().map(({ key, value }) => [key, text(value)]));
         const header = (name: string): string | undefined => headers.get(`__dlq.errors.${name}`);
-        const place = `${header('topic')}-${header('partition')} at ${header('offset')}`;
-        found.push(`${text(cursor.value())} from ${place} #${header('delivery.count')}`);
+        const location = `${header('topic')}-${header('partition')} at ${header('offset')}`;
+        found.push(`${text(cursor.value())} from ${location} #${header('delivery.count')}`);
       }
     }
     return found;

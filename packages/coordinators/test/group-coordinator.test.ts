@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { AskingOf } from '@tidemark/coordinators';
+import type { PendingGroupResponse } from '@tidemark/coordinators';
 import type { Offset, PartitionIndex, ProducerEpoch, ProducerId } from '@tidemark/core';
 import { encodeGroupRecord, GroupShard, type GroupId, type InstanceId, type MemberId } from '@tidemark/group';
 import { BatchBuilder, validateBatches, type Codecs } from '@tidemark/record';
@@ -19,8 +19,8 @@ function append(node: GroupNode, ...records: readonly { key: Uint8Array; value: 
   if (!appended.ok) throw new Error(appended.message);
 }
 
-function join(node: GroupNode, groupId: string, instanceId: string): AskingOf<'join'> {
-  return node.groups.ask<'join'>({
+function join(node: GroupNode, groupId: string, instanceId: string): PendingGroupResponse<'join'> {
+  return node.groups.send<'join'>({
     type: 'join',
     groupId: groupId as GroupId,
     memberId: '' as MemberId,
@@ -76,11 +76,11 @@ describe('the response of a group coordinator', () => {
 
   it('is discarded when the client disconnects', async () => {
     node = await GroupNode.start();
-    const asking = join(node, 'g', 'one');
+    const pending = join(node, 'g', 'one');
     expect(node.groups.status.waitingRequests).to.equal(1);
-    asking.cancel();
+    pending.cancel();
     expect(node.groups.status.waitingRequests).to.equal(0);
-    expect(await asking.answer).to.deep.include({ error: 'REQUEST_TIMED_OUT' });
+    expect(await pending.response).to.deep.include({ error: 'REQUEST_TIMED_OUT' });
     await node.clock.advance(20_000);
   });
 });
@@ -149,7 +149,10 @@ describe('group records while an earlier batch is in flight', () => {
     commits(0, 1);
     await node.clock.advance(1);
     const commit = seen(node.commit('g', 7));
-    const deletion = node.groups.ask<'deleteGroup'>({ type: 'deleteGroup', groupId: 'g' as GroupId }).answer;
+    const deletion = node.groups.send<'deleteGroup'>({
+      type: 'deleteGroup',
+      groupId: 'g' as GroupId,
+    }).response;
     expect(node.offsets.log.nextOffset, 'the commit is not written yet').to.equal(1);
     node.decide({ isr: [1] });
     await node.clock.advance(10);
@@ -177,7 +180,10 @@ describe('group records while an earlier batch is in flight', () => {
     commits(0, 1);
     await node.clock.advance(1);
     const gathered = [seen(node.commit('g0', 50)), ...commits(1, 4)];
-    const deletion = node.groups.ask<'deleteGroup'>({ type: 'deleteGroup', groupId: 'g0' as GroupId }).answer;
+    const deletion = node.groups.send<'deleteGroup'>({
+      type: 'deleteGroup',
+      groupId: 'g0' as GroupId,
+    }).response;
     // The ISR becomes too small before the linger time is over.
     node.setMinInsyncReplicas(2);
     node.decide({ isr: [1] });
@@ -246,9 +252,9 @@ describe('a pending write of a group coordinator when the ISR becomes too small'
     await node.clock.advance(0);
     expect(waiting.of).to.equal('COORDINATOR_NOT_AVAILABLE');
     expect(node.committed('g'), 'not committed').to.deep.equal({});
-    const refused = seen(node.commit('g', 2));
+    const rejected = seen(node.commit('g', 2));
     await node.clock.advance(0);
-    expect(refused.of).to.equal('COORDINATOR_NOT_AVAILABLE');
+    expect(rejected.of).to.equal('COORDINATOR_NOT_AVAILABLE');
     expect(node.offsets.log.nextOffset, 'no further writes').to.equal(1);
     node.setMinInsyncReplicas(1);
     await node.clock.advance(10);
@@ -283,8 +289,8 @@ describe('a failed write of a group coordinator', () => {
     node = await GroupNode.start();
     await settle(node, node.commit('g', 1));
     append(node, encodeGroupRecord({ type: 'group', groupId: 'other' as GroupId, value: undefined }));
-    const refused = await node.clock.settle(node.commit('g', 2).answer);
-    expect(refused).to.deep.include({ ok: false, error: 'NOT_COORDINATOR' });
+    const rejected = await node.clock.settle(node.commit('g', 2).response);
+    expect(rejected).to.deep.include({ ok: false, error: 'NOT_COORDINATOR' });
     expect(node.committed('g')).to.equal('COORDINATOR_NOT_AVAILABLE');
     expect(node.errors).to.have.length(1);
     expect(node.errors[0]).to.contain('__consumer_offsets-0').and.contain('ends at offset 2 instead of 1');
@@ -304,7 +310,7 @@ describe('a broker that becomes group coordinator', () => {
     await node.restart();
     expect(commit.of).to.equal('NOT_COORDINATOR');
     expect(node.committed('g')).to.equal('COORDINATOR_LOAD_IN_PROGRESS');
-    expect(await node.clock.settle(node.commit('g', 8).answer)).to.deep.include({
+    expect(await node.clock.settle(node.commit('g', 8).response)).to.deep.include({
       error: 'COORDINATOR_LOAD_IN_PROGRESS',
     });
     await node.clock.advance(60_000);
@@ -321,7 +327,7 @@ describe('a broker that becomes group coordinator', () => {
     await settle(node, node.commit('g', 1));
     node.decide({ isr: [1, 2] });
     const waiting = seen(node.commit('g', 2));
-    const joining = join(node, 'g', 'one').answer;
+    const joining = join(node, 'g', 'one').response;
     await node.clock.advance(10);
     node.decide({ leader: 2 });
     await node.clock.advance(0);
@@ -500,7 +506,7 @@ describe('cleanup by a group coordinator', () => {
     // The ISR is large enough again but does not include the slow replica, so the commit can only wait.
     node.decide({ isr: [1, 3] });
     await node.clock.advance(2_000);
-    const taken = node.commit('g', 1, 'gone').answer;
+    const taken = node.commit('g', 1, 'gone').response;
     await node.clock.advance(6_000);
     expect(await taken).to.deep.include({ error: 'COORDINATOR_NOT_AVAILABLE' });
     expect(node.offsets.log.nextOffset, 'the commit, its tombstone, and the second commit').to.equal(3);
@@ -583,7 +589,7 @@ describe('an overloaded or isolated group coordinator', () => {
     await node.clock.advance(10);
     node.decide({ isr: [1, 2] });
     const joins = ['one', 'two', 'three'].map((name) => join(node, 'g', name));
-    expect(await joins[2]!.answer).to.deep.include({ error: 'COORDINATOR_LOAD_IN_PROGRESS' });
+    expect(await joins[2]!.response).to.deep.include({ error: 'COORDINATOR_LOAD_IN_PROGRESS' });
     const commits = [1, 2, 3, 4].map((offset) => seen(node.commit('h', offset)));
     await node.clock.advance(0);
     expect(commits.map(({ of }) => of)).to.deep.equal([
@@ -600,9 +606,9 @@ describe('an overloaded or isolated group coordinator', () => {
 
   it('rejects a record above max.message.bytes', async () => {
     node = await GroupNode.start({ configs: { 'max.message.bytes': '400' } });
-    const answer = await node.clock.settle(node.commit('g'.repeat(500), 1).answer);
-    expect(answer).to.deep.include({ error: 'INVALID_REQUEST' });
-    expect((answer as { message: string }).message).to.contain(
+    const response = await node.clock.settle(node.commit('g'.repeat(500), 1).response);
+    expect(response).to.deep.include({ error: 'INVALID_REQUEST' });
+    expect((response as { message: string }).message).to.contain(
       'max.message.bytes of __consumer_offsets (400)',
     );
     expect(node.offsets.log.nextOffset).to.equal(0);
@@ -613,7 +619,7 @@ describe('an overloaded or isolated group coordinator', () => {
     await settle(node, node.commit('g', 1));
     node.isIsolated = true;
     expect(node.committed('g')).to.equal('COORDINATOR_NOT_AVAILABLE');
-    expect(await node.clock.settle(node.commit('g', 2).answer)).to.deep.include({
+    expect(await node.clock.settle(node.commit('g', 2).response)).to.deep.include({
       error: 'COORDINATOR_NOT_AVAILABLE',
     });
     node.isIsolated = false;
@@ -622,19 +628,19 @@ describe('an overloaded or isolated group coordinator', () => {
 
   /** A member with an assignment. Returns a function that sends a heartbeat and returns the result. */
   async function member(instanceId: string): Promise<() => Promise<string>> {
-    const joined = await node.clock.settle(join(node, 'g', instanceId).answer);
+    const joined = await node.clock.settle(join(node, 'g', instanceId).response);
     if (!joined.ok) throw new Error(joined.message);
     const { memberId, generation } = joined;
     const who = { groupId: 'g' as GroupId, memberId, instanceId: instanceId as InstanceId, generation };
     const assignments = new Map([[memberId, new Uint8Array(1)]]);
     const chosen = { protocolType: undefined, protocol: undefined };
-    const synced = node.groups.ask<'sync'>({ ...who, ...chosen, type: 'sync', assignments });
-    expect(await node.clock.settle(synced.answer)).to.deep.include({ ok: true });
+    const synced = node.groups.send<'sync'>({ ...who, ...chosen, type: 'sync', assignments });
+    expect(await node.clock.settle(synced.response)).to.deep.include({ ok: true });
     return async () => {
-      const answer = await node.clock.settle(
-        node.groups.ask<'heartbeat'>({ ...who, type: 'heartbeat' }).answer,
+      const response = await node.clock.settle(
+        node.groups.send<'heartbeat'>({ ...who, type: 'heartbeat' }).response,
       );
-      return answer.ok ? 'ok' : answer.error;
+      return response.ok ? 'ok' : response.error;
     };
   }
 
@@ -675,7 +681,7 @@ describe('an overloaded or isolated group coordinator', () => {
     expect(node.committed('g')).to.equal('COORDINATOR_NOT_AVAILABLE');
     await node.clock.advance(1);
     expect(node.groups.status.waitingRequests).to.equal(0);
-    expect(await waiting.answer).to.deep.include({ error: 'COORDINATOR_NOT_AVAILABLE' });
+    expect(await waiting.response).to.deep.include({ error: 'COORDINATOR_NOT_AVAILABLE' });
   });
 
   it('accepts heartbeats even if too many other requests wait', async () => {
@@ -686,7 +692,7 @@ describe('an overloaded or isolated group coordinator', () => {
     await node.open();
     await node.clock.advance(10);
     for (const name of ['two', 'three']) void join(node, 'other', name);
-    expect(await join(node, 'other', 'four').answer).to.deep.include({
+    expect(await join(node, 'other', 'four').response).to.deep.include({
       error: 'COORDINATOR_LOAD_IN_PROGRESS',
     });
     expect(await heartbeat()).to.equal('ok');
@@ -694,7 +700,7 @@ describe('an overloaded or isolated group coordinator', () => {
 });
 
 /** Waits for a commit that must succeed. */
-async function settle(node: GroupNode, asking: AskingOf<'commitOffsets'>): Promise<void> {
-  const response = await node.clock.settle(asking.answer);
+async function settle(node: GroupNode, pending: PendingGroupResponse<'commitOffsets'>): Promise<void> {
+  const response = await node.clock.settle(pending.response);
   expect(response).to.deep.include({ ok: true });
 }

@@ -4,7 +4,7 @@
 import {
   defaultCoordinatorLimits,
   GroupCoordinator,
-  type AskingOf,
+  type PendingGroupResponse,
   type CoordinatorLimits,
   type ShareStatePort,
 } from '@tidemark/coordinators';
@@ -119,9 +119,9 @@ export class GroupNode extends ReplicaNode {
     topic = 't',
     partition = 0,
     topicId?: TopicId,
-  ): AskingOf<'commitOffsets'> {
+  ): PendingGroupResponse<'commitOffsets'> {
     const at = { topic, topicId, partition: partition as PartitionIndex };
-    return this.groups.ask<'commitOffsets'>({
+    return this.groups.send<'commitOffsets'>({
       type: 'commitOffsets',
       groupId: groupId as GroupId,
       memberId: NO_MEMBER_ID,
@@ -142,9 +142,11 @@ export class GroupNode extends ReplicaNode {
 }
 
 /** The outcome so far, without waiting. */
-export function seen({ answer }: AskingOf<'commitOffsets'>): { readonly of: string | undefined } {
+export function seen({ response }: PendingGroupResponse<'commitOffsets'>): {
+  readonly of: string | undefined;
+} {
   const outcome: { of: string | undefined } = { of: undefined };
-  void answer.then((response) => {
+  void response.then((response) => {
     outcome.of = response.ok ? 'ok' : response.error;
   });
   return outcome;

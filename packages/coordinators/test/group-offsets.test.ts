@@ -31,8 +31,8 @@ describe('offsets of a recreated topic', () => {
     await node.clock.advance(10);
   }
 
-  async function acknowledged({ answer }: ReturnType<GroupNode['commit']>): Promise<void> {
-    const response = await node.clock.settle(answer);
+  async function acknowledged({ response: result }: ReturnType<GroupNode['commit']>): Promise<void> {
+    const response = await node.clock.settle(result);
     if (!response.ok) throw new Error(response.message);
     expect(response.partitions.map(({ outcome }) => outcome)).to.deep.equal([{ ok: true }]);
   }
@@ -52,20 +52,20 @@ describe('offsets of a recreated topic', () => {
 
   it('are rejected with the old topic id, but other offsets of the request are accepted', async () => {
     await createAgain(false);
-    const place = { leaderEpoch: -1, metadata: '' };
-    const { answer } = node.groups.ask<'commitOffsets'>({
+    const defaults = { leaderEpoch: -1, metadata: '' };
+    const { response: result } = node.groups.send<'commitOffsets'>({
       type: 'commitOffsets',
       groupId,
       memberId: NO_MEMBER_ID,
       instanceId: undefined,
       generation: NO_GENERATION,
       offsets: [
-        { ...gone(0, first), ...place, offset: 101 },
-        { topic: 't', partition: 1 as PartitionIndex, ...place, offset: 7 },
-        { ...gone(9, second), ...place, offset: 1 },
+        { ...gone(0, first), ...defaults, offset: 101 },
+        { topic: 't', partition: 1 as PartitionIndex, ...defaults, offset: 7 },
+        { ...gone(9, second), ...defaults, offset: 1 },
       ],
     });
-    const response = await node.clock.settle(answer);
+    const response = await node.clock.settle(result);
     if (!response.ok) throw new Error(response.message);
     const outcomes = response.partitions.map(({ outcome }) => (outcome.ok ? 'ok' : outcome.error));
     expect(outcomes).to.deep.equal(['UNKNOWN_TOPIC_ID', 'ok', 'UNKNOWN_TOPIC_OR_PARTITION']);
@@ -82,8 +82,8 @@ describe('offsets of a recreated topic', () => {
       gone(),
     ]);
     if (!fetched.ok) throw new Error(fetched.message);
-    const told = fetched.offsets.map(({ committed, refused }) => refused?.error ?? committed?.offset);
-    expect(told).to.deep.equal([1, 'UNKNOWN_TOPIC_ID', 1, 1]);
+    const reported = fetched.offsets.map(({ committed, rejection }) => rejection?.error ?? committed?.offset);
+    expect(reported).to.deep.equal([1, 'UNKNOWN_TOPIC_ID', 1, 1]);
   });
 });
 
@@ -117,7 +117,7 @@ describe('a group with more offsets than fit in a batch', () => {
   async function commitAll(): Promise<void> {
     node = await GroupNode.start({ configs: { 'max.message.bytes': '2000' } });
     await node.createTopic('gone', { partitions: COUNT });
-    const { answer } = node.groups.ask<'commitOffsets'>({
+    const { response: result } = node.groups.send<'commitOffsets'>({
       type: 'commitOffsets',
       groupId,
       memberId: NO_MEMBER_ID,
@@ -130,12 +130,12 @@ describe('a group with more offsets than fit in a batch', () => {
         metadata: '',
       })),
     });
-    const response = await node.clock.settle(answer);
+    const response = await node.clock.settle(result);
     if (!response.ok) throw new Error(response.message);
     expect(response.partitions.map(({ partition }) => partition)).to.deep.equal([...Array(COUNT).keys()]);
   }
 
-  const remove = () => node.groups.ask<'deleteGroup'>({ type: 'deleteGroup', groupId }).answer;
+  const remove = () => node.groups.send<'deleteGroup'>({ type: 'deleteGroup', groupId }).response;
   const countOf = (): number | string => {
     const fetched = node.groups.fetchOffsets(groupId, undefined);
     return fetched.ok ? fetched.offsets.length : fetched.error;
@@ -176,8 +176,8 @@ describe('a group with more offsets than fit in a batch', () => {
   it('can have its offsets deleted in one request', async () => {
     await commitAll();
     const partitions = Array.from({ length: COUNT - 1 }, (_, at) => gone(at));
-    const { answer } = node.groups.ask<'deleteOffsets'>({ type: 'deleteOffsets', groupId, partitions });
-    expect(await node.clock.settle(answer)).to.deep.include({ ok: true });
+    const { response } = node.groups.send<'deleteOffsets'>({ type: 'deleteOffsets', groupId, partitions });
+    expect(await node.clock.settle(response)).to.deep.include({ ok: true });
     expect(countOf()).to.equal(1);
   });
 });
@@ -185,8 +185,8 @@ describe('a group with more offsets than fit in a batch', () => {
 describe('offsets of a consumer without group membership', () => {
   it('are kept while it refreshes them, even if the coordinator changes, and expire afterwards', async () => {
     const node = await GroupNode.start();
-    await node.clock.settle(node.commit('g', 5).answer);
-    await node.clock.settle(node.commit('other', 6).answer);
+    await node.clock.settle(node.commit('g', 5).response);
+    await node.clock.settle(node.commit('other', 6).response);
     const partitions = [{ topic: 't', partition: 0 as PartitionIndex }];
     const written = (): Offset => node.offsets.log.nextOffset;
     const writtenBefore = written();
@@ -194,7 +194,7 @@ describe('offsets of a consumer without group membership', () => {
     for (let passedMs = 0; passedMs < 3 * RETENTION_MS; passedMs += intervalMs) {
       await node.clock.advance(intervalMs);
       await node.clock.settle(
-        node.groups.ask<'refreshOffsets'>({ type: 'refreshOffsets', groupId, partitions }).answer,
+        node.groups.send<'refreshOffsets'>({ type: 'refreshOffsets', groupId, partitions }).response,
       );
       if (passedMs === 30 * intervalMs) await node.restart();
     }

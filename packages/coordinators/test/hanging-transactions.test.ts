@@ -42,8 +42,8 @@ async function abort(other: number, released: Failure | undefined): Promise<read
     },
   });
   const producer = { producerId: 7 as ProducerId, producerEpoch: 3 as ProducerEpoch, coordinatorEpoch: 0 };
-  const place = { topic: 'orders' as TopicName, partition: 0 as PartitionIndex };
-  const failed = await clock.settle(hanging.abort({ ...producer, ...place }, 100));
+  const topicPartition = { topic: 'orders' as TopicName, partition: 0 as PartitionIndex };
+  const failed = await clock.settle(hanging.abort({ ...producer, ...topicPartition }, 100));
   return [failed?.error ?? 'ok', markers.length];
 }
 

@@ -22,7 +22,7 @@ describe('a share group', () => {
     expect(await node.took('x')).equal('0-0 #1, 3-3 #1');
     expect([...node.shares.countsByGroup('filteredCount')]).deep.equal([['g', 2]]);
     await node.restart();
-    expect(await node.tookAnew('x')).equal('0-0 #2, 3-3 #2');
+    expect(await node.tookAgain('x')).equal('0-0 #2, 3-3 #2');
     configure(node, { 'share.filter.selector': "TAGS = 'open'" });
     await node.produce('t', records({ TAGS: 'paid' }, { TAGS: 'open' }));
     expect(await node.took('x')).equal('5-5 #1');
@@ -74,8 +74,8 @@ describe('a share group', () => {
     await node.clock.advance(10_000);
     expect(await node.took('y')).equal('0-0 #2');
     await node.restart();
-    expect(await node.tookAnew('y')).equal('0-0 #3, 4-4 #2');
-    expect(await node.tookAnew('x')).equal('5-5 #2');
+    expect(await node.tookAgain('y')).equal('0-0 #3, 4-4 #2');
+    expect(await node.tookAgain('x')).equal('5-5 #2');
     expect(await node.say('y', 'reject', 0)).equal('ok');
     expect(await node.took('y')).equal('2-2 #1');
     expect(await node.accept('y', 2)).equal('ok');
@@ -199,7 +199,7 @@ describe('a share group', () => {
     expect(await node.took('x')).equal('10001-10001 #2');
     expect(await node.took('x')).equal('10002-10002 #1');
     await node.restart();
-    expect(await node.tookAnew('x')).equal('10001-10001 #3, 10003-10003 #2');
+    expect(await node.tookAgain('x')).equal('10001-10001 #3, 10003-10003 #2');
     expect(await node.took('x')).equal('10002-10002 #2');
     expect(await node.took('x')).equal('1-10000 #1');
     expect(await node.took('x')).equal('');

@@ -84,7 +84,7 @@ describe('the delivery of a recurring record', () => {
 
   async function everySecond(name: string, owner: Owner | undefined, payload = payloadOf()): Promise<void> {
     const request = { destination, name, expression: '* * * * * ?', timeZone: 'UTC', payload, owner };
-    expect(isFailure(await node.clock.settle(node.coordinator.answer('repeat', request)))).to.equal(false);
+    expect(isFailure(await node.clock.settle(node.coordinator.respond('repeat', request)))).to.equal(false);
   }
 
   async function schedule(delayMs: number): Promise<void> {
@@ -94,7 +94,7 @@ describe('the delivery of a recurring record', () => {
       { offset: source.offset, source, isDelay: false, dueMs: sentAtMs + delayMs, payload: payloadOf() },
     ];
     await node.clock.settle(
-      node.coordinator.answer('accept', { destination, sentAtMs, records, owners: [ANN.principal] }),
+      node.coordinator.respond('accept', { destination, sentAtMs, records, owners: [ANN.principal] }),
     );
   }
 
@@ -106,7 +106,7 @@ describe('the delivery of a recurring record', () => {
   }
 
   async function reasons(): Promise<readonly (string | undefined)[] | undefined> {
-    const listed = await node.coordinator.answer('listRecurring', { destination });
+    const listed = await node.coordinator.respond('listRecurring', { destination });
     return isFailure(listed) ? undefined : listed.pauseReasons;
   }
 
@@ -172,10 +172,10 @@ describe('the delivery of a recurring record', () => {
       dueMs: node.clock.wallMs() + 9_000,
       requester: { caller: ANN, mayDelete: false },
     };
-    expect(await node.clock.settle(node.coordinator.answer('reschedule', request))).to.include({
+    expect(await node.clock.settle(node.coordinator.respond('reschedule', request))).to.include({
       result: 'RESCHEDULED',
     });
-    expect(await node.clock.settle(node.coordinator.answer('reschedule', request))).to.include({
+    expect(await node.clock.settle(node.coordinator.respond('reschedule', request))).to.include({
       error: 'THROTTLING_QUOTA_EXCEEDED',
     });
   });

@@ -1,7 +1,12 @@
 // A scheduled record is either rejected, or stays in the log until `__schedules` has it.
 
 import { expect } from 'chai';
-import { deliveryOutcome, ScheduleForwarder, type CallRequest, type Schedules } from '@tidemark/coordinators';
+import {
+  deliveryOutcome,
+  ScheduleForwarder,
+  type ScheduleCallRequest,
+  type ScheduleClient,
+} from '@tidemark/coordinators';
 import {
   encodeUtf8,
   failure,
@@ -29,7 +34,10 @@ class ForwardingNode extends ReplicaNode {
   #accepted = { leaderEpoch: -1, offset: -1 };
 
   protected override beforeStart(): void {
-    const ask = async (_call: string, { records, owners = [] }: CallRequest<'accept'>): Promise<unknown> => {
+    const send = async (
+      _call: string,
+      { records, owners = [] }: ScheduleCallRequest<'accept'>,
+    ): Promise<unknown> => {
       await new Promise<void>((resolve) => void this.clock.setTimer(5, resolve));
       if (this.coordinatorError !== undefined) return this.coordinatorError;
       this.waiting.push(...records.map(({ offset }) => offset));
@@ -46,7 +54,10 @@ class ForwardingNode extends ReplicaNode {
       codecs,
       maxWaitingRecords: LIMIT,
       maxOwnedRecords: 1,
-      schedules: { ask: ask as Schedules['ask'], ensureTopic: () => Promise.resolve(this.creationError) },
+      schedules: {
+        send: send as ScheduleClient['send'],
+        ensureTopic: () => Promise.resolve(this.creationError),
+      },
       onError: () => undefined,
       onFatal: (cause) => {
         throw cause;
@@ -55,7 +66,7 @@ class ForwardingNode extends ReplicaNode {
     this.replicas.followLeaderships(this.forwarder);
     this.replicas.useSchedules(this.forwarder);
     this.replicas.floors.add(this.forwarder);
-    this.replicas.useTransactionGate({ join: () => Promise.resolve(undefined) });
+    this.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
   }
 }
 

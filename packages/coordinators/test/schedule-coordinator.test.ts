@@ -84,7 +84,7 @@ describe('a coordinator of scheduled records', () => {
       source: { offset: offset as Offset, leaderEpoch: 0 as LeaderEpoch },
     }));
     const sentAtMs = node.clock.wallMs();
-    const accepted = node.coordinator.answer('accept', { destination, sentAtMs, records });
+    const accepted = node.coordinator.respond('accept', { destination, sentAtMs, records });
     return node.clock.settle(accepted).then(() => destination);
   };
 
@@ -97,7 +97,7 @@ describe('a coordinator of scheduled records', () => {
 
   it('does not keep a batch in memory for one of its records', async () => {
     const destination = await schedule(0, [0, 1, 2], node.clock.wallMs() + 10_000);
-    const read = node.coordinator.answer('read', { destination, offset: 1 as Offset });
+    const read = node.coordinator.respond('read', { destination, offset: 1 as Offset });
     const found = await node.clock.settle(read);
     if (!('payload' in found)) throw new Error(found.message);
     expect(found.payload).to.have.length.above(1_048_576);
@@ -109,7 +109,7 @@ describe('a coordinator of scheduled records', () => {
     const put = (value: number) => {
       const payload = encodePayload({ key: null, value: Uint8Array.of(value), headers: [] });
       const request = { destination, name: 'tick', expression: '* * * * * ?', timeZone: 'UTC', payload };
-      return node.clock.settle(node.coordinator.answer('repeat', request));
+      return node.clock.settle(node.coordinator.respond('repeat', request));
     };
     const first = await put(1);
     await node.clock.advance(5_000);

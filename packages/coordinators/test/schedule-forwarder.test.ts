@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { ScheduleForwarder, type CallAnswer, type Schedules } from '@tidemark/coordinators';
+import { ScheduleForwarder, type ScheduleCallResponse, type ScheduleClient } from '@tidemark/coordinators';
 import {
   encodeUtf8,
   failure,
@@ -21,7 +21,7 @@ describe('sending scheduled records to __schedules', () => {
   const address = { topic: 't' as TopicName, topicId: undefined, partition: 0 as PartitionIndex };
   let node: ReplicaNode;
   let forwarder: ScheduleForwarder;
-  let ask: (call: unknown, request: Request) => Promise<unknown>;
+  let send: (call: unknown, request: Request) => Promise<unknown>;
   let errors: string[];
 
   beforeEach(async () => {
@@ -33,7 +33,7 @@ describe('sending scheduled records to __schedules', () => {
       maxWaitingRecords: 1_000,
       maxOwnedRecords: 1_000,
       schedules: {
-        ask: ((call: unknown, request: Request) => ask(call, request)) as Schedules['ask'],
+        send: ((call: unknown, request: Request) => send(call, request)) as ScheduleClient['send'],
         ensureTopic: () => Promise.resolve(undefined),
       },
       onError: (cause) => errors.push((cause as Error).message),
@@ -58,7 +58,7 @@ describe('sending scheduled records to __schedules', () => {
   }
 
   it('is repeated, and requests about these records fail with the reason', async () => {
-    ask = () => Promise.resolve(failure('COORDINATOR_NOT_AVAILABLE', 'it needs 3 brokers'));
+    send = () => Promise.resolve(failure('COORDINATOR_NOT_AVAILABLE', 'it needs 3 brokers'));
     await node.produce('t', later());
     const partition = node.replicas.findPartition(address);
     if ('error' in partition) throw new Error(partition.message);
@@ -70,7 +70,7 @@ describe('sending scheduled records to __schedules', () => {
     const accepted = { leaderEpoch: -1 as LeaderEpoch, offset: -1 as Offset };
     const sent: Request[] = [];
     let isAvailable = false;
-    ask = (_, request) => {
+    send = (_, request) => {
       sent.push(request);
       return Promise.resolve(isAvailable ? { accepted } : failure('COORDINATOR_NOT_AVAILABLE'));
     };
@@ -87,7 +87,7 @@ describe('sending scheduled records to __schedules', () => {
 
   it('does not count a delay from a failed append at the same offset', async () => {
     const sent: Request[] = [];
-    ask = (_, request) => {
+    send = (_, request) => {
       sent.push(request);
       return Promise.resolve({ accepted: { leaderEpoch: -1, offset: -1 } });
     };
@@ -101,30 +101,30 @@ describe('sending scheduled records to __schedules', () => {
   });
 
   it('reports records that were deleted before', async () => {
-    const answer: CallAnswer<'accept'> = {
+    const response: ScheduleCallResponse<'accept'> = {
       accepted: { leaderEpoch: -1 as LeaderEpoch, offset: -1 as Offset },
       waitingCount: 0,
     };
-    let resume = (_answer: CallAnswer<'accept'>): void => undefined;
-    const waiting = new Promise<CallAnswer<'accept'>>((resolve) => {
+    let resume = (_response: ScheduleCallResponse<'accept'>): void => undefined;
+    const waiting = new Promise<ScheduleCallResponse<'accept'>>((resolve) => {
       resume = resolve;
     });
     // The first request asks for the last accepted position.
-    let asked = 0;
-    ask = () => (++asked === 1 ? Promise.resolve(answer) : waiting);
+    let requested = 0;
+    send = () => (++requested === 1 ? Promise.resolve(response) : waiting);
     await node.produce('t', later());
     await node.clock.advance(10);
     await node.produce('t', later());
     await node.produce('t', later());
     await node.clock.settle(node.replicas.deleteRecords([{ address, beforeOffset: 3 as Offset }], 1_000));
-    resume(answer);
+    resume(response);
     await node.clock.advance(10);
     expect(errors).to.have.length(1);
     expect(errors[0]).to.contain('offsets 1 to 2 were deleted');
   });
 
   it('does not report records that were accepted and then deleted', async () => {
-    ask = () => Promise.resolve({ accepted: { leaderEpoch: -1, offset: -1 } });
+    send = () => Promise.resolve({ accepted: { leaderEpoch: -1, offset: -1 } });
     const topicId = await node.createTopic('u', { replicas: [1, 2], isr: [1] });
     const changeIsr = (...isr: number[]): void => {
       node.change({

@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import type { OffsetReset } from '@tidemark/config';
 import type { MetadataImage } from '@tidemark/controller';
-import { ShareStarts, type ShareStatePort } from '@tidemark/coordinators';
+import { ShareStartOffsetResolver, type ShareStatePort } from '@tidemark/coordinators';
 import {
   failure,
   type BrokerId,
@@ -13,7 +13,7 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import { NO_PARTITIONS, type GroupId, type MemberId } from '@tidemark/group';
-import type { PeerAnswer, PeerRequestHandler } from '@tidemark/quorum';
+import type { PeerResponse, PeerRequestHandler } from '@tidemark/quorum';
 import type { ListOffsetsPartition } from '@tidemark/replica';
 import { ManualClock } from '../../async/test/manual-clock.ts';
 import { GroupNode } from './group-node.ts';
@@ -39,8 +39,8 @@ const groupId = 'workers' as GroupId;
 
 function beat(node: GroupNode, memberEpoch: number, mayDescribe = (): boolean => true) {
   const isJoin = memberEpoch === 0;
-  const told: { of: string } = { of: 'waiting' };
-  const asking = node.groups.ask<'consumerHeartbeat'>({
+  const reported: { of: string } = { of: 'waiting' };
+  const pending = node.groups.send<'consumerHeartbeat'>({
     type: 'consumerHeartbeat',
     isShare: true,
     groupId,
@@ -58,10 +58,12 @@ function beat(node: GroupNode, memberEpoch: number, mayDescribe = (): boolean =>
     maxWaitMs: 5_000,
     mayDescribe,
   });
-  void asking.answer.then((response) => {
-    told.of = response.ok ? `${response.memberEpoch}: ${response.assignment?.size ?? '-'}` : response.error;
+  void pending.response.then((response) => {
+    reported.of = response.ok
+      ? `${response.memberEpoch}: ${response.assignment?.size ?? '-'}`
+      : response.error;
   });
-  return told;
+  return reported;
 }
 
 async function started(states: FakeStates): Promise<GroupNode> {
@@ -131,9 +133,9 @@ describe('the coordinator of a share group', () => {
     beat(node, 0);
     await node.clock.advance(10);
     const deletion = async (): Promise<string> => {
-      const { answer } = node.groups.ask<'deleteGroup'>({ type: 'deleteGroup', groupId });
+      const { response: result } = node.groups.send<'deleteGroup'>({ type: 'deleteGroup', groupId });
       await node.clock.advance(200);
-      const response = await answer;
+      const response = await result;
       return response.ok ? 'ok' : response.error;
     };
     expect(await deletion()).to.equal('NON_EMPTY_GROUP');
@@ -153,21 +155,21 @@ describe('the coordinator of a share group', () => {
 describe('a share group starts in a partition', () => {
   const NOW = 1_000_000;
   const topicId = 'dG9waWMtdG9waWMtdG9waQ' as TopicId;
-  let asked: string[];
+  let requested: string[];
   let handler: PeerRequestHandler;
 
   /** Broker 1 asks, and `leader` leads the partition, which has 100 records. One of them is at or after each time. */
-  function starts(leader: number): ShareStarts {
+  function starts(leader: number): ShareStartOffsetResolver {
     const clock = new ManualClock();
     Object.defineProperty(clock, 'wallMs', { value: () => NOW });
     const partitions = [{ leader }];
-    return new ShareStarts({
+    return new ShareStartOffsetResolver({
       self: 1 as BrokerId,
       clock,
       image: () => ({ topicById: () => ({ partitions }) }) as unknown as MetadataImage,
       replicas: {
         listOffsets: (requests: readonly ListOffsetsPartition[]) => {
-          asked.push(
+          requested.push(
             ...requests.map(({ query }) => ('timestampMs' in query ? `${query.timestampMs}` : query.kind)),
           );
           return Promise.resolve(
@@ -180,14 +182,14 @@ describe('a share group starts in a partition', () => {
       },
       requests: {
         serve: (_kind, serving) => (handler = serving),
-        call: async (to, _kind, body): Promise<PeerAnswer> => {
-          asked.push(`broker ${to}`);
+        call: async (to, _kind, body): Promise<PeerResponse> => {
+          requested.push(`broker ${to}`);
           return { ok: true, body: await handler(1 as NodeId, body, { deadlineMs: 0 }) };
         },
       },
     });
   }
-  beforeEach(() => (asked = []));
+  beforeEach(() => (requested = []));
 
   const find = async (leader: number, heardAtMs: number, reset: OffsetReset): Promise<number | string> => {
     const at = { topicId, partition: 0 as PartitionIndex, isCommitted: false };
@@ -198,17 +200,17 @@ describe('a share group starts in a partition', () => {
   it('at its end when the group first heard of it, which another broker may know', async () => {
     expect(await find(1, NOW - 100, { kind: 'latest' })).to.equal(100);
     expect(await find(2, NOW - 100, { kind: 'latest' })).to.equal(100);
-    expect(asked).to.deep.equal(['end', 'broker 2', 'end']);
+    expect(requested).to.deep.equal(['end', 'broker 2', 'end']);
   });
 
   it('at the records since then if that was a while ago', async () => {
     expect(await find(2, NOW - 5_000, { kind: 'latest' })).to.equal(40);
-    expect(asked).to.deep.equal(['broker 2', 'end', `${NOW - 5_000}`]);
+    expect(requested).to.deep.equal(['broker 2', 'end', `${NOW - 5_000}`]);
   });
 
   it('as share.auto.offset.reset says', async () => {
     expect(await find(1, NOW, { kind: 'by-duration', durationMs: 60_000 })).to.equal(40);
-    expect(asked).to.deep.equal(['end', `${NOW - 60_000}`]);
+    expect(requested).to.deep.equal(['end', `${NOW - 60_000}`]);
     expect(await find(1, NOW, { kind: 'earliest' })).to.equal(0);
     expect(await find(1, 0, { kind: 'latest' }), 'created later').to.equal(0);
     expect(await find(-1, NOW, { kind: 'latest' })).to.equal('LEADER_NOT_AVAILABLE');

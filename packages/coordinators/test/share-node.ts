@@ -7,11 +7,11 @@ import {
   RecordInspector,
   ShareActivator,
   SharePartitions,
-  ShareRates,
+  RateLimiterClient,
   ShareStateCoordinator,
-  ShareStates,
+  ShareStateClient,
   sizeOfDeliveries,
-  type ShareFetchAnswer,
+  type ShareFetchResult,
   type ShareGroupSettings,
 } from '@tidemark/coordinators';
 import {
@@ -53,7 +53,7 @@ export class ShareNode extends ReplicaNode {
   readonly policy = new TestPolicy();
   #partitions: SharePartitions | undefined;
   #activator: ShareActivator | undefined;
-  #states: ShareStates | undefined;
+  #states: ShareStateClient | undefined;
   #coordinator: ShareStateCoordinator | undefined;
 
   static override async start(): Promise<ShareNode> {
@@ -73,7 +73,7 @@ export class ShareNode extends ReplicaNode {
     return this.#partitions!;
   }
 
-  get states(): ShareStates {
+  get states(): ShareStateClient {
     return this.#states!;
   }
 
@@ -105,7 +105,7 @@ export class ShareNode extends ReplicaNode {
     });
     producer.usePolicy(this.policy);
     const deadLetters = new DeadLetterWriter({ ...shared, requests, codecs, replicas, producer });
-    this.#states = new ShareStates({
+    this.#states = new ShareStateClient({
       ...shared,
       requests,
       ensureTopic: () => {
@@ -119,7 +119,7 @@ export class ShareNode extends ReplicaNode {
       replicas: this.replicas,
       states: this.#states,
       settings: () => this.settings,
-      permits: new ShareRates({ ...shared, requests }, this.#coordinator),
+      permits: new RateLimiterClient({ ...shared, requests }, this.#coordinator),
       onRetentionHeld: (_partition, { groupId, offset }) =>
         this.retentionWarnings.push(`${groupId} ${offset}`),
       inspector: new RecordInspector({ clock, codecs: {} as Codecs }),
@@ -201,15 +201,15 @@ export class ShareNode extends ReplicaNode {
       withMarkers: false,
     });
     const taking: Taking = { text: undefined, cancel: () => fetching.cancel() };
-    void fetching.answer.then((answer) => {
-      this.replicas.responseBudget.giveBack(sizeOfDeliveries(answer));
-      taking.text = textOf(answer);
+    void fetching.response.then((response) => {
+      this.replicas.responseBudget.release(sizeOfDeliveries(response));
+      taking.text = textOf(response);
     });
     return taking;
   }
 
   /** Like `took`, for a member that gives up what it has received from the previous leader. */
-  async tookAnew(member: string): Promise<string | undefined> {
+  async tookAgain(member: string): Promise<string | undefined> {
     const taking = this.take(member, { endsFormerLocks: true });
     await this.clock.advance(100);
     return taking.text;
@@ -242,7 +242,7 @@ export interface Taking {
   cancel(): void;
 }
 
-function textOf([result]: ShareFetchAnswer): string {
+function textOf([result]: ShareFetchResult): string {
   if (isFailure(result)) return result.error;
   return (result?.acquired ?? [])
     .map(({ firstOffset, lastOffset, deliveryCount }: AcquiredRange) => {

@@ -115,8 +115,8 @@ describe('the leader of a partition with a share group', () => {
   it('gives records to others at once if their members do not acknowledge those of earlier leaders', async () => {
     expect(await node.took('x')).equal('0-2 #1');
     await node.restart();
-    expect(await node.tookAnew('x')).equal('0-2 #2');
-    expect(await node.tookAnew('x')).equal('');
+    expect(await node.tookAgain('x')).equal('0-2 #2');
+    expect(await node.tookAgain('x')).equal('');
   });
 
   it('does not keep the locks of members that have left before a crash', async () => {
@@ -150,8 +150,12 @@ describe('the leader of a partition with a share group', () => {
 
   it('wakes the next member if the first one does not take everything, or has gone', async () => {
     await node.took('x');
-    const wish = { maxWaitMs: 9_000, maxRecords: 1 };
-    const [gone, first, second] = [node.take('w', wish), node.take('y', wish), node.take('z', wish)];
+    const acquireOptions = { maxWaitMs: 9_000, maxRecords: 1 };
+    const [gone, first, second] = [
+      node.take('w', acquireOptions),
+      node.take('y', acquireOptions),
+      node.take('z', acquireOptions),
+    ];
     await node.clock.advance(10);
     gone.cancel();
     // Two batches arrive at once.
@@ -163,14 +167,14 @@ describe('the leader of a partition with a share group', () => {
   it('reports an unknown outcome if it stops while it stores a release', async () => {
     await node.took('x');
     node.store(false);
-    const answers = (['release', 'accept'] as const).map((type, offset) =>
+    const responses = (['release', 'accept'] as const).map((type, offset) =>
       node.shares.acknowledge('g', 'x', at('t'), [
         { firstOffset: offset, lastOffset: offset, types: [type] },
       ]),
     );
     await node.clock.advance(10);
     await node.restart();
-    const errors = (await Promise.all(answers)).map((failed) => failed?.error);
+    const errors = (await Promise.all(responses)).map((failed) => failed?.error);
     expect(errors).deep.equal(['REQUEST_TIMED_OUT', 'NOT_LEADER_OR_FOLLOWER']);
     node.store(true);
     await node.clock.advance(1_000);
@@ -212,7 +216,7 @@ describe('the leader of a partition with a share group', () => {
     expect(await node.accept('y', 0)).equal('ok');
     expect(await node.accept('y', 3)).equal('ok');
     await node.restart();
-    expect(await node.tookAnew('y')).equal('');
+    expect(await node.tookAgain('y')).equal('');
     const deletion = { address: at('t'), beforeOffset: 2 as Offset };
     await node.clock.settle(node.replicas.deleteRecords([deletion], 1_000));
     expect(await redeliver(3, 1)).include({ error: 'OFFSET_OUT_OF_RANGE' });
@@ -273,7 +277,7 @@ describe('the leader of a partition with a share group', () => {
   });
 
   it('delivers records of aborted and open transactions only to groups that want them', async () => {
-    node.replicas.useTransactionGate({ join: () => Promise.resolve(undefined) });
+    node.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
     const partition = { topic: 't' as TopicName, topicId: node.topicId, partition: 0 as PartitionIndex };
     const marker = {
       producerId: 7 as ProducerId,
@@ -304,7 +308,7 @@ describe('the leader of a partition with a share group', () => {
     await node.write('d');
     expect(await node.took('x')).equal('3-3 #1');
     await node.restart();
-    expect(await node.tookAnew('x')).equal('3-3 #2');
+    expect(await node.tookAgain('x')).equal('3-3 #2');
   });
 
   it('keeps the start of a group that begins at the end of the log', async () => {

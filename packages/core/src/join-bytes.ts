@@ -13,7 +13,7 @@ export function joinBytes(parts: readonly Uint8Array[], sizeBytes: number): Uint
 }
 
 /** In bytes. */
-export function sizeOfParts(parts: readonly Uint8Array[]): number {
+export function totalByteLength(parts: readonly Uint8Array[]): number {
   let sizeBytes = 0;
   for (const { length } of parts) sizeBytes += length;
   return sizeBytes;

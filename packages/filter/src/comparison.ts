@@ -1,12 +1,12 @@
 // Comparisons. The types are checked when the filter is parsed. What can never match, such as a number compared with text, is refused.
 
-import type { RecordTerm } from '@tidemark/record';
-import { numberIn, type Numeric } from './numbers.ts';
-import { numberOf, operandNames, testOf, type Operand, type Refusal } from './operands.ts';
-import type { TextPattern } from './text-pattern.ts';
+import type { SearchTerm } from '@tidemark/record';
+import type { LikePattern } from './like-pattern.ts';
+import { textToNumber, type Numeric } from './numbers.ts';
+import { asNumber, operandNames, asPredicate, type Operand, type OperandError } from './operands.ts';
 import { compareText, type TextView } from './text-view.ts';
+import { FALSE, TRUE, UNKNOWN, withTerms, type Predicate, type TruthValue } from './three-valued-logic.ts';
 import { excerpt } from './tokens.ts';
-import { FALSE, TRUE, UNKNOWN, withTerms, type Test, type Truth } from './truth.ts';
 
 /** The left value is smaller, equal or larger, or one of them is unknown. */
 type Order = 0 | 1 | 2 | 3;
@@ -23,7 +23,7 @@ const outcomes = {
   '<=': [TRUE, TRUE, FALSE, UNKNOWN],
   '>': [FALSE, FALSE, TRUE, UNKNOWN],
   '>=': [FALSE, TRUE, TRUE, UNKNOWN],
-} as const satisfies Record<string, readonly [Truth, Truth, Truth, Truth]>;
+} as const satisfies Record<string, readonly [TruthValue, TruthValue, TruthValue, TruthValue]>;
 
 export type ComparisonOperator = keyof typeof outcomes;
 
@@ -31,7 +31,11 @@ export function isComparison(symbol: string): symbol is ComparisonOperator {
   return Object.hasOwn(outcomes, symbol);
 }
 
-export function compared(operator: ComparisonOperator, left: Operand, right: Operand): Test | Refusal {
+export function compileComparison(
+  operator: ComparisonOperator,
+  left: Operand,
+  right: Operand,
+): Predicate | OperandError {
   if (right.kind === 'header' && right.quotedName !== undefined) {
     const name = excerpt(right.quotedName);
     return `"${name}" in double quotes is a header. Write '${name}' for text, or ("${name}") to compare with the header`;
@@ -39,25 +43,25 @@ export function compared(operator: ComparisonOperator, left: Operand, right: Ope
   const order = orderOf(operator, left, right);
   if (typeof order === 'string') return order;
   const outcome = outcomes[operator];
-  const test = (): Truth => outcome[order()];
+  const test = (): TruthValue => outcome[order()];
   return operator === '=' ? withTerms(test, [...termsOf(left, right), ...termsOf(right, left)]) : test;
 }
 
 /** The term of records in which the header equals the text. */
-function termsOf(header: Operand, text: Operand): readonly RecordTerm[] {
+function termsOf(header: Operand, text: Operand): readonly SearchTerm[] {
   if (header.kind !== 'header' || text.kind !== 'text') return [];
   const term = header.termOf?.(text.text.bytes);
   return term === undefined ? [] : [term];
 }
 
-function orderOf(operator: ComparisonOperator, left: Operand, right: Operand): (() => Order) | Refusal {
+function orderOf(operator: ComparisonOperator, left: Operand, right: Operand): (() => Order) | OperandError {
   if (left.kind === 'condition' || right.kind === 'condition') {
     return 'A condition cannot be compared. Combine conditions with AND, OR and NOT';
   }
   if (left.kind === 'boolean' || right.kind === 'boolean') return orderOfBooleans(operator, left, right);
   if (left.kind === 'number' || right.kind === 'number') {
-    const a = numberOf(left);
-    const b = numberOf(right);
+    const a = asNumber(left);
+    const b = asNumber(right);
     if (a === undefined || b === undefined)
       return 'A number cannot be compared with text. Remove the single quotes';
     return () => orderOfNumbers(a(), b());
@@ -72,9 +76,9 @@ function orderOfBooleans(
   operator: ComparisonOperator,
   left: Operand,
   right: Operand,
-): (() => Order) | Refusal {
-  const a = left.kind === 'text' ? 'text' : testOf(left);
-  const b = right.kind === 'text' ? 'text' : testOf(right);
+): (() => Order) | OperandError {
+  const a = left.kind === 'text' ? 'text' : asPredicate(left);
+  const b = right.kind === 'text' ? 'text' : asPredicate(right);
   if (typeof a === 'string' || typeof b === 'string') {
     return 'TRUE and FALSE can only be compared with a header';
   }
@@ -100,12 +104,12 @@ function orderOfTexts(a: TextView, b: TextView): Order {
 
 /** Two headers are compared as numbers if both are numbers, and as text otherwise. */
 function orderOfHeaders(a: TextView, b: TextView): Order {
-  const order = orderOfNumbers(numberIn(a), numberIn(b));
+  const order = orderOfNumbers(textToNumber(a), textToNumber(b));
   return order === INCOMPARABLE ? orderOfTexts(a, b) : order;
 }
 
 /** `members` are literals. */
-export function isIn(operand: Operand, members: readonly Operand[]): Test | Refusal {
+export function compileIn(operand: Operand, members: readonly Operand[]): Predicate | OperandError {
   const numbers = members.flatMap((member) => (member.kind === 'number' ? [member.value()] : []));
   const texts = members.flatMap((member) => (member.kind === 'text' ? [member.text] : []));
   if (numbers.length > 0 && texts.length > 0) return 'IN needs either texts or numbers, not both';
@@ -114,14 +118,14 @@ export function isIn(operand: Operand, members: readonly Operand[]): Test | Refu
       return `IN with texts needs a header on its left, not ${operandNames[operand.kind]}`;
     return membership(texts, () => operand.text, orderOfTexts);
   }
-  const value = numberOf(operand);
+  const value = asNumber(operand);
   if (value === undefined)
     return `IN with numbers needs a header on its left, not ${operandNames[operand.kind]}`;
   return membership(numbers, value, orderOfNumbers);
 }
 
 /** Binary search, so that long lists cost little. */
-function membership<T>(members: readonly T[], value: () => T, order: (a: T, b: T) => Order): Test {
+function membership<T>(members: readonly T[], value: () => T, order: (a: T, b: T) => Order): Predicate {
   const sorted = members.toSorted((a, b) => order(a, b) - EQUAL);
   return () => {
     const wanted = value();
@@ -139,7 +143,7 @@ function membership<T>(members: readonly T[], value: () => T, order: (a: T, b: T
   };
 }
 
-export function isLike(operand: Operand, pattern: TextPattern): Test | Refusal {
+export function compileLike(operand: Operand, pattern: LikePattern): Predicate | OperandError {
   if (operand.kind !== 'header')
     return `Patterns need a header on their left, not ${operandNames[operand.kind]}`;
   const { text } = operand;

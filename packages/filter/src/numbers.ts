@@ -23,7 +23,7 @@ export function parseNumber(text: string): Numeric {
 }
 
 /** Like `parseNumber`. Does not allocate strings for numbers of up to 15 digits without exponent. */
-export function numberIn(text: TextView): Numeric {
+export function textToNumber(text: TextView): Numeric {
   const { bytes, at, length } = text;
   if (length < 1 || length > MAX_CHARACTERS) return NaN;
   const isNegative = bytes[at] === 0x2d;

@@ -28,7 +28,7 @@ const fallbacks = new Map([
 ]);
 
 /** Whether a record without the header counts as having this value. */
-export function hasFallback(name: string, value: Uint8Array): boolean {
+export function isHeaderDefault(name: string, value: Uint8Array): boolean {
   const fallback = fallbacks.get(name);
   return fallback?.length === value.length && hasBytes(value, 0, fallback.bytes);
 }

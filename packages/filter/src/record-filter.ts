@@ -1,18 +1,18 @@
 // Filters that select records by their headers.
 
-import type { RecordTerm } from '@tidemark/record';
+import type { SearchTerm } from '@tidemark/record';
 import { RecordFields, type FilterableRecord } from './record-fields.ts';
 import { SelectorParser } from './selector-parser.ts';
 import { parseTagList } from './tag-list.ts';
-import { TokenReader, type Problem } from './token-reader.ts';
-import { TRUE, type Test } from './truth.ts';
+import { TRUE, type Predicate } from './three-valued-logic.ts';
+import { TokenReader, type FilterSyntaxError } from './token-reader.ts';
 
 export class RecordFilter {
   readonly #fields: RecordFields;
-  readonly #test: Test;
+  readonly #test: Predicate;
 
   /** @internal Use `parseSelector` or `parseTags`. */
-  constructor(fields: RecordFields, test: Test) {
+  constructor(fields: RecordFields, test: Predicate) {
     this.#fields = fields;
     this.#test = test;
   }
@@ -21,7 +21,7 @@ export class RecordFilter {
    * Every matching record has all of these terms. Empty if nothing is known, for example for OR, NOT and numbers. A record with the terms need
    * not match: of a repeated header, only the last value counts.
    */
-  get terms(): readonly RecordTerm[] {
+  get terms(): readonly SearchTerm[] {
     return this.#test.terms ?? [];
   }
 
@@ -57,11 +57,11 @@ export function parseTags(text: string): ParsedFilter {
   return typeof test === 'function' ? accepted(fields, test) : invalid(test);
 }
 
-function accepted(fields: RecordFields, test: Test): ParsedFilter {
+function accepted(fields: RecordFields, test: Predicate): ParsedFilter {
   return { ok: true, filter: new RecordFilter(fields, test) };
 }
 
-function invalid({ at, reason }: Problem): ParsedFilter {
+function invalid({ at, reason }: FilterSyntaxError): ParsedFilter {
   const position = at + 1;
   return { ok: false, position, message: `Invalid filter at character ${position}: ${reason}.` };
 }

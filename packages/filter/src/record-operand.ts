@@ -1,9 +1,9 @@
 // The names in filters. Most are headers; some JMS names stand for other fields of a record.
 
 import { encodeUtf8 } from '@tidemark/core';
-import type { RecordTerm } from '@tidemark/record';
-import type { Operand, Refusal } from './operands.ts';
-import { hasFallback, type RecordFields } from './record-fields.ts';
+import type { SearchTerm } from '@tidemark/record';
+import type { Operand, OperandError } from './operands.ts';
+import { isHeaderDefault, type RecordFields } from './record-fields.ts';
 import { filterLimits } from './token-reader.ts';
 
 /** JMS names that filters cannot use, with the reason. */
@@ -15,7 +15,7 @@ const unavailable: Readonly<Record<string, string>> = {
   JMSXDeliveryCount: 'a record must match or not, however often it is delivered',
 };
 
-export function recordOperand(name: string, fields: RecordFields): Operand | Refusal {
+export function recordOperand(name: string, fields: RecordFields): Operand | OperandError {
   if (name === 'JMSTimestamp') return { kind: 'number', value: () => fields.timestampMs };
   if (name === 'JMSXGroupID') {
     return { kind: 'header', text: fields.key(), termOf: (value) => ({ header: undefined, value }) };
@@ -25,7 +25,7 @@ export function recordOperand(name: string, fields: RecordFields): Operand | Ref
   if (fields.headerCount > filterLimits.headers) {
     return `The filter uses more than ${filterLimits.headers} different headers`;
   }
-  const termOf = (value: Uint8Array): RecordTerm | undefined =>
-    hasFallback(name, value) ? undefined : { header: encodeUtf8(name), value };
+  const termOf = (value: Uint8Array): SearchTerm | undefined =>
+    isHeaderDefault(name, value) ? undefined : { header: encodeUtf8(name), value };
   return { kind: 'header', text, termOf };
 }

@@ -9,27 +9,39 @@
 //   product    = signed { ( * | / | % ) signed }
 //   signed     = ( + | - ) signed | literal | header | "(" condition ")"
 
-import { compared, isComparison, isIn, isLike, type ComparisonOperator } from './comparison.ts';
+import {
+  compileComparison,
+  isComparison,
+  compileIn,
+  compileLike,
+  type ComparisonOperator,
+} from './comparison.ts';
+import {
+  parseLikePattern,
+  MAX_PATTERN_BYTES,
+  patternBytes,
+  substringOperators,
+  LikePattern,
+} from './like-pattern.ts';
 import {
   booleanLiteral,
-  calculated,
-  isMissing,
+  compileArithmetic,
+  compileIsNull,
   numberLiteral,
-  signed,
-  testOf,
+  compileUnarySign,
+  asPredicate,
   type Operand,
-  type Refusal,
+  type OperandError,
 } from './operands.ts';
 import type { RecordFields } from './record-fields.ts';
 import { recordOperand } from './record-operand.ts';
-import { likeElements, MAX_PATTERN_BYTES, patternBytes, searches, TextPattern } from './text-pattern.ts';
 import { textView } from './text-view.ts';
+import { and, not, or, UNKNOWN, type Predicate } from './three-valued-logic.ts';
 import type { TokenReader } from './token-reader.ts';
 import type { Token } from './tokens.ts';
-import { and, not, or, UNKNOWN, type Test } from './truth.ts';
 
 /** Stands for a part that was refused. The filter is refused, too, so it is never evaluated. */
-const REFUSED = { kind: 'condition', test: () => UNKNOWN } as const satisfies Operand;
+const REJECTED = { kind: 'condition', test: () => UNKNOWN } as const satisfies Operand;
 
 export class SelectorParser {
   readonly #tokens: TokenReader;
@@ -41,9 +53,9 @@ export class SelectorParser {
   }
 
   /** The result is valid if `tokens.problem` is undefined. */
-  parse(): Test {
+  parse(): Predicate {
     const test = this.#test(() => this.#condition());
-    if (this.#tokens.token.kind !== 'end') this.#tokens.refuseToken('AND, OR or the end');
+    if (this.#tokens.token.kind !== 'end') this.#tokens.rejectToken('AND, OR or the end');
     return test;
   }
 
@@ -51,30 +63,30 @@ export class SelectorParser {
     return this.#joined('OR', or, () => this.#joined('AND', and, () => this.#not()));
   }
 
-  #joined(keyword: string, join: (tests: readonly Test[]) => Test, part: () => Operand): Operand {
+  #joined(keyword: string, join: (tests: readonly Predicate[]) => Predicate, part: () => Operand): Operand {
     const { at } = this.#tokens.token;
     const first = part();
     if (!this.#tokens.isNext('keyword', keyword)) return first;
-    const tests = [this.#accepted(testOf(first), at)];
+    const tests = [this.#accepted(asPredicate(first), at)];
     while (this.#tokens.takes('keyword', keyword)) tests.push(this.#test(part));
     return { kind: 'condition', test: join(tests) };
   }
 
   #not(): Operand {
     if (!this.#tokens.takes('keyword', 'NOT')) return this.#comparison();
-    return condition(not(this.#test(() => this.#tokens.nested(() => this.#not(), REFUSED))));
+    return condition(not(this.#test(() => this.#tokens.nested(() => this.#not(), REJECTED))));
   }
 
   /** Parses a part that must be a condition. */
-  #test(part: () => Operand): Test {
+  #test(part: () => Operand): Predicate {
     const { at } = this.#tokens.token;
-    return this.#accepted(testOf(part()), at);
+    return this.#accepted(asPredicate(part()), at);
   }
 
-  #accepted(test: Test | Refusal, at: number): Test {
+  #accepted(test: Predicate | OperandError, at: number): Predicate {
     if (typeof test !== 'string') return test;
-    this.#tokens.refuse(test, at);
-    return REFUSED.test;
+    this.#tokens.reject(test, at);
+    return REJECTED.test;
   }
 
   #comparison(): Operand {
@@ -85,14 +97,14 @@ export class SelectorParser {
       const test = this.#accepted(this.#compared(token.text, left, this.#sum()), token.at);
       const { kind, text } = this.#tokens.token;
       if (kind === 'symbol' && isComparison(text)) {
-        this.#tokens.refuse('Comparisons cannot be chained. Use BETWEEN, or combine them with AND');
+        this.#tokens.reject('Comparisons cannot be chained. Use BETWEEN, or combine them with AND');
       }
       return condition(test);
     }
     if (this.#tokens.takes('keyword', 'IS')) {
       const isNegated = this.#tokens.takes('keyword', 'NOT');
-      if (!this.#tokens.takes('keyword', 'NULL')) this.#tokens.refuseToken('NULL or NOT NULL after IS');
-      const test = this.#accepted(isMissing(left), token.at);
+      if (!this.#tokens.takes('keyword', 'NULL')) this.#tokens.rejectToken('NULL or NOT NULL after IS');
+      const test = this.#accepted(compileIsNull(left), token.at);
       return condition(isNegated ? not(test) : test);
     }
     const isNegated = this.#tokens.takes('keyword', 'NOT');
@@ -101,45 +113,45 @@ export class SelectorParser {
       const test = this.#accepted(predicate, token.at);
       return condition(isNegated ? not(test) : test);
     }
-    if (isNegated) this.#tokens.refuseToken('IN, LIKE or BETWEEN after NOT');
+    if (isNegated) this.#tokens.rejectToken('IN, LIKE or BETWEEN after NOT');
     return left;
   }
 
-  #compared(operator: ComparisonOperator, left: Operand, right: Operand): Test | Refusal {
+  #compared(operator: ComparisonOperator, left: Operand, right: Operand): Predicate | OperandError {
     if (left.kind === 'header' && right.kind === 'header') this.#tokens.countScan();
-    return compared(operator, left, right);
+    return compileComparison(operator, left, right);
   }
 
   /** Parses an operator that is a word, and its right side. Returns undefined if there is none. */
-  #predicate(left: Operand): Test | Refusal | undefined {
+  #predicate(left: Operand): Predicate | OperandError | undefined {
     if (this.#tokens.takes('keyword', 'IN')) return this.#in(left);
     if (this.#tokens.takes('keyword', 'BETWEEN')) return this.#between(left);
     if (this.#tokens.takes('keyword', 'LIKE')) return this.#like(left);
     // These words are operators only here, because they can be names of headers.
     const { kind, text } = this.#tokens.token;
     const word = text.toUpperCase();
-    if (kind !== 'name' || !Object.hasOwn(searches, word)) return undefined;
+    if (kind !== 'name' || !Object.hasOwn(substringOperators, word)) return undefined;
     this.#tokens.advance();
-    return this.#matched(left, searches[word]!(this.#text(word)));
+    return this.#matched(left, substringOperators[word]!(this.#text(word)));
   }
 
-  #in(left: Operand): Test | Refusal {
+  #in(left: Operand): Predicate | OperandError {
     const members: Operand[] = [];
-    if (!this.#tokens.takes('symbol', '(')) this.#tokens.refuseToken('( after IN');
+    if (!this.#tokens.takes('symbol', '(')) this.#tokens.rejectToken('( after IN');
     do {
       const { at } = this.#tokens.token;
       const member = this.#signed();
       const isLiteral = member.kind === 'text' || (member.kind === 'number' && member.literal !== undefined);
       if (isLiteral) members.push(member);
-      else this.#tokens.refuse('IN needs texts in single quotes, or numbers', at);
+      else this.#tokens.reject('IN needs texts in single quotes, or numbers', at);
     } while (this.#tokens.takes('symbol', ','));
-    if (!this.#tokens.takes('symbol', ')')) this.#tokens.refuseToken(', or ) in the list of IN');
-    return isIn(left, members);
+    if (!this.#tokens.takes('symbol', ')')) this.#tokens.rejectToken(', or ) in the list of IN');
+    return compileIn(left, members);
   }
 
-  #between(left: Operand): Test | Refusal {
+  #between(left: Operand): Predicate | OperandError {
     const low = this.#sum();
-    if (!this.#tokens.takes('keyword', 'AND')) this.#tokens.refuseToken('AND between the bounds of BETWEEN');
+    if (!this.#tokens.takes('keyword', 'AND')) this.#tokens.rejectToken('AND between the bounds of BETWEEN');
     const high = this.#sum();
     const from = this.#compared('>=', left, low);
     const to = this.#compared('<=', left, high);
@@ -147,27 +159,27 @@ export class SelectorParser {
     return typeof to === 'string' ? to : and([from, to]);
   }
 
-  #like(left: Operand): Test | Refusal {
+  #like(left: Operand): Predicate | OperandError {
     const pattern = this.#text('LIKE');
-    if (!this.#tokens.takes('keyword', 'ESCAPE')) return this.#matched(left, likeElements(pattern));
+    if (!this.#tokens.takes('keyword', 'ESCAPE')) return this.#matched(left, parseLikePattern(pattern));
     const escape = this.#text('ESCAPE');
     if (Array.from(escape).length !== 1) return 'ESCAPE needs a single character';
-    return this.#matched(left, likeElements(pattern, escape));
+    return this.#matched(left, parseLikePattern(pattern, escape));
   }
 
-  #matched(left: Operand, elements: readonly number[] | Refusal): Test | Refusal {
+  #matched(left: Operand, elements: readonly number[] | OperandError): Predicate | OperandError {
     if (typeof elements === 'string') return elements;
     const bytes = patternBytes(elements);
     if (bytes > MAX_PATTERN_BYTES)
       return `The pattern has ${bytes} bytes, but the limit is ${MAX_PATTERN_BYTES}`;
     this.#tokens.countScan();
-    return isLike(left, new TextPattern(elements));
+    return compileLike(left, new LikePattern(elements));
   }
 
   /** Parses the text on the right of an operator. */
   #text(operator: string): string {
     const { kind, text } = this.#tokens.token;
-    if (kind !== 'text') this.#tokens.refuseToken(`text in single quotes after ${operator}`);
+    if (kind !== 'text') this.#tokens.rejectToken(`text in single quotes after ${operator}`);
     this.#tokens.countTerm();
     this.#tokens.advance();
     return text;
@@ -183,7 +195,7 @@ export class SelectorParser {
       const { kind, text, at } = this.#tokens.token;
       if (kind !== 'symbol' || !operators.includes(text)) return result;
       this.#tokens.advance();
-      result = this.#operand(calculated(text, result, part()), at);
+      result = this.#operand(compileArithmetic(text, result, part()), at);
     }
   }
 
@@ -191,14 +203,14 @@ export class SelectorParser {
     const { kind, text, at } = this.#tokens.token;
     if (kind !== 'symbol' || (text !== '-' && text !== '+')) return this.#primary();
     this.#tokens.advance();
-    const operand = this.#tokens.nested(() => this.#signed(), REFUSED);
-    return this.#operand(signed(text, operand), at);
+    const operand = this.#tokens.nested(() => this.#signed(), REJECTED);
+    return this.#operand(compileUnarySign(text, operand), at);
   }
 
-  #operand(operand: Operand | Refusal, at: number): Operand {
+  #operand(operand: Operand | OperandError, at: number): Operand {
     if (typeof operand !== 'string') return operand;
-    this.#tokens.refuse(operand, at);
-    return REFUSED;
+    this.#tokens.reject(operand, at);
+    return REJECTED;
   }
 
   #primary(): Operand {
@@ -206,26 +218,26 @@ export class SelectorParser {
     if (this.#tokens.takes('symbol', '(')) return this.#parentheses();
     const operand = this.#term(token);
     if (operand === undefined) {
-      this.#tokens.refuseToken('a header, a value or a condition');
-      return REFUSED;
+      this.#tokens.rejectToken('a header, a value or a condition');
+      return REJECTED;
     }
     this.#tokens.countTerm();
     this.#tokens.advance();
     if (token.kind === 'name' && this.#tokens.isNext('symbol', '(')) {
       const remedy = token.text.toUpperCase() === 'MOD' ? '. Use %, as in a % 2 = 0' : '';
-      this.#tokens.refuse(`Functions are not supported${remedy}`, token.at);
+      this.#tokens.reject(`Functions are not supported${remedy}`, token.at);
     }
     return this.#operand(operand, token.at);
   }
 
   #parentheses(): Operand {
-    const operand = this.#tokens.nested(() => this.#condition(), REFUSED);
-    if (!this.#tokens.takes('symbol', ')')) this.#tokens.refuseToken(')');
-    // A name in parentheses is meant as a name: see `compared`.
+    const operand = this.#tokens.nested(() => this.#condition(), REJECTED);
+    if (!this.#tokens.takes('symbol', ')')) this.#tokens.rejectToken(')');
+    // A name in parentheses is meant as a name: see `compileComparison`.
     return operand.kind === 'header' ? { ...operand, quotedName: undefined } : operand;
   }
 
-  #term(token: Token): Operand | Refusal | undefined {
+  #term(token: Token): Operand | OperandError | undefined {
     switch (token.kind) {
       case 'number':
         return numberLiteral(token.value);
@@ -251,6 +263,6 @@ export class SelectorParser {
   }
 }
 
-function condition(test: Test): Operand {
+function condition(test: Predicate): Operand {
   return { kind: 'condition', test };
 }

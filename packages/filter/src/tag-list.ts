@@ -1,12 +1,12 @@
 // Lists of tags as in RocketMQ: `created || paid`. An empty list and `*` select all records. What RocketMQ accepts but never matches, such as
 // `created | paid`, is refused.
 
-import { isIn } from './comparison.ts';
+import { compileIn } from './comparison.ts';
 import type { RecordFields } from './record-fields.ts';
 import { textView } from './text-view.ts';
-import { filterLimits, type Problem } from './token-reader.ts';
+import type { Predicate } from './three-valued-logic.ts';
+import { filterLimits, type FilterSyntaxError } from './token-reader.ts';
 import { excerpt } from './tokens.ts';
-import type { Test } from './truth.ts';
 
 /** The header with the tag of a record, which is the name of RocketMQ's property. */
 export const TAG_HEADER = 'TAGS';
@@ -14,7 +14,7 @@ export const TAG_HEADER = 'TAGS';
 const SEPARATOR = '||';
 
 /** Undefined: all records match. */
-export function parseTagList(text: string, fields: RecordFields): Test | Problem | undefined {
+export function parseTagList(text: string, fields: RecordFields): Predicate | FilterSyntaxError | undefined {
   if (text.length > filterLimits.characters) {
     const reason = `The list has ${text.length} characters. The limit is ${filterLimits.characters}`;
     return { at: filterLimits.characters, reason };
@@ -31,7 +31,7 @@ export function parseTagList(text: string, fields: RecordFields): Test | Problem
     at += part.length + SEPARATOR.length;
   }
   const members = tags.map((tag) => ({ kind: 'text', text: textView(tag) }) as const);
-  const test = isIn({ kind: 'header', text: fields.header(TAG_HEADER) }, members);
+  const test = compileIn({ kind: 'header', text: fields.header(TAG_HEADER) }, members);
   return typeof test === 'string' ? { at: 0, reason: test } : test;
 }
 

@@ -2,7 +2,7 @@
 // after the other, so that evaluating a filter does not allocate.
 
 import { encodeUtf8 } from '@tidemark/core';
-import { FALSE, TRUE, UNKNOWN, type Truth } from './truth.ts';
+import { FALSE, TRUE, UNKNOWN, type TruthValue } from './three-valued-logic.ts';
 
 export interface TextView {
   bytes: Uint8Array;
@@ -31,7 +31,7 @@ export function compareText(a: TextView, b: TextView): -1 | 0 | 1 {
 const words = { true: encodeUtf8('true'), false: encodeUtf8('false') };
 
 /** `true` or `false` in upper or lower case. Anything else is unknown. */
-export function booleanIn(text: TextView): Truth {
+export function textToBoolean(text: TextView): TruthValue {
   if (isWord(text, words.true)) return TRUE;
   return isWord(text, words.false) ? FALSE : UNKNOWN;
 }

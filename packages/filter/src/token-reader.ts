@@ -16,7 +16,7 @@ export const filterLimits = {
   scans: 32,
 } as const;
 
-export interface Problem {
+export interface FilterSyntaxError {
   /** The index of the character in the filter. */
   readonly at: number;
   /** A sentence without its period. */
@@ -27,7 +27,7 @@ export class TokenReader {
   readonly #source: string;
   #token: Token = { kind: 'end', at: 0, text: '' };
   #next = 0;
-  #problem: Problem | undefined;
+  #problem: FilterSyntaxError | undefined;
   #depth = 0;
   #terms = 0;
   #scans = 0;
@@ -36,7 +36,7 @@ export class TokenReader {
     this.#source = source;
     if (source.length > filterLimits.characters) {
       const limit = `The limit is ${filterLimits.characters} characters`;
-      this.refuse(`The filter has ${source.length} characters. ${limit}`, filterLimits.characters);
+      this.reject(`The filter has ${source.length} characters. ${limit}`, filterLimits.characters);
     } else this.advance();
   }
 
@@ -44,7 +44,7 @@ export class TokenReader {
     return this.#token;
   }
 
-  get problem(): Problem | undefined {
+  get problem(): FilterSyntaxError | undefined {
     return this.#problem;
   }
 
@@ -52,7 +52,7 @@ export class TokenReader {
     if (this.#problem !== undefined) return;
     const { token, next } = readToken(this.#source, this.#next);
     this.#next = next;
-    if (token.kind === 'mistake') this.refuse(token.reason, token.at);
+    if (token.kind === 'mistake') this.reject(token.reason, token.at);
     else this.#token = token;
   }
 
@@ -68,21 +68,21 @@ export class TokenReader {
   }
 
   /** Only the first error counts, because the others follow from it. */
-  refuse(reason: string, at = this.#token.at): void {
+  reject(reason: string, at = this.#token.at): void {
     this.#problem ??= { at, reason };
     this.#token = { kind: 'end', at: this.#source.length, text: '' };
   }
 
-  refuseToken(expected: string): void {
+  rejectToken(expected: string): void {
     const { kind, text } = this.#token;
     const found = kind === 'end' ? 'the filter ends' : `found ${excerpt(text)}`;
-    this.refuse(`Expected ${expected}, but ${found}`);
+    this.reject(`Expected ${expected}, but ${found}`);
   }
 
   /** Calls `parse` for a nested part, unless it is too deep. */
   nested<T>(parse: () => T, otherwise: T): T {
     if (this.#depth === filterLimits.depth) {
-      this.refuse(`More than ${filterLimits.depth} parentheses, NOTs and signs are nested`);
+      this.reject(`More than ${filterLimits.depth} parentheses, NOTs and signs are nested`);
       return otherwise;
     }
     this.#depth++;
@@ -93,13 +93,13 @@ export class TokenReader {
 
   countTerm(): void {
     if (++this.#terms > filterLimits.terms) {
-      this.refuse(`The filter has more than ${filterLimits.terms} headers and values`);
+      this.reject(`The filter has more than ${filterLimits.terms} headers and values`);
     }
   }
 
   countScan(): void {
     if (++this.#scans > filterLimits.scans) {
-      this.refuse(
+      this.reject(
         `The filter has more than ${filterLimits.scans} patterns and comparisons of two headers, which are slow`,
       );
     }

@@ -12,7 +12,7 @@ export type Token =
   | { readonly kind: 'end'; readonly at: number; readonly text: '' };
 
 /** Text that is not a token. */
-export interface Mistake {
+export interface LexerError {
   readonly kind: 'mistake';
   readonly at: number;
   /** A sentence without its period. */
@@ -68,7 +68,7 @@ function matchAt(pattern: RegExp, source: string, at: number): string {
 export function readToken(
   source: string,
   from: number,
-): { readonly token: Token | Mistake; readonly next: number } {
+): { readonly token: Token | LexerError; readonly next: number } {
   const at = from + matchAt(SPACE, source, from).length;
   const token = tokenAt(source, at);
   if (token.kind === 'mistake') return { token, next: source.length };
@@ -76,7 +76,7 @@ export function readToken(
   return { token, next: isQuoted ? endOfQuotes(source, at) : at + token.text.length };
 }
 
-function tokenAt(source: string, at: number): Token | Mistake {
+function tokenAt(source: string, at: number): Token | LexerError {
   if (at >= source.length) return { kind: 'end', at, text: '' };
   const first = source[at]!;
   if (first === "'" || first === '"') return quotedAt(source, at, first);
@@ -106,7 +106,7 @@ function tokenAt(source: string, at: number): Token | Mistake {
 }
 
 /** Refuses `my-prop`, which JMS reads as a subtraction, and words such as `10L`. */
-function misreadWord(source: string, at: number, read: string): Mistake | undefined {
+function misreadWord(source: string, at: number, read: string): LexerError | undefined {
   const word = matchAt(WORD, source, at).replace(/[-.:@]+$/, '');
   if (word.length <= read.length) return undefined;
   const shown = excerpt(word);
@@ -116,7 +116,7 @@ function misreadWord(source: string, at: number, read: string): Mistake | undefi
   return { kind: 'mistake', at, reason };
 }
 
-function quotedAt(source: string, at: number, quote: string): Token | Mistake {
+function quotedAt(source: string, at: number, quote: string): Token | LexerError {
   const end = endOfQuotes(source, at);
   if (end < 0) return { kind: 'mistake', at, reason: `The closing ${quote} is missing` };
   const text = source.slice(at + 1, end - 1).replaceAll(quote + quote, quote);

@@ -5,28 +5,29 @@ import { TidemarkError } from '@tidemark/core';
 import type { ConsumeJoinOutput, ConsumeRecordsRequestOutput } from '@tidemark/messages';
 import { ConsumerGroupMember } from './consumer-group-member.ts';
 import type { GatewayContext } from './context.ts';
-import { Credit } from './credit.ts';
-import { groupJoinOf } from './group-join.ts';
+import { FlowControlCredit } from './flow-control-credit.ts';
+import { parseGroupJoin } from './group-join.ts';
 import type { GroupMember } from './group-member.ts';
-import { Outbox, type Stream } from './outbox.ts';
+import { Outbox, type ConsumeStream } from './outbox.ts';
 import { ShareGroupMember } from './share-group-member.ts';
-import { STREAM_BYTES } from './stream-slots.ts';
-import { connectStream, shuttingDown } from './stream-connection.ts';
+import { connectStream, shuttingDownError } from './stream-connection.ts';
+import { MEMORY_PER_STREAM_BYTES } from './stream-slots.ts';
 
 export const consumeRecords = defineStream({
   name: 'ConsumeRecords',
-  open: (context: GatewayContext, stream: Stream): StreamHandler => new ConsumingClient(context, stream),
+  open: (context: GatewayContext, stream: ConsumeStream): StreamHandler =>
+    new ConsumingClient(context, stream),
 });
 
 class ConsumingClient implements StreamHandler {
   readonly #context: GatewayContext;
-  readonly #stream: Stream;
+  readonly #stream: ConsumeStream;
   readonly #outbox: Outbox;
   #member: GroupMember | undefined;
   #release: () => void = () => undefined;
   #ending: Promise<void> | undefined;
 
-  constructor(context: GatewayContext, stream: Stream) {
+  constructor(context: GatewayContext, stream: ConsumeStream) {
     this.#context = context;
     this.#stream = stream;
     this.#outbox = new Outbox(stream);
@@ -41,7 +42,7 @@ class ConsumingClient implements StreamHandler {
 
   /** The stream ends here, not by the caller. */
   async drain(): Promise<void> {
-    await this.#end(shuttingDown());
+    await this.#end(shuttingDownError());
     await new Promise(() => undefined);
   }
 
@@ -63,7 +64,7 @@ class ConsumingClient implements StreamHandler {
       const text = 'this stream has joined a group before; open another stream for another group';
       throw new TidemarkError('INVALID_REQUEST', text);
     }
-    const join = groupJoinOf(request);
+    const join = parseGroupJoin(request);
     const { caller } = this.#stream;
     const { connection, release } = connectStream(this.#context, caller);
     this.#release = release;
@@ -74,8 +75,8 @@ class ConsumingClient implements StreamHandler {
       caller,
       connection,
       outbox: this.#outbox,
-      credit: new Credit(join.maxRecords),
-      fetchBytes: Math.ceil(STREAM_BYTES / 2 / brokerCount),
+      credit: new FlowControlCredit(join.maxRecords),
+      fetchBytes: Math.ceil(MEMORY_PER_STREAM_BYTES / 2 / brokerCount),
       onEnd: (error) => void this.#end(error),
       onFatal: (thrown) => this.#stream.fail(thrown),
     });
@@ -87,7 +88,7 @@ class ConsumingClient implements StreamHandler {
       await this.#leave(true);
       if (error !== undefined) this.#outbox.error(error);
       await this.#outbox.empty();
-      if (!this.#stream.isOver) this.#stream.end();
+      if (!this.#stream.isClosed) this.#stream.end();
     })();
     return this.#ending;
   }

@@ -5,8 +5,14 @@ import { withTimeout } from '@tidemark/async';
 import { Consumer, CommitFailed, type ConsumerRecord, type TopicPartition } from '@tidemark/client';
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import type { ConsumeAcknowledgeOutput } from '@tidemark/messages';
-import { DeliveredRecords, type Finished } from './delivered-records.ts';
-import { deliver, LEAVE_TIMEOUT_MS, notHeld, type GroupMember, type MemberOptions } from './group-member.ts';
+import { DeliveredRecords, type FinishedRecords } from './delivered-records.ts';
+import {
+  deliverRecords,
+  LEAVE_TIMEOUT_MS,
+  recordsNotHeldError,
+  type GroupMember,
+  type MemberOptions,
+} from './group-member.ts';
 
 type Record = ConsumerRecord<Uint8Array, Uint8Array>;
 
@@ -51,7 +57,7 @@ export class ConsumerGroupMember implements GroupMember {
     const records = this.#consumer.records({ signal });
     const read = async (): Promise<Record | undefined> =>
       ((await records.next()) as IteratorResult<Record, undefined>).value;
-    this.#delivering = deliver(options, signal, read, (record) => this.#deliver(record));
+    this.#delivering = deliverRecords(options, signal, read, (record) => this.#deliver(record));
   }
 
   acknowledge({ ids, outcome }: ConsumeAcknowledgeOutput): void {
@@ -60,7 +66,7 @@ export class ConsumerGroupMember implements GroupMember {
       throw new TidemarkError('INVALID_REQUEST', text);
     }
     const unknown = ids.filter((id) => !this.#delivered.acknowledge(id));
-    if (unknown.length > 0) this.#options.outbox.error(notHeld(unknown), unknown);
+    if (unknown.length > 0) this.#options.outbox.error(recordsNotHeldError(unknown), unknown);
     this.#committing ??= this.#commit();
   }
 
@@ -97,9 +103,9 @@ export class ConsumerGroupMember implements GroupMember {
     this.#committing = undefined;
   }
 
-  async #commitAll(finished: readonly Finished[]): Promise<void> {
+  async #commitAll(finished: readonly FinishedRecords[]): Promise<void> {
     const { outbox, credit, onFatal } = this.#options;
-    let failed: readonly Finished[] = [];
+    let failed: readonly FinishedRecords[] = [];
     // The next records need not wait for the commit. Meanwhile, at most as many can be finished as the client may have.
     credit.finished(idsOf(finished).length);
     try {
@@ -155,6 +161,6 @@ export class ConsumerGroupMember implements GroupMember {
   }
 }
 
-const idsOf = (finished: readonly Finished[]): readonly number[] => finished.flatMap(({ ids }) => ids);
+const idsOf = (finished: readonly FinishedRecords[]): readonly number[] => finished.flatMap(({ ids }) => ids);
 
 const nameOf = ({ topic, partition }: TopicPartition): string => partitionName(topic, partition);

@@ -4,37 +4,37 @@
 import type { ConsumerRecord, OffsetToCommit, TopicPartition } from '@tidemark/client';
 import { partitionName } from '@tidemark/core';
 
-export interface Delivered {
+export interface UnacknowledgedRecord {
   readonly id: number;
   readonly at: Pick<ConsumerRecord<unknown, unknown>, 'leaderEpoch' | 'offset' | 'partition' | 'topic'>;
   readonly receivedMs: number;
 }
 
 /** The new position of a partition, and the records that are finished with it. */
-export interface Finished {
+export interface FinishedRecords {
   readonly position: OffsetToCommit;
   readonly ids: readonly number[];
 }
 
 interface Partition {
   /** The records that are not finished, in offset order. */
-  readonly records: Delivered[];
+  readonly records: UnacknowledgedRecord[];
   unacknowledged: number;
 }
 
 export class DeliveredRecords {
   /** In the order of delivery. */
-  readonly #unacknowledged = new Map<number, Delivered>();
+  readonly #unacknowledged = new Map<number, UnacknowledgedRecord>();
   readonly #partitions = new Map<string, Partition>();
   readonly #waiting = new Set<() => void>();
 
   /** The record that the client has had for the longest time. */
-  get oldest(): Delivered | undefined {
+  get oldest(): UnacknowledgedRecord | undefined {
     const [first] = this.#unacknowledged.values();
     return first;
   }
 
-  add(record: Delivered): void {
+  add(record: UnacknowledgedRecord): void {
     const name = nameOf(record.at);
     const partition = this.#partitions.get(name) ?? { records: [], unacknowledged: 0 };
     partition.records.push(record);
@@ -49,13 +49,13 @@ export class DeliveredRecords {
     if (record === undefined) return false;
     this.#unacknowledged.delete(id);
     this.#partitions.get(nameOf(record.at))!.unacknowledged -= 1;
-    this.#look();
+    this.#check();
     return true;
   }
 
   /** Removes the finished records and returns them by partition. */
-  takeFinished(): readonly Finished[] {
-    const finished: Finished[] = [];
+  takeFinished(): readonly FinishedRecords[] {
+    const finished: FinishedRecords[] = [];
     for (const { records } of this.#partitions.values()) {
       const open = records.findIndex(({ id }) => this.#unacknowledged.has(id));
       const done = records.splice(0, open < 0 ? records.length : open);
@@ -71,13 +71,13 @@ export class DeliveredRecords {
   /** Resolves when all records of these partitions are acknowledged or removed. */
   whenAcknowledged(partitions: readonly TopicPartition[]): Promise<void> {
     return new Promise((resolve) => {
-      const look = (): void => {
+      const check = (): void => {
         if (partitions.some((at) => (this.#partitions.get(nameOf(at))?.unacknowledged ?? 0) > 0)) return;
-        this.#waiting.delete(look);
+        this.#waiting.delete(check);
         resolve();
       };
-      this.#waiting.add(look);
-      look();
+      this.#waiting.add(check);
+      check();
     });
   }
 
@@ -90,12 +90,12 @@ export class DeliveredRecords {
       this.#partitions.delete(nameOf(at));
       count += records.length;
     }
-    this.#look();
+    this.#check();
     return count;
   }
 
-  #look(): void {
-    for (const look of [...this.#waiting]) look();
+  #check(): void {
+    for (const check of [...this.#waiting]) check();
   }
 }
 

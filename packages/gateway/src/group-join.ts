@@ -20,7 +20,7 @@ const DEFAULT_PROCESSING_MS = 5 * 60_000;
 const MAX_PROCESSING_MS = 24 * 60 * 60_000;
 
 /** Throws the error for the client if the request is invalid. */
-export function groupJoinOf(request: ConsumeJoinOutput): GroupJoin {
+export function parseGroupJoin(request: ConsumeJoinOutput): GroupJoin {
   const { group: groupId, member, topics, shared: isShared, skipExisting: skipsExisting } = request;
   if (groupId === '') throw new TidemarkError('INVALID_GROUP_ID', 'join.group is empty; set a name');
   if (topics.length === 0) {

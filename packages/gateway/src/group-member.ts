@@ -3,7 +3,7 @@
 import type { Caller } from '@tidemark/api';
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumeAcknowledgeOutput } from '@tidemark/messages';
-import type { Credit } from './credit.ts';
+import type { FlowControlCredit } from './flow-control-credit.ts';
 import type { GroupJoin } from './group-join.ts';
 import type { Outbox } from './outbox.ts';
 import type { StreamConnection } from './stream-connection.ts';
@@ -24,7 +24,7 @@ export interface MemberOptions {
   readonly caller: Caller;
   /** How much data each broker may send ahead, in bytes. */
   readonly fetchBytes: number;
-  readonly credit: Credit;
+  readonly credit: FlowControlCredit;
   readonly outbox: Outbox;
   /** The member cannot go on, for example without permission. The error is undefined if the client has it already. */
   readonly onEnd: (error?: TidemarkError) => void;
@@ -36,7 +36,7 @@ export interface MemberOptions {
 export const LEAVE_TIMEOUT_MS = 5_000;
 
 /** The client has acknowledged records that it no longer has. */
-export function notHeld(ids: readonly number[]): TidemarkError {
+export function recordsNotHeldError(ids: readonly number[]): TidemarkError {
   const [first] = ids;
   const others = ids.length === 1 ? '' : ` and ${ids.length - 1} others`;
   const text = `this stream has no unacknowledged record ${first}${others}: it was acknowledged before, or another member gets it`;
@@ -47,7 +47,7 @@ export function notHeld(ids: readonly number[]): TidemarkError {
  * Passes on what `read` returns until `signal` is aborted or there is no more. Errors go to the client, and reading continues, because most
  * of them concern a single topic. An error that comes again at once concerns the whole member.
  */
-export async function deliver<T>(
+export async function deliverRecords<T>(
   { credit, outbox, onEnd, onFatal }: MemberOptions,
   signal: AbortSignal,
   read: () => Promise<T | undefined>,

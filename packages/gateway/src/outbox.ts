@@ -1,13 +1,13 @@
 // Sends responses to a consuming client, one at a time. What arrives while the client has not yet taken the previous one is sent together.
 //
-// Contract: records are limited by `Credit`. No more acknowledgements are received while the responses to earlier ones wait, so a client that
+// Contract: records are limited by `FlowControlCredit`. No more acknowledgements are received while the responses to earlier ones wait, so a client that
 // does not read cannot fill the memory.
 
 import type { MessageStream } from '@tidemark/api';
 import type { ConsumerRecord } from '@tidemark/client';
 import type { TidemarkError } from '@tidemark/core';
 import {
-  thrownDetail,
+  errorDetailFromThrown,
   type ConsumeRecordsRequestOutput,
   type ConsumeRecordsResponse,
   type ReceivedRecord,
@@ -17,7 +17,7 @@ import {
 const MAX_MESSAGE_BYTES = 1024 * 1024;
 
 type Bytes = Uint8Array;
-export type Stream = MessageStream<ConsumeRecordsRequestOutput, ConsumeRecordsResponse>;
+export type ConsumeStream = MessageStream<ConsumeRecordsRequestOutput, ConsumeRecordsResponse>;
 
 type Record = ConsumerRecord<Bytes, Bytes>;
 
@@ -30,13 +30,13 @@ interface Waiting {
 }
 
 export class Outbox {
-  readonly #stream: Stream;
+  readonly #stream: ConsumeStream;
   #records: Waiting[] = [];
   #acknowledged: number[] = [];
   #errors: ConsumeRecordsResponse[] = [];
   #sending: Promise<void> | undefined;
 
-  constructor(stream: Stream) {
+  constructor(stream: ConsumeStream) {
     this.#stream = stream;
   }
 
@@ -47,12 +47,12 @@ export class Outbox {
 
   acknowledged(ids: readonly number[]): void {
     for (const id of ids) this.#acknowledged.push(id);
-    this.#answer();
+    this.#respond();
   }
 
   error(error: TidemarkError, lostIds: readonly number[] = []): void {
-    this.#errors.push({ error: thrownDetail(error), lostIds: [...lostIds] });
-    this.#answer();
+    this.#errors.push({ error: errorDetailFromThrown(error), lostIds: [...lostIds] });
+    this.#respond();
   }
 
   /** Resolves when the client has taken everything, or the stream has ended. */
@@ -60,7 +60,7 @@ export class Outbox {
     await this.#sending;
   }
 
-  #answer(): void {
+  #respond(): void {
     this.#stream.pause();
     this.#send();
   }
@@ -72,7 +72,7 @@ export class Outbox {
   async #sendAll(): Promise<void> {
     // Collects what else happens in this turn.
     await Promise.resolve();
-    while (!this.#stream.isOver) {
+    while (!this.#stream.isClosed) {
       const failed = this.#errors.shift();
       if (failed !== undefined) await this.#stream.sent(failed);
       else if (this.#records.length + this.#acknowledged.length > 0) await this.#sendNext();

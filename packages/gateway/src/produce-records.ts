@@ -4,20 +4,20 @@ import { defineStream, type MessageStream, type StreamHandler } from '@tidemark/
 import { Producer, type Receipt } from '@tidemark/client';
 import { TidemarkError, type Timer } from '@tidemark/core';
 import {
-  thrownDetail,
+  errorDetailFromThrown,
   type PlainRecordOutput,
   type ProduceRecordsRequestOutput,
   type ProduceRecordsResponse,
   type RecordReceipt,
 } from '@tidemark/messages';
 import type { GatewayContext } from './context.ts';
-import { connectStream, shuttingDown } from './stream-connection.ts';
-import { STREAM_BYTES } from './stream-slots.ts';
+import { connectStream, shuttingDownError } from './stream-connection.ts';
+import { MEMORY_PER_STREAM_BYTES } from './stream-slots.ts';
 
 type Stream = MessageStream<ProduceRecordsRequestOutput, ProduceRecordsResponse>;
 
 /** The broker stops reading while it has this much. One more request can arrive. */
-const MAX_WAITING_BYTES = STREAM_BYTES / 2;
+const MAX_WAITING_BYTES = MEMORY_PER_STREAM_BYTES / 2;
 /** The cost of a record and its receipt, in addition to its bytes. */
 const RECORD_BYTES = 100;
 /** How long a stream that has ended or must end waits for the records that it has received, in ms. */
@@ -62,7 +62,7 @@ class ProducingClient implements StreamHandler {
   /** The stream ends here, not by the caller. */
   async drain(): Promise<void> {
     this.#stream.pause();
-    await this.#end(shuttingDown(), REST_TIMEOUT_MS);
+    await this.#end(shuttingDownError(), REST_TIMEOUT_MS);
     await new Promise(() => undefined);
   }
 
@@ -99,10 +99,10 @@ class ProducingClient implements StreamHandler {
       this.#producer!.send(record, (error, receipt) => {
         waiting.receipts[at] = receiptOf(error, receipt);
         waiting.missing -= 1;
-        if (waiting.missing === 0) this.#answer();
+        if (waiting.missing === 0) this.#respond();
       });
     });
-    if (records.length === 0) this.#answer();
+    if (records.length === 0) this.#respond();
   }
 
   #connect(): Producer {
@@ -124,10 +124,10 @@ class ProducingClient implements StreamHandler {
   }
 
   /** Sends the responses whose turn has come. */
-  #answer(): void {
+  #respond(): void {
     while (this.#requests[0]?.missing === 0) {
       const { receipts, bytes } = this.#requests.shift()!;
-      if (this.#stream.isOver) continue;
+      if (this.#stream.isClosed) continue;
       this.#stream.send({ receipts }, () => {
         this.#waitingBytes -= bytes;
         if (this.#waitingBytes < MAX_WAITING_BYTES && !this.#isEnding) this.#stream.resume();
@@ -141,8 +141,8 @@ class ProducingClient implements StreamHandler {
     if (this.#isEnding) return;
     this.#isEnding = true;
     await this.#idle(timeoutMs);
-    if (this.#stream.isOver) return;
-    if (error !== undefined) this.#stream.send({ error: thrownDetail(error) });
+    if (this.#stream.isClosed) return;
+    if (error !== undefined) this.#stream.send({ error: errorDetailFromThrown(error) });
     this.#stream.end();
   }
 
@@ -174,6 +174,6 @@ function sizeOf({ key, value, headers }: PlainRecordOutput): number {
 }
 
 function receiptOf(error: TidemarkError | undefined, receipt: Receipt | undefined): RecordReceipt {
-  if (error !== undefined) return { error: thrownDetail(error), partition: -1, offset: -1 };
+  if (error !== undefined) return { error: errorDetailFromThrown(error), partition: -1, offset: -1 };
   return { partition: receipt!.partition, offset: receipt!.offset };
 }

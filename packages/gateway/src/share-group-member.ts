@@ -3,12 +3,18 @@
 import { QueueConsumer, type Job } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumeAcknowledgeOutput } from '@tidemark/messages';
-import { deliver, LEAVE_TIMEOUT_MS, notHeld, type GroupMember, type MemberOptions } from './group-member.ts';
-import type { Held } from './held-memory.ts';
+import {
+  deliverRecords,
+  LEAVE_TIMEOUT_MS,
+  recordsNotHeldError,
+  type GroupMember,
+  type MemberOptions,
+} from './group-member.ts';
+import type { RetainedRecord } from './retained-memory.ts';
 
 type AnyJob = Job<Uint8Array, Uint8Array>;
 
-const NO_CONTENT: Held = { headers: [], keyBytes: null, valueBytes: null };
+const NO_CONTENT: RetainedRecord = { headers: [], keyBytes: null, valueBytes: null };
 
 export class ShareGroupMember implements GroupMember {
   readonly #options: MemberOptions;
@@ -26,12 +32,12 @@ export class ShareGroupMember implements GroupMember {
     const { join, connection, caller, fetchBytes, outbox } = options;
     const { groupId, topics, maxRecords, processingMs } = join;
     this.#options = options;
-    const tell = (error: unknown): void => outbox.error(TidemarkError.wrap(error));
+    const notify = (error: unknown): void => outbox.error(TidemarkError.wrap(error));
     this.#queue = new QueueConsumer({
       ...connection,
       groupId,
       topics,
-      onError: tell,
+      onError: notify,
       maxProcessingMs: processingMs,
       forwardsJobs: true,
       onLate: (job, error) => outbox.error(error, [this.#jobs.get(job)!]),
@@ -53,7 +59,7 @@ export class ShareGroupMember implements GroupMember {
         throw error;
       }
     };
-    this.#delivering = deliver(options, signal, read, (job) => this.#deliver(job));
+    this.#delivering = deliverRecords(options, signal, read, (job) => this.#deliver(job));
   }
 
   acknowledge(request: ConsumeAcknowledgeOutput): void {
@@ -63,7 +69,7 @@ export class ShareGroupMember implements GroupMember {
       if (job === undefined) unknown.push(id);
       else this.#end(job, resultOf(job, request));
     }
-    if (unknown.length > 0) this.#options.outbox.error(notHeld(unknown), unknown);
+    if (unknown.length > 0) this.#options.outbox.error(recordsNotHeldError(unknown), unknown);
   }
 
   async leave(isRegular: boolean): Promise<void> {

@@ -17,12 +17,12 @@ export function connectStream({ clock, gateway }: GatewayContext, caller: Caller
     const text = 'RecordService needs a PEER listener; add PEER://0.0.0.0:9291 to `listeners` of this broker';
     throw new TidemarkError('INVALID_CONFIG', text);
   }
-  if (!slots.take()) {
+  if (!slots.acquire()) {
     const text = `this broker has ${slots.max} streams of RecordService, as many as record.streams.max.bytes allows; connect to another broker, or raise the setting`;
     throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text);
   }
   return { connection: { ...connect(caller), clock }, release: () => slots.release() };
 }
 
-export const shuttingDown = (): TidemarkError =>
+export const shuttingDownError = (): TidemarkError =>
   new TidemarkError('NETWORK_EXCEPTION', 'this broker is shutting down; connect to another one');

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { DeliveredRecords, type Finished } from '../src/delivered-records.ts';
+import { DeliveredRecords, type FinishedRecords } from '../src/delivered-records.ts';
 
 const TOPIC = 'orders';
 
@@ -11,7 +11,7 @@ function delivered(...records: readonly (readonly [partition: number, offset: nu
   return all;
 }
 
-const shown = (finished: readonly Finished[]): readonly string[] =>
+const shown = (finished: readonly FinishedRecords[]): readonly string[] =>
   finished.map(({ position, ids }) => `${position.partition}@${position.offset}: ${ids.join()}`);
 
 describe('delivered records of a consumer group', () => {

@@ -2,7 +2,7 @@
 import { expect } from 'chai';
 import { TidemarkError } from '@tidemark/core';
 import { connectStream } from '../src/stream-connection.ts';
-import { STREAM_BYTES, StreamSlots } from '../src/stream-slots.ts';
+import { MEMORY_PER_STREAM_BYTES, StreamSlots } from '../src/stream-slots.ts';
 import type { GatewayContext } from '../src/context.ts';
 
 const caller = { principal: 'User:ann', host: '10.0.0.1', clientId: '' };
@@ -14,7 +14,7 @@ function contextOf(streams: number, hasPeer = true): GatewayContext {
     gateway: {
       connect: hasPeer ? () => access : undefined,
       brokerCount: () => 1,
-      slots: new StreamSlots(streams * STREAM_BYTES),
+      slots: new StreamSlots(streams * MEMORY_PER_STREAM_BYTES),
     },
   };
 }

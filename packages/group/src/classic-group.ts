@@ -6,7 +6,13 @@ import { failure, invariant, type Failure, type ShardTime, type TimestampMs } fr
 import { subscribedTopics } from './consumer-protocol.ts';
 import type { Generation, GroupId, InstanceId, MemberId } from './group-ids.ts';
 import { NO_MEMBER_ID } from './group-ids.ts';
-import { deadlineOf, memberFromStore, metadataFor, storedMember, type GroupMember } from './group-member.ts';
+import {
+  sessionDeadlineOf,
+  memberFromStore,
+  metadataFor,
+  storedMember,
+  type GroupMember,
+} from './group-member.ts';
 import type { GroupMetadataRecord, StoredGroup } from './group-record.ts';
 import type { GroupProtocol } from './group-request.ts';
 import { RebalanceHistory } from './rebalance-history.ts';
@@ -15,7 +21,7 @@ import { RebalanceHistory } from './rebalance-history.ts';
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead';
 
 /** Allowed previous states of each state, as in Kafka's `ClassicGroupState`, except that a dead group cannot become dead again. */
-export const statesBefore: Readonly<Record<GroupState, readonly GroupState[]>> = {
+export const validPreviousStates: Readonly<Record<GroupState, readonly GroupState[]>> = {
   Empty: ['PreparingRebalance'],
   PreparingRebalance: ['Empty', 'CompletingRebalance', 'Stable'],
   CompletingRebalance: ['PreparingRebalance'],
@@ -97,7 +103,7 @@ export class ClassicGroup {
 
   transition(state: GroupState, time: ShardTime): void {
     const { groupId, state: from } = this;
-    invariant(statesBefore[state].includes(from), 'a group changes its state as Kafka’s do', {
+    invariant(validPreviousStates[state].includes(from), 'a group changes its state as Kafka’s do', {
       groupId,
       from,
       to: state,
@@ -222,7 +228,7 @@ export class ClassicGroup {
       earliest = Math.min(earliest, this.pendingAssignment.replyDeadlineMs);
     }
     for (const deadlineMs of this.pendingMembers.values()) earliest = Math.min(earliest, deadlineMs);
-    for (const member of this.members.values()) earliest = Math.min(earliest, deadlineOf(member));
+    for (const member of this.members.values()) earliest = Math.min(earliest, sessionDeadlineOf(member));
     this.earliestDeadlineMs = earliest;
   }
 }

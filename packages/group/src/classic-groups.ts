@@ -1,16 +1,16 @@
 // The groups with the classic protocol of one partition of `__consumer_offsets`. `GroupShard` passes on what concerns them.
 
-import { DeadlineQueue, failure, invariant, Timeline, type Failure, type ShardTime } from '@tidemark/core';
+import { DeadlineQueue, failure, invariant, TimelineMap, type Failure, type ShardTime } from '@tidemark/core';
 import { ClassicGroup } from './classic-group.ts';
 import type { GroupId } from './group-ids.ts';
 import type { GroupContext } from './group-output.ts';
 import type { GroupRecord, StoredGroup } from './group-record.ts';
 import type { GroupSettings } from './group-settings.ts';
-import type { NewTopics } from './new-topics.ts';
+import type { NewTopicTracker } from './new-topic-tracker.ts';
 import {
-  assignmentCommitted,
-  assignmentNotStored,
-  failParked,
+  onAssignmentCommitted,
+  onAssignmentWriteFailed,
+  failPendingRequests,
   prepareRebalance,
   renewDeadlines,
   resignGroup,
@@ -23,16 +23,20 @@ const METADATA = '';
 export class ClassicGroups {
   readonly #settings: GroupSettings;
   readonly #hasOffsets: (groupId: GroupId) => boolean;
-  readonly #metadata = new Timeline<StoredGroup>();
+  readonly #metadata = new TimelineMap<StoredGroup>();
   /** Groups with members or a rebalance history. Others are created from stored data on demand. */
   readonly #groups = new Map<GroupId, ClassicGroup>();
   readonly #deadlines = new DeadlineQueue();
-  readonly #newTopics: NewTopics;
+  readonly #newTopics: NewTopicTracker;
   /** Uncommitted assignments, in offset order. */
   #pendingAssignments: { readonly groupId: GroupId; readonly offset: number }[] = [];
 
   /** A group for which `hasOffsets` returns true exists, even if it never had members. */
-  constructor(settings: GroupSettings, newTopics: NewTopics, hasOffsets: (groupId: GroupId) => boolean) {
+  constructor(
+    settings: GroupSettings,
+    newTopics: NewTopicTracker,
+    hasOffsets: (groupId: GroupId) => boolean,
+  ) {
     this.#settings = settings;
     this.#newTopics = newTopics;
     this.#hasOffsets = hasOffsets;
@@ -98,7 +102,7 @@ export class ClassicGroups {
 
   failAll(failed: Failure, context: GroupContext): void {
     for (const group of this.#groups.values()) {
-      failParked(group, failed, context);
+      failPendingRequests(group, failed, context);
       this.keep(group);
     }
   }
@@ -119,7 +123,7 @@ export class ClassicGroups {
       count++;
       const group = this.#groups.get(groupId);
       if (group?.pendingAssignment?.offset !== offset) continue;
-      assignmentCommitted(group, context);
+      onAssignmentCommitted(group, context);
       this.keep(group);
     }
     if (count > 0) this.#pendingAssignments = pending.slice(count);
@@ -149,7 +153,7 @@ export class ClassicGroups {
       const group = this.#groups.get(record.groupId);
       if (group !== undefined && hasMoved(record.groupId)) {
         // The group has not returned to the classic protocol after all.
-        failParked(group, failed, context);
+        failPendingRequests(group, failed, context);
         this.forget(group);
         continue;
       }
@@ -158,7 +162,7 @@ export class ClassicGroups {
         this.startSessions(record.groupId, this.stored(record.groupId), context);
       if (record.value === undefined || group === undefined) continue;
       if (group.generation !== record.value.generation) continue;
-      assignmentNotStored(group, failed, context);
+      onAssignmentWriteFailed(group, failed, context);
       this.keep(group);
     }
   }

@@ -4,9 +4,9 @@ import type { TimestampMs } from '@tidemark/core';
 import type { ClassicGroup, GroupState } from './classic-group.ts';
 import type { ConsumerGroupState } from './consumer/consumer-group.ts';
 import type { Generation, GroupId, InstanceId, MemberId } from './group-ids.ts';
-import { deadlineOf, metadataFor } from './group-member.ts';
-import type { OffsetPlace } from './group-request.ts';
-import type { RememberedRebalance } from './rebalance-history.ts';
+import { sessionDeadlineOf, metadataFor } from './group-member.ts';
+import type { OffsetPartition } from './group-request.ts';
+import type { RebalanceHistoryEntry } from './rebalance-history.ts';
 
 export interface ListedGroup {
   readonly groupId: GroupId;
@@ -43,8 +43,8 @@ export interface DescribedConsumer {
   /** Without those that match the pattern. */
   readonly topics: readonly string[];
   readonly pattern: string | undefined;
-  readonly assigned: readonly OffsetPlace[];
-  readonly target: readonly OffsetPlace[];
+  readonly assigned: readonly OffsetPartition[];
+  readonly target: readonly OffsetPartition[];
   /** The member uses the classic protocol. */
   readonly isClassic: boolean;
 }
@@ -59,7 +59,7 @@ export interface GroupDescription extends ListedGroup {
   readonly leader: MemberId | undefined;
   readonly members: readonly DescribedMember[];
   /** Oldest first. */
-  readonly rebalances: readonly RememberedRebalance[];
+  readonly rebalances: readonly RebalanceHistoryEntry[];
 }
 
 export function listedGroup({ groupId, protocolType, state, members }: ClassicGroup): ListedGroup {
@@ -77,7 +77,7 @@ export function describeGroup(group: ClassicGroup): GroupDescription {
     assignment: member.assignment,
     isAwaited:
       state === 'PreparingRebalance' ? member.parkedJoin === undefined : pendingSync.has(member.memberId),
-    sessionDeadlineMs: deadlineOf(member) === Infinity ? undefined : member.deadlineMs,
+    sessionDeadlineMs: sessionDeadlineOf(member) === Infinity ? undefined : member.deadlineMs,
   }));
   return {
     ...listedGroup(group),

@@ -26,7 +26,7 @@ export interface GroupMember {
 }
 
 /** A member that waits for an answer need not send heartbeats. A first join has a longer timeout. */
-export function deadlineOf(member: GroupMember): number {
+export function sessionDeadlineOf(member: GroupMember): number {
   const isParked = member.parkedJoin !== undefined || member.parkedSync !== undefined;
   return isParked && !member.isNew ? Infinity : member.deadlineMs;
 }

@@ -5,13 +5,13 @@ import type { GroupRecord } from './group-record.ts';
 import type { GroupReply, GroupRequest } from './group-request.ts';
 import type { GroupSettings } from './group-settings.ts';
 
-export interface GroupTypes {
+export interface GroupShardTypes {
   readonly request: GroupRequest;
   readonly record: GroupRecord;
   readonly reply: GroupReply;
 }
 
-export type GroupOutput = ShardOutput<GroupTypes>;
+export type GroupOutput = ShardOutput<GroupShardTypes>;
 
 /** Collects the output of the rules and provides their time and limits. */
 export interface GroupContext {

@@ -2,7 +2,7 @@
 // record without a value (undefined) is a tombstone.
 
 import type { PartitionIndex, TimestampMs, TopicId } from '@tidemark/core';
-import type { ConsumerRecord } from './consumer/consumer-record.ts';
+import type { ConsumerGroupRecord } from './consumer/consumer-group-record.ts';
 import type { Generation, GroupId, InstanceId, MemberId } from './group-ids.ts';
 
 export interface CommittedOffset {
@@ -72,4 +72,4 @@ export interface PendingOffsetRecord {
   readonly value: PendingOffset | undefined;
 }
 
-export type GroupRecord = OffsetRecord | GroupMetadataRecord | PendingOffsetRecord | ConsumerRecord;
+export type GroupRecord = OffsetRecord | GroupMetadataRecord | PendingOffsetRecord | ConsumerGroupRecord;

@@ -10,13 +10,13 @@ export interface GroupProtocol {
   readonly metadata: Uint8Array;
 }
 
-interface Asked<T extends string> {
+interface PendingRequest<T extends string> {
   readonly type: T;
   readonly requestId: RequestId;
   readonly groupId: GroupId;
 }
 
-export interface JoinRequest extends Asked<'join'> {
+export interface JoinRequest extends PendingRequest<'join'> {
   /** Empty in the first request. */
   readonly memberId: MemberId;
   /** The id for a member that has none. Must be unique and hard to guess. */
@@ -33,7 +33,7 @@ export interface JoinRequest extends Asked<'join'> {
   readonly reason: string | undefined;
 }
 
-export interface SyncRequest extends Asked<'sync'> {
+export interface SyncRequest extends PendingRequest<'sync'> {
   readonly memberId: MemberId;
   readonly instanceId: InstanceId | undefined;
   readonly generation: Generation;
@@ -44,7 +44,7 @@ export interface SyncRequest extends Asked<'sync'> {
   readonly assignments: ReadonlyMap<MemberId, Uint8Array>;
 }
 
-export interface HeartbeatRequest extends Asked<'heartbeat'> {
+export interface HeartbeatRequest extends PendingRequest<'heartbeat'> {
   readonly memberId: MemberId;
   readonly instanceId: InstanceId | undefined;
   readonly generation: Generation;
@@ -57,7 +57,7 @@ export interface LeavingMember {
   readonly reason: string | undefined;
 }
 
-export interface LeaveRequest extends Asked<'leave'> {
+export interface LeaveRequest extends PendingRequest<'leave'> {
   readonly members: readonly LeavingMember[];
 }
 
@@ -71,7 +71,7 @@ export interface OffsetToCommit {
   readonly metadata: string;
 }
 
-export interface CommitOffsetsRequest extends Asked<'commitOffsets'> {
+export interface CommitOffsetsRequest extends PendingRequest<'commitOffsets'> {
   /** -1 for a client that is not a member, which is only accepted if the group is empty. */
   readonly generation: Generation;
   readonly memberId: MemberId;
@@ -84,7 +84,7 @@ export interface CommitOffsetsRequest extends Asked<'commitOffsets'> {
 }
 
 /** Sent by the coordinator of a transaction. Must be repeated until `isDone`. Concerns all groups of the partition; `groupId` is empty. */
-export interface EndTransactionRequest extends Asked<'endTransaction'> {
+export interface EndTransactionRequest extends PendingRequest<'endTransaction'> {
   readonly producerId: number;
   readonly producerEpoch: number;
   /** Whether the epoch is above that of the transaction (KIP-890). */
@@ -95,35 +95,35 @@ export interface EndTransactionRequest extends Asked<'endTransaction'> {
 }
 
 /** With a topic id, offsets of other topics with the same name are excluded. */
-export interface OffsetPlace extends TopicPartition {
+export interface OffsetPartition extends TopicPartition {
   readonly topicId?: TopicId | undefined;
 }
 
-export interface DeleteOffsetsRequest extends Asked<'deleteOffsets'> {
-  readonly partitions: readonly OffsetPlace[];
+export interface DeleteOffsetsRequest extends PendingRequest<'deleteOffsets'> {
+  readonly partitions: readonly OffsetPartition[];
 }
 
 /** Sent by a consumer that reads partitions without being a member. Restarts the retention period of their offsets. */
-export interface RefreshOffsetsRequest extends Asked<'refreshOffsets'> {
-  readonly partitions: readonly OffsetPlace[];
+export interface RefreshOffsetsRequest extends PendingRequest<'refreshOffsets'> {
+  readonly partitions: readonly OffsetPartition[];
 }
 
-export type DeleteGroupRequest = Asked<'deleteGroup'>;
+export type DeleteGroupRequest = PendingRequest<'deleteGroup'>;
 
-export type ConsumerHeartbeatRequest = Asked<'consumerHeartbeat'> & ConsumerHeartbeat;
+export type ConsumerHeartbeatRequest = PendingRequest<'consumerHeartbeat'> & ConsumerHeartbeat;
 
 /** Sent by the runtime when it changes the share states of an existing share group. */
-export interface ChangeSharesRequest extends Asked<'changeShares'> {
+export interface ChangeSharesRequest extends PendingRequest<'changeShares'> {
   /**
    * initialized: states that the group waits for were created. reset: they were replaced. deleting: they are about to be deleted. deleted:
    * they were. Only `initialized` is possible while the group has members.
    */
   readonly change: 'initialized' | 'reset' | 'deleting' | 'deleted';
-  readonly partitions: readonly SharedTopic[];
+  readonly partitions: readonly ShareGroupTopic[];
 }
 
 /** Answers the waiting heartbeat of a member at once, because its client has sent another request. */
-export interface EndWaitRequest extends Asked<'endWait'> {
+export interface EndWaitRequest extends PendingRequest<'endWait'> {
   readonly memberId: MemberId;
 }
 
@@ -172,7 +172,7 @@ export type SyncResponse =
     }
   | Failure;
 
-export type Outcome = { readonly ok: true } | Failure;
+export type GroupResult = { readonly ok: true } | Failure;
 
 export type LeaveResponse =
   | {
@@ -180,7 +180,7 @@ export type LeaveResponse =
       readonly members: readonly {
         readonly memberId: MemberId;
         readonly instanceId: InstanceId | undefined;
-        readonly outcome: Outcome;
+        readonly outcome: GroupResult;
       }[];
     }
   | Failure;
@@ -189,22 +189,22 @@ export type LeaveResponse =
 export type OffsetsResponse =
   | {
       readonly ok: true;
-      readonly partitions: readonly (TopicPartition & { readonly outcome: Outcome })[];
+      readonly partitions: readonly (TopicPartition & { readonly outcome: GroupResult })[];
     }
   | Failure;
 
 interface GroupResponses {
   readonly join: JoinResponse;
   readonly sync: SyncResponse;
-  readonly heartbeat: Outcome;
+  readonly heartbeat: GroupResult;
   readonly leave: LeaveResponse;
   readonly commitOffsets: OffsetsResponse;
   readonly deleteOffsets: OffsetsResponse;
   readonly refreshOffsets: OffsetsResponse;
-  readonly deleteGroup: Outcome;
+  readonly deleteGroup: GroupResult;
   readonly consumerHeartbeat: ConsumerHeartbeatResponse;
-  readonly endWait: Outcome;
-  readonly changeShares: Outcome;
+  readonly endWait: GroupResult;
+  readonly changeShares: GroupResult;
   readonly endTransaction: { readonly ok: true; readonly isDone: boolean } | Failure;
 }
 
@@ -217,13 +217,13 @@ export type GroupReply = {
   };
 }[keyof GroupResponses];
 
-export type OtherRequest = Exclude<
+export type NonHeartbeatRequest = Exclude<
   GroupRequest,
   { readonly type: 'consumerHeartbeat' | 'endWait' | 'endTransaction' }
 >;
 
 /** Partitions of a topic that a share group reads. */
-export interface SharedTopic {
+export interface ShareGroupTopic {
   readonly topicId: TopicId;
   readonly topic: string;
   readonly partitions: readonly number[];

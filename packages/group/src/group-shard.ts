@@ -9,54 +9,54 @@ import {
   invariant,
   type Shard,
   type ShardTime,
-  Timeline,
+  TimelineMap,
   type TopicPartition,
 } from '@tidemark/core';
 import { ClassicGroup } from './classic-group.ts';
 import { ClassicGroups } from './classic-groups.ts';
 import { describeConsumerGroup, listedConsumerGroup } from './consumer/consumer-description.ts';
+import { isConsumerGroupRecord, type ShareGroupPartitions } from './consumer/consumer-group-record.ts';
 import { ConsumerGroups } from './consumer/consumer-groups.ts';
-import { isConsumerRecord, type SharedPartitions } from './consumer/consumer-record.ts';
 import { JOIN_EPOCH } from './consumer/consumer-request.ts';
-import { checkConsumerFetch, unknownMember, otherType } from './consumer/member-check.ts';
-import { downgradedGroup, upgradedGroup } from './consumer/migration.ts';
-import { offsetsOwner } from './consumer/other-requests.ts';
+import { checkConsumerFetch, unknownMemberFailure, wrongGroupTypeFailure } from './consumer/member-check.ts';
+import { groupDowngradeRecord, groupUpgradeRecords } from './consumer/migration.ts';
+import { offsetsOwner } from './consumer/non-heartbeat-requests.ts';
 import type { TopicDirectory } from './consumer/topic-directory.ts';
 import { describeGroup, listedGroup, type GroupDescription, type GroupSummary } from './group-description.ts';
 import { NO_MEMBER_ID, type GroupId, type MemberId } from './group-ids.ts';
-import type { GroupContext, GroupOutput, GroupTypes } from './group-output.ts';
+import type { GroupContext, GroupOutput, GroupShardTypes } from './group-output.ts';
 import type { CommittedOffset, GroupRecord } from './group-record.ts';
 import type {
   ChangeSharesRequest,
   ConsumerHeartbeatRequest,
   GroupReply,
   GroupRequest,
-  OffsetPlace,
+  OffsetPartition,
 } from './group-request.ts';
 import type { GroupSettings } from './group-settings.ts';
 import { endTransaction } from './handlers/end-transaction.ts';
-import { heartbeat } from './handlers/heartbeat.ts';
-import { join } from './handlers/join.ts';
-import { leave } from './handlers/leave.ts';
+import { handleHeartbeat } from './handlers/heartbeat.ts';
+import { handleJoinGroup } from './handlers/join.ts';
+import { handleLeaveGroup } from './handlers/leave.ts';
 import {
   commitOffsets,
   deleteOffsets,
-  expiredRecords,
+  expiredOffsetTombstones,
   groupNotFound,
   groupTombstones,
   type OffsetsOwner,
 } from './handlers/offsets.ts';
 import { refreshIntervalMs, refreshOffsets } from './handlers/refresh-offsets.ts';
-import { sync } from './handlers/sync.ts';
-import { NewTopics } from './new-topics.ts';
+import { handleSyncGroup } from './handlers/sync.ts';
+import { NewTopicTracker } from './new-topic-tracker.ts';
 import { offsetKey, parseOffsetKey } from './offset-key.ts';
 import { offsetTombstones } from './offset-tombstones.ts';
 import { PendingOffsets } from './pending-offsets.ts';
-import { failParked } from './rebalance.ts';
+import { failPendingRequests } from './rebalance.ts';
 import { decodeGroupRecord, encodeGroupRecord } from './record-codec.ts';
-import { forgetTopic, hasReadPredecessor, type DeletedTopic } from './recreated-topics.ts';
+import { deletedTopicOffsetRecords, hasReadDeletedTopic, type DeletedTopic } from './recreated-topics.ts';
 import { checkRequest } from './request-check.ts';
-import type { UninitializedShares } from './share/shared-partitions.ts';
+import type { UninitializedShares } from './share/share-group-partitions.ts';
 
 export type FetchedOffset = TopicPartition & {
   readonly committed: CommittedOffset | undefined;
@@ -75,13 +75,13 @@ type RequestOfGroup = Exclude<
 
 type Serving = 'loading' | 'active' | 'resigned';
 
-export class GroupShard implements Shard<GroupTypes> {
+export class GroupShard implements Shard<GroupShardTypes> {
   readonly encode = encodeGroupRecord;
   readonly decode = decodeGroupRecord;
   readonly #settings: GroupSettings;
-  readonly #offsets = new Timeline<CommittedOffset>();
+  readonly #offsets = new TimelineMap<CommittedOffset>();
   readonly #pendingOffsets = new PendingOffsets();
-  readonly #newTopics: NewTopics;
+  readonly #newTopics: NewTopicTracker;
   readonly #classic: ClassicGroups;
   /** Groups with the new protocol. A group is either here or above. */
   readonly #consumers: ConsumerGroups;
@@ -93,7 +93,7 @@ export class GroupShard implements Shard<GroupTypes> {
 
   constructor(settings: GroupSettings) {
     this.#settings = settings;
-    this.#newTopics = new NewTopics((groupId) =>
+    this.#newTopics = new NewTopicTracker((groupId) =>
       this.#classic.isStored(groupId) || this.#consumers.has(groupId)
         ? this.#offsets.latest(groupId)
         : undefined,
@@ -112,7 +112,7 @@ export class GroupShard implements Shard<GroupTypes> {
 
   replay(record: GroupRecord, offset: number): void {
     const { groupId } = record;
-    if (isConsumerRecord(record)) {
+    if (isConsumerGroupRecord(record)) {
       this.#consumers.replay(record, offset);
       return;
     }
@@ -162,9 +162,9 @@ export class GroupShard implements Shard<GroupTypes> {
 
   handle(request: GroupRequest, time: ShardTime): GroupOutput {
     const context = this.#context(time);
-    const refused = this.#notServing() ?? checkRequest(request, this.#settings);
-    if (refused !== undefined) {
-      context.replies.push(refusal(request, refused));
+    const error = this.#notServing() ?? checkRequest(request, this.#settings);
+    if (error !== undefined) {
+      context.replies.push(rejectionReason(request, error));
       return this.#output(context);
     }
     if (request.type === 'endTransaction') {
@@ -176,7 +176,7 @@ export class GroupShard implements Shard<GroupTypes> {
       return this.#output(context);
     }
     if (request.type === 'consumerHeartbeat') {
-      if (this.#makeRoomForConsumers(request, context)) this.#consumers.heartbeat(request, context);
+      if (this.#convertForConsumerProtocol(request, context)) this.#consumers.heartbeat(request, context);
       this.#downgrade(context);
       return this.#output(context);
     }
@@ -197,12 +197,12 @@ export class GroupShard implements Shard<GroupTypes> {
   }
 
   /** A group without members takes the protocol of the first one. A group with members can change if all of them are consumers. */
-  #makeRoomForConsumers(request: ConsumerHeartbeatRequest, context: GroupContext): boolean {
+  #convertForConsumerProtocol(request: ConsumerHeartbeatRequest, context: GroupContext): boolean {
     const { groupId, requestId, type, memberEpoch, isShare } = request;
     const group = this.#consumers.has(groupId) ? undefined : this.#classic.find(groupId, context.time);
     if (group === undefined) return true;
     if (isShare === true) {
-      context.replies.push({ type, requestId, response: otherType(groupId, 'share') });
+      context.replies.push({ type, requestId, response: wrongGroupTypeFailure(groupId, 'share') });
       return false;
     }
     if (isDeletable(group) && memberEpoch === JOIN_EPOCH) {
@@ -220,10 +220,10 @@ export class GroupShard implements Shard<GroupTypes> {
   #upgrade(group: ClassicGroup, context: GroupContext): boolean {
     const { migrationPolicy } = this.#settings.consumer;
     const mayUpgrade = migrationPolicy === 'bidirectional' || migrationPolicy === 'upgrade';
-    const records = mayUpgrade ? upgradedGroup(group, this.#consumers.topics) : undefined;
+    const records = mayUpgrade ? groupUpgradeRecords(group, this.#consumers.topics) : undefined;
     if (records === undefined) return false;
     const { groupId } = group;
-    failParked(group, failure('REBALANCE_IN_PROGRESS'), context);
+    failPendingRequests(group, failure('REBALANCE_IN_PROGRESS'), context);
     if (this.#classic.stored(groupId) !== undefined)
       context.records.push({ type: 'group', groupId, value: undefined });
     this.#classic.forget(group);
@@ -238,7 +238,7 @@ export class GroupShard implements Shard<GroupTypes> {
     for (const consumers of this.#consumers.takeClassicOnly()) {
       if (!mayDowngrade) continue;
       const { groupId } = consumers;
-      const record = downgradedGroup(consumers, this.#consumers.topics, context.time.timestampMs);
+      const record = groupDowngradeRecord(consumers, this.#consumers.topics, context.time.timestampMs);
       this.#consumers.release(groupId, context);
       context.records.push(record);
       this.#classic.startSessions(groupId, record.value, context);
@@ -261,17 +261,17 @@ export class GroupShard implements Shard<GroupTypes> {
   #handleIn(group: ClassicGroup, request: RequestOfGroup, context: GroupContext): void {
     switch (request.type) {
       case 'join':
-        join(group, request, context);
+        handleJoinGroup(group, request, context);
         break;
       case 'sync':
-        sync(group, request, context);
+        handleSyncGroup(group, request, context);
         break;
       case 'heartbeat':
         // A heartbeat can only extend the deadline. Heartbeats are frequent, so skip the recomputation over all members.
-        heartbeat(group, request, context);
+        handleHeartbeat(group, request, context);
         return;
       case 'leave':
-        leave(group, request, context);
+        handleLeaveGroup(group, request, context);
         break;
       case 'commitOffsets':
         commitOffsets(group, request, this.#offsets.latest(group.groupId), this.#pendingOffsets, context);
@@ -286,7 +286,7 @@ export class GroupShard implements Shard<GroupTypes> {
         this.#delete(group, request, context);
         return;
       case 'changeShares':
-        context.replies.push(refusal(request, otherType(group.groupId, 'share')));
+        context.replies.push(rejectionReason(request, wrongGroupTypeFailure(group.groupId, 'share')));
         return;
     }
     this.#classic.keepOrForget(group, context);
@@ -304,13 +304,13 @@ export class GroupShard implements Shard<GroupTypes> {
       return;
     }
     if (request.type === 'leave') {
-      leave(undefined, request, context);
+      handleLeaveGroup(undefined, request, context);
       return;
     }
     const failed = ['join', 'sync', 'heartbeat'].includes(request.type)
       ? failure('UNKNOWN_MEMBER_ID', `Group ${groupId} does not exist.`)
       : groupNotFound(groupId);
-    context.replies.push(refusal(request, failed));
+    context.replies.push(rejectionReason(request, failed));
   }
 
   #created(request: GroupRequest): ClassicGroup | undefined {
@@ -322,7 +322,7 @@ export class GroupShard implements Shard<GroupTypes> {
     const { groupId } = group;
     if (!isDeletable(group)) {
       context.replies.push(
-        refusal(request, failure('NON_EMPTY_GROUP', `Group ${groupId} is ${group.state}.`)),
+        rejectionReason(request, failure('NON_EMPTY_GROUP', `Group ${groupId} is ${group.state}.`)),
       );
       return;
     }
@@ -343,7 +343,7 @@ export class GroupShard implements Shard<GroupTypes> {
     return this.#output(context);
   }
 
-  answerParked(failed: Failure, time: ShardTime): GroupOutput {
+  respondToPending(failed: Failure, time: ShardTime): GroupOutput {
     const context = this.#context(time);
     this.#classic.failAll(failed, context);
     this.#consumers.failAll(failed, context);
@@ -381,7 +381,7 @@ export class GroupShard implements Shard<GroupTypes> {
       isActive: this.#serving === 'active',
       hasMoved: (groupId) => this.#consumers.has(groupId),
     });
-    this.#consumers.writeFailed(records.filter(isConsumerRecord), failed, context);
+    this.#consumers.writeFailed(records.filter(isConsumerGroupRecord), failed, context);
     return this.#output(context);
   }
 
@@ -394,9 +394,9 @@ export class GroupShard implements Shard<GroupTypes> {
   }
 
   /** Returns committed offsets of these partitions, or of all partitions if undefined. */
-  fetchOffsets(groupId: GroupId, partitions: readonly OffsetPlace[] | undefined): FetchedOffsets {
-    const refused = this.#notServing();
-    if (refused !== undefined) return refused;
+  fetchOffsets(groupId: GroupId, partitions: readonly OffsetPartition[] | undefined): FetchedOffsets {
+    const error = this.#notServing();
+    if (error !== undefined) return error;
     const committed = this.#offsets.committed(groupId);
     const pending = this.#pendingOffsets.partitions(groupId);
     const offsetAt = (key: string) => ({ committed: committed.get(key), isPending: pending.has(key) });
@@ -407,11 +407,11 @@ export class GroupShard implements Shard<GroupTypes> {
             ...offsetAt(key),
             isRecreated: false,
           }))
-        : partitions.map((place) => ({
-            topic: place.topic,
-            partition: place.partition,
-            ...offsetAt(offsetKey(place)),
-            isRecreated: hasReadPredecessor(committed, place),
+        : partitions.map((topicPartition) => ({
+            topic: topicPartition.topic,
+            partition: topicPartition.partition,
+            ...offsetAt(offsetKey(topicPartition)),
+            isRecreated: hasReadDeletedTopic(committed, topicPartition),
           }));
     return { ok: true, offsets };
   }
@@ -436,13 +436,15 @@ export class GroupShard implements Shard<GroupTypes> {
 
   /** Returns undefined if the member is in this share group. Reads the latest state, so that a new member can fetch at once. */
   checkShareMember(groupId: GroupId, memberId: MemberId): Failure | undefined {
-    const refused = this.#notServing();
-    if (refused !== undefined) return refused;
+    const error = this.#notServing();
+    if (error !== undefined) return error;
     const live = this.#consumers.find(groupId);
     if (live === undefined)
-      return this.#classic.isStored(groupId) ? otherType(groupId, 'share') : groupNotFound(groupId);
-    if (!live.state.isShare) return otherType(groupId, 'share');
-    return live.state.members.has(memberId) ? undefined : unknownMember(live, memberId);
+      return this.#classic.isStored(groupId)
+        ? wrongGroupTypeFailure(groupId, 'share')
+        : groupNotFound(groupId);
+    if (!live.state.isShare) return wrongGroupTypeFailure(groupId, 'share');
+    return live.state.members.has(memberId) ? undefined : unknownMemberFailure(live, memberId);
   }
 
   /** False if no share group waits for partitions. */
@@ -464,14 +466,14 @@ export class GroupShard implements Shard<GroupTypes> {
   }
 
   /** The committed partitions of a share group. */
-  sharedPartitions(groupId: GroupId): SharedPartitions | undefined {
+  sharedPartitions(groupId: GroupId): ShareGroupPartitions | undefined {
     const group = this.#consumers.committed(groupId);
     return group?.isShare === true ? group.shared : undefined;
   }
 
   describe(groupId: GroupId): { readonly ok: true; readonly group: GroupDescription } | Failure {
-    const refused = this.#notServing();
-    if (refused !== undefined) return refused;
+    const error = this.#notServing();
+    if (error !== undefined) return error;
     const consumers = this.#consumers.committed(groupId);
     if (consumers !== undefined) {
       const rebalances = this.#consumers.find(groupId)?.history.entries ?? [];
@@ -482,8 +484,8 @@ export class GroupShard implements Shard<GroupTypes> {
   }
 
   list(): { readonly ok: true; readonly groups: readonly GroupSummary[] } | Failure {
-    const refused = this.#notServing();
-    if (refused !== undefined) return refused;
+    const error = this.#notServing();
+    if (error !== undefined) return error;
     const groups = this.#groupIds().map((groupId) => {
       const offsetCount = this.#offsets.committed(groupId).size;
       const consumers = this.#consumers.find(groupId)?.state;
@@ -508,7 +510,7 @@ export class GroupShard implements Shard<GroupTypes> {
       if (consumers?.isShare ?? !this.#classic.isStored(groupId)) continue;
       const owner = consumers === undefined ? this.#classic.find(groupId, time)! : offsetsOwner(consumers);
       const offsets = this.#offsets.latest(groupId);
-      const expired = expiredRecords(owner, offsets, time, this.#settings, left);
+      const expired = expiredOffsetTombstones(owner, offsets, time, this.#settings, left);
       context.records.push(...expired);
       if (expired.at(-1)?.type === 'group') context.records.push(...this.#consumers.tombstones(groupId));
     }
@@ -533,7 +535,7 @@ export class GroupShard implements Shard<GroupTypes> {
       if (left <= 0) break;
       const remembers = this.#classic.stored(groupId) !== undefined || this.#consumers.has(groupId);
       const offsets = this.#offsets.latest(groupId);
-      context.records.push(...forgetTopic(groupId, offsets, deleted, remembers, left));
+      context.records.push(...deletedTopicOffsetRecords(groupId, offsets, deleted, remembers, left));
     }
     const pending = this.#pendingOffsets.topicTombstones(
       (topic, { offset }) => topic === name && (offset.topicId === undefined || offset.topicId === id),
@@ -625,6 +627,6 @@ function isDeletable({ state, pendingMembers }: OffsetsOwner): boolean {
   return state === 'Empty' && pendingMembers.size === 0;
 }
 
-function refusal({ type, requestId }: GroupRequest, failed: Failure): GroupReply {
+function rejectionReason({ type, requestId }: GroupRequest, failed: Failure): GroupReply {
   return { type, requestId, response: failed };
 }

@@ -1,26 +1,26 @@
 export { CONSUMER_PROTOCOL_TYPE, type GroupState } from './classic-group.ts';
 export { type ConsumerGroupState } from './consumer/consumer-group.ts';
-export * from './consumer/consumer-record.ts';
+export * from './consumer/consumer-group-record.ts';
 export { type ConsumerHeartbeat, type ConsumerHeartbeatResponse } from './consumer/consumer-request.ts';
 export * from './consumer/partition-key.ts';
-export { serverAssignors } from './consumer/settle.ts';
+export { serverAssignors } from './consumer/group-reconciliation.ts';
 export * from './consumer/server-assignor.ts';
 export * from './consumer/topic-directory.ts';
 export * from './consumer-protocol.ts';
 export * from './group-description.ts';
 export * from './group-ids.ts';
-export type { GroupOutput, GroupTypes } from './group-output.ts';
+export type { GroupOutput, GroupShardTypes } from './group-output.ts';
 export * from './group-record.ts';
 export * from './group-request.ts';
 export * from './group-settings.ts';
 export { GroupShard, type FetchedOffset, type FetchedOffsets } from './group-shard.ts';
-export { isOfTopic } from './handlers/offsets.ts';
+export { offsetMatchesTopicId } from './handlers/offsets.ts';
 export { refreshIntervalMs } from './handlers/refresh-offsets.ts';
-export { type RebalanceCause, type RememberedRebalance } from './rebalance-history.ts';
+export { type RebalanceCause, type RebalanceHistoryEntry } from './rebalance-history.ts';
 export { type DeletedTopic } from './recreated-topics.ts';
 export { decodeGroupRecord, encodeGroupRecord } from './record-codec.ts';
 export { simpleAssignor } from './share/simple-assignor.ts';
-export type { UninitializedShare, UninitializedShares } from './share/shared-partitions.ts';
+export type { UninitializedShare, UninitializedShares } from './share/share-group-partitions.ts';
 export {
   assignorMembers,
   type AssignedPartitions,

@@ -10,13 +10,13 @@ export function offsetTombstones(
   groupId: GroupId,
   offsets: ReadonlyMap<string, CommittedOffset>,
   maxRecords = Infinity,
-  isMeant: (place: TopicPartition, value: CommittedOffset) => boolean = () => true,
+  matches: (topicPartition: TopicPartition, value: CommittedOffset) => boolean = () => true,
 ): readonly OffsetRecord[] {
   const records: OffsetRecord[] = [];
   for (const [key, value] of offsets) {
     if (records.length >= maxRecords) break;
     const { topic, partition } = parseOffsetKey(key);
-    if (isMeant({ topic, partition }, value)) {
+    if (matches({ topic, partition }, value)) {
       records.push({ type: 'offset', groupId, topic, partition, value: undefined });
     }
   }

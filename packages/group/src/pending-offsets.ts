@@ -4,7 +4,7 @@
 // Contract: the offset that was sent last counts. A commit, with or without a transaction, and a deletion remove the pending offsets that were
 // sent before. Their order is that of their records, so it survives compaction and a change of coordinator.
 
-import { type PartitionIndex, Timeline, type TopicPartition } from '@tidemark/core';
+import { type PartitionIndex, TimelineMap, type TopicPartition } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
 import type { GroupRecord, PendingOffset, PendingOffsetRecord } from './group-record.ts';
 import { offsetKey, parseOffsetKey } from './offset-key.ts';
@@ -17,7 +17,7 @@ interface Entry {
 
 export class PendingOffsets {
   /** By group, then by producer and partition. */
-  readonly #offsets = new Timeline<Entry>();
+  readonly #offsets = new TimelineMap<Entry>();
   readonly #groups = new Set<GroupId>();
 
   /** Whether the group had offsets in a transaction since this state was loaded, or in a record that compaction had not removed by then. */
@@ -30,12 +30,12 @@ export class PendingOffsets {
     this.#groups.delete(groupId);
   }
 
-  replay({ groupId, producerId, value, ...place }: PendingOffsetRecord, offset: number): void {
+  replay({ groupId, producerId, value, ...key }: PendingOffsetRecord, offset: number): void {
     this.#groups.add(groupId);
     this.#offsets.set(
       offset,
       groupId,
-      `${producerId}:${offsetKey(place)}`,
+      `${producerId}:${offsetKey(key)}`,
       value && { value, logOffset: offset },
     );
   }
@@ -60,8 +60,8 @@ export class PendingOffsets {
   }
 
   /** Tombstones for the pending offsets of a partition, or of the whole group. */
-  tombstones(groupId: GroupId, place?: TopicPartition): readonly PendingOffsetRecord[] {
-    const wanted = place === undefined ? undefined : offsetKey(place);
+  tombstones(groupId: GroupId, key?: TopicPartition): readonly PendingOffsetRecord[] {
+    const wanted = key === undefined ? undefined : offsetKey(key);
     return [...this.#offsets.latest(groupId).keys()]
       .map(parseKey)
       .filter((pending) => wanted === undefined || pending.place === wanted)
@@ -69,9 +69,9 @@ export class PendingOffsets {
   }
 
   /** Tombstones for the pending offsets of a topic, in all groups. */
-  topicTombstones(isMeant: (topic: string, value: PendingOffset) => boolean): readonly PendingOffsetRecord[] {
+  topicTombstones(matches: (topic: string, value: PendingOffset) => boolean): readonly PendingOffsetRecord[] {
     return this.#all()
-      .filter(({ place, value }) => isMeant(parseOffsetKey(place).topic, value))
+      .filter(({ place, value }) => matches(parseOffsetKey(place).topic, value))
       .map(({ groupId, producerId, place }) => tombstone(groupId, producerId, place));
   }
 
@@ -81,7 +81,7 @@ export class PendingOffsets {
    */
   end(
     producerId: number,
-    isMeant: (value: PendingOffset) => boolean,
+    matches: (value: PendingOffset) => boolean,
     commit: boolean,
     maxBytes: number,
   ): { readonly records: readonly GroupRecord[]; readonly isDone: boolean } {
@@ -98,7 +98,7 @@ export class PendingOffsets {
     }
     const isFull = (moreBytes: number): boolean => (bytes += moreBytes) > maxBytes && records.length > 0;
     for (const { groupId, producerId: id, place, value, logOffset } of all) {
-      if (id !== producerId || !isMeant(value)) continue;
+      if (id !== producerId || !matches(value)) continue;
       const keyBytes = RECORD_BYTES + MAX_UNIT_BYTES * groupId.length + place.length;
       // These come first, because a repeated call finds them only while this offset is pending.
       for (const other of others.get(`${place} ${groupId}`) ?? []) {
@@ -138,10 +138,10 @@ function parseKey(key: string): { readonly producerId: number; readonly place: s
   return { producerId: Number(key.slice(0, colon)), place: key.slice(colon + 1) };
 }
 
-const tombstone = (groupId: GroupId, producerId: number, place: string): PendingOffsetRecord => ({
+const tombstone = (groupId: GroupId, producerId: number, key: string): PendingOffsetRecord => ({
   type: 'pendingOffset',
   groupId,
   producerId,
-  ...parseOffsetKey(place),
+  ...parseOffsetKey(key),
   value: undefined,
 });

@@ -33,7 +33,7 @@ export type RebalanceCause =
   /** Partitions of a share group have got their share state. */
   | { readonly type: 'partitionsInitialized' };
 
-export interface RememberedRebalance {
+export interface RebalanceHistoryEntry {
   readonly timestampMs: TimestampMs;
   /** The generation or group epoch that ended. */
   readonly generation: Generation;
@@ -43,14 +43,14 @@ export interface RememberedRebalance {
 const MAX_REASON_LENGTH = 256;
 
 export class RebalanceHistory {
-  #entries: readonly RememberedRebalance[] = [];
+  #entries: readonly RebalanceHistoryEntry[] = [];
 
   /** Oldest first. */
-  get entries(): readonly RememberedRebalance[] {
+  get entries(): readonly RebalanceHistoryEntry[] {
     return this.#entries;
   }
 
-  add(entry: RememberedRebalance, maxEntries: number): void {
+  add(entry: RebalanceHistoryEntry, maxEntries: number): void {
     const { cause } = entry;
     const kept =
       'clientReason' in cause && cause.clientReason !== undefined

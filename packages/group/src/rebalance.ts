@@ -8,7 +8,7 @@
 import { failure, type ErrorName, type Failure, type ShardTime } from '@tidemark/core';
 import type { ClassicGroup } from './classic-group.ts';
 import type { Generation, MemberId } from './group-ids.ts';
-import { deadlineOf, joinedMember, type GroupMember } from './group-member.ts';
+import { sessionDeadlineOf, joinedMember, type GroupMember } from './group-member.ts';
 import type { GroupContext } from './group-output.ts';
 import type { JoinResponse } from './group-request.ts';
 import type { GroupSettings } from './group-settings.ts';
@@ -86,7 +86,7 @@ function completeJoin(group: ClassicGroup, context: GroupContext): void {
     member.assignment = NO_BYTES;
     if (member.parkedJoin === undefined) continue;
     group.pendingSync.add(member.memberId);
-    answerJoin(member, generationInfo(group, member), context);
+    respondToJoin(member, buildJoinResponse(group, member), context);
   }
 }
 
@@ -103,7 +103,7 @@ function electJoinedLeader(group: ClassicGroup): boolean {
 }
 
 /** The join response for a member of the current generation. */
-export function generationInfo(
+export function buildJoinResponse(
   group: ClassicGroup,
   member: GroupMember,
   skipAssignment = false,
@@ -123,18 +123,18 @@ export function generationInfo(
 }
 
 /** Call this when the assignment of the current generation is committed. */
-export function assignmentCommitted(group: ClassicGroup, context: GroupContext): void {
+export function onAssignmentCommitted(group: ClassicGroup, context: GroupContext): void {
   const { pendingAssignment: pending } = group;
   if (pending === undefined || group.state !== 'CompletingRebalance') return;
   group.pendingAssignment = undefined;
   group.transition('Stable', context.time);
   for (const member of group.members.values()) {
     member.assignment = pending.assignments.get(member.memberId) ?? NO_BYTES;
-    if (member.parkedSync !== undefined) answerAssigned(group, member, context);
+    if (member.parkedSync !== undefined) respondToSync(group, member, context);
   }
 }
 
-export function assignmentNotStored(group: ClassicGroup, failed: Failure, context: GroupContext): void {
+export function onAssignmentWriteFailed(group: ClassicGroup, failed: Failure, context: GroupContext): void {
   if (group.pendingAssignment === undefined || group.state !== 'CompletingRebalance') return;
   failParkedSyncs(group, failed, context);
   prepareRebalance(group, { type: 'assignmentNotStored', detail: failed.message }, context);
@@ -142,11 +142,11 @@ export function assignmentNotStored(group: ClassicGroup, failed: Failure, contex
 
 /** Answers all waiting requests, because this broker no longer coordinates the group. */
 export function resignGroup(group: ClassicGroup, failed: Failure, context: GroupContext): void {
-  failParked(group, failed, context);
+  failPendingRequests(group, failed, context);
   group.transition('Dead', context.time);
 }
 
-export function failParked(group: ClassicGroup, failed: Failure, context: GroupContext): void {
+export function failPendingRequests(group: ClassicGroup, failed: Failure, context: GroupContext): void {
   failParkedSyncs(group, failed, context);
   for (const member of group.members.values()) failJoin(member, failed, context);
 }
@@ -166,7 +166,7 @@ export function renewDeadlines(group: ClassicGroup, { nowMs }: ShardTime, settin
   group.syncDeadlineMs = notBefore(group.syncDeadlineMs, rebalanceTimeoutMs);
 }
 
-export function answerJoin(member: GroupMember, response: JoinResponse, context: GroupContext): void {
+export function respondToJoin(member: GroupMember, response: JoinResponse, context: GroupContext): void {
   if (member.parkedJoin === undefined) return;
   context.replies.push({ type: 'join', requestId: member.parkedJoin, response });
   member.parkedJoin = undefined;
@@ -193,7 +193,7 @@ function failParkedSyncs(group: ClassicGroup, failed: Failure, context: GroupCon
 }
 
 /** Answers the member's waiting sync with its assignment. */
-export function answerAssigned(group: ClassicGroup, member: GroupMember, context: GroupContext): void {
+export function respondToSync(group: ClassicGroup, member: GroupMember, context: GroupContext): void {
   const { protocolType, protocol } = group;
   const { assignment, parkedSync } = member;
   if (parkedSync === undefined) return;
@@ -236,7 +236,7 @@ export function tickGroup(group: ClassicGroup, context: GroupContext): void {
   if (hasDropped) maybeCompleteJoin(group, context);
   for (const member of [...group.members.values()]) {
     // Removing an earlier member may have changed the phase, so check the current state.
-    if (group.members.get(member.memberId) !== member || deadlineOf(member) > nowMs) continue;
+    if (group.members.get(member.memberId) !== member || sessionDeadlineOf(member) > nowMs) continue;
     removeMember(group, member, context);
     rebalanceAfterRemoval(group, { type: 'sessionExpired', memberId: member.memberId }, context);
   }

@@ -1,5 +1,5 @@
 // Encodes records of `__consumer_offsets` as in Kafka: OffsetCommitKey v0-v1 and value v0-v4, GroupMetadataKey v2 and value v0-v3.
-// `consumer/consumer-record-codec.ts` has the records of the new protocol, and `share/share-record-codec.ts` those of share groups. Returns
+// `consumer/consumer-group-record-codec.ts` has the records of the new protocol, and `share/share-record-codec.ts` those of share groups. Returns
 // UNSUPPORTED_VERSION for other key versions, which belong to other protocols such as streams groups, and CORRUPT_MESSAGE for malformed
 // records.
 
@@ -16,11 +16,11 @@ import {
 } from '@tidemark/core';
 import { groupKey } from './consumer/assignment-formats.ts';
 import {
-  decodeConsumerRecord,
-  encodeConsumerRecord,
+  decodeConsumerGroupRecord,
+  encodeConsumerGroupRecord,
   isConsumerKeyVersion,
-} from './consumer/consumer-record-codec.ts';
-import { isConsumerRecord } from './consumer/consumer-record.ts';
+} from './consumer/consumer-group-record-codec.ts';
+import { isConsumerGroupRecord } from './consumer/consumer-group-record.ts';
 import type { Generation, GroupId, InstanceId, MemberId } from './group-ids.ts';
 import type { CommittedOffset, GroupRecord, PendingOffsetRecord, StoredMember } from './group-record.ts';
 import { decodeShareRecord, encodeShareRecord, isShareKeyVersion } from './share/share-record-codec.ts';
@@ -95,8 +95,8 @@ const groupValue = new StoredFormat(
 );
 
 export function encodeGroupRecord(record: GroupRecord): EncodedRecord {
-  if (isConsumerRecord(record)) {
-    return record.isShare === true ? encodeShareRecord(record) : encodeConsumerRecord(record);
+  if (isConsumerGroupRecord(record)) {
+    return record.isShare === true ? encodeShareRecord(record) : encodeConsumerGroupRecord(record);
   }
   switch (record.type) {
     case 'offset':
@@ -148,7 +148,7 @@ function decode(key: Uint8Array, value: Uint8Array | null): DecodedRecord<GroupR
     return { ok: true, record: read() };
   };
   const keyVersion = versionOf(key);
-  if (isConsumerKeyVersion(keyVersion)) return upTo(0, () => decodeConsumerRecord(key, value));
+  if (isConsumerKeyVersion(keyVersion)) return upTo(0, () => decodeConsumerGroupRecord(key, value));
   if (isShareKeyVersion(keyVersion)) return upTo(0, () => decodeShareRecord(key, value));
   if (keyVersion === PENDING_OFFSET_KEY_VERSION) {
     const fields = pendingKey.decode(key);

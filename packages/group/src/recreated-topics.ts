@@ -9,7 +9,7 @@
 import type { PartitionIndex, TimestampMs, TopicId } from '@tidemark/core';
 import type { GroupId } from './group-ids.ts';
 import type { CommittedOffset, GroupRecord, OffsetRecord } from './group-record.ts';
-import type { OffsetPlace } from './group-request.ts';
+import type { OffsetPartition } from './group-request.ts';
 import { offsetKey } from './offset-key.ts';
 import { offsetTombstones } from './offset-tombstones.ts';
 
@@ -25,14 +25,14 @@ type Offsets = ReadonlyMap<string, CommittedOffset>;
 const firstOf = (topic: string) => ({ topic, partition: 0 as PartitionIndex });
 
 /** Whether the group has read a deleted topic with the same name. */
-export function hasReadPredecessor(offsets: Offsets, { topic, topicId }: OffsetPlace): boolean {
+export function hasReadDeletedTopic(offsets: Offsets, { topic, topicId }: OffsetPartition): boolean {
   const first = offsets.get(offsetKey(firstOf(topic)));
   if (first?.topicId === undefined || topicId === undefined) return false;
   return first.topicId !== topicId || first.isRecreated === true;
 }
 
 /** The group has subscribed to the topic before it was created. Without an offset, it reads all partitions from the beginning. */
-export function beginning(
+export function initialOffsetRecords(
   groupId: GroupId,
   offsets: Offsets,
   { name, id }: { readonly name: string; readonly id: TopicId },
@@ -44,8 +44,8 @@ export function beginning(
   return [{ type: 'offset', groupId, ...first, value: { ...value, isRecreated: true } }];
 }
 
-/** Whether `beginning` may have returned this record. */
-export function isBeginning(record: GroupRecord): record is OffsetRecord {
+/** Whether `initialOffsetRecords` may have returned this record. */
+export function isInitialOffsetRecord(record: GroupRecord): record is OffsetRecord {
   return record.type === 'offset' && record.value?.isRecreated === true && record.value.offset === 0;
 }
 
@@ -53,7 +53,7 @@ export function isBeginning(record: GroupRecord): record is OffsetRecord {
  * Records that remove the group's offsets of a deleted topic, `maxRecords` at most. Offsets of another topic with the same name stay. With
  * `remembers`, partition 0 keeps an offset, so that the group reads the next topic with this name from its start.
  */
-export function forgetTopic(
+export function deletedTopicOffsetRecords(
   groupId: GroupId,
   offsets: Offsets,
   { name, id }: DeletedTopic,

@@ -1,6 +1,6 @@
 // Validates requests, so that nothing is accepted that cannot be stored in `__consumer_offsets`.
 
-import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
+import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
 import { encodeUtf8, failure, isTopicName, type Failure } from '@tidemark/core';
 import { STATIC_LEFT_EPOCH } from './consumer/consumer-group.ts';
 import { JOIN_EPOCH } from './consumer/consumer-request.ts';
@@ -25,7 +25,7 @@ const ALLOW_EMPTY_ID: ReadonlySet<GroupRequest['type']> = new Set([
 export function checkRequest(request: GroupRequest, settings: GroupSettings): Failure | undefined {
   const { groupId, type } = request;
   if (groupId === '' && !ALLOW_EMPTY_ID.has(type)) return failure('INVALID_GROUP_ID');
-  if (isTooLong(groupId)) {
+  if (exceedsMaxStringBytes(groupId)) {
     return failure('INVALID_GROUP_ID', `A group ID can have at most ${MAX_STRING_BYTES} bytes.`);
   }
   if (request.type === 'consumerHeartbeat') return checkConsumerHeartbeat(request);
@@ -50,7 +50,7 @@ function checkConsumerHeartbeat(request: ConsumerHeartbeatRequest): Failure | un
   const [, problem] = problems.find(([isWrong]) => isWrong) ?? [];
   if (problem !== undefined) return failure('INVALID_REQUEST', `The heartbeat ${problem}.`);
   const texts = [memberId, instanceId ?? '', clientId, rack ?? '', pattern ?? '', ...(topics ?? [])];
-  if (!texts.some(isTooLong)) return undefined;
+  if (!texts.some(exceedsMaxStringBytes)) return undefined;
   return failure(
     'INVALID_REQUEST',
     `The IDs and names of a member can have at most ${MAX_STRING_BYTES} bytes.`,
@@ -72,7 +72,7 @@ function checkJoin(request: JoinRequest, settings: GroupSettings): Failure | und
   }
   const { newMemberId, instanceId, clientId, clientHost, protocolType, protocols } = request;
   const texts = [newMemberId, instanceId ?? '', clientId, clientHost, protocolType];
-  if ([...texts, ...protocols.map(({ name }) => name)].some(isTooLong)) {
+  if ([...texts, ...protocols.map(({ name }) => name)].some(exceedsMaxStringBytes)) {
     return failure(
       'INVALID_REQUEST',
       `The IDs and names of a member can have at most ${MAX_STRING_BYTES} bytes.`,
@@ -82,8 +82,8 @@ function checkJoin(request: JoinRequest, settings: GroupSettings): Failure | und
 }
 
 /** Validates one offset of a commit. Other offsets in the request may still be accepted. */
-export function checkOffset(asked: OffsetToCommit, settings: GroupSettings): Failure | undefined {
-  const { topic, partition, offset, leaderEpoch, metadata } = asked;
+export function checkOffset(requested: OffsetToCommit, settings: GroupSettings): Failure | undefined {
+  const { topic, partition, offset, leaderEpoch, metadata } = requested;
   if (!isTopicName(topic)) return failure('INVALID_TOPIC_EXCEPTION');
   const isOffset = Number.isSafeInteger(offset) && offset >= MIN_OFFSET;
   if (!isInt32(partition, 0) || !isInt32(leaderEpoch, -1) || !isOffset) {

@@ -104,8 +104,8 @@ describe('assignors', () => {
     it(`${assignor.name} does not depend on the order of the members`, () => {
       fc.assert(
         fc.property(counts, anyMembers, (size, members) => {
-          const there = namesOf(assignor.assign(size, members));
-          expect(namesOf(assignor.assign(size, [...members].reverse()))).deep.equals(there);
+          const existing = namesOf(assignor.assign(size, members));
+          expect(namesOf(assignor.assign(size, [...members].reverse()))).deep.equals(existing);
         }),
       );
     });

@@ -36,7 +36,7 @@ class Instance {
   }
 }
 
-class Story {
+class Scenario {
   readonly #waiting = new Map<RequestId, Instance>();
   coordinator = this.#coordinator();
   #lastId = 0;
@@ -54,10 +54,16 @@ class Story {
   join(member: Instance): void {
     const { name, generation, owned } = member;
     member.joined = undefined;
-    const said = { topics: ['t'], userData: undefined, ownedPartitions: owned, generation, rack: undefined };
+    const reported = {
+      topics: ['t'],
+      userData: undefined,
+      ownedPartitions: owned,
+      generation,
+      rack: undefined,
+    };
     this.coordinator.handle(
       {
-        ...this.#asked(member),
+        ...this.#sendRequest(member),
         type: 'join',
         newMemberId: `${name}-${this.#lastId}` as MemberId,
         clientId: 'c',
@@ -65,7 +71,7 @@ class Story {
         sessionTimeoutMs: 30_000,
         rebalanceTimeoutMs: 60_000,
         protocolType: 'consumer',
-        protocols: [{ name: cooperativeStickyAssignor.name, metadata: encodeSubscription(said) }],
+        protocols: [{ name: cooperativeStickyAssignor.name, metadata: encodeSubscription(reported) }],
         reason: undefined,
       },
       0,
@@ -85,12 +91,12 @@ class Story {
       const assignments = new Map(
         [...computed].map(([id, partitions]) => [id, encodeAssignment({ partitions, userData: undefined })]),
       );
-      const asked = { type: 'sync' as const, generation, protocolType: undefined, protocol: undefined };
-      this.coordinator.handle({ ...this.#asked(member), ...asked, assignments }, 0);
+      const requested = { type: 'sync' as const, generation, protocolType: undefined, protocol: undefined };
+      this.coordinator.handle({ ...this.#sendRequest(member), ...requested, assignments }, 0);
     }
   }
 
-  #asked(member: Instance) {
+  #sendRequest(member: Instance) {
     const requestId = ++this.#lastId as RequestId;
     this.#waiting.set(requestId, member);
     return { requestId, groupId, memberId: member.memberId, instanceId: member.name as InstanceId };
@@ -114,47 +120,47 @@ const indexes = (members: readonly Instance[]): readonly PartitionIndex[] =>
 describe('a static member with the cooperative protocol', () => {
   for (const moves of [false, true]) {
     it(`leaves no partition unassigned if it restarts before it has confirmed a revocation${moves ? ' and the coordinator moves' : ''}`, () => {
-      const story = new Story();
+      const scenario = new Scenario();
       const [a, b] = [new Instance('A'), new Instance('B')];
-      story.join(a);
-      story.sync(a);
+      scenario.join(a);
+      scenario.sync(a);
       expect(a.owned).length(4);
-      story.join(b);
-      story.join(a);
-      story.sync(a, b);
+      scenario.join(b);
+      scenario.join(a);
+      scenario.sync(a, b);
       expect(
         indexes([a]),
         'the two revoked partitions have no owner until the revocation is confirmed',
       ).deep.equals([0, 1]);
       expect(b.owned).deep.equals([]);
       // At this point, the member would rejoin without the revoked partitions. Instead, its process ends and is replaced.
-      if (moves) story.move();
+      if (moves) scenario.move();
       const again = new Instance('A');
-      story.join(again);
+      scenario.join(again);
       // A rebalance is required. Otherwise, the two partitions that A was about to give up would stay unassigned.
-      story.join(b);
+      scenario.join(b);
       for (const { joined } of [again, b]) expect(joined?.generation).equals(3);
-      story.sync(...[again, b].sort((one) => (one.joined!.leader === one.joined!.memberId ? -1 : 1)));
+      scenario.sync(...[again, b].sort((one) => (one.joined!.leader === one.joined!.memberId ? -1 : 1)));
       expect(indexes([again, b])).deep.equals([0, 1, 2, 3]);
     });
   }
 
   it('restarts without a rebalance after it has confirmed a revocation', () => {
-    const story = new Story();
+    const scenario = new Scenario();
     const [a, b] = [new Instance('A'), new Instance('B')];
-    story.join(a);
-    story.sync(a);
-    story.join(b);
-    story.join(a);
-    story.sync(a, b);
-    story.join(a);
-    story.join(b);
-    story.sync(a, b);
+    scenario.join(a);
+    scenario.sync(a);
+    scenario.join(b);
+    scenario.join(a);
+    scenario.sync(a, b);
+    scenario.join(a);
+    scenario.join(b);
+    scenario.sync(a, b);
     expect(indexes([a, b])).deep.equals([0, 1, 2, 3]);
     const again = new Instance('A');
-    story.join(again);
+    scenario.join(again);
     expect(again.joined).includes({ generation: 3, skipAssignment: true });
-    story.sync(again);
+    scenario.sync(again);
     expect(indexes([again, b])).deep.equals([0, 1, 2, 3]);
   });
 });

@@ -33,7 +33,7 @@ const join: JoinRequest = {
   reason: undefined,
 };
 
-function scene(settings = {}): { readonly coordinator: Coordinator; readonly replies: GroupReply[] } {
+function fixture(settings = {}): { readonly coordinator: Coordinator; readonly replies: GroupReply[] } {
   const replies: GroupReply[] = [];
   return { replies, coordinator: new Coordinator({ reply: (reply) => replies.push(reply) }, 0, settings) };
 }
@@ -54,14 +54,14 @@ describe('a group coordinator', () => {
       [{ sessionTimeoutMs: Number.NaN }, 'INVALID_SESSION_TIMEOUT'],
     ];
     for (const [part, error] of wrong) {
-      const { coordinator, replies } = scene();
+      const { coordinator, replies } = fixture();
       coordinator.handle({ ...join, ...part }, 0);
       expect(replies.map(errorOf)).deep.equals([error]);
     }
   });
 
   it('rejects invalid offsets, but accepts the others of the same commit', () => {
-    const { coordinator, replies } = scene({ offsetMetadataMaxBytes: 100_000 });
+    const { coordinator, replies } = fixture({ offsetMetadataMaxBytes: 100_000 });
     const good: OffsetToCommit = {
       topic: 't',
       partition: 0 as PartitionIndex,
@@ -99,7 +99,7 @@ describe('a group coordinator', () => {
   });
 
   it('splits simultaneous expirations into several writes', () => {
-    const { coordinator } = scene({ initialRebalanceDelayMs: 0, maxRecordsPerWrite: 3 });
+    const { coordinator } = fixture({ initialRebalanceDelayMs: 0, maxRecordsPerWrite: 3 });
     for (let at = 0; at < 10; at++) {
       coordinator.handle({ ...join, groupId: `g${at}` as GroupId, requestId: at as RequestId }, 0);
     }
@@ -117,16 +117,16 @@ describe('a group coordinator', () => {
   });
 
   it('finishes a tick even if static members have a rebalance timeout of 0', () => {
-    const { coordinator, replies } = scene({ initialRebalanceDelayMs: 0 });
+    const { coordinator, replies } = fixture({ initialRebalanceDelayMs: 0 });
     const b = { ...join, newMemberId: 'b1' as MemberId, instanceId: 'B' as InstanceId };
     coordinator.handle(join, 0);
     coordinator.handle(b, 0);
     coordinator.handle({ ...join, memberId: 'a1' as MemberId }, 0);
-    const asked = { requestId, groupId, protocolType: undefined, protocol: undefined };
+    const requested = { requestId, groupId, protocolType: undefined, protocol: undefined };
     for (const { newMemberId: memberId, instanceId } of [join, b]) {
       const generation = 2 as Generation;
       coordinator.handle(
-        { ...asked, type: 'sync', memberId, instanceId, generation, assignments: new Map() },
+        { ...requested, type: 'sync', memberId, instanceId, generation, assignments: new Map() },
         0,
       );
     }
@@ -137,11 +137,11 @@ describe('a group coordinator', () => {
     expect(replies.slice(-2).map(({ response }) => response.ok)).deep.equals([true, true]);
     const leaving = { memberId: '' as MemberId, instanceId: b.instanceId, reason: undefined };
     coordinator.handle({ type: 'leave', requestId, groupId, members: [leaving] }, 0);
-    let looks = 0;
+    let checks = 0;
     const time = {
       timestampMs: 0,
       get nowMs(): number {
-        if (++looks > 1_000) throw new Error('the tick does not end');
+        if (++checks > 1_000) throw new Error('the tick does not end');
         return 0;
       },
     };
@@ -152,7 +152,7 @@ describe('a group coordinator', () => {
   });
 
   it('returns NOT_COORDINATOR after resigning and COORDINATOR_LOAD_IN_PROGRESS while loading', () => {
-    const { coordinator, replies } = scene();
+    const { coordinator, replies } = fixture();
     coordinator.resign(0);
     coordinator.handle(join, 0);
     expect(replies.map(errorOf)).deep.equals(['NOT_COORDINATOR']);
@@ -163,7 +163,7 @@ describe('a group coordinator', () => {
   });
 
   it('cannot become active before all replayed records are committed', () => {
-    const { coordinator } = scene({ initialRebalanceDelayMs: 0 });
+    const { coordinator } = fixture({ initialRebalanceDelayMs: 0 });
     coordinator.handle(join, 0);
     const shard = new GroupShard(coordinator.settings);
     shard.replay(

@@ -14,28 +14,31 @@ import {
 import type { Coordinator } from './coordinator.ts';
 
 export class ModelChecker {
-  readonly #open = new Map<RequestId, { readonly request: GroupRequest; readonly toldGeneration: number }>();
+  readonly #open = new Map<
+    RequestId,
+    { readonly request: GroupRequest; readonly reportedGeneration: number }
+  >();
   /**
    * By generation and partition: the member that was assigned the partition. Static members are identified by instance id, which outlives
    * member ids.
    */
   readonly #owners = new Map<string, string>();
-  #toldGeneration = 0;
+  #reportedGeneration = 0;
   /** Offsets are unique in this test, so each one identifies a commit. */
   readonly #acknowledged = new Set<number>();
   readonly counts = { assignments: 0, commits: 0, staleCommits: 0, refused: 0 };
 
-  asked(request: GroupRequest): void {
-    this.#open.set(request.requestId, { request, toldGeneration: this.#toldGeneration });
+  requested(request: GroupRequest): void {
+    this.#open.set(request.requestId, { request, reportedGeneration: this.#reportedGeneration });
   }
 
   replied(reply: GroupReply): GroupRequest {
     const open = this.#open.get(reply.requestId);
     if (open === undefined) throw new Error(`unexpected reply to request ${reply.requestId}`);
     this.#open.delete(reply.requestId);
-    const { request, toldGeneration } = open;
+    const { request, reportedGeneration } = open;
     if (!reply.response.ok) this.counts.refused++;
-    if (request.type === 'commitOffsets') this.#committed(request, reply, toldGeneration);
+    if (request.type === 'commitOffsets') this.#committed(request, reply, reportedGeneration);
     if (reply.type === 'sync' && reply.response.ok && request.type === 'sync') {
       this.#assigned(request, reply.response.assignment);
     }
@@ -46,7 +49,7 @@ export class ModelChecker {
     const decoded = decodeAssignment(bytes);
     if (!decoded.ok) throw new Error(decoded.message);
     this.counts.assignments++;
-    this.#toldGeneration = Math.max(this.#toldGeneration, request.generation);
+    this.#reportedGeneration = Math.max(this.#reportedGeneration, request.generation);
     const who = request.instanceId ?? request.memberId;
     for (const { topic, partition } of decoded.assignment.partitions) {
       const key = `${request.generation}/${topic}-${partition}`;
@@ -56,12 +59,12 @@ export class ModelChecker {
     }
   }
 
-  #committed(request: CommitOffsetsRequest, reply: GroupReply, toldGeneration: number): void {
-    const isStale = request.generation < toldGeneration;
+  #committed(request: CommitOffsetsRequest, reply: GroupReply, reportedGeneration: number): void {
+    const isStale = request.generation < reportedGeneration;
     if (isStale) this.counts.staleCommits++;
     if (!reply.response.ok) return;
     if (isStale)
-      throw new Error(`a commit of generation ${request.generation} was accepted in ${toldGeneration}`);
+      throw new Error(`a commit of generation ${request.generation} was accepted in ${reportedGeneration}`);
     this.counts.commits++;
     for (const { offset } of request.offsets) this.#acknowledged.add(offset);
   }
@@ -94,7 +97,7 @@ export class ModelChecker {
     }
   }
 
-  checkAllAnswered(): void {
+  checkAllResponded(): void {
     const open = [...this.#open.values()].map(({ request }) => `${request.type} ${request.requestId}`);
     if (open.length > 0) throw new Error(`never answered: ${open.join(', ')}`);
   }

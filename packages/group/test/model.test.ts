@@ -40,7 +40,7 @@ describe('the group model with random faults', () => {
     const checker = new ModelChecker();
     const partitions = [{ topic: 't', partition: 0 as PartitionIndex }];
     const assignment = encodeAssignment({ partitions, userData: undefined });
-    const tell = (memberId: string, id: number): void => {
+    const notify = (memberId: string, id: number): void => {
       const request: SyncRequest = {
         type: 'sync',
         requestId: id as RequestId,
@@ -52,12 +52,12 @@ describe('the group model with random faults', () => {
         protocol: undefined,
         assignments: new Map(),
       };
-      checker.asked(request);
+      checker.requested(request);
       const response = { ok: true as const, protocolType: 'consumer', protocol: 'range', assignment };
       checker.replied({ type: 'sync', requestId: request.requestId, response });
     };
-    tell('a', 1);
-    tell('a', 2);
-    expect(() => tell('b', 3)).throws('belongs to a and to b');
+    notify('a', 1);
+    notify('a', 2);
+    expect(() => notify('b', 3)).throws('belongs to a and to b');
   });
 });

@@ -90,7 +90,7 @@ export class GroupModel {
     // All waiting requests must be answered even after the last client is gone.
     for (const client of this.clients) client.crash(Infinity);
     for (let step = 0; step < 60_000 / STEP_MS; step++) this.#step();
-    this.checker.checkAllAnswered();
+    this.checker.checkAllResponded();
   }
 
   #begin(log: Coordinator['log']): Coordinator {
@@ -110,7 +110,7 @@ export class GroupModel {
           const newMemberId = `${client.name}-${this.#prng.uint32()}` as MemberId;
           const given = request.type === 'join' ? { newMemberId } : {};
           const arrived: GroupRequest = { ...request, ...given, requestId };
-          this.checker.asked(arrived);
+          this.checker.requested(arrived);
           this.#coordinator.handle(arrived, this.#nowMs);
         },
         request.type === 'commitOffsets' ? 40 : 5,

@@ -1,29 +1,33 @@
 // Offsets that are committed with their own retention time (OffsetCommit 2 to 4).
 
-import type { PartitionIndex } from '@tidemark/core';
 import { expect } from 'chai';
-import { ConsumerStory, groupId } from './consumer/consumer-story.ts';
+import type { PartitionIndex } from '@tidemark/core';
+import { ConsumerScenario, groupId } from './consumer/consumer-scenario.ts';
 import { topicIdOf } from './consumer/topics.ts';
 import { timeAt } from './coordinator.ts';
 
 const HOUR_MS = 3_600_000;
 
 describe('the retention time of a commit', () => {
-  let story: ConsumerStory;
+  let scenario: ConsumerScenario;
   beforeEach(() => {
-    story = new ConsumerStory({ orders: { partitions: 4 } }, { offsetsRetentionMs: 10 * HOUR_MS });
+    scenario = new ConsumerScenario({ orders: { partitions: 4 } }, { offsetsRetentionMs: 10 * HOUR_MS });
   });
 
   function commit(partition: number, retentionMs: number | undefined): void {
-    const place = { topic: 'orders', topicId: topicIdOf('orders'), partition: partition as PartitionIndex };
-    const offsets = [{ ...place, offset: 1, leaderEpoch: -1, metadata: '' }];
-    story.ask({ type: 'commitOffsets', memberId: '', generation: -1, offsets, retentionMs });
+    const topicPartition = {
+      topic: 'orders',
+      topicId: topicIdOf('orders'),
+      partition: partition as PartitionIndex,
+    };
+    const offsets = [{ ...topicPartition, offset: 1, leaderEpoch: -1, metadata: '' }];
+    scenario.send({ type: 'commitOffsets', memberId: '', generation: -1, offsets, retentionMs });
   }
 
   function keptAfter(hours: number): readonly number[] {
-    story.nowMs = hours * HOUR_MS;
-    const { coordinator } = story;
-    coordinator.take(coordinator.shard.expireOffsets(timeAt(story.nowMs)), story.nowMs);
+    scenario.nowMs = hours * HOUR_MS;
+    const { coordinator } = scenario;
+    coordinator.take(coordinator.shard.expireOffsets(timeAt(scenario.nowMs)), scenario.nowMs);
     const fetched = coordinator.shard.fetchOffsets(groupId, undefined);
     return fetched.ok ? fetched.offsets.map(({ partition }) => partition) : [];
   }
@@ -37,7 +41,7 @@ describe('the retention time of a commit', () => {
     ].entries()) {
       commit(partition, retentionMs);
     }
-    story.failOver();
+    scenario.failOver();
     expect([0.9, 1, 10, 20].map(keptAfter)).deep.equal([[0, 1, 2, 3], [1, 2, 3], [2, 3], [3]]);
   });
 
@@ -49,7 +53,7 @@ describe('the retention time of a commit', () => {
 
   it('does not apply while a member subscribes to the topic', () => {
     commit(0, HOUR_MS);
-    story.beat('a', 0);
+    scenario.beat('a', 0);
     expect(keptAfter(2)).deep.equal([0]);
   });
 });

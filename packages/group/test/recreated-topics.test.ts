@@ -1,4 +1,5 @@
 // A group that has read a deleted topic reads the next topic with the same name from its start, even if another coordinator has taken over.
+import { expect } from 'chai';
 import { topicIdFromBytes, type PartitionIndex, type RequestId, type TopicId } from '@tidemark/core';
 import {
   encodeGroupRecord,
@@ -9,8 +10,7 @@ import {
   type GroupId,
   type GroupRecord,
 } from '@tidemark/group';
-import { expect } from 'chai';
-import { ConsumerStory } from './consumer/consumer-story.ts';
+import { ConsumerScenario } from './consumer/consumer-scenario.ts';
 import { Coordinator, timeAt } from './coordinator.ts';
 
 const groupId = 'g' as GroupId;
@@ -73,12 +73,12 @@ describe('a group whose topic is deleted', () => {
 
   /** Whether the group reads these partitions of the topic from their start if they have no offset. */
   function isRecreated(topicId: TopicId): boolean {
-    const places = [0, 7].map((partition) => ({
+    const partitions = [0, 7].map((partition) => ({
       topic: 't',
       topicId,
       partition: partition as PartitionIndex,
     }));
-    const fetched = coordinator.shard.fetchOffsets(groupId, places);
+    const fetched = coordinator.shard.fetchOffsets(groupId, partitions);
     if (!fetched.ok) throw new Error(fetched.message);
     const [one, other] = fetched.offsets;
     expect(one!.isRecreated).to.equal(other!.isRecreated);
@@ -138,19 +138,19 @@ describe('a group whose topic is deleted', () => {
 
 describe('a group with the new protocol whose topic is deleted', () => {
   it('reads the next topic with this name from its start', () => {
-    const story = new ConsumerStory({ orders: { partitions: 1 } });
-    story.beat('a', 0);
-    const place = { topic: 'orders', partition: 0 as PartitionIndex };
-    story.ask({
+    const scenario = new ConsumerScenario({ orders: { partitions: 1 } });
+    scenario.beat('a', 0);
+    const topicPartition = { topic: 'orders', partition: 0 as PartitionIndex };
+    scenario.send({
       type: 'commitOffsets',
       memberId: 'a',
       instanceId: undefined,
       generation: 2,
-      offsets: [{ ...place, topicId: first, offset: 10, leaderEpoch: -1, metadata: '' }],
+      offsets: [{ ...topicPartition, topicId: first, offset: 10, leaderEpoch: -1, metadata: '' }],
     });
-    const { shard } = story.coordinator;
-    story.coordinator.take(shard.topicDeleted({ name: 'orders', id: first }, timeAt(0)), 0);
-    const fetched = shard.fetchOffsets(groupId, [{ ...place, topicId: second }]);
+    const { shard } = scenario.coordinator;
+    scenario.coordinator.take(shard.topicDeleted({ name: 'orders', id: first }, timeAt(0)), 0);
+    const fetched = shard.fetchOffsets(groupId, [{ ...topicPartition, topicId: second }]);
     expect(fetched.ok && fetched.offsets[0]!.isRecreated).to.equal(true);
   });
 });

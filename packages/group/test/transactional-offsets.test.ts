@@ -15,7 +15,7 @@ import { Coordinator } from './coordinator.ts';
 const groupId = 'g' as GroupId;
 const orders = { topic: 'orders', partition: 0 as PartitionIndex };
 
-class Scene {
+class Fixture {
   readonly replies: GroupReply[] = [];
   /** The producer of the following requests. */
   producerId = 7;
@@ -98,26 +98,26 @@ class Scene {
 }
 
 describe('offsets of two transactions', () => {
-  const pauses: Record<string, (scene: Scene) => void> = {
+  const pauses: Record<string, (fixture: Fixture) => void> = {
     'at one coordinator': () => undefined,
-    'with changes of coordinator': (scene) => scene.moveOn(),
-    'with compaction': (scene) => {
-      scene.compact();
-      scene.moveOn();
+    'with changes of coordinator': (fixture) => fixture.moveOn(),
+    'with compaction': (fixture) => {
+      fixture.compact();
+      fixture.moveOn();
     },
   };
   for (const [name, pause] of Object.entries(pauses)) {
     it(`count in the order in which they were sent, ${name}`, () => {
       const offsetsAfter = (...ends: (readonly [number, 'abort' | 'commit'])[]): string[] => {
-        const scene = new Scene();
+        const fixture = new Fixture();
         // The producer that has begun first sends the last offset.
-        scene.of(2).commit(5, 0);
-        scene.of(1).commit(10, 0);
-        scene.of(2).commit(20, 0);
+        fixture.of(2).commit(5, 0);
+        fixture.of(1).commit(10, 0);
+        fixture.of(2).commit(20, 0);
         return ends.map(([producerId, outcome]) => {
-          pause(scene);
-          scene.of(producerId).end(outcome, 1);
-          return scene.offset;
+          pause(fixture);
+          fixture.of(producerId).end(outcome, 1);
+          return fixture.offset;
         });
       };
       expect(offsetsAfter([2, 'commit'], [1, 'commit'])).deep.equal(['20', '20']);
@@ -127,125 +127,127 @@ describe('offsets of two transactions', () => {
   }
 
   it('keep their order if the end needs several writes', () => {
-    const scene = new Scene();
-    for (const producerId of [1, 2, 3]) scene.of(producerId).commit(producerId, 0);
+    const fixture = new Fixture();
+    for (const producerId of [1, 2, 3]) fixture.of(producerId).commit(producerId, 0);
     const offsets = [0, 1, 2].map(() => {
-      scene.end('commit', 1, true, 1);
-      scene.moveOn();
-      return scene.offset;
+      fixture.end('commit', 1, true, 1);
+      fixture.moveOn();
+      return fixture.offset;
     });
     expect(offsets).deep.equal(['none, pending', 'none, pending', '3']);
-    scene.of(1).end('commit', 1);
-    expect(scene.offset).equal('3');
+    fixture.of(1).end('commit', 1);
+    expect(fixture.offset).equal('3');
   });
 });
 
 describe('offsets in a transaction', () => {
-  let scene: Scene;
+  let fixture: Fixture;
   beforeEach(() => {
-    scene = new Scene();
-    scene.commit(1);
+    fixture = new Fixture();
+    fixture.commit(1);
   });
 
   it('count when it commits, also after a change of coordinator', () => {
-    expect(scene.commit(5, 0)).to.equal('ok');
-    expect(scene.offset).to.equal('1, pending');
-    scene.moveOn();
-    expect(scene.offset).to.equal('1, pending');
-    expect(scene.end('commit', 1)).to.equal('ok');
-    expect(scene.offset).to.equal('5');
-    scene.moveOn();
-    expect(scene.offset).to.equal('5');
+    expect(fixture.commit(5, 0)).to.equal('ok');
+    expect(fixture.offset).to.equal('1, pending');
+    fixture.moveOn();
+    expect(fixture.offset).to.equal('1, pending');
+    expect(fixture.end('commit', 1)).to.equal('ok');
+    expect(fixture.offset).to.equal('5');
+    fixture.moveOn();
+    expect(fixture.offset).to.equal('5');
   });
 
   it('mark their group, also for the next coordinator, until it is deleted', () => {
-    const isMarked = (): boolean => scene.coordinator.shard.usesTransactions(groupId);
+    const isMarked = (): boolean => fixture.coordinator.shard.usesTransactions(groupId);
     expect(isMarked()).to.equal(false);
-    scene.commit(5, 0);
-    scene.end('commit', 1);
+    fixture.commit(5, 0);
+    fixture.end('commit', 1);
     expect(isMarked()).to.equal(true);
-    scene.moveOn();
+    fixture.moveOn();
     expect(isMarked()).to.equal(true);
-    scene.coordinator.handle({ type: 'deleteGroup', requestId: 2 as RequestId, groupId }, 0);
+    fixture.coordinator.handle({ type: 'deleteGroup', requestId: 2 as RequestId, groupId }, 0);
     expect(isMarked()).to.equal(false);
   });
 
   it('are dropped when it aborts', () => {
-    scene.commit(5, 0);
-    scene.end('abort', 1);
-    expect(scene.offset).to.equal('1');
-    expect(scene.end('commit', 1)).to.equal('ok');
-    expect(scene.offset).to.equal('1');
+    fixture.commit(5, 0);
+    fixture.end('abort', 1);
+    expect(fixture.offset).to.equal('1');
+    expect(fixture.end('commit', 1)).to.equal('ok');
+    expect(fixture.offset).to.equal('1');
   });
 
   it('are replaced by a later commit without a transaction', () => {
-    scene.commit(5, 0);
-    scene.commit(9);
-    scene.end('commit', 1);
-    expect(scene.offset).to.equal('9');
+    fixture.commit(5, 0);
+    fixture.commit(9);
+    fixture.end('commit', 1);
+    expect(fixture.offset).to.equal('9');
   });
 
   it('do not come back when the group was deleted', () => {
-    scene.commit(5, 0);
-    scene.coordinator.handle({ type: 'deleteGroup', requestId: 2 as RequestId, groupId }, 0);
-    scene.end('commit', 1);
-    expect(scene.offset).to.equal('none');
+    fixture.commit(5, 0);
+    fixture.coordinator.handle({ type: 'deleteGroup', requestId: 2 as RequestId, groupId }, 0);
+    fixture.end('commit', 1);
+    expect(fixture.offset).to.equal('none');
   });
 
   it('are not ended by a late marker of the transaction before', () => {
-    scene.commit(5, 1);
-    scene.end('commit', 1);
-    expect(scene.offset).to.equal('1, pending');
-    scene.end('commit', 2);
-    expect(scene.offset).to.equal('5');
+    fixture.commit(5, 1);
+    fixture.end('commit', 1);
+    expect(fixture.offset).to.equal('1, pending');
+    fixture.end('commit', 2);
+    expect(fixture.offset).to.equal('5');
     // Producers of older clients keep their epoch.
-    scene.commit(6, 2);
-    scene.end('commit', 2, false);
-    expect(scene.offset).to.equal('6');
+    fixture.commit(6, 2);
+    fixture.end('commit', 2, false);
+    expect(fixture.offset).to.equal('6');
   });
 
   it('stay pending until the end is committed, and if it was not written', () => {
-    scene.commit(5, 0);
-    scene.coordinator.commitsAtOnce = false;
-    expect(scene.end('commit', 1)).to.equal('no reply');
-    expect(scene.offset).to.equal('1, pending');
+    fixture.commit(5, 0);
+    fixture.coordinator.commitsAtOnce = false;
+    expect(fixture.end('commit', 1)).to.equal('no reply');
+    expect(fixture.offset).to.equal('1, pending');
     // This response must not overtake the first one.
-    expect(scene.end('commit', 1)).to.equal('no reply');
-    scene.coordinator.failHeld('NOT_LEADER_OR_FOLLOWER', 0);
-    scene.coordinator.commitsAtOnce = true;
-    scene.replies.length = 0;
-    expect(scene.offset).to.equal('1, pending');
-    expect(scene.end('commit', 1)).to.equal('ok');
-    expect(scene.offset).to.equal('5');
+    expect(fixture.end('commit', 1)).to.equal('no reply');
+    fixture.coordinator.failHeld('NOT_LEADER_OR_FOLLOWER', 0);
+    fixture.coordinator.commitsAtOnce = true;
+    fixture.replies.length = 0;
+    expect(fixture.offset).to.equal('1, pending');
+    expect(fixture.end('commit', 1)).to.equal('ok');
+    expect(fixture.offset).to.equal('5');
   });
 
   it('are not reported as dropped before that is committed, even if they were never committed', () => {
-    scene.coordinator.commitsAtOnce = false;
-    scene.commit(5, 0);
-    expect(scene.end('abort', 1)).to.equal('no reply');
+    fixture.coordinator.commitsAtOnce = false;
+    fixture.commit(5, 0);
+    expect(fixture.end('abort', 1)).to.equal('no reply');
     // The next coordinator may have the offsets without their end.
-    expect(scene.end('abort', 1)).to.equal('no reply');
+    expect(fixture.end('abort', 1)).to.equal('no reply');
   });
 
   it('are not reported as ended by a replaced coordinator, which does not know them and cannot commit', () => {
-    scene.coordinator.commitsAtOnce = false;
-    expect(scene.end('commit', 1)).to.equal('no reply');
+    fixture.coordinator.commitsAtOnce = false;
+    expect(fixture.end('commit', 1)).to.equal('no reply');
   });
 
   it('need the current generation if the consumer is named', () => {
-    expect(scene.commit(5, 0, { groupId: 'other', generation: 3 as Generation, memberId: 'm' })).to.equal(
+    expect(fixture.commit(5, 0, { groupId: 'other', generation: 3 as Generation, memberId: 'm' })).to.equal(
       'ILLEGAL_GENERATION',
     );
-    expect(scene.commit(5, 0, { generation: 3 as Generation, memberId: 'm' })).to.equal('UNKNOWN_MEMBER_ID');
+    expect(fixture.commit(5, 0, { generation: 3 as Generation, memberId: 'm' })).to.equal(
+      'UNKNOWN_MEMBER_ID',
+    );
   });
 
   it('can end in several steps', () => {
     for (const partition of [0, 1, 2]) {
-      scene.commit(5, 0, { offsets: [{ ...orders, partition, offset: 5, leaderEpoch: -1, metadata: '' }] });
+      fixture.commit(5, 0, { offsets: [{ ...orders, partition, offset: 5, leaderEpoch: -1, metadata: '' }] });
     }
     const isDone: boolean[] = [];
     for (let step = 0; step < 3; step++) {
-      scene.coordinator.handle(
+      fixture.coordinator.handle(
         {
           type: 'endTransaction',
           requestId: 1 as RequestId,
@@ -258,7 +260,7 @@ describe('offsets in a transaction', () => {
         },
         0,
       );
-      const { response } = scene.replies.pop()!;
+      const { response } = fixture.replies.pop()!;
       isDone.push('isDone' in response && response.isDone);
     }
     expect(isDone).to.deep.equal([false, false, true]);

@@ -1,7 +1,7 @@
 // Formats replies and records for transcripts. Metadata and assignments are plain text there.
 
 import { decodeSubscription } from '@tidemark/group';
-import type { GroupDescription, GroupRecord, GroupReply, Outcome, RebalanceCause } from '@tidemark/group';
+import type { GroupDescription, GroupRecord, GroupReply, GroupResult, RebalanceCause } from '@tidemark/group';
 import { EPOCH_MS } from './coordinator.ts';
 
 const text = (bytes: Uint8Array): string => (bytes.length === 0 ? '-' : new TextDecoder().decode(bytes));
@@ -12,7 +12,7 @@ function metadataText(bytes: Uint8Array): string {
   return decoded?.ok === true ? `[${decoded.subscription.topics.join(',')}]` : text(bytes);
 }
 
-const outcomeText = (outcome: Outcome): string => (outcome.ok ? 'ok' : outcome.error);
+const outcomeText = (outcome: GroupResult): string => (outcome.ok ? 'ok' : outcome.error);
 
 export function replyText({ type, response }: GroupReply): string {
   if (!response.ok) {

@@ -122,7 +122,7 @@ export class Transcript {
       case 'fetch':
       case 'describe':
       case 'list':
-        this.#look(command);
+        this.#check(command);
         return;
       default:
         coordinator.handle(this.#request(command, plain, options), now);
@@ -143,7 +143,7 @@ export class Transcript {
     this.#nowMs = end;
   }
 
-  #look(what: 'fetch' | 'describe' | 'list'): void {
+  #check(what: 'fetch' | 'describe' | 'list'): void {
     const { shard } = this.#coordinator;
     if (what === 'fetch') {
       const fetched = shard.fetchOffsets(this.#groupId, undefined);

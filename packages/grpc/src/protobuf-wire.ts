@@ -72,13 +72,13 @@ export class MessageWriter {
   #need(bytes: number): void {
     if (this.#at + bytes <= this.#scratch.length) return;
     // Existing data stays in the old buffer, which becomes a part. Writing continues in a new buffer.
-    this.#cut();
+    this.#sealPart();
     this.#scratch = Buffer.allocUnsafe(Math.max(256, bytes));
     this.#at = 0;
     this.#from = 0;
   }
 
-  #cut(): void {
+  #sealPart(): void {
     if (this.#at > this.#from) this.#parts.push(this.#scratch.subarray(this.#from, this.#at));
     this.#byteLength += this.#at - this.#from;
     this.#from = this.#at;
@@ -148,7 +148,7 @@ export class MessageWriter {
   bytesOf(field: number, parts: readonly Uint8Array[], sizeBytes: number): void {
     this.#tag(field, WIRE_BYTES);
     this.varint(sizeBytes);
-    this.#cut();
+    this.#sealPart();
     for (const part of parts) if (part.length > 0) this.#parts.push(part);
     this.#byteLength += sizeBytes;
   }
@@ -164,12 +164,12 @@ export class MessageWriter {
 
   /** Writes a nested message without copying its parts. */
   message(field: number, nested: MessageWriter): void {
-    nested.#cut();
+    nested.#sealPart();
     this.bytesOf(field, nested.#parts, nested.#byteLength);
   }
 
   finish(): GatheredMessage {
-    this.#cut();
+    this.#sealPart();
     return new GatheredMessage(this.#parts, this.#byteLength);
   }
 }

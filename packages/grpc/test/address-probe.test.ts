@@ -39,12 +39,12 @@ describe('probeAddress', () => {
     { private_key: Buffer.from(selfSigned.key), cert_chain: Buffer.from(selfSigned.certificate) },
   ]);
   /** Interprets the first four bytes as the size of a request, like Kafka, and closes the connection if it is too large. */
-  const sizedRequests = (answer: (request: Buffer) => Buffer): NetServer =>
+  const sizedRequests = (respond: (request: Buffer) => Buffer): NetServer =>
     createServer((socket) => {
       socket.on('error', () => undefined);
       socket.once('data', (request) => {
         if (request.readInt32BE(0) > 100 * 1024 * 1024) socket.destroy();
-        else socket.end(answer(request));
+        else socket.end(respond(request));
       });
     });
   /** The response to ApiVersions, version 0: size, correlation id, no error, no APIs. */

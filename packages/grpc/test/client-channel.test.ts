@@ -99,7 +99,7 @@ describe('Channel', () => {
     server.addService(clusterService, {
       GetMetadata: () => undefined,
       WatchMetadata: () => undefined,
-      DescribeCluster: (_call: unknown, callback: (error: object | null, answer?: object) => void) => {
+      DescribeCluster: (_call: unknown, callback: (error: object | null, response?: object) => void) => {
         if (describe === 'answer') callback(null, { clusterId: 'c' });
         if (describe === 'throttle') callback({ code: status.RESOURCE_EXHAUSTED, details: 'come again' });
         if (describe === 'refuse') callback({ code: status.INVALID_ARGUMENT, details: 'no' });
@@ -115,8 +115,8 @@ describe('Channel', () => {
   }
 
   it('returns the response of the server', async () => {
-    const answer = await channelTo(await startServer()).unary(clusterService.DescribeCluster, {});
-    expect(answer.clusterId).to.equal('c');
+    const response = await channelTo(await startServer()).unary(clusterService.DescribeCluster, {});
+    expect(response.clusterId).to.equal('c');
   });
 
   it('distinguishes a message that is too large from a busy server', async () => {
@@ -189,14 +189,14 @@ describe('Channel', () => {
     const gone = await startMute();
     gone.stop();
     const channel = channelTo(gone.address);
-    const ask = (): Promise<TidemarkError> => rejection(channel.unary(clusterService.DescribeCluster, {}));
-    expect((await ask()).error).to.equal('NETWORK_EXCEPTION');
+    const send = (): Promise<TidemarkError> => rejection(channel.unary(clusterService.DescribeCluster, {}));
+    expect((await send()).error).to.equal('NETWORK_EXCEPTION');
     const mute = await startMute(gone.port);
     closing.push(mute.stop);
     await until(() => mute.sockets.length === 1);
     await mute.stopListening();
     await startServer('answer', gone.port);
-    expect((await ask()).error, 'the connection attempt hangs').to.equal('NETWORK_EXCEPTION');
+    expect((await send()).error, 'the connection attempt hangs').to.equal('NETWORK_EXCEPTION');
     clock.fire(700);
     expect(channel.recreated).to.equal(1);
     expect((await channel.unary(clusterService.DescribeCluster, {})).clusterId).to.equal('c');

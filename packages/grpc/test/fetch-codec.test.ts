@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { encodeFetchResponse, logService } from '@tidemark/grpc';
-import { errorDetail, type FetchAnswer } from '@tidemark/messages';
+import { errorDetail, type FetchPartitionResponse } from '@tidemark/messages';
 
-const empty: FetchAnswer = {
+const empty: FetchPartitionResponse = {
   topic: 'orders',
   topicId: '',
   partition: 3,

@@ -17,9 +17,9 @@ import {
 import { expect } from 'chai';
 import { ConnectorCredentials } from '../src/grpc-internals/connector-credentials.ts';
 import { asBuffer } from '../src/grpc-internals/copied-message.ts';
-import { allowOwnFrames, type FramingMessage } from '../src/grpc-internals/own-frames.ts';
+import { allowPreframedMessages, type FramingMessage } from '../src/grpc-internals/preframed-messages.ts';
 import {
-  baseCallBehind,
+  baseCallOfHandler,
   baseCallOf,
   disableReadAhead,
   peerName,
@@ -105,8 +105,8 @@ describe('grpc-js internals', () => {
       [interceptor],
     );
     stream.write(Buffer.from('abc'));
-    const [answer] = (await once(stream, 'data')) as [Buffer];
-    expect(answer.toString()).to.equal('abc');
+    const [response] = (await once(stream, 'data')) as [Buffer];
+    expect(response.toString()).to.equal('abc');
     expect(seen).to.deep.equal(['write', 'decompress identity 8', 'message']);
     expect(base?.stream.session?.socket?.remoteAddress).to.equal('127.0.0.1');
     expect(typeof base?.stream.session?.destroy).to.equal('function');
@@ -135,7 +135,7 @@ describe('grpc-js internals', () => {
     };
     const stream = await exchange(
       (call) => {
-        calls.push(baseCallBehind(call));
+        calls.push(baseCallOfHandler(call));
         call.end();
       },
       [interceptor],
@@ -159,8 +159,12 @@ describe('grpc-js internals', () => {
       },
       [interceptor],
     );
-    const answers = (await stream.toArray()) as Buffer[];
-    expect(answers.map((answer) => String.fromCharCode(...new Set(answer)))).to.deep.equal(['a', 'b', 'c']);
+    const responses = (await stream.toArray()) as Buffer[];
+    expect(responses.map((response) => String.fromCharCode(...new Set(response)))).to.deep.equal([
+      'a',
+      'b',
+      'c',
+    ]);
   });
 
   it('server-call.ts: read-ahead can be disabled, and the peer has an address and a port', async () => {
@@ -196,15 +200,15 @@ describe('grpc-js internals', () => {
       call.on('data', (bytes: Buffer) => call.write(message(`${bytes.toString()} and back`)));
     });
     stream.write(message('there'));
-    const [answer] = (await once(stream, 'data')) as [Buffer];
-    expect(answer.toString()).to.equal('there and back');
+    const [response] = (await once(stream, 'data')) as [Buffer];
+    expect(response.toString()).to.equal('there and back');
   });
 
-  it('own-frames.ts: a request can provide its frame', async () => {
+  it('preframed-messages.ts: a request can provide its frame', async () => {
     await exchange((call) =>
       call.on('data', (bytes: Buffer) => call.write(bytes)).on('end', () => call.end()),
     );
-    allowOwnFrames(client);
+    allowPreframedMessages(client);
     const stream = client.makeBidiStreamRequest(PATH, same, same);
     const frame = Buffer.concat([Buffer.from([0, 0, 0, 0, 3]), Buffer.from('own')]);
     const message: FramingMessage = { length: 3, byteLength: 3, copy: () => 0, frame: () => frame };

@@ -21,7 +21,7 @@ export class HeldLookups {
 
   /** Answers the oldest lookups. */
   release(count: number): void {
-    for (const answer of this.#held.splice(0, count)) answer();
+    for (const respond of this.#held.splice(0, count)) respond();
   }
 
   restore(): void {

@@ -142,7 +142,7 @@ describe('listener limits', () => {
   it('end the call that uses the most receive memory when it runs out', async () => {
     const received = new ReceiveMemory(1_000_000);
     await start({}, received);
-    const ask = (session: ClientHttp2Session): ClientHttp2Stream => {
+    const send = (session: ClientHttp2Session): ClientHttp2Stream => {
       const stream = session.request({
         ':method': 'POST',
         ':path': healthService.Check.path,
@@ -152,7 +152,7 @@ describe('listener limits', () => {
       return stream;
     };
     const sessions = [connectHttp2(`http://127.0.0.1:${port}`), connectHttp2(`http://127.0.0.1:${port}`)];
-    const [greedy, modest] = sessions.map(ask);
+    const [greedy, modest] = sessions.map(send);
     // Both are incomplete messages, one larger than the other.
     const declared = (length: number): Buffer =>
       Buffer.from([0, 0, length >> 16, (length >> 8) & 255, length & 255]);
@@ -161,14 +161,14 @@ describe('listener limits', () => {
     greedy!.write(Buffer.concat([declared(0xff_ffff), Buffer.alloc(1_040_000)]));
     const [headers] = (await once(greedy!, 'response')) as [Record<string, string>];
     expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
-    expect(received.givenUpCount).to.equal(1);
+    expect(received.abandonedCount).to.equal(1);
     expect(received.usedBytes).to.be.within(100_000, 200_005);
     expect(modest!.closed).to.equal(false);
     // A complete message is answered in the meantime and releases its memory.
-    const whole = ask(sessions[1]!);
+    const whole = send(sessions[1]!);
     whole.end(Buffer.alloc(5));
-    const [answer] = (await once(whole, 'response')) as [Record<string, string>];
-    expect(answer[':status']).to.equal(200);
+    const [response] = (await once(whole, 'response')) as [Record<string, string>];
+    expect(response[':status']).to.equal(200);
     for (const session of sessions) session.destroy();
     while (received.usedBytes > 0) await new Promise(setImmediate);
   });
@@ -183,7 +183,7 @@ describe('listener limits', () => {
       'content-type': 'application/grpc',
     });
     stream.resume();
-    const answered = once(stream, 'response') as Promise<[Record<string, string>]>;
+    const responded = once(stream, 'response') as Promise<[Record<string, string>]>;
     const message = Buffer.alloc(5 + 60_000);
     message.writeUInt32BE(60_000, 1);
     // An unknown field that fills the rest of the message.
@@ -191,7 +191,7 @@ describe('listener limits', () => {
     // The whole message without END_STREAM, so the server cannot respond yet.
     stream.write(message);
     while (received.usedBytes < message.length) await new Promise(setImmediate);
-    const [headers] = await answered;
+    const [headers] = await responded;
     expect(Number(headers['grpc-status'])).to.equal(status.DEADLINE_EXCEEDED);
     expect(received.usedBytes).to.equal(0);
     session.destroy();
@@ -214,7 +214,7 @@ describe('listener limits', () => {
     stream.end(Buffer.concat([head, bomb]));
     const [headers] = (await once(stream, 'response')) as [Record<string, string>];
     expect(Number(headers['grpc-status'])).to.equal(status.RESOURCE_EXHAUSTED);
-    expect([received.givenUpCount, received.usedBytes]).to.deep.equal([1, 0]);
+    expect([received.abandonedCount, received.usedBytes]).to.deep.equal([1, 0]);
     session.destroy();
   });
 

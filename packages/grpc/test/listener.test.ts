@@ -62,9 +62,9 @@ describe('GrpcListener', () => {
   const check = (service: string): Promise<string> =>
     new Promise((resolve, reject) => {
       const { path, requestSerialize, responseDeserialize } = healthService.Check;
-      client.makeUnaryRequest(path, requestSerialize, responseDeserialize, { service }, (error, answer) => {
+      client.makeUnaryRequest(path, requestSerialize, responseDeserialize, { service }, (error, response) => {
         if (error) reject(error);
-        else resolve((answer as { status: string }).status);
+        else resolve((response as { status: string }).status);
       });
     });
 
@@ -118,12 +118,12 @@ describe('GrpcListener', () => {
     call: Stream,
     request: ServerReflectionRequest,
   ): Promise<ServerReflectionResponseOutput> => {
-    const answer = new Promise<ServerReflectionResponseOutput>((resolve, reject) => {
+    const response = new Promise<ServerReflectionResponseOutput>((resolve, reject) => {
       call.once('data', resolve);
       call.once('error', reject);
     });
     call.write(request);
-    return answer;
+    return response;
   };
 
   it('serves reflection, and sends each file descriptor once per stream', async () => {
@@ -155,10 +155,10 @@ describe('GrpcListener', () => {
     await once(waiting, 'close');
     client.close();
     client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
-    const answer = check('');
+    const response = check('');
     await until(() => early.connectionCount > 0);
     early.serve([healthHandlers(health)]);
-    expect(await answer).to.equal('SERVING');
+    expect(await response).to.equal('SERVING');
     await early.close(0);
   });
 

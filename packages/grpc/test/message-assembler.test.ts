@@ -23,7 +23,7 @@ describe('MessageAssembler', () => {
     );
     const cuts = fc.array(fc.integer({ min: 1, max: 200_000 }), { minLength: 1, maxLength: 20 });
     fc.assert(
-      fc.property(lengths, cuts, (sizes, pieces) => {
+      fc.property(lengths, cuts, (sizes, chunks) => {
         let held = 0;
         const assembler = new MessageAssembler(unpooled, MAX, (bytes) => {
           held += bytes;
@@ -32,9 +32,9 @@ describe('MessageAssembler', () => {
         const all = Buffer.concat(sent);
         const got: Buffer[] = [];
         for (let at = 0, turn = 0; at < all.length; turn++) {
-          const piece = all.subarray(at, at + pieces[turn % pieces.length]!);
-          got.push(...assembler.write(piece));
-          at += piece.length;
+          const chunk = all.subarray(at, at + chunks[turn % chunks.length]!);
+          got.push(...assembler.write(chunk));
+          at += chunk.length;
         }
         expect(Buffer.concat(got).equals(all)).to.equal(true);
         expect(got.map(({ length }) => length)).to.deep.equal(sent.map(({ length }) => length));
@@ -81,9 +81,9 @@ describe('MessageAssembler', () => {
     const crumbs = new MessageAssembler(unpooled, MAX, () => undefined);
     crumbs.write(framed(MAX, 0).subarray(0, 5));
     for (let at = 0; at < 1_100; at++) crumbs.write(Buffer.alloc(1));
-    expect(crumbs.isCrumbled).to.equal(true);
+    expect(crumbs.isFragmented).to.equal(true);
     const messages = new MessageAssembler(unpooled, MAX, () => undefined);
     for (let at = 0; at < 5_000; at++) messages.write(framed(10, 0));
-    expect(messages.isCrumbled).to.equal(false);
+    expect(messages.isFragmented).to.equal(false);
   });
 });

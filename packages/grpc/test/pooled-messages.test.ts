@@ -107,7 +107,7 @@ describe('pooled gRPC messages', () => {
     borrowMessages(call);
     stream.write(framed(Buffer.alloc(3_000_000)));
     await once(call.resume(), 'cancelled');
-    expect([memory.givenUpCount, pool.usedCount, memory.usedBytes]).to.deep.equal([1, 0, 0]);
+    expect([memory.abandonedCount, pool.usedCount, memory.usedBytes]).to.deep.equal([1, 0, 0]);
   });
 
   it('reuses the frame of a response after it was written', async () => {

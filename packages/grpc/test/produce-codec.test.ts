@@ -107,7 +107,7 @@ describe('produce codec', () => {
         fc.array(fc.nat(), { maxLength: 5 }),
         fc.string(),
         (id, offset, code, isr, text) => {
-          const answer = {
+          const response = {
             correlationId: id,
             response: {
               throttleMs: code,
@@ -131,9 +131,9 @@ describe('produce codec', () => {
             },
           };
           const decoded = logService.ProduceStream.responseDeserialize(
-            encodeProduceStreamResponse(answer).toBuffer(),
+            encodeProduceStreamResponse(response).toBuffer(),
           );
-          expect(decoded).to.deep.equal(answer);
+          expect(decoded).to.deep.equal(response);
         },
       ),
     );

@@ -6,16 +6,16 @@ const { responseDeserialize } = logService.ShareFetch;
 
 describe('share fetch codec', () => {
   it('writes what proto-loader reads, with the parts of the log joined', () => {
-    const answer = { topic: 'orders', topicId: 'id', partition: 3 };
+    const response = { topic: 'orders', topicId: 'id', partition: 3 };
     const currentLeader = { leaderId: 2, leaderEpoch: 9 };
     const acquired = [
       { firstOffset: 2 ** 40, lastOffset: 2 ** 40 + 1, deliveryCount: 2, start: 'alone' as const },
     ];
     const encoded = encodeShareFetchResponse({
       results: [
-        { ...answer, acquired, parts: [Buffer.from('ab'), Buffer.from('c')], sizeBytes: 3 },
+        { ...response, acquired, parts: [Buffer.from('ab'), Buffer.from('c')], sizeBytes: 3 },
         {
-          ...answer,
+          ...response,
           acquired: [],
           parts: [],
           sizeBytes: 0,
@@ -32,7 +32,7 @@ describe('share fetch codec', () => {
     expect(decoded).to.deep.include({ error: null, throttleMs: 7, lockDurationMs: 30_000, waitedMs: 40 });
     expect(decoded.rateLimited).to.equal(true);
     expect(decoded.results[0]).to.deep.equal({
-      ...answer,
+      ...response,
       batches: Buffer.from('abc'),
       error: null,
       currentLeader: null,
@@ -48,11 +48,11 @@ describe('share fetch codec', () => {
   });
 
   it('writes both kinds of response to a stream', () => {
-    const read = (answer: Parameters<typeof encodeShareStreamResponse>[0]) =>
-      logService.ShareStream.responseDeserialize(encodeShareStreamResponse(answer).toBuffer());
-    const answer = { topic: 'orders', topicId: 'id', partition: 3 };
+    const read = (response: Parameters<typeof encodeShareStreamResponse>[0]) =>
+      logService.ShareStream.responseDeserialize(encodeShareStreamResponse(response).toBuffer());
+    const response = { topic: 'orders', topicId: 'id', partition: 3 };
     const acquired = [{ firstOffset: 5, lastOffset: 5, deliveryCount: 1 }];
-    const result = { ...answer, acquired, parts: [Buffer.from('ab')], sizeBytes: 2 };
+    const result = { ...response, acquired, parts: [Buffer.from('ab')], sizeBytes: 2 };
     const fetched = read({ correlationId: 2 ** 40, fetch: { results: [result], waitedMs: 3 } });
     expect(fetched).to.deep.include({ correlationId: 2 ** 40, acknowledge: null });
     expect(fetched.fetch).to.deep.include({ error: null, waitedMs: 3 });
@@ -63,11 +63,11 @@ describe('share fetch codec', () => {
     const error = errorDetail('INVALID_RECORD_STATE', 'late');
     const stored = read({
       correlationId: 1,
-      acknowledge: { results: [{ ...answer, error }], lockDurationMs: 9 },
+      acknowledge: { results: [{ ...response, error }], lockDurationMs: 9 },
     });
     expect(stored).to.deep.include({ correlationId: 1, fetch: null });
     expect(stored.acknowledge).to.deep.include({ error: null, lockDurationMs: 9 });
-    expect(stored.acknowledge!.results[0]).to.deep.include({ ...answer, currentLeader: null });
+    expect(stored.acknowledge!.results[0]).to.deep.include({ ...response, currentLeader: null });
     expect(stored.acknowledge!.results[0]!.error).to.include({ name: 'INVALID_RECORD_STATE' });
   });
 });

@@ -1,6 +1,6 @@
 export * as kafkaApis from './generated/apis.ts';
 export type { ByteStream, OutgoingMessage } from './server/byte-stream.ts';
-export { Frames } from './server/frames.ts';
+export { FrameDecoder } from './server/frame-decoder.ts';
 export { KafkaServer, type KafkaServerOptions, type KafkaService } from './server/kafka-server.ts';
 export { FetchSessionCache } from './server/fetch-session-cache.ts';
 export { KafkaListener, type KafkaLimits, type KafkaListenerOptions } from './server/listener.ts';

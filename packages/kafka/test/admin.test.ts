@@ -38,7 +38,7 @@ describe('the admin requests of the Kafka protocol', () => {
     ...rest,
   });
   const create = async (version: number, ...topics: ReturnType<typeof newTopic>[]) =>
-    (await client.ask(apis.createTopics, version, { topics, timeoutMs: 5000, validateOnly: false })).topics;
+    (await client.send(apis.createTopics, version, { topics, timeoutMs: 5000, validateOnly: false })).topics;
 
   describe('CreateTopics', () => {
     it('creates topics with defaults, assignments and configs, and returns their configs', async () => {
@@ -67,13 +67,13 @@ describe('the admin requests of the Kafka protocol', () => {
 
     it('rejects each topic with its own error, in every version', async () => {
       for (const version of [2, 4, 5, 7]) {
-        const answers = await create(
+        const responses = await create(
           version,
           newTopic('no/name'),
           newTopic('none', { numPartitions: 0 }),
           newTopic('misset', { configs: [{ name: 'retention.ms', value: 'x' }] }),
         );
-        expect(answers.map(({ errorCode }) => errorCode)).to.deep.equal([17, 37, 40]);
+        expect(responses.map(({ errorCode }) => errorCode)).to.deep.equal([17, 37, 40]);
         const nulls = newTopic('nulls', { configs: [{ name: 'retention.ms', value: null }] });
         expect((await create(version, nulls))[0]!.errorCode).to.equal(40);
       }
@@ -81,7 +81,7 @@ describe('the admin requests of the Kafka protocol', () => {
 
     it('creates nothing if the request only validates', async () => {
       const request = { topics: [newTopic('tried')], timeoutMs: 5000, validateOnly: true };
-      const { topics } = await client.ask(apis.createTopics, 7, request);
+      const { topics } = await client.send(apis.createTopics, 7, request);
       expect(topics[0]).to.include({ errorCode: 0, numPartitions: 1 });
       expect(context.metadata.image.topicByName('tried')).to.equal(undefined);
     });
@@ -89,7 +89,7 @@ describe('the admin requests of the Kafka protocol', () => {
 
   it('deletes topics by name, and by ID from version 6 on', async () => {
     const [, second] = await create(7, newTopic('first'), newTopic('second'));
-    const byName = await client.ask(apis.deleteTopics, 5, {
+    const byName = await client.send(apis.deleteTopics, 5, {
       topicNames: ['first', 'nowhere'],
       timeoutMs: 5000,
     });
@@ -99,7 +99,7 @@ describe('the admin requests of the Kafka protocol', () => {
     ]);
     const unknown = Buffer.alloc(16, 9).toString('base64url');
     const topics = [second!.topicId, unknown].map((topicId) => ({ name: null, topicId }));
-    const byId = await client.ask(apis.deleteTopics, 6, { topics, timeoutMs: 5000 });
+    const byId = await client.send(apis.deleteTopics, 6, { topics, timeoutMs: 5000 });
     expect(byId.responses.map(({ name, topicId, errorCode }) => [name, topicId, errorCode])).to.deep.equal([
       ['second', second!.topicId, 0],
       [null, unknown, errorTable.UNKNOWN_TOPIC_ID.code],
@@ -113,7 +113,7 @@ describe('the admin requests of the Kafka protocol', () => {
       resourceName,
       configurationKeys: keys,
     });
-    const { results } = await client.ask(apis.describeConfigs, 4, {
+    const { results } = await client.send(apis.describeConfigs, 4, {
       resources: [
         resource(TOPIC, 'set', ['retention.ms', 'unknown.config']),
         resource(BROKER, '1', ['num.partitions']),
@@ -135,10 +135,10 @@ describe('the admin requests of the Kafka protocol', () => {
   it('tells the dynamic configs of all brokers from those of one', async () => {
     const configs = [{ name: 'log.retention.ms', configOperation: 0, value: '700000' }];
     const resources = [{ resourceType: BROKER, resourceName: '', configs }];
-    const altered = await client.ask(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
+    const altered = await client.send(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
     expect(altered.responses[0]).to.include({ errorCode: 0 });
     for (const resourceName of ['', '1']) {
-      const { results } = await client.ask(apis.describeConfigs, 4, {
+      const { results } = await client.send(apis.describeConfigs, 4, {
         resources: [{ resourceType: BROKER, resourceName, configurationKeys: ['log.retention.ms'] }],
         includeSynonyms: true,
       });
@@ -160,9 +160,9 @@ describe('the admin requests of the Kafka protocol', () => {
       set(BROKER, '1', 'log.segment.bytes', '2097152'),
       set(BROKER, '', 'log.segment.bytes', '3145728'),
     ];
-    await client.ask(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
+    await client.send(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
     const describe = async (includeSynonyms: boolean, name: string) => {
-      const { results } = await client.ask(apis.describeConfigs, 4, {
+      const { results } = await client.send(apis.describeConfigs, 4, {
         resources: [{ resourceType: TOPIC, resourceName: 'layered', configurationKeys: [name] }],
         includeSynonyms,
       });
@@ -179,7 +179,7 @@ describe('the admin requests of the Kafka protocol', () => {
   });
 
   it('reports the features of the cluster, and can only confirm their levels', async () => {
-    const { supportedFeatures, finalizedFeatures } = await client.ask(apis.apiVersions, 4, {
+    const { supportedFeatures, finalizedFeatures } = await client.send(apis.apiVersions, 4, {
       clientSoftwareName: 'test',
       clientSoftwareVersion: '1',
     });
@@ -206,13 +206,13 @@ describe('the admin requests of the Kafka protocol', () => {
       upgradeType: 1,
     });
     const featureUpdates = [change(name, 2), change(name, 1), change('metadata.version', 31)];
-    const { results } = await client.ask(apis.updateFeatures, 1, { featureUpdates });
+    const { results } = await client.send(apis.updateFeatures, 1, { featureUpdates });
     const invalid = errorTable.INVALID_UPDATE_VERSION.code;
     expect(results!.map(({ errorCode }) => errorCode)).to.deep.equal([invalid, invalid, invalid]);
     expect(results![1]!.errorMessage).to.include('is at level 2 and cannot change to 1');
-    expect(await client.ask(apis.updateFeatures, 2, { featureUpdates })).to.include({ errorCode: invalid });
+    expect(await client.send(apis.updateFeatures, 2, { featureUpdates })).to.include({ errorCode: invalid });
     const errorFor = async (update: ReturnType<typeof change>) =>
-      (await client.ask(apis.updateFeatures, 2, { featureUpdates: [update] })).errorCode;
+      (await client.send(apis.updateFeatures, 2, { featureUpdates: [update] })).errorCode;
     expect(await errorFor(change(name, 2))).to.equal(0);
     expect(await errorFor({ ...change(name, 2), upgradeType: 0 })).to.equal(invalid);
   });
@@ -223,8 +223,8 @@ describe('the admin requests of the Kafka protocol', () => {
     const alter = async (name: string, configOperation: number, value: string | null) => {
       const configs = [{ name, configOperation, value }];
       const resources = [{ resourceType: TOPIC, resourceName: 'altered', configs }];
-      const answer = await client.ask(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
-      return answer.responses[0]!.errorCode;
+      const response = await client.send(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
+      return response.responses[0]!.errorCode;
     };
     const [SET, DELETE, APPEND, SUBTRACT] = [0, 1, 2, 3] as const;
     expect(await alter('cleanup.policy', APPEND, 'compact')).to.equal(0);
@@ -240,7 +240,7 @@ describe('the admin requests of the Kafka protocol', () => {
       { resourceType: TOPIC, resourceName: 'altered', configs },
       { resourceType: 16, resourceName: 'metrics', configs },
     ];
-    const replaced = await client.ask(apis.alterConfigs, 2, { resources, validateOnly: false });
+    const replaced = await client.send(apis.alterConfigs, 2, { resources, validateOnly: false });
     expect(replaced.responses.map(({ errorCode }) => errorCode)).to.deep.equal([0, 42]);
     expect(replaced.responses[1]!.errorMessage).to.include('client metrics (KIP-714) are not supported');
     expect(overrides()).to.deep.equal({ 'retention.ms': '9000' });
@@ -254,9 +254,9 @@ describe('the admin requests of the Kafka protocol', () => {
       { name: 'share.order', configOperation: 0, value: 'key' },
     ];
     const resources = ['workers', ''].map((resourceName) => ({ resourceType: GROUP, resourceName, configs }));
-    const altered = await client.ask(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
+    const altered = await client.send(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
     expect(altered.responses.map(({ errorCode }) => errorCode)).to.deep.equal([0, 42]);
-    const { results } = await client.ask(apis.describeConfigs, 4, {
+    const { results } = await client.send(apis.describeConfigs, 4, {
       includeSynonyms: true,
       includeDocumentation: false,
       resources: [{ resourceType: GROUP, resourceName: 'workers', configurationKeys: null }],
@@ -272,52 +272,56 @@ describe('the admin requests of the Kafka protocol', () => {
       { name: 'share.order', value: 'none', source: 5 },
     ]);
     expect(found.get('share.auto.offset.reset')).to.include({ value: 'latest', configSource: 5 });
-    const listed = await client.ask(apis.listConfigResources, 1, { resourceTypes: [GROUP] });
+    const listed = await client.send(apis.listConfigResources, 1, { resourceTypes: [GROUP] });
     expect(listed.configResources).to.deep.equal([{ resourceName: 'workers', resourceType: GROUP }]);
   });
 
   it('describes the cluster, with the permitted operations if the client asks', async () => {
-    const asked = { includeClusterAuthorizedOperations: true, endpointType: 1, includeFencedBrokers: false };
-    const cluster = await client.ask(apis.describeCluster, 2, asked);
+    const requested = {
+      includeClusterAuthorizedOperations: true,
+      endpointType: 1,
+      includeFencedBrokers: false,
+    };
+    const cluster = await client.send(apis.describeCluster, 2, requested);
     expect(cluster).to.include({ errorCode: 0, clusterId: context.clusterId, controllerId: 1 });
     expect(cluster.brokers).to.deep.equal([
       { brokerId: 1, host: '127.0.0.1', port: broker.port, rack: null, isFenced: false },
     ]);
     // CREATE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS and IDEMPOTENT_WRITE.
     expect(cluster.clusterAuthorizedOperations).to.equal(0b1111110100000);
-    const controllers = await client.ask(apis.describeCluster, 1, { ...asked, endpointType: 2 });
+    const controllers = await client.send(apis.describeCluster, 1, { ...requested, endpointType: 2 });
     expect(controllers.errorCode).to.equal(42);
   });
 
   it('adds partitions, with assignments for the new ones', async () => {
     await create(7, newTopic('growing'));
-    const ask = async (name: string, count: number, assignments: { brokerIds: number[] }[] | null = null) =>
+    const send = async (name: string, count: number, assignments: { brokerIds: number[] }[] | null = null) =>
       (
-        await client.ask(apis.createPartitions, 3, {
+        await client.send(apis.createPartitions, 3, {
           topics: [{ name, count, assignments }],
           timeoutMs: 5000,
           validateOnly: false,
         })
       ).results[0]!.errorCode;
-    expect(await ask('growing', 3, [{ brokerIds: [1] }, { brokerIds: [1] }])).to.equal(0);
+    expect(await send('growing', 3, [{ brokerIds: [1] }, { brokerIds: [1] }])).to.equal(0);
     expect(context.metadata.image.topicByName('growing')!.partitions).to.have.length(3);
-    expect(await ask('growing', 2)).to.equal(errorTable.INVALID_PARTITIONS.code);
-    expect(await ask('growing', 4, [{ brokerIds: [9] }])).to.equal(39);
-    expect(await ask('nowhere', 2)).to.equal(3);
+    expect(await send('growing', 2)).to.equal(errorTable.INVALID_PARTITIONS.code);
+    expect(await send('growing', 4, [{ brokerIds: [9] }])).to.equal(39);
+    expect(await send('nowhere', 2)).to.equal(3);
   });
 
   it('deletes records', async () => {
     await create(7, newTopic('shrinking'));
     await broker.produce({ topic: 'shrinking', partition: 0, batches: batchOf(['a', 'b', 'c']) });
-    const ask = async (offset: number) => {
+    const send = async (offset: number) => {
       const partitions = [{ partitionIndex: 0, offset }];
       const topics = [{ name: 'shrinking', partitions }];
-      const answer = await client.ask(apis.deleteRecords, 2, { topics, timeoutMs: 5000 });
-      return answer.topics[0]!.partitions[0]!;
+      const response = await client.send(apis.deleteRecords, 2, { topics, timeoutMs: 5000 });
+      return response.topics[0]!.partitions[0]!;
     };
-    expect(await ask(2)).to.deep.equal({ partitionIndex: 0, lowWatermark: 2, errorCode: 0 });
-    expect(await ask(-1)).to.include({ lowWatermark: 3, errorCode: 0 });
-    expect(await ask(9)).to.include({ lowWatermark: -1, errorCode: 1 });
+    expect(await send(2)).to.deep.equal({ partitionIndex: 0, lowWatermark: 2, errorCode: 0 });
+    expect(await send(-1)).to.include({ lowWatermark: 3, errorCode: 0 });
+    expect(await send(9)).to.include({ lowWatermark: -1, errorCode: 1 });
   });
 
   it('creates, describes and deletes ACLs by Kafka’s numbers', async () => {
@@ -330,7 +334,7 @@ describe('the admin requests of the Kafka protocol', () => {
       operation: 3,
       permissionType: 3,
     };
-    const { results } = await client.ask(apis.createAcls, 3, {
+    const { results } = await client.send(apis.createAcls, 3, {
       // A user resource, which Tidemark does not have, and an operation that is only valid in filters.
       creations: [acl, { ...acl, resourceType: 7 }, { ...acl, operation: 1 }],
     });
@@ -345,7 +349,7 @@ describe('the admin requests of the Kafka protocol', () => {
       operation: 1,
       permissionType: 1,
     };
-    const { resources } = await client.ask(apis.describeAcls, 3, any);
+    const { resources } = await client.send(apis.describeAcls, 3, any);
     expect(resources).to.deep.equal([
       {
         resourceType: 2,
@@ -355,21 +359,21 @@ describe('the admin requests of the Kafka protocol', () => {
       },
     ]);
     const filters = [{ ...any, principalFilter: 'User:bob' }, any];
-    const { filterResults } = await client.ask(apis.deleteAcls, 3, { filters });
+    const { filterResults } = await client.send(apis.deleteAcls, 3, { filters });
     expect(
       filterResults.map(({ errorCode, matchingAcls }) => [errorCode, matchingAcls.length]),
     ).to.deep.equal([
       [0, 0],
       [0, 1],
     ]);
-    expect((await client.ask(apis.describeAcls, 3, any)).resources).to.deep.equal([]);
+    expect((await client.send(apis.describeAcls, 3, any)).resources).to.deep.equal([]);
   });
 
   it('stores SCRAM credentials of salted passwords', async () => {
     const salted = pbkdf2Sync('secret', 'salt of ann, which is long enough', 4096, 32, 'sha256');
     const salt = Buffer.from('salt of ann, which is long enough');
     const upsertion = { name: 'ann', mechanism: 1, iterations: 4096, salt, saltedPassword: salted };
-    const altered = await client.ask(apis.alterUserScramCredentials, 0, {
+    const altered = await client.send(apis.alterUserScramCredentials, 0, {
       upsertions: [upsertion, { ...upsertion, name: 'bob', mechanism: 0 }],
       deletions: [],
     });
@@ -381,7 +385,7 @@ describe('the admin requests of the Kafka protocol', () => {
     const stored = [...context.metadata.image.access.scram.values()].find(({ user }) => user === 'ann')!;
     expect(Buffer.from(stored.storedKey).equals(expected.storedKey)).to.equal(true);
     expect(Buffer.from(stored.serverKey).equals(expected.serverKey)).to.equal(true);
-    const described = await client.ask(apis.describeUserScramCredentials, 0, {
+    const described = await client.send(apis.describeUserScramCredentials, 0, {
       users: [{ name: 'ann' }, { name: 'eve' }],
     });
     expect(described.results.map(({ user, errorCode }) => [user, errorCode])).to.deep.equal([
@@ -400,7 +404,7 @@ describe('the admin requests of the Kafka protocol', () => {
       // An invalid entity does not affect the others.
       const invalid = { entity: [{ entityType: 'user', entityName: '' }], ops: [] };
       const entries = [invalid, { entity: components, ops: [{ key, value, remove: false }] }];
-      const altered = await client.ask(apis.alterClientQuotas, 1, { entries, validateOnly: false });
+      const altered = await client.send(apis.alterClientQuotas, 1, { entries, validateOnly: false });
       expect(altered.entries[0]!.errorMessage).to.equal('the name of the user is empty');
       expect(altered.entries[1]!.entity).to.deep.equal(components);
       return altered.entries[1]!.errorMessage;
@@ -417,8 +421,8 @@ describe('the admin requests of the Kafka protocol', () => {
     expect(await alter([{ ...ip, entityName: 'nowhere' }], CONNECTIONS)).to.include('not a valid IP');
     expect(await alter([{ ...ip, entityType: 'rack' }], CONNECTIONS)).to.include('not to "rack"');
     const describeQuotas = async (components: object[], strict: boolean) => {
-      const asked = { components: components as never, strict };
-      return (await client.ask(apis.describeClientQuotas, 1, asked)).entries;
+      const requested = { components: components as never, strict };
+      return (await client.send(apis.describeClientQuotas, 1, requested)).entries;
     };
     const ann = { entityType: 'user', matchType: 0, match: 'ann' };
     const found = [{ entity, values: [{ key: 'producer_byte_rate', value: 2048 }] }];
@@ -431,10 +435,10 @@ describe('the admin requests of the Kafka protocol', () => {
     expect(await describeQuotas([anyIp], true)).to.deep.equal([
       { entity: [ip], values: [{ key: CONNECTIONS, value: 2048 }] },
     ]);
-    const refused = [[anyIp, ann], [ann, ann], [{ ...ann, entityType: 'rack' }]];
+    const rejected = [[anyIp, ann], [ann, ann], [{ ...ann, entityType: 'rack' }]];
     const codes = [];
-    for (const components of refused) {
-      codes.push((await client.ask(apis.describeClientQuotas, 1, { components, strict: true })).errorCode);
+    for (const components of rejected) {
+      codes.push((await client.send(apis.describeClientQuotas, 1, { components, strict: true })).errorCode);
     }
     expect(codes).to.deep.equal([42, 42, errorTable.UNSUPPORTED_VERSION.code]);
   });
@@ -443,17 +447,17 @@ describe('the admin requests of the Kafka protocol', () => {
     await create(7, newTopic('moving'));
     const reassign = async (replicas: number[] | null) => {
       const topics = [{ name: 'moving', partitions: [{ partitionIndex: 0, replicas }] }];
-      const answer = await client.ask(apis.alterPartitionReassignments, 1, { timeoutMs: 5000, topics });
-      return answer.errorCode || answer.responses[0]!.partitions[0]!.errorCode;
+      const response = await client.send(apis.alterPartitionReassignments, 1, { timeoutMs: 5000, topics });
+      return response.errorCode || response.responses[0]!.partitions[0]!.errorCode;
     };
     expect(await reassign([1])).to.equal(0);
     expect(await reassign([9])).to.equal(39);
     expect(await reassign([])).to.equal(39);
     expect(await reassign(null)).to.equal(errorTable.NO_REASSIGNMENT_IN_PROGRESS.code);
-    const ongoing = await client.ask(apis.listPartitionReassignments, 0, { timeoutMs: 5000, topics: null });
+    const ongoing = await client.send(apis.listPartitionReassignments, 0, { timeoutMs: 5000, topics: null });
     expect(ongoing).to.deep.include({ errorCode: 0, topics: [] });
     const elect = (version: number) =>
-      client.ask(apis.electLeaders, version, {
+      client.send(apis.electLeaders, version, {
         electionType: 0,
         timeoutMs: 5000,
         topicPartitions: [{ topic: 'moving', partitions: [0, 7] }],
@@ -470,7 +474,7 @@ describe('the admin requests of the Kafka protocol', () => {
     await create(7, newTopic('stored'));
     await broker.produce({ topic: 'stored', partition: 0, batches: batchOf(['a']) });
     const topics = [{ topic: 'stored', partitions: [0, 5] }];
-    const { errorCode, results } = await client.ask(apis.describeLogDirs, 4, { topics });
+    const { errorCode, results } = await client.send(apis.describeLogDirs, 4, { topics });
     expect([errorCode, results.length]).to.deep.equal([0, 1]);
     expect(results[0]).to.include({ errorCode: 0, logDir: broker.folder });
     expect(results[0]!.totalBytes).to.be.above(0);
@@ -488,7 +492,7 @@ describe('the admin requests of the Kafka protocol', () => {
       path,
       topics: [{ name: 'stored', partitions: [at] }],
     }));
-    const { results } = await client.ask(apis.alterReplicaLogDirs, 2, { dirs });
+    const { results } = await client.send(apis.alterReplicaLogDirs, 2, { dirs });
     expect(results).to.deep.equal([
       {
         topicName: 'stored',
@@ -510,7 +514,7 @@ describe('the admin requests of the Kafka protocol', () => {
     });
     expect((await broker.produce({ topic: 'produced', partition: 0, batches })).error).to.equal(null);
     const topics = [{ name: 'produced', partitionIndexes: [0, 3] }];
-    const [known, unknown] = (await client.ask(apis.describeProducers, 0, { topics })).topics[0]!.partitions;
+    const [known, unknown] = (await client.send(apis.describeProducers, 0, { topics })).topics[0]!.partitions;
     expect(known!.activeProducers).to.deep.equal([
       {
         producerId: 7,
@@ -526,7 +530,7 @@ describe('the admin requests of the Kafka protocol', () => {
 
   it('describes the quorum', async () => {
     const partitions = [{ partitionIndex: 0 }];
-    const quorum = await client.ask(apis.describeQuorum, 2, {
+    const quorum = await client.send(apis.describeQuorum, 2, {
       topics: [
         { topicName: '__cluster_metadata', partitions },
         { topicName: 'other', partitions },
@@ -547,7 +551,7 @@ describe('the admin requests of the Kafka protocol', () => {
     const seen: string[] = [];
     let cursor: { topicName: string; partitionIndex: number } | null = null;
     do {
-      const page: ResponseOf<typeof apis.describeTopicPartitions> = await client.ask(
+      const page: ResponseOf<typeof apis.describeTopicPartitions> = await client.send(
         apis.describeTopicPartitions,
         0,
         { topics, responsePartitionLimit: 2, cursor },
@@ -565,16 +569,16 @@ describe('the admin requests of the Kafka protocol', () => {
       'paged-none 3: ',
     ]);
     const wrong = { topics, responsePartitionLimit: 2, cursor: { topicName: 'other', partitionIndex: 0 } };
-    const refused = await client.ask(apis.describeTopicPartitions, 0, wrong);
-    expect(refused.topics[0]!.errorCode).to.equal(42);
+    const rejected = await client.send(apis.describeTopicPartitions, 0, wrong);
+    expect(rejected.topics[0]!.errorCode).to.equal(42);
   });
 
   it('does not unregister a live broker, and lists resources with configs', async () => {
-    const unregistered = await client.ask(apis.unregisterBroker, 0, { brokerId: 1 });
+    const unregistered = await client.send(apis.unregisterBroker, 0, { brokerId: 1 });
     expect(unregistered.errorCode).to.equal(42);
-    const brokers = await client.ask(apis.listConfigResources, 1, { resourceTypes: [BROKER] });
+    const brokers = await client.send(apis.listConfigResources, 1, { resourceTypes: [BROKER] });
     expect(brokers.configResources).to.deep.equal([{ resourceName: '1', resourceType: BROKER }]);
-    const topics = await client.ask(apis.listConfigResources, 1, { resourceTypes: [] });
+    const topics = await client.send(apis.listConfigResources, 1, { resourceTypes: [] });
     expect(topics.configResources.some(({ resourceType }) => resourceType === TOPIC)).to.equal(true);
   });
 
@@ -582,13 +586,13 @@ describe('the admin requests of the Kafka protocol', () => {
     const stranger = { ...context, authorizer: { ...context.authorizer, allows: () => false } };
     const denied = await KafkaClient.connect(stranger);
     const topics = [newTopic('denied')];
-    const created = await denied.ask(apis.createTopics, 7, { topics, timeoutMs: 0, validateOnly: false });
+    const created = await denied.send(apis.createTopics, 7, { topics, timeoutMs: 0, validateOnly: false });
     expect(created.topics[0]!.errorCode).to.equal(errorTable.TOPIC_AUTHORIZATION_FAILED.code);
     const { code } = errorTable.CLUSTER_AUTHORIZATION_FAILED;
-    expect(await denied.ask(apis.unregisterBroker, 0, { brokerId: 1 })).to.include({ errorCode: code });
-    expect(await denied.ask(apis.updateFeatures, 2, { featureUpdates: [] })).to.include({ errorCode: code });
+    expect(await denied.send(apis.unregisterBroker, 0, { brokerId: 1 })).to.include({ errorCode: code });
+    expect(await denied.send(apis.updateFeatures, 2, { featureUpdates: [] })).to.include({ errorCode: code });
     const dirs = [{ path: broker.folder, topics: [{ name: 'stored', partitions: [0] }] }];
-    const { results } = await denied.ask(apis.alterReplicaLogDirs, 2, { dirs });
+    const { results } = await denied.send(apis.alterReplicaLogDirs, 2, { dirs });
     expect(results[0]!.partitions).to.deep.equal([{ partitionIndex: 0, errorCode: code }]);
     denied.close();
   });

@@ -8,9 +8,9 @@ import { ReceiveMemory } from '@tidemark/net';
 import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
+import { LargeRequestScheduler } from '../src/server/large-request-scheduler.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
 import { SocketStream } from '../src/server/socket-stream.ts';
-import { Turns } from '../src/server/turns.ts';
 import { framed } from './raw-client.ts';
 
 describe('a Kafka connection', () => {
@@ -29,7 +29,7 @@ describe('a Kafka connection', () => {
         metadata: { image: { partitionCount: 0 } },
       } as unknown as BrokerContext,
       maxRequestBytes: 1_000_000,
-      turns: new Turns(),
+      scheduler: new LargeRequestScheduler(),
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       onDenied: () => undefined,

@@ -28,7 +28,7 @@ describe('Kafka’s conventions on a single broker', () => {
   });
 
   const metadata = (names: readonly string[], rest: object = {}) =>
-    client.ask(apis.metadata, 10, {
+    client.send(apis.metadata, 10, {
       topics: names.map((name) => ({ name })),
       allowAutoTopicCreation: true,
       ...rest,
@@ -36,7 +36,7 @@ describe('Kafka’s conventions on a single broker', () => {
 
   async function configsOf(resourceType: number, resourceName: string) {
     const resources = [{ resourceType, resourceName, configurationKeys: [] }];
-    const { results } = await client.ask(apis.describeConfigs, 4, { resources });
+    const { results } = await client.send(apis.describeConfigs, 4, { resources });
     return Object.fromEntries(results[0]!.configs.map(({ name, value }) => [name, value]));
   }
 
@@ -52,13 +52,13 @@ describe('Kafka’s conventions on a single broker', () => {
   it('returns authorized operations with metadata if they are requested', async () => {
     const without = await metadata(['orders']);
     const flags = { includeClusterAuthorizedOperations: true, includeTopicAuthorizedOperations: true };
-    const asked = await metadata(['orders'], flags);
-    const operations = (of: typeof asked) => [
+    const requested = await metadata(['orders'], flags);
+    const operations = (of: typeof requested) => [
       of.clusterAuthorizedOperations,
       of.topics[0]!.topicAuthorizedOperations,
     ];
     expect(operations(without)).deep.equal([-(2 ** 31), -(2 ** 31)]);
-    expect(operations(asked)).deep.equal([8096, 3576]);
+    expect(operations(requested)).deep.equal([8096, 3576]);
   });
 
   it('reports the defaults in effect, for an empty list of keys too', async () => {
@@ -85,18 +85,21 @@ describe('Kafka’s conventions on a single broker', () => {
     };
     const configs = Object.entries(given).map(([name, value]) => ({ name, value }));
     const topics = [{ name: 'payments', numPartitions: 1, replicationFactor: -1, assignments: [], configs }];
-    await client.ask(apis.createTopics, 7, { topics, timeoutMs: 5000, validateOnly: false });
+    await client.send(apis.createTopics, 7, { topics, timeoutMs: 5000, validateOnly: false });
     expect(await configsOf(TOPIC, 'payments')).include(given);
   });
 
   it('keeps topics if their deletion is disabled', async () => {
     await metadata(['orders']);
-    const { responses } = await client.ask(apis.deleteTopics, 5, { topicNames: ['orders'], timeoutMs: 5000 });
+    const { responses } = await client.send(apis.deleteTopics, 5, {
+      topicNames: ['orders'],
+      timeoutMs: 5000,
+    });
     expect(responses[0]!.errorCode).equal(errorTable.TOPIC_DELETION_DISABLED.code);
   });
 
   it('says that ACLs are not enforced', async () => {
     const any = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
-    expect((await client.ask(apis.describeAcls, 3, any)).errorCode).equal(errorTable.SECURITY_DISABLED.code);
+    expect((await client.send(apis.describeAcls, 3, any)).errorCode).equal(errorTable.SECURITY_DISABLED.code);
   });
 });

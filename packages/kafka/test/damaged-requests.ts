@@ -1,12 +1,12 @@
-// Changes valid requests at random and decodes them as a connection does. Damage must lead to a `WireError` or to another valid request,
+// Changes valid requests at random and decodes them as a connection does. Damage must lead to a `ProtocolError` or to another valid request,
 // whatever it is, and in a time that fits the length.
 
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { WireError, WireReader, skipTagged, type MessageSchema, WireWriter } from '@tidemark/codec';
+import { ProtocolError, WireReader, skipTaggedFields, type MessageSchema, WireWriter } from '@tidemark/codec';
 import type { SeededPrng } from '../../raft/test/seeded-prng.ts';
 import * as messages from '../src/generated/apis.ts';
-import { Frames } from '../src/server/frames.ts';
+import { FrameDecoder } from '../src/server/frame-decoder.ts';
 import { requestHeader, requestHeaderVersion } from '../src/wire/header.ts';
 import { framed } from './raw-client.ts';
 
@@ -45,7 +45,7 @@ export class DamagedRequests {
     let message = this.#prng.pick(this.#valid);
     for (let left = 1 + this.#prng.below(4); left > 0; left--) message = this.#changed(message);
     const sent = framed(message);
-    const frames = new Frames(MAX_BYTES);
+    const frames = new FrameDecoder(MAX_BYTES);
     const startedMs = performance.now();
     try {
       for (let at = 0; at < sent.length;) {
@@ -57,7 +57,7 @@ export class DamagedRequests {
       }
       this.decoded++;
     } catch (thrown) {
-      if (!(thrown instanceof WireError)) {
+      if (!(thrown instanceof ProtocolError)) {
         throw new Error(`the message was ${message.toString('hex')}`, { cause: thrown });
       }
       this.rejected++;
@@ -99,9 +99,9 @@ function decode(message: Buffer): void {
   const { apiKey, apiVersion } = requestHeader.read(reader, 1);
   const api = apis.get(apiKey);
   if (api === undefined || apiVersion < api.versions[0] || apiVersion > api.versions[1]) {
-    throw new WireError('not offered');
+    throw new ProtocolError('not offered');
   }
-  if (requestHeaderVersion(api, apiVersion) === 2) skipTagged(reader);
+  if (requestHeaderVersion(api, apiVersion) === 2) skipTaggedFields(reader);
   const schema = api.request as MessageSchema<unknown, unknown>;
   const value = schema.read(reader, apiVersion);
   const writer = new WireWriter();

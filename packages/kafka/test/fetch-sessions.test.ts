@@ -1,7 +1,7 @@
 // Fetch sessions (KIP-227): which partitions are read and returned, and which sessions are evicted when there is no room.
 
 import { expect } from 'chai';
-import type { FetchAnswer, FetchPartitionOutput } from '@tidemark/messages';
+import type { FetchPartitionResponse, FetchPartitionOutput } from '@tidemark/messages';
 import { FetchSessionCache, type SessionResponse } from '../src/server/fetch-session-cache.ts';
 
 const MINUTE = 60_000;
@@ -17,7 +17,7 @@ describe('the cache of fetch sessions', () => {
   });
   const partitionsUpTo = (count: number): FetchPartitionOutput[] =>
     Array.from({ length: count }, (_, partition) => wanted(partition));
-  const answerOf = ({ topic, topicId, partition }: FetchPartitionOutput): FetchAnswer => ({
+  const responseOf = ({ topic, topicId, partition }: FetchPartitionOutput): FetchPartitionResponse => ({
     topic,
     topicId,
     partition,
@@ -35,42 +35,49 @@ describe('the cache of fetch sessions', () => {
     cache: FetchSessionCache,
     [sessionId, sessionEpoch]: readonly [number, number],
     partitions: readonly FetchPartitionOutput[] = [],
-    { nowMs = 0, forget = [] as readonly number[], change = (answer: FetchAnswer) => answer } = {},
+    {
+      nowMs = 0,
+      forget = [] as readonly number[],
+      change = (response: FetchPartitionResponse) => response,
+    } = {},
   ): string | (SessionResponse & { readonly read: readonly number[] }) => {
     const forgotten = forget.map((partition) => wanted(partition));
     const request = { sessionId, sessionEpoch, usesTopicIds: true, partitions, forgotten };
     const fetching = cache.begin(request, nowMs);
     if (typeof fetching === 'string') return fetching;
-    const results = fetching.partitions.map((each) => change(answerOf(each)));
+    const results = fetching.partitions.map((each) => change(responseOf(each)));
     const read = fetching.partitions.map(({ partition, fetchOffset }) => partition * 1000 + fetchOffset);
     return { ...fetching.finish(results, nowMs), read };
   };
   const idOf = (polled: ReturnType<typeof poll>): number =>
     typeof polled === 'string' ? -1 : polled.sessionId;
-  const newsIn = (polled: ReturnType<typeof poll>): readonly number[] | string =>
+  const updatesIn = (polled: ReturnType<typeof poll>): readonly number[] | string =>
     typeof polled === 'string' ? polled : polled.results.map(({ partition }) => partition);
 
   it('returns only partitions with records, errors or other offsets', () => {
     const cache = new FetchSessionCache(1);
     const first = poll(cache, [0, 0], partitionsUpTo(4));
     const id = idOf(first);
-    expect(newsIn(first)).to.deep.equal([0, 1, 2, 3]);
-    expect(newsIn(poll(cache, [id, 1]))).to.deep.equal([]);
-    const change = (answer: FetchAnswer): FetchAnswer => {
-      if (answer.partition === 0) return { ...answer, sizeBytes: 1 };
-      if (answer.partition === 1) return { ...answer, highWatermark: 6 };
-      return answer.partition === 2 ? { ...answer, error: { name: 'X', code: 1 } as never } : answer;
+    expect(updatesIn(first)).to.deep.equal([0, 1, 2, 3]);
+    expect(updatesIn(poll(cache, [id, 1]))).to.deep.equal([]);
+    const change = (response: FetchPartitionResponse): FetchPartitionResponse => {
+      if (response.partition === 0) return { ...response, sizeBytes: 1 };
+      if (response.partition === 1) return { ...response, highWatermark: 6 };
+      return response.partition === 2 ? { ...response, error: { name: 'X', code: 1 } as never } : response;
     };
-    expect(newsIn(poll(cache, [id, 2], [], { change }))).to.deep.equal([0, 1, 2]);
+    expect(updatesIn(poll(cache, [id, 2], [], { change }))).to.deep.equal([0, 1, 2]);
     // Partition 1 is back at the old offset, and 2 has recovered.
-    expect(newsIn(poll(cache, [id, 3]))).to.deep.equal([1, 2]);
-    expect(newsIn(poll(cache, [id, 4]))).to.deep.equal([]);
+    expect(updatesIn(poll(cache, [id, 3]))).to.deep.equal([1, 2]);
+    expect(updatesIn(poll(cache, [id, 4]))).to.deep.equal([]);
   });
 
   it('reads the partitions that have returned records last the next time', () => {
     const cache = new FetchSessionCache(1);
     const recordsOf = (served: number) => ({
-      change: (answer: FetchAnswer) => ({ ...answer, sizeBytes: answer.partition === served ? 1 : 0 }),
+      change: (response: FetchPartitionResponse) => ({
+        ...response,
+        sizeBytes: response.partition === served ? 1 : 0,
+      }),
     });
     const id = idOf(poll(cache, [0, 0], partitionsUpTo(3), recordsOf(0)));
     expect(poll(cache, [id, 1], [wanted(0, 1)], recordsOf(1))).to.deep.include({ read: [1000, 2000, 1] });
@@ -82,7 +89,7 @@ describe('the cache of fetch sessions', () => {
     const id = idOf(poll(cache, [0, 0], partitionsUpTo(2)));
     const changed = poll(cache, [id, 1], [wanted(1, 7), wanted(2)], { forget: [0] });
     expect(changed).to.deep.include({ sessionId: id, read: [1007, 2000] });
-    expect(newsIn(changed)).to.deep.equal([2]);
+    expect(updatesIn(changed)).to.deep.equal([2]);
     expect(poll(cache, [id, 2], [], { forget: [1, 2] })).to.deep.include({ sessionId: 0, read: [] });
     expect(poll(cache, [id, 3])).to.equal('FETCH_SESSION_ID_NOT_FOUND');
     expect(cache).to.include({ sessionCount: 0, partitionCount: 0 });
@@ -112,7 +119,7 @@ describe('the cache of fetch sessions', () => {
     expect(poll(cache, [id, 1])).to.equal('INVALID_FETCH_SESSION_EPOCH');
     expect(idOf(poll(cache, [id, 2]))).to.equal(id);
     if (typeof waiting === 'string') throw new Error(waiting);
-    expect(waiting.finish([answerOf(wanted(0))], 0).error).to.equal('INVALID_FETCH_SESSION_EPOCH');
+    expect(waiting.finish([responseOf(wanted(0))], 0).error).to.equal('INVALID_FETCH_SESSION_EPOCH');
   });
 
   it('closes the session that a full request names, and creates none for the last epoch', () => {
@@ -150,7 +157,7 @@ describe('the cache of fetch sessions', () => {
     // The request is answered, but the session ends.
     const grown = poll(cache, [id, 1], partitionsUpTo(6));
     expect(grown).to.include({ sessionId: 0 });
-    expect(newsIn(grown)).to.have.length(6);
+    expect(updatesIn(grown)).to.have.length(6);
     expect(cache.partitionCount).to.equal(0);
     expect(idOf(poll(new FetchSessionCache(0), [0, 0], partitionsUpTo(1)))).to.equal(0);
   });

@@ -6,7 +6,7 @@ import { WireReader, WireWriter } from '@tidemark/codec';
 import { errorTable, TidemarkError, type ErrorName } from '@tidemark/core';
 import {
   errorDetail,
-  thrownDetail,
+  errorDetailFromThrown,
   type FetchOffsetsRequestOutput,
   type FetchOffsetsResponse,
 } from '@tidemark/messages';
@@ -32,7 +32,7 @@ const requests = readFileSync(new URL('../testdata/messages.txt', import.meta.ur
   .sort((one, other) => other.hex.length - one.hex.length);
 
 /** What a client reads if every request of `api` returns this response. */
-async function answered(key: number, version: number, run: () => Promise<object>): Promise<unknown> {
+async function onResponse(key: number, version: number, run: () => Promise<object>): Promise<unknown> {
   const handler = handlers.get(key)!;
   const { hex } = requests.find((each) => each.key === key && each.version === version)!;
   const read = handler.api.request.read(new WireReader(Buffer.from(hex, 'hex')), version);
@@ -47,7 +47,9 @@ async function answered(key: number, version: number, run: () => Promise<object>
   const call = { version, run, caller, context, software: { name: '' } } as unknown as KafkaCall;
   const response = await Promise.resolve()
     .then(() => handler.handle(call, request))
-    .catch((thrown: unknown) => handler.refuse(request, thrownDetail(thrown as TidemarkError), version));
+    .catch((thrown: unknown) =>
+      handler.errorResponse(request, errorDetailFromThrown(thrown as TidemarkError), version),
+    );
   const writer = new WireWriter();
   handler.api.response.write(writer, version, response);
   return handler.api.response.read(new WireReader(Buffer.concat(writer.finish())), version);
@@ -71,20 +73,20 @@ describe('errors of consumer group requests', () => {
     const busy = errorTable.THROTTLING_QUOTA_EXCEEDED;
     const fail = () => Promise.reject(new TidemarkError('THROTTLING_QUOTA_EXCEEDED'));
     for (const { key, version } of requests) {
-      const codes = codesIn(await answered(key, version, fail));
+      const codes = codesIn(await onResponse(key, version, fail));
       expect([...codes], `API ${key}, version ${version}`).to.include(busy.code);
     }
   });
 
   it('are those that members know while a new coordinator loads the group', async () => {
     const loading = failed('COORDINATOR_LOAD_IN_PROGRESS');
-    for (const version of [0, 4]) expect(await answered(12, version, loading)).to.include({ errorCode: 0 });
+    for (const version of [0, 4]) expect(await onResponse(12, version, loading)).to.include({ errorCode: 0 });
     for (const version of [0, 4]) {
       const { code } = errorTable.REBALANCE_IN_PROGRESS;
-      expect(await answered(14, version, loading)).to.include({ errorCode: code });
+      expect(await onResponse(14, version, loading)).to.include({ errorCode: code });
     }
     for (const version of [1, 7, 10]) {
-      const codes = codesIn(await answered(9, version, failed('COORDINATOR_NOT_AVAILABLE')));
+      const codes = codesIn(await onResponse(9, version, failed('COORDINATOR_NOT_AVAILABLE')));
       expect([...codes]).to.include(errorTable.NOT_COORDINATOR.code);
       expect([...codes]).not.to.include(errorTable.COORDINATOR_NOT_AVAILABLE.code);
     }
@@ -94,7 +96,7 @@ describe('errors of consumer group requests', () => {
     const run: KafkaCall['run'] = (_definition, request) => {
       const { partitions } = request as FetchOffsetsRequestOutput;
       const isDenied = partitions.some(({ topic }) => topic === 'secret');
-      const offsets = partitions.map((place) => ({ ...place, offset: 5 }));
+      const offsets = partitions.map((topicPartition) => ({ ...topicPartition, offset: 5 }));
       const response: FetchOffsetsResponse = isDenied
         ? { error: errorDetail('TOPIC_AUTHORIZATION_FAILED', '') }
         : { offsets };
@@ -103,10 +105,10 @@ describe('errors of consumer group requests', () => {
     const topics = ['open', 'secret'].map((name) => ({ name, partitionIndexes: [0] }));
     const request = { groupId: 'g', topics };
     const response = await handlers.get(9)!.handle({ run, version: 7 } as KafkaCall, request);
-    const { topics: answers, errorCode } = response as ResponseOf<typeof offsetFetch>;
+    const { topics: responses, errorCode } = response as ResponseOf<typeof offsetFetch>;
     expect(errorCode).to.equal(0);
     expect(
-      answers!.map(({ partitions: [first] }) => [first!.committedOffset, first!.errorCode]),
+      responses!.map(({ partitions: [first] }) => [first!.committedOffset, first!.errorCode]),
     ).to.deep.equal([
       [5, 0],
       [-1, errorTable.TOPIC_AUTHORIZATION_FAILED.code],

@@ -10,7 +10,7 @@ import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import * as messages from '../src/generated/apis.ts';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';
 import { KafkaClient, startWithContext } from './kafka-client.ts';
-import { askAt, isLoading, KafkaMember } from './kafka-member.ts';
+import { sendAt, isLoading, KafkaMember } from './kafka-member.ts';
 
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0', 'offsets.topic.num.partitions': '3' };
 const LEVELS = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
@@ -27,8 +27,10 @@ function assigned(joined: ResponseOf<typeof messages.joinGroup>['members']): Rec
     })),
   );
   if (!members.ok) throw new Error(members.message);
-  const places = rangeAssignor.assign(new Map([['orders', 4]]), members.members);
-  return Object.fromEntries([...places].map(([id, each]) => [id, each.map(({ partition }) => partition)]));
+  const partitions = rangeAssignor.assign(new Map([['orders', 4]]), members.members);
+  return Object.fromEntries(
+    [...partitions].map(([id, each]) => [id, each.map(({ partition }) => partition)]),
+  );
 }
 
 describe('consumer groups over the Kafka protocol', () => {
@@ -59,7 +61,7 @@ describe('consumer groups over the Kafka protocol', () => {
     it(`takes two members through a generation with version ${level}`, async () => {
       const groupId = `pair-${level}`;
       const [one, two] = [await member(level, groupId), await member(level, groupId)];
-      const found = await one.ask(messages.findCoordinator, {
+      const found = await one.send(messages.findCoordinator, {
         key: groupId,
         keyType: 0,
         coordinatorKeys: [groupId],
@@ -79,7 +81,7 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(await one.sync({ [one.memberId]: [0, 1, 2, 3] })).to.deep.equal([0, 1, 2, 3]);
 
       const joining = two.join();
-      await one.isAsked();
+      await one.isRequested();
       const [leader, other] = await Promise.all([one.join(), joining]);
       expect([leader.generationId, other.generationId]).to.deep.equal([2, 2]);
       expect(leader.members.map(({ memberId }) => memberId)).to.have.members([one.memberId, two.memberId]);
@@ -92,7 +94,7 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(await two.heartbeat()).to.equal('ok');
 
       expect(await two.leave()).to.deep.equal(level < 3 ? [0] : [0, 0]);
-      await one.isAsked();
+      await one.isRequested();
       expect(await two.heartbeat()).to.equal('UNKNOWN_MEMBER_ID');
       const late = await two.leave();
       expect(late).to.deep.equal(level < 3 ? [UNKNOWN_MEMBER_ID.code] : [0, UNKNOWN_MEMBER_ID.code]);
@@ -105,7 +107,7 @@ describe('consumer groups over the Kafka protocol', () => {
       await one.join();
       await one.sync({ [one.memberId]: [0, 1, 2, 3] });
       const commit = async (generationId: number, ...partitions: number[]): Promise<readonly number[]> => {
-        const { topics } = await one.ask(messages.offsetCommit, {
+        const { topics } = await one.send(messages.offsetCommit, {
           groupId,
           memberId: one.memberId,
           generationIdOrMemberEpoch: generationId,
@@ -133,7 +135,7 @@ describe('consumer groups over the Kafka protocol', () => {
 
       const fetch = async (partitionIndexes: readonly number[] | null) => {
         const topics = partitionIndexes && [{ name: 'orders', topicId, partitionIndexes }];
-        const fetched = await one.ask(messages.offsetFetch, {
+        const fetched = await one.send(messages.offsetFetch, {
           groupId,
           topics,
           requireStable: true,
@@ -156,7 +158,7 @@ describe('consumer groups over the Kafka protocol', () => {
 
       await one.leave();
       const topics = ['orders', 'nowhere'].map((name) => ({ name, partitions: [{ partitionIndex: 0 }] }));
-      const deleted = await one.ask(messages.offsetDelete, { groupId, topics });
+      const deleted = await one.send(messages.offsetDelete, { groupId, topics });
       expect(deleted.errorCode).to.equal(0);
       expect(deleted.topics).to.deep.equal([
         { name: 'orders', partitions: [{ partitionIndex: 0, errorCode: 0 }] },
@@ -174,7 +176,7 @@ describe('consumer groups over the Kafka protocol', () => {
       await one.join();
       await one.sync({ [one.memberId]: [0] });
       const list = async (statesFilter: readonly string[], typesFilter: readonly string[]) => {
-        const { errorCode, groups } = await one.ask(messages.listGroups, {
+        const { errorCode, groups } = await one.send(messages.listGroups, {
           statesFilter,
           typesFilter,
         });
@@ -192,7 +194,7 @@ describe('consumer groups over the Kafka protocol', () => {
       if (level >= 5) expect(await list(['stable'], ['Classic'])).to.include({ groupId });
 
       const groups = [groupId, 'none'];
-      const described = await one.ask(messages.describeGroups, { groups });
+      const described = await one.send(messages.describeGroups, { groups });
       expect(described.groups[0]).to.include({ groupState: 'Stable', protocolData: 'range', errorCode: 0 });
       expect(described.groups[0]!.members).to.have.length(1);
       expect(described.groups[0]!.members[0]).to.include({
@@ -205,7 +207,7 @@ describe('consumer groups over the Kafka protocol', () => {
       });
 
       const deletion = async () => {
-        const { results } = await one.ask(messages.deleteGroups, { groupsNames: groups });
+        const { results } = await one.send(messages.deleteGroups, { groupsNames: groups });
         return results.map(({ errorCode }) => errorCode);
       };
       expect(await deletion()).to.deep.equal([errorTable.NON_EMPTY_GROUP.code, GROUP_ID_NOT_FOUND.code]);
@@ -235,7 +237,7 @@ describe('consumer groups over the Kafka protocol', () => {
     const one = await member(5, 'reset');
     for (const offset of [-2, -1]) {
       for (;;) {
-        const { topics } = await one.ask(messages.offsetCommit, {
+        const { topics } = await one.send(messages.offsetCommit, {
           groupId: 'reset',
           memberId: '',
           generationIdOrMemberEpoch: -1,
@@ -259,7 +261,7 @@ describe('consumer groups over the Kafka protocol', () => {
         expect(code).to.equal(0);
         break;
       }
-      const fetched = await one.ask(messages.offsetFetch, { groupId: 'reset', topics: null });
+      const fetched = await one.send(messages.offsetFetch, { groupId: 'reset', topics: null });
       expect(fetched.topics![0]!.partitions[0]!.committedOffset).to.equal(offset);
     }
   });
@@ -271,7 +273,7 @@ describe('consumer groups over the Kafka protocol', () => {
     ];
     const keptFor = async (retentionTimeMs: number): Promise<number | undefined> => {
       for (;;) {
-        const { topics } = await one.ask(messages.offsetCommit, {
+        const { topics } = await one.send(messages.offsetCommit, {
           groupId: 'monthly',
           memberId: '',
           generationIdOrMemberEpoch: -1,
@@ -295,7 +297,7 @@ describe('consumer groups over the Kafka protocol', () => {
     await broker.createTopic('again', 2);
     const { memberId, generationId } = one;
     const offset = { committedOffset: 7, committedLeaderEpoch: -1, committedMetadata: null };
-    const { topics } = await one.ask(messages.offsetCommit, {
+    const { topics } = await one.send(messages.offsetCommit, {
       groupId: 'again',
       memberId,
       generationIdOrMemberEpoch: generationId,
@@ -304,7 +306,7 @@ describe('consumer groups over the Kafka protocol', () => {
     expect(topics[0]!.partitions[0]!.errorCode).to.equal(0);
     await broker.call(adminService.DeleteTopics, { topics: [{ name: 'again' }] });
     await broker.createTopic('again', 2);
-    const fetched = await one.ask(messages.offsetFetch, {
+    const fetched = await one.send(messages.offsetFetch, {
       groupId: 'again',
       topics: ['again', 'orders'].map((name) => ({ name, topicId: '', partitionIndexes: [0, 1] })),
     });
@@ -320,28 +322,28 @@ describe('consumer groups over the Kafka protocol', () => {
   it('does not find coordinators of share groups, and says why', async () => {
     const client = await connect();
     for (const level of [1, 6]) {
-      const found = await client.ask(messages.findCoordinator, level, {
+      const found = await client.send(messages.findCoordinator, level, {
         key: 'mover',
         keyType: 2,
         coordinatorKeys: ['mover'],
       });
-      const answer = level < 4 ? found : found.coordinators![0]!;
-      expect(answer).to.include({ errorCode: INVALID_REQUEST.code, nodeId: -1 });
-      expect(answer.errorMessage).to.match(/^coordinators of type 2 are not supported/);
+      const response = level < 4 ? found : found.coordinators![0]!;
+      expect(response).to.include({ errorCode: INVALID_REQUEST.code, nodeId: -1 });
+      expect(response.errorMessage).to.match(/^coordinators of type 2 are not supported/);
     }
   });
 
   describe('with the new protocol', () => {
     // Creates the topic of the coordinators.
     before(async () => {
-      await (await connect()).ask(messages.findCoordinator, 6, { keyType: 0, coordinatorKeys: ['new'] });
+      await (await connect()).send(messages.findCoordinator, 6, { keyType: 0, coordinatorKeys: ['new'] });
     });
 
     type Beat = Partial<RequestOf<typeof messages.consumerGroupHeartbeat>>;
     const beat = async (client: KafkaClient, groupId: string, memberEpoch: number, fields: Beat = {}) => {
       const joining = { subscribedTopicNames: ['orders'], rebalanceTimeoutMs: 60_000, topicPartitions: [] };
       for (;;) {
-        const answer = await client.ask(messages.consumerGroupHeartbeat, 1, {
+        const response = await client.send(messages.consumerGroupHeartbeat, 1, {
           groupId,
           memberEpoch,
           instanceId: null,
@@ -353,7 +355,7 @@ describe('consumer groups over the Kafka protocol', () => {
           ...(memberEpoch === 0 ? joining : {}),
           ...fields,
         });
-        if (!isLoading(answer.errorCode)) return answer;
+        if (!isLoading(response.errorCode)) return response;
       }
     };
     const owning = (...partitions: number[]): Beat => ({ topicPartitions: [{ topicId, partitions }] });
@@ -369,8 +371,8 @@ describe('consumer groups over the Kafka protocol', () => {
       const waiting = beat(one, 'new', 2, { ...a, ...owning(0, 1, 2, 3) });
       const joining = beat(two, 'new', 0, b);
       expect(has(await waiting)).to.deep.equal({ epoch: 2, partitions: [0, 1] });
-      const asked = { groupIds: ['new'], includeAuthorizedOperations: true };
-      const [revoking] = (await one.ask(messages.consumerGroupDescribe, 1, asked)).groups;
+      const requested = { groupIds: ['new'], includeAuthorizedOperations: true };
+      const [revoking] = (await one.send(messages.consumerGroupDescribe, 1, requested)).groups;
       expect(revoking).to.containSubset({
         authorizedOperations: 3_400,
         members: [{ ...a, subscribedTopicRegex: '' }],
@@ -383,7 +385,7 @@ describe('consumer groups over the Kafka protocol', () => {
       });
       expect(has(await joining)).to.deep.equal({ epoch: 3, partitions: [2, 3] });
 
-      const { groups } = await one.ask(messages.consumerGroupDescribe, 1, { groupIds: ['new'] });
+      const { groups } = await one.send(messages.consumerGroupDescribe, 1, { groupIds: ['new'] });
       expect(groups[0]).to.deep.include({ groupState: 'Stable', groupEpoch: 3, assignorName: 'uniform' });
       const members = groups[0]!.members.map(({ memberId, memberEpoch, assignment, targetAssignment }) => {
         expect(assignment).to.deep.equal(targetAssignment);
@@ -393,9 +395,9 @@ describe('consumer groups over the Kafka protocol', () => {
         ['b', 3, [2, 3]],
         ['a', 3, [0, 1]],
       ]);
-      const classic = await one.ask(messages.describeGroups, 6, { groups: ['new'] });
+      const classic = await one.send(messages.describeGroups, 6, { groups: ['new'] });
       expect(classic.groups[0]!.errorCode).to.equal(GROUP_ID_NOT_FOUND.code);
-      const { groups: listed } = await one.ask(messages.listGroups, 5, {
+      const { groups: listed } = await one.send(messages.listGroups, 5, {
         statesFilter: [],
         typesFilter: ['consumer'],
       });
@@ -409,7 +411,7 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(await beat(client, 'quiet', 0, { memberId: 'a' })).to.include({ heartbeatIntervalMs: 1_500 });
       const configs = [{ name: 'consumer.heartbeat.interval.ms', value: '10000', configOperation: 0 }];
       const resources = [{ resourceType: 32, resourceName: 'quiet', configs }];
-      await client.ask(messages.incrementalAlterConfigs, 1, { resources, validateOnly: false });
+      await client.send(messages.incrementalAlterConfigs, 1, { resources, validateOnly: false });
       expect(await beat(client, 'quiet', 0, { memberId: 'a' })).to.include({ heartbeatIntervalMs: 10_000 });
     });
 
@@ -419,11 +421,11 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(await beat(client, 'strict', 0, { memberId: '' })).to.include({
         errorCode: INVALID_REQUEST.code,
       });
-      const { groups } = await client.ask(messages.consumerGroupDescribe, 1, { groupIds: [''] });
+      const { groups } = await client.send(messages.consumerGroupDescribe, 1, { groupIds: [''] });
       expect(groups[0]!.errorCode).to.equal(errorTable.INVALID_GROUP_ID.code);
       const { memberEpoch } = await beat(client, 'strict', 0, { memberId: 'a' });
       const partition = { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1 };
-      const { topics } = await client.ask(messages.offsetCommit, 8, {
+      const { topics } = await client.send(messages.offsetCommit, 8, {
         groupId: 'strict',
         memberId: 'a',
         generationIdOrMemberEpoch: memberEpoch,
@@ -449,7 +451,7 @@ describe('consumer groups over the Kafka protocol', () => {
       const waiting = beat(client, 'busy', 2, { ...a, ...owning(0, 1, 2, 3) });
       const commit = async (epoch: number) => {
         const partition = { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1 };
-        const { topics } = await client.ask(messages.offsetCommit, 10, {
+        const { topics } = await client.send(messages.offsetCommit, 10, {
           groupId: 'busy',
           memberId: 'a',
           generationIdOrMemberEpoch: epoch,
@@ -462,7 +464,7 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(await commit(3)).to.equal(errorTable.STALE_MEMBER_EPOCH.code);
       const fetch = async (memberEpoch: number, memberId = 'a') => {
         const topics = [{ name: '', topicId, partitionIndexes: [0] }];
-        const { groups } = await client.ask(messages.offsetFetch, 10, {
+        const { groups } = await client.send(messages.offsetFetch, 10, {
           groups: [{ groupId: 'busy', memberId, memberEpoch, topics }],
         });
         return groups[0]!.errorCode;
@@ -478,7 +480,7 @@ describe('consumer groups over the Kafka protocol', () => {
     for (const groupId of ['classic-reader', 'never-used']) {
       let errorCode: number;
       do {
-        const { groups } = await client.ask(messages.offsetFetch, 9, {
+        const { groups } = await client.send(messages.offsetFetch, 9, {
           groups: [{ groupId, memberId: 'a', memberEpoch: 1, topics: null }],
         });
         ({ errorCode } = groups[0]!);
@@ -495,7 +497,7 @@ describe('consumer groups over the Kafka protocol', () => {
     ];
     const request = { groupId: 'ids', memberId: '', generationIdOrMemberEpoch: -1 };
     for (;;) {
-      const { topics } = await client.ask(messages.offsetCommit, 10, {
+      const { topics } = await client.send(messages.offsetCommit, 10, {
         ...request,
         topics: [
           { name: '', topicId: unknown, partitions },
@@ -507,9 +509,9 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(codes).to.deep.equal([UNKNOWN_TOPIC_ID.code, 0]);
       break;
     }
-    const asked = [unknown, topicId].map((id) => ({ name: '', topicId: id, partitionIndexes: [0] }));
-    const fetched = await client.ask(messages.offsetFetch, 10, {
-      groups: [{ groupId: 'ids', memberId: null, memberEpoch: -1, topics: asked }],
+    const requested = [unknown, topicId].map((id) => ({ name: '', topicId: id, partitionIndexes: [0] }));
+    const fetched = await client.send(messages.offsetFetch, 10, {
+      groups: [{ groupId: 'ids', memberId: null, memberEpoch: -1, topics: requested }],
     });
     expect(
       fetched.groups[0]!.topics.map((topic) => [topic.topicId, topic.partitions[0]!.errorCode]),
@@ -523,7 +525,7 @@ describe('consumer groups over the Kafka protocol', () => {
     const one = await member(6, 'unfinished');
     await one.join();
     const described = async () =>
-      (await one.ask(messages.describeGroups, { groups: ['unfinished'] })).groups[0]!;
+      (await one.send(messages.describeGroups, { groups: ['unfinished'] })).groups[0]!;
     const before = await described();
     expect(before).to.include({ groupState: 'CompletingRebalance', protocolData: '' });
     expect(before.members[0]!.memberMetadata).to.have.length(0);
@@ -539,7 +541,7 @@ describe('consumer groups over the Kafka protocol', () => {
         const partitions = [
           { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1, committedMetadata: null },
         ];
-        const { topics } = await askAt(client, level, messages.offsetCommit, {
+        const { topics } = await sendAt(client, level, messages.offsetCommit, {
           groupId,
           memberId: '',
           generationIdOrMemberEpoch,
@@ -560,7 +562,7 @@ describe('consumer groups over the Kafka protocol', () => {
       // Consumers without a group may use the empty group ID for their offsets.
       expect(await commit('', -1)).to.equal(0);
       const group = { groupId: '', topics: [{ name: 'orders', topicId, partitionIndexes: [0] }] };
-      const fetched = await askAt(client, level, messages.offsetFetch, {
+      const fetched = await sendAt(client, level, messages.offsetFetch, {
         ...group,
         groups: [{ ...group, memberId: null, memberEpoch: -1 }],
       });
@@ -568,7 +570,7 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(topics![0]!.partitions[0]).to.include({ committedOffset: 5, errorCode: 0 });
       const remove = async (groupId: string, partitionIndex: number) => {
         const topics = [{ name: 'orders', partitions: [{ partitionIndex }] }];
-        const { errorCode, topics: removed } = await client.ask(messages.offsetDelete, 0, {
+        const { errorCode, topics: removed } = await client.send(messages.offsetDelete, 0, {
           groupId,
           topics,
         });
@@ -576,7 +578,9 @@ describe('consumer groups over the Kafka protocol', () => {
       };
       expect(await remove('', 0)).to.equal(INVALID_GROUP_ID.code);
       expect(await remove('any', 9)).to.equal(errorTable.UNKNOWN_TOPIC_OR_PARTITION.code);
-      const { results } = await askAt(client, level, messages.deleteGroups, { groupsNames: ['', 'nowhere'] });
+      const { results } = await sendAt(client, level, messages.deleteGroups, {
+        groupsNames: ['', 'nowhere'],
+      });
       expect(results.map(({ errorCode }) => errorCode)).to.deep.equal([0, GROUP_ID_NOT_FOUND.code]);
     }
   });
@@ -604,10 +608,10 @@ describe('consumer groups over the Kafka protocol', () => {
         await one.join();
         await one.sync({ [one.memberId]: [0, 1, 2, 3] });
         reading = read();
-        await one.isAsked();
+        await one.isRequested();
       } else {
         reading = read();
-        while (values.size < 4) await one.ask(messages.listGroups, {});
+        while (values.size < 4) await one.send(messages.listGroups, {});
       }
       const joined = await one.join();
       expect(joined.leader === one.memberId).to.equal(leader === 'kafka');

@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
-import type { FetchAnswer, FetchRequestOutput } from '@tidemark/messages';
+import type { FetchPartitionResponse, FetchRequestOutput } from '@tidemark/messages';
 import { fetchHandler } from '../src/requests/fetch.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import type { KafkaCall } from '../src/server/handler.ts';
 
 describe('the isolation level of a Fetch request', () => {
-  const result: FetchAnswer = {
+  const result: FetchPartitionResponse = {
     topic: 'orders',
     topicId: '',
     partition: 0,
@@ -19,15 +19,15 @@ describe('the isolation level of a Fetch request', () => {
     logStartOffset: 0,
     abortedTransactions: [{ producerId: 7, firstOffset: 2 }],
   };
-  const fetched = async (isolationLevel: number, answer = result) => {
-    let asked: FetchRequestOutput | undefined;
+  const fetched = async (isolationLevel: number, reply = result) => {
+    let requested: FetchRequestOutput | undefined;
     const call = {
       version: 12,
       fetchSessions: new FetchSessionCache(0),
       context: { clock: { monotonicMs: () => 0 } } as unknown as BrokerContext,
       run: (_: unknown, request: FetchRequestOutput) => {
-        asked = request;
-        return Promise.resolve({ results: [answer], throttleMs: 0 });
+        requested = request;
+        return Promise.resolve({ results: [reply], throttleMs: 0 });
       },
     } as unknown as KafkaCall;
     const partition = { partition: 0, currentLeaderEpoch: -1, fetchOffset: 0, partitionMaxBytes: 1 };
@@ -43,7 +43,7 @@ describe('the isolation level of a Fetch request', () => {
     });
     const { responses } = response as { responses: { partitions: Record<string, unknown>[] }[] };
     const { lastStableOffset, abortedTransactions } = responses[0]!.partitions[0]!;
-    return { level: asked!.isolationLevel, lastStableOffset, abortedTransactions };
+    return { level: requested!.isolationLevel, lastStableOffset, abortedTransactions };
   };
 
   it('selects a list of aborted transactions, possibly empty, or null for uncommitted data', async () => {

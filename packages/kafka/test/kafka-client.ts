@@ -10,10 +10,10 @@ import { TestBroker } from '../../broker/test/harness.ts';
 import { handlers } from '../src/requests/index.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
-import { Frames } from '../src/server/frames.ts';
+import { FrameDecoder } from '../src/server/frame-decoder.ts';
+import { LargeRequestScheduler } from '../src/server/large-request-scheduler.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
 import { SocketStream } from '../src/server/socket-stream.ts';
-import { Turns } from '../src/server/turns.ts';
 import type { Api } from '../src/wire/api.ts';
 import { responseHeader, responseHeaderVersion } from '../src/wire/header.ts';
 import { encoded } from './raw-client.ts';
@@ -41,7 +41,7 @@ export async function startWithContext(
 export class KafkaClient {
   readonly #server: Server;
   readonly #socket: Socket;
-  readonly #frames = new Frames(MAX_BYTES);
+  readonly #frames = new FrameDecoder(MAX_BYTES);
   readonly #waiting: {
     readonly resolve: (message: Buffer) => void;
     readonly reject: (cause: Error) => void;
@@ -87,22 +87,22 @@ export class KafkaClient {
       received: new ReceiveMemory(MAX_BYTES),
       fetchSessions: new FetchSessionCache(1),
       shareSessions: new ShareSessionCache(),
-      turns: new Turns(),
+      scheduler: new LargeRequestScheduler(),
     });
     return client;
   }
 
   /** Sends a request in a version and returns the response. Rejects if the broker closes the connection. */
-  async ask<Request, Response>(
+  async send<Request, Response>(
     api: Api<Request, Response>,
     version: number,
     request: Partial<Request>,
   ): Promise<Response> {
-    const answered = new Promise<Buffer>((resolve, reject) => {
+    const responded = new Promise<Buffer>((resolve, reject) => {
       this.#waiting.push({ resolve, reject });
     });
     this.#socket.write(encoded(api, version, request as never));
-    const reader = new WireReader(await answered);
+    const reader = new WireReader(await responded);
     reader.limitItems({ max: Infinity, numberWeight: 1 });
     responseHeader.read(reader, responseHeaderVersion(api, version));
     return api.response.read(reader, version) as Response;

@@ -20,14 +20,14 @@ export const assignmentOf = (topic: string, ...partitions: number[]): Buffer =>
   );
 
 /** Sends a request in the offered version that is nearest to `level`. Fields that the version lacks are not sent. */
-export function askAt<Request, Response>(
+export function sendAt<Request, Response>(
   client: KafkaClient,
   level: number,
   api: Api<Request, Response>,
   request: Partial<Request>,
 ): Promise<Response> {
   const [first, last] = api.versions;
-  return client.ask(api, Math.min(last, Math.max(first, level)), request);
+  return client.send(api, Math.min(last, Math.max(first, level)), request);
 }
 
 /** Errors of a coordinator that is still loading, which clients retry. */
@@ -50,15 +50,15 @@ export class KafkaMember {
     this.groupInstanceId = groupInstanceId;
   }
 
-  ask<Request, Response>(api: Api<Request, Response>, request: Partial<Request>): Promise<Response> {
-    return askAt(this.client, this.level, api, request);
+  send<Request, Response>(api: Api<Request, Response>, request: Partial<Request>): Promise<Response> {
+    return sendAt(this.client, this.level, api, request);
   }
 
   joinOnce(
     rest: Partial<RequestOf<typeof messages.joinGroup>> = {},
   ): Promise<ResponseOf<typeof messages.joinGroup>> {
     const { groupId, memberId, groupInstanceId } = this;
-    return this.ask(messages.joinGroup, {
+    return this.send(messages.joinGroup, {
       groupId,
       memberId,
       groupInstanceId,
@@ -87,7 +87,7 @@ export class KafkaMember {
     partitions: Readonly<Record<string, readonly number[]>> = {},
   ): Promise<readonly number[] | string> {
     const { groupId, memberId, groupInstanceId, generationId } = this;
-    const synced = await this.ask(messages.syncGroup, {
+    const synced = await this.send(messages.syncGroup, {
       groupId,
       memberId,
       groupInstanceId,
@@ -107,21 +107,21 @@ export class KafkaMember {
   async heartbeat(): Promise<string> {
     const { groupId, memberId, groupInstanceId, generationId } = this;
     const request = { groupId, memberId, groupInstanceId, generationId };
-    const { errorCode } = await this.ask(messages.heartbeat, request);
+    const { errorCode } = await this.send(messages.heartbeat, request);
     return errorCode === 0 ? 'ok' : errorName(errorCode);
   }
 
   /** Resolves when the group rebalances. */
-  async isAsked(): Promise<void> {
-    let told = 'ok';
-    while (told === 'ok') told = await this.heartbeat();
-    if (told !== 'REBALANCE_IN_PROGRESS') throw new Error(told);
+  async isRequested(): Promise<void> {
+    let reported = 'ok';
+    while (reported === 'ok') reported = await this.heartbeat();
+    if (reported !== 'REBALANCE_IN_PROGRESS') throw new Error(reported);
   }
 
   /** Leaves the group. Returns the error codes of the response and of the member. */
   async leave(): Promise<readonly number[]> {
     const { groupId, memberId, groupInstanceId } = this;
-    const left = await this.ask(messages.leaveGroup, {
+    const left = await this.send(messages.leaveGroup, {
       groupId,
       memberId,
       members: [{ memberId, groupInstanceId, reason: 'done' }],

@@ -28,7 +28,7 @@ describe('large requests of Kafka clients', () => {
     broker = started.broker;
     client = await KafkaClient.connect(started.context);
     const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }];
-    await client.ask(apis.createTopics, 7, { topics, timeoutMs: 5000, validateOnly: false });
+    await client.send(apis.createTopics, 7, { topics, timeoutMs: 5000, validateOnly: false });
   });
 
   after(async () => {
@@ -47,12 +47,12 @@ describe('large requests of Kafka clients', () => {
   it('find, describe and delete any number of groups', async () => {
     const request = { keyType: 0, coordinatorKeys: ids };
     expect(
-      await whenLoaded(async () => (await client.ask(apis.findCoordinator, 4, request)).coordinators!),
+      await whenLoaded(async () => (await client.send(apis.findCoordinator, 4, request)).coordinators!),
     ).deep.equal([0]);
     expect(
-      await whenLoaded(async () => (await client.ask(apis.describeGroups, 5, { groups: ids })).groups),
+      await whenLoaded(async () => (await client.send(apis.describeGroups, 5, { groups: ids })).groups),
     ).deep.equal([0]);
-    const { results } = await client.ask(apis.deleteGroups, 2, { groupsNames: ids });
+    const { results } = await client.send(apis.deleteGroups, 2, { groupsNames: ids });
     expect(results.map(({ groupId }) => groupId)).deep.equal(ids);
     expect(codesOf(results)).deep.equal([69]);
   });
@@ -60,18 +60,18 @@ describe('large requests of Kafka clients', () => {
   it('fetch the offsets of many partitions for many groups, but not of one group again and again', async () => {
     const topics = [{ name: 'orders', partitionIndexes: times(150, (at) => at) }];
     const groups = ids.map((groupId) => ({ groupId, topics }));
-    const fetched = await client.ask(apis.offsetFetch, 8, { groups } as never);
+    const fetched = await client.send(apis.offsetFetch, 8, { groups } as never);
     expect(fetched.groups.map((group) => group.topics[0]!.partitions.length)).deep.equal(ids.map(() => 150));
     const repeated = ids.map(() => ({ groupId: 'same', topics: null }));
-    expect(codesOf((await client.ask(apis.offsetFetch, 8, { groups: repeated } as never)).groups)).deep.equal(
-      [42],
-    );
+    expect(
+      codesOf((await client.send(apis.offsetFetch, 8, { groups: repeated } as never)).groups),
+    ).deep.equal([42]);
   });
 
   it('fetch the offsets of one group in several turns, and get each topic once', async () => {
     const wanted = { orders: times(25_000, (at) => at), other: [0] };
     const topics = Object.entries(wanted).map(([name, partitionIndexes]) => ({ name, partitionIndexes }));
-    const { groups } = await client.ask(apis.offsetFetch, 8, {
+    const { groups } = await client.send(apis.offsetFetch, 8, {
       groups: [{ groupId: 'wide', topics }],
     } as never);
     const found = groups[0]!.topics.map(({ name, partitions }) => [
@@ -84,10 +84,10 @@ describe('large requests of Kafka clients', () => {
   it('find and describe any number of transactional IDs', async () => {
     const request = { keyType: 1, coordinatorKeys: ids };
     expect(
-      await whenLoaded(async () => (await client.ask(apis.findCoordinator, 4, request)).coordinators!),
+      await whenLoaded(async () => (await client.send(apis.findCoordinator, 4, request)).coordinators!),
     ).deep.equal([0]);
     const describeAll = async (transactionalIds: readonly string[]) =>
-      (await client.ask(apis.describeTransactions, 0, { transactionalIds })).transactionStates;
+      (await client.send(apis.describeTransactions, 0, { transactionalIds })).transactionStates;
     expect(await whenLoaded(() => describeAll(ids))).deep.equal([105]);
     expect(codesOf(await describeAll(ids.map(() => 'same')))).deep.equal([42]);
   });
@@ -95,7 +95,7 @@ describe('large requests of Kafka clients', () => {
   it('fetch more than 10,000 partitions', async () => {
     const partitions = times(12_000, (partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 }));
     const request = { maxWaitMs: 0, minBytes: 0, maxBytes: 1, topics: [{ topic: 'orders', partitions }] };
-    const { responses } = await client.ask(apis.fetch, 4, request as never);
+    const { responses } = await client.send(apis.fetch, 4, request as never);
     expect(codesOf(responses[0]!.partitions)).deep.equal([0, 3]);
   });
 
@@ -108,7 +108,7 @@ describe('large requests of Kafka clients', () => {
       principal: 'User:ann',
       ...rest,
     }));
-    await client.ask(apis.createAcls, 3, { creations });
+    await client.send(apis.createAcls, 3, { creations });
     const any = {
       resourceTypeFilter: 1,
       resourceNameFilter: null,
@@ -119,7 +119,7 @@ describe('large requests of Kafka clients', () => {
       permissionType: 1,
     };
     const filters = [...ids.slice(2).map((resourceNameFilter) => ({ ...any, resourceNameFilter })), any, any];
-    const { filterResults } = await client.ask(apis.deleteAcls, 3, { filters });
+    const { filterResults } = await client.send(apis.deleteAcls, 3, { filters });
     expect(filterResults.map(({ matchingAcls }) => matchingAcls.length)).deep.equal([
       ...ids.slice(2).map(() => 1),
       2,

@@ -84,14 +84,14 @@ describe('the Kafka listener', () => {
     const client = await connected();
     // The body has fields that this broker does not know.
     client.sendFrame(Buffer.from('001200630000002a0001780001020304', 'hex'));
-    const { correlationId, answer } = await client.receive(apiVersions, 0);
-    expect([correlationId, answer.errorCode]).to.deep.equal([42, errorTable.UNSUPPORTED_VERSION.code]);
+    const { correlationId, response } = await client.receive(apiVersions, 0);
+    expect([correlationId, response.errorCode]).to.deep.equal([42, errorTable.UNSUPPORTED_VERSION.code]);
     const known = await client.call(apiVersions, 4, {
       clientSoftwareName: 'raw',
       clientSoftwareVersion: '1',
     });
     expect(known.errorCode).to.equal(0);
-    expect(known.apiKeys).to.deep.equal(answer.apiKeys);
+    expect(known.apiKeys).to.deep.equal(response.apiKeys);
     expect(known.apiKeys).to.deep.include({ apiKey: 0, minVersion: 0, maxVersion: 13 });
     const unnamed = await client.call(apiVersions, 4, {
       clientSoftwareName: '',
@@ -128,8 +128,8 @@ describe('the Kafka listener', () => {
     let found = 0;
     while (found < names.length) {
       const topics = names.map((name) => ({ name, topicId: '' }));
-      const answer = await other.call(metadata, 4, { topics, allowAutoTopicCreation: false });
-      found = answer.topics.filter(({ errorCode }) => errorCode === 0).length;
+      const response = await other.call(metadata, 4, { topics, allowAutoTopicCreation: false });
+      found = response.topics.filter(({ errorCode }) => errorCode === 0).length;
     }
   });
 
@@ -143,8 +143,8 @@ describe('the Kafka listener', () => {
     const client = await connected();
     const batch = batchOf(['x'.repeat(500)]);
     produceTo(client, batch);
-    const { answer } = await client.receive(produce, 9);
-    const { baseOffset, errorCode } = answer.responses[0]!.partitionResponses[0]!;
+    const { response } = await client.receive(produce, 9);
+    const { baseOffset, errorCode } = response.responses[0]!.partitionResponses[0]!;
     expect(errorCode).to.equal(0);
     const { responses } = await fetchFrom(client, baseOffset);
     expect(responses[0]!.partitions[0]!.records).to.have.length(batch.length);
@@ -204,8 +204,8 @@ describe('the Kafka listener', () => {
       const old = Buffer.alloc(34 - 8 * (1 - magic), 0xff);
       old[16] = magic;
       produceTo(client, old);
-      const { answer } = await client.receive(produce, 9);
-      const { errorCode, errorMessage } = answer.responses[0]!.partitionResponses[0]!;
+      const { response } = await client.receive(produce, 9);
+      const { errorCode, errorMessage } = response.responses[0]!.partitionResponses[0]!;
       expect(errorCode).to.equal(errorTable.INVALID_RECORD.code);
       expect(errorMessage).to.contain(`message format ${magic}`);
     }
@@ -227,7 +227,7 @@ describe('the Kafka listener', () => {
       highWatermark: 0,
     });
     const poll = async (sessionId: number, sessionEpoch: number, rest: object) => {
-      const answer = await client.call(fetch, 17, {
+      const response = await client.call(fetch, 17, {
         maxWaitMs: 0,
         minBytes: 1,
         maxBytes: 1000,
@@ -241,23 +241,23 @@ describe('the Kafka listener', () => {
         forgottenTopicsData: [],
         ...rest,
       });
-      const news = answer.responses.map((each) => [
+      const updates = response.responses.map((each) => [
         each.topicId,
         ...each.partitions.map(({ partitionIndex }) => partitionIndex),
       ]);
-      return { id: answer.sessionId, news, error: answer.errorCode };
+      return { id: response.sessionId, updates, error: response.errorCode };
     };
     const all = { topics: [{ topic: '', topicId, partitions: [0, 1, 2].map(partition) }] };
-    const { id, news } = await poll(0, 0, all);
+    const { id, updates } = await poll(0, 0, all);
     expect(id).to.be.above(0);
-    expect(news).to.deep.equal([[topicId, 0, 1, 2]]);
-    expect(await poll(id, 1, {})).to.deep.equal({ id, news: [], error: 0 });
+    expect(updates).to.deep.equal([[topicId, 0, 1, 2]]);
+    expect(await poll(id, 1, {})).to.deep.equal({ id, updates: [], error: 0 });
     await broker.produce({ topic: 'quiet', partition: 1, batches: batchOf(['a']) });
-    expect((await poll(id, 2, {})).news).to.deep.equal([[topicId, 1]]);
+    expect((await poll(id, 2, {})).updates).to.deep.equal([[topicId, 1]]);
     const forgotten = { forgottenTopicsData: [{ topic: '', topicId, partitions: [1] }] };
-    expect((await poll(id, 3, forgotten)).news).to.deep.equal([]);
+    expect((await poll(id, 3, forgotten)).updates).to.deep.equal([]);
     expect((await poll(id, 3, {})).error).to.equal(errorTable.INVALID_FETCH_SESSION_EPOCH.code);
-    expect(await poll(id, -1, {})).to.deep.equal({ id: 0, news: [], error: 0 });
+    expect(await poll(id, -1, {})).to.deep.equal({ id: 0, updates: [], error: 0 });
   });
 
   it('does not continue a fetch session that another broker has opened', async () => {
@@ -295,8 +295,8 @@ describe('the Kafka listener', () => {
     const client = await connected();
     const codeOf = async (name: string, allowAutoTopicCreation: boolean): Promise<number> => {
       const topics = [{ name, topicId: '' }];
-      const answer = await client.call(metadata, 4, { topics, allowAutoTopicCreation });
-      return answer.topics[0]!.errorCode;
+      const response = await client.call(metadata, 4, { topics, allowAutoTopicCreation });
+      return response.topics[0]!.errorCode;
     };
     expect(await codeOf('new', false)).to.equal(errorTable.UNKNOWN_TOPIC_OR_PARTITION.code);
     expect(await codeOf('new', true)).to.equal(0);
@@ -356,8 +356,8 @@ describe('the Kafka listener', () => {
     const other = await TestBroker.start({ listeners: LISTENERS });
     await other.createTopic('orders');
     const client = await connected(other);
-    const answered = fetchFrom(client, 0, { maxWaitMs: 100, minBytes: 1 });
-    const { responses } = await Promise.all([answered, other.stop()]).then(([answer]) => answer);
+    const responded = fetchFrom(client, 0, { maxWaitMs: 100, minBytes: 1 });
+    const { responses } = await Promise.all([responded, other.stop()]).then(([response]) => response);
     expect(responses).to.have.length(1);
     await client.closed;
   });

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { WireError, WireReader, type MessageSchema, WireWriter } from '@tidemark/codec';
+import { ProtocolError, WireReader, type MessageSchema, WireWriter } from '@tidemark/codec';
 import * as messages from '../src/generated/apis.ts';
 import { SeededPrng } from '../../raft/test/seeded-prng.ts';
 import { DamagedRequests } from './damaged-requests.ts';
@@ -49,7 +49,7 @@ describe('message schemas', () => {
         expect(reader.remaining, message).to.equal(0);
         expect(toJson(value, json), message).to.deep.equal(json);
         const truncated = new WireReader(bytes.subarray(0, -1));
-        if (bytes.length > 0) expect(() => schema.read(truncated, version), message).to.throw(WireError);
+        if (bytes.length > 0) expect(() => schema.read(truncated, version), message).to.throw(ProtocolError);
         const writer = new WireWriter();
         schema.write(writer, version, value);
         expect(Buffer.concat(writer.finish()).toString('hex'), message).to.equal(bytes.toString('hex'));
@@ -57,7 +57,7 @@ describe('message schemas', () => {
     });
   }
 
-  it('reject damaged requests with a WireError, or read them as another valid one (`make suite NAME=fuzz` runs longer)', () => {
+  it('reject damaged requests with a ProtocolError, or read them as another valid one (`make suite NAME=fuzz` runs longer)', () => {
     const requests = new DamagedRequests(new SeededPrng(1));
     for (let left = 5_000; left > 0; left--) requests.next();
     expect(requests.decoded, 'decoded').to.be.above(200);

@@ -59,11 +59,11 @@ export class RawClient {
   async receive<A>(
     api: A,
     version: number,
-  ): Promise<{ readonly correlationId: number; readonly answer: ResponseOf<A> }> {
+  ): Promise<{ readonly correlationId: number; readonly response: ResponseOf<A> }> {
     const reader = new WireReader(await this.receiveFrame());
     const { correlationId } = responseHeader.read(reader, responseHeaderVersion(api as AnyApi, version));
     const schema = (api as AnyApi).response as unknown as MessageSchema<unknown, unknown>;
-    return { correlationId, answer: schema.read(reader, version) as ResponseOf<A> };
+    return { correlationId, response: schema.read(reader, version) as ResponseOf<A> };
   }
 
   async receiveFrame(): Promise<Buffer> {
@@ -82,6 +82,6 @@ export class RawClient {
 
   async call<A>(api: A, version: number, request: Partial<RequestOf<A>>): Promise<ResponseOf<A>> {
     this.send(api, version, request);
-    return (await this.receive(api, version)).answer;
+    return (await this.receive(api, version)).response;
   }
 }

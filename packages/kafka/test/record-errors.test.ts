@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
 import { errorTable, type ErrorName } from '@tidemark/core';
-import { errorDetail, type FetchAnswer, type ProduceAnswer } from '@tidemark/messages';
+import { errorDetail, type FetchPartitionResponse, type ProducePartitionResponse } from '@tidemark/messages';
 import { fetchHandler } from '../src/requests/fetch.ts';
 import { initProducerIdHandler } from '../src/requests/init-producer-id.ts';
 import { produceResponse } from '../src/requests/produce.ts';
@@ -11,7 +11,7 @@ import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
 import type { KafkaCall } from '../src/server/handler.ts';
 
 const context = { clock: { monotonicMs: () => 0 } } as unknown as BrokerContext;
-const place = { topic: 'orders', topicId: '', partition: 0 };
+const topicPartition = { topic: 'orders', topicId: '', partition: 0 };
 
 const callWith = (response: object): KafkaCall =>
   ({
@@ -24,8 +24,8 @@ const callWith = (response: object): KafkaCall =>
 describe('errors of requests for records', () => {
   it('let consumers look for the leader while there is none', async () => {
     const codeFor = async (name: ErrorName, version = 12): Promise<number> => {
-      const result: FetchAnswer = {
-        ...place,
+      const result: FetchPartitionResponse = {
+        ...topicPartition,
         error: errorDetail(name, ''),
         highWatermark: -1,
         lastStableOffset: -1,
@@ -63,8 +63,8 @@ describe('errors of requests for records', () => {
 
   it('let producers repeat records that a busy broker has not taken', () => {
     const codeFor = (name: ErrorName, version = 9): number => {
-      const result: ProduceAnswer = {
-        ...place,
+      const result: ProducePartitionResponse = {
+        ...topicPartition,
         error: errorDetail(name, ''),
         baseOffset: -1,
         logAppendTimeMs: -1,

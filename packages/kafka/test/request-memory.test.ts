@@ -11,8 +11,8 @@ import { handlers } from '../src/requests/index.ts';
 import type { OutgoingMessage } from '../src/server/byte-stream.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
+import { LargeRequestScheduler } from '../src/server/large-request-scheduler.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
-import { Turns } from '../src/server/turns.ts';
 import type { ResponseOf } from '../src/wire/api.ts';
 import { responseHeader } from '../src/wire/header.ts';
 import { startWithContext } from './kafka-client.ts';
@@ -39,14 +39,14 @@ describe('the memory of waiting Kafka requests', () => {
   });
   after(() => broker.stop());
 
-  /** A connection whose client never reads. `answered` resolves with its first response. */
+  /** A connection whose client never reads. `responded` resolves with its first response. */
   function connect() {
     const received = new ReceiveMemory(10_000_000, new BufferPool({ poison: true }));
     const ignore = (): void => undefined;
     const fail = (cause: unknown): void => expect.fail(String(cause));
     let receive!: (chunk: Buffer) => void;
     let write!: (messages: readonly OutgoingMessage[]) => void;
-    const answered = new Promise<readonly OutgoingMessage[]>((resolve) => (write = resolve));
+    const responded = new Promise<readonly OutgoingMessage[]>((resolve) => (write = resolve));
     const connection = new Connection({
       stream: {
         write,
@@ -63,14 +63,14 @@ describe('the memory of waiting Kafka requests', () => {
       caller: ANONYMOUS_CALLER,
       sasl: undefined,
       maxRequestBytes: 2_000_000,
-      turns: new Turns(),
+      scheduler: new LargeRequestScheduler(),
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       onDenied: ignore,
       onMalformed: fail,
       onFatal: fail,
     });
-    return { connection, received, receive, answered };
+    return { connection, received, receive, responded };
   }
 
   function errorCodeOf([response]: readonly OutgoingMessage[]): number | undefined {
@@ -83,13 +83,13 @@ describe('the memory of waiting Kafka requests', () => {
   const large = produceOf('x'.repeat(900_000));
 
   it('is only what has arrived while the producer is throttled', async () => {
-    const { connection, received, receive, answered } = connect();
+    const { connection, received, receive, responded } = connect();
     connection.pause();
     receive(large.subarray(0, 20_000));
     expect(received.usedBytes).to.be.within(ARRIVED_BYTES, ARRIVED_BYTES + 1_000);
     connection.resume();
     receive(large.subarray(20_000));
-    expect(errorCodeOf(await answered)).to.equal(0);
+    expect(errorCodeOf(await responded)).to.equal(0);
   });
 
   it('is only what has arrived behind a request that is being handled', () => {
@@ -99,10 +99,10 @@ describe('the memory of waiting Kafka requests', () => {
   });
 
   it('does not include bytes around the batches, which no limit counts', async () => {
-    const { received, receive, answered } = connect();
+    const { received, receive, responded } = connect();
     receive(framed(Buffer.concat([produceOf('small').subarray(4), Buffer.alloc(60_000)])));
     expect(context.replicas.requestBudget.usedBytes).to.be.within(1, 100);
     expect(received.buffers.usedCount).to.equal(0);
-    expect(errorCodeOf(await answered)).to.equal(0);
+    expect(errorCodeOf(await responded)).to.equal(0);
   });
 });

@@ -59,9 +59,9 @@ describe('SASL on a Kafka listener', () => {
   describe('with a JWT', () => {
     it('authenticates for as long as the token is valid', async () => {
       const client = await connected();
-      const answer = await authenticate(client, 'OAUTHBEARER', bearer(await tokenOf('ann'), 'n,a=ann,'));
-      expect(answer).to.include({ errorCode: 0, errorMessage: null });
-      expect(answer.sessionLifetimeMs).to.be.within(1, 60_000);
+      const response = await authenticate(client, 'OAUTHBEARER', bearer(await tokenOf('ann'), 'n,a=ann,'));
+      expect(response).to.include({ errorCode: 0, errorMessage: null });
+      expect(response.sessionLifetimeMs).to.be.within(1, 60_000);
       expect((await client.call(metadata, 1, { topics: [] })).brokers).to.have.length(1);
     });
 
@@ -90,8 +90,8 @@ describe('SASL on a Kafka listener', () => {
       const soon = { exp: Date.now() / 1000 + 0.05 };
       const [expiring, renewed] = [await connected(), await connected()];
       for (const client of [expiring, renewed]) {
-        const answer = await authenticate(client, 'OAUTHBEARER', bearer(await tokenOf('ann', soon)));
-        expect(answer.sessionLifetimeMs).to.be.within(1, 50);
+        const response = await authenticate(client, 'OAUTHBEARER', bearer(await tokenOf('ann', soon)));
+        expect(response.sessionLifetimeMs).to.be.within(1, 50);
       }
       const useUntilClosed = async (): Promise<never> => {
         for (;;) await expiring.call(metadata, 1, { topics: [] });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { kafkaTypes, WireReader, WireError, MessageSchema, WireWriter } from '@tidemark/codec';
+import { kafkaTypes, WireReader, ProtocolError, MessageSchema, WireWriter } from '@tidemark/codec';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';
 import { apiVersions, fetch } from '../src/generated/apis.ts';
 import {
@@ -50,9 +50,9 @@ describe('a message schema', () => {
 
   it('rejects null where the version does not allow it, and lengths beyond the message', () => {
     const nothing = Buffer.from([0xff, 0xff]);
-    expect(() => schema.read(new WireReader(nothing), 1)).to.throw(WireError);
+    expect(() => schema.read(new WireReader(nothing), 1)).to.throw(ProtocolError);
     const huge = Buffer.from([0, 0, 0x7f, 0xff, 0xff, 0xff]);
-    expect(() => schema.read(new WireReader(huge), 1)).to.throw(WireError, /does not fit/);
+    expect(() => schema.read(new WireReader(huge), 1)).to.throw(ProtocolError, /does not fit/);
   });
 
   it('reads 64-bit numbers beyond 2^53 as the nearest exact number', () => {

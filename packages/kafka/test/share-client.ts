@@ -39,7 +39,7 @@ export class ShareClient {
   ): Promise<Fetched> {
     const partition = { partitionIndex: 0, acknowledgementBatches: acknowledgements.map(batchOf) };
     const isNamed = this.epoch === 0 || acknowledgements.length > 0;
-    const fetched = await this.client.ask(messages.shareFetch, 2, {
+    const fetched = await this.client.send(messages.shareFetch, 2, {
       ...this.#member,
       shareSessionEpoch: this.epoch,
       maxWaitMs: 0,
@@ -64,7 +64,7 @@ export class ShareClient {
   /** Returns the name of the error, or `ok`. */
   async acknowledge(...acknowledgements: readonly Acknowledged[]): Promise<string> {
     const partition = { partitionIndex: 0, acknowledgementBatches: acknowledgements.map(batchOf) };
-    const { errorCode, responses } = await this.client.ask(messages.shareAcknowledge, 2, {
+    const { errorCode, responses } = await this.client.send(messages.shareAcknowledge, 2, {
       ...this.#member,
       shareSessionEpoch: this.epoch,
       topics: acknowledgements.length === 0 ? [] : [{ topicId: this.#topicId, partitions: [partition] }],

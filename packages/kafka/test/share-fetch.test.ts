@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
 import { nodeCodecs } from '@tidemark/compression';
-import type { ShareMembers } from '@tidemark/coordinators';
+import type { ShareMemberVerifier } from '@tidemark/coordinators';
 import { encodeUtf8, errorName, type PartitionIndex, type TopicId } from '@tidemark/core';
 import { BatchBuilder, batchLastOffset, batchBaseOffset } from '@tidemark/record';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
@@ -34,7 +34,7 @@ describe('share groups over the Kafka protocol', () => {
     const started = await startWithContext(settings);
     ({ broker } = started);
     // The members do not send heartbeats here.
-    const shareMembers = { check: () => Promise.resolve(undefined) } as unknown as ShareMembers;
+    const shareMembers = { check: () => Promise.resolve(undefined) } as unknown as ShareMemberVerifier;
     context = { ...started.context, shareMembers };
   });
 
@@ -126,8 +126,8 @@ describe('share groups over the Kafka protocol', () => {
     const alter = async (configs: Readonly<Record<string, string>>): Promise<string> => {
       const changes = Object.entries(configs).map(([name, value]) => ({ name, value, configOperation: 0 }));
       const resources = [{ resourceType: GROUP, resourceName: 'picky', configs: changes }];
-      const answer = await admin.ask(incrementalAlterConfigs, 1, { resources, validateOnly: false });
-      return answer.responses[0]!.errorMessage ?? 'ok';
+      const response = await admin.send(incrementalAlterConfigs, 1, { resources, validateOnly: false });
+      return response.responses[0]!.errorMessage ?? 'ok';
     };
     expect(await alter({ 'share.filter.selector': 'region = "EU"' })).includes("Write 'EU' for text");
     expect(await alter({ 'share.filter.selector': "region = 'EU'", 'share.order': 'key' })).equal('ok');

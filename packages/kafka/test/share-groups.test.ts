@@ -36,13 +36,13 @@ describe('share groups over the Kafka protocol', () => {
   const connect = async (): Promise<KafkaClient> => {
     const client = await KafkaClient.connect(context, { ...ANONYMOUS_CALLER, host: '127.0.0.1' });
     clients.push(client);
-    await client.ask(messages.findCoordinator, 6, { keyType: 0, coordinatorKeys: ['workers'] });
+    await client.send(messages.findCoordinator, 6, { keyType: 0, coordinatorKeys: ['workers'] });
     return client;
   };
   type Beat = Partial<RequestOf<typeof messages.shareGroupHeartbeat>>;
   const beat = async (client: KafkaClient, memberId: string, memberEpoch: number, fields: Beat = {}) => {
     for (;;) {
-      const answer = await client.ask(messages.shareGroupHeartbeat, 1, {
+      const response = await client.send(messages.shareGroupHeartbeat, 1, {
         groupId: 'workers',
         memberId,
         memberEpoch,
@@ -50,7 +50,7 @@ describe('share groups over the Kafka protocol', () => {
         subscribedTopicNames: memberEpoch === 0 ? ['orders'] : null,
         ...fields,
       });
-      if (!isLoading(answer.errorCode)) return answer;
+      if (!isLoading(response.errorCode)) return response;
     }
   };
   const partitionsOf = ({ assignment }: ResponseOf<typeof messages.shareGroupHeartbeat>) =>
@@ -63,11 +63,11 @@ describe('share groups over the Kafka protocol', () => {
     expect(partitionsOf(await beat(two, 'b', 0))).to.deep.equal([0, 1]);
     expect(partitionsOf(await beat(three, 'c', 0))).to.deep.equal([0, 1]);
 
-    const { groups } = await one.ask(messages.shareGroupDescribe, 1, { groupIds: ['workers'] });
+    const { groups } = await one.send(messages.shareGroupDescribe, 1, { groupIds: ['workers'] });
     expect(groups[0]).to.include({ errorCode: 0, groupState: 'Stable', assignorName: 'simple' });
     expect(groups[0]!.members.map(({ memberId }) => memberId)).to.have.members(['a', 'b', 'c']);
     expect(groups[0]!.members[0]!.assignment.topicPartitions[0]).to.include({ topicName: 'orders' });
-    const { groups: listed } = await one.ask(messages.listGroups, 5, {
+    const { groups: listed } = await one.send(messages.listGroups, 5, {
       statesFilter: [],
       typesFilter: ['share'],
     });
@@ -81,13 +81,13 @@ describe('share groups over the Kafka protocol', () => {
     const groupId = 'committed';
     const configs = [{ name: 'share.isolation.level', value: 'read_committed', configOperation: 0 }];
     const resources = [{ resourceType: GROUP_RESOURCE, resourceName: groupId, configs }];
-    await client.ask(messages.incrementalAlterConfigs, 1, { resources, validateOnly: false });
+    await client.send(messages.incrementalAlterConfigs, 1, { resources, validateOnly: false });
     await beat(client, 'a', 0, { groupId, subscribedTopicNames: ['payments'] });
     const producer = new TransactionalProducer(client, 'payments');
     await producer.init();
     expect(await producer.send('payments', ['open'])).to.equal('ok');
 
-    const { groups } = await client.ask(messages.describeShareGroupOffsets, 1, {
+    const { groups } = await client.send(messages.describeShareGroupOffsets, 1, {
       groups: [{ groupId, topics: null }],
     });
     const [open, empty] = groups[0]!.topics[0]!.partitions;
@@ -113,16 +113,16 @@ describe('share groups over the Kafka protocol', () => {
     const alter = async (startOffset: number): Promise<readonly number[]> => {
       const partitions = [0, 9].map((partitionIndex) => ({ partitionIndex, startOffset }));
       const topics = [{ topicName: 'orders', partitions }];
-      const answer = await client.ask(messages.alterShareGroupOffsets, 0, { groupId: 'queue', topics });
+      const response = await client.send(messages.alterShareGroupOffsets, 0, { groupId: 'queue', topics });
       return [
-        answer.errorCode,
-        ...answer.responses.flatMap((each) => each.partitions.map((one) => one.errorCode)),
+        response.errorCode,
+        ...response.responses.flatMap((each) => each.partitions.map((one) => one.errorCode)),
       ];
     };
     const offsets = async (partitions: number[] | null) => {
       const topics = partitions && [{ topicName: 'orders', partitions }];
-      const asked = { groups: [{ groupId: 'queue', topics }] };
-      const { groups } = await client.ask(messages.describeShareGroupOffsets, 1, asked);
+      const requested = { groups: [{ groupId: 'queue', topics }] };
+      const { groups } = await client.send(messages.describeShareGroupOffsets, 1, requested);
       return groups[0]!.topics.flatMap((topic) =>
         topic.partitions.map(({ partitionIndex, startOffset, lag }) => [partitionIndex, startOffset, lag]),
       );
@@ -145,29 +145,29 @@ describe('share groups over the Kafka protocol', () => {
     expect((await alter(0))[0]).to.equal(NON_EMPTY_GROUP.code);
     await beat(client, 'a', -1, { groupId: 'queue' });
     const topics = [{ topicName: 'orders' }];
-    const deleted = await client.ask(messages.deleteShareGroupOffsets, 0, { groupId: 'queue', topics });
+    const deleted = await client.send(messages.deleteShareGroupOffsets, 0, { groupId: 'queue', topics });
     expect(deleted.responses[0]).to.include({ topicName: 'orders', errorCode: 0 });
     expect([states.size, await offsets(null)]).to.deep.equal([0, []]);
   });
 
   it('does not mix with consumer groups, and can be deleted without members', async () => {
     const client = await connect();
-    const asked = { groupIds: ['workers'] };
-    const consumer = await client.ask(messages.consumerGroupDescribe, 1, asked);
-    const classic = await client.ask(messages.describeGroups, 6, { groups: ['workers'] });
+    const requested = { groupIds: ['workers'] };
+    const consumer = await client.send(messages.consumerGroupDescribe, 1, requested);
+    const classic = await client.send(messages.describeGroups, 6, { groups: ['workers'] });
     expect([consumer.groups[0]!.errorCode, classic.groups[0]!.errorCode]).to.deep.equal([
       GROUP_ID_NOT_FOUND.code,
       GROUP_ID_NOT_FOUND.code,
     ]);
     const deletion = async (): Promise<number> => {
-      const { results } = await client.ask(messages.deleteGroups, 2, { groupsNames: ['workers'] });
+      const { results } = await client.send(messages.deleteGroups, 2, { groupsNames: ['workers'] });
       return results[0]!.errorCode;
     };
     expect(await deletion()).to.equal(NON_EMPTY_GROUP.code);
     for (const member of ['a', 'b', 'c'])
       expect(await beat(client, member, -1)).to.include({ memberEpoch: -1 });
     expect(await deletion()).to.equal(0);
-    const { groups } = await client.ask(messages.shareGroupDescribe, 1, asked);
+    const { groups } = await client.send(messages.shareGroupDescribe, 1, requested);
     expect(groups[0]!.errorCode).to.equal(GROUP_ID_NOT_FOUND.code);
   });
 });

@@ -1,7 +1,7 @@
 // Share sessions (KIP-932): which epochs are accepted, and to which connection a session belongs.
 
 import { expect } from 'chai';
-import { ShareSessionCache, type BegunShareRequest } from '../src/server/share-session-cache.ts';
+import { ShareSessionCache, type ResolvedShareRequest } from '../src/server/share-session-cache.ts';
 
 const member = { groupId: 'workers', memberId: 'a', principal: 'User:a' };
 const partitionsOf = (...indexes: number[]) =>
@@ -15,7 +15,7 @@ describe('the cache of share sessions', () => {
     { added = [] as readonly number[], forgotten = [] as readonly number[] } = {},
   ): string | readonly number[] => {
     const changes = { added: partitionsOf(...added), forgotten: partitionsOf(...forgotten) };
-    const begun: BegunShareRequest | string = cache.fetch(connection, { ...member, epoch, ...changes });
+    const begun: ResolvedShareRequest | string = cache.fetch(connection, { ...member, epoch, ...changes });
     return typeof begun === 'string' ? begun : begun.partitions.map(({ partition }) => partition);
   };
 

@@ -30,14 +30,14 @@ export class TransactionalProducer {
   /** Finds the coordinator and gets an ID and epoch, like `initTransactions`. Retries until an earlier transaction is aborted. */
   async init(): Promise<void> {
     for (;;) {
-      const found = await this.#client.ask(messages.findCoordinator, 6, {
+      const found = await this.#client.send(messages.findCoordinator, 6, {
         keyType: 1,
         coordinatorKeys: [this.transactionalId],
       });
       const code = found.coordinators![0]!.errorCode;
       const { errorCode, producerId, producerEpoch } =
         code === 0
-          ? await this.#client.ask(messages.initProducerId, 5, {
+          ? await this.#client.send(messages.initProducerId, 5, {
               transactionalId: this.transactionalId,
               transactionTimeoutMs: 60_000,
               producerId: -1,
@@ -56,15 +56,15 @@ export class TransactionalProducer {
 
   /** Returns the name of the error, or `ok`. */
   async send(topic: string, values: readonly string[], partition = 0): Promise<string> {
-    const place = `${topic}-${partition}`;
-    const baseSequence = this.#sequences.get(place) ?? 0;
+    const key = `${topic}-${partition}`;
+    const baseSequence = this.#sequences.get(key) ?? 0;
     const builder = new BatchBuilder({ capacityBytes: 1_024 });
     for (const value of values) builder.append(1_000, null, Buffer.from(value));
     const { producerId, producerEpoch, transactionalId } = this;
     const records = Buffer.from(
       builder.build({ producerId, producerEpoch, baseSequence, isTransactional: true }),
     );
-    const { responses } = await this.#client.ask(messages.produce, this.#versions.produce, {
+    const { responses } = await this.#client.send(messages.produce, this.#versions.produce, {
       transactionalId,
       acks: -1,
       timeoutMs: 10_000,
@@ -72,33 +72,33 @@ export class TransactionalProducer {
     });
     const { errorCode } = responses[0]!.partitionResponses[0]!;
     if (errorCode !== 0) return errorName(errorCode);
-    this.#sequences.set(place, baseSequence + values.length);
+    this.#sequences.set(key, baseSequence + values.length);
     return 'ok';
   }
 
   /** For earlier clients. Retries while the previous transaction is being completed. */
   async addPartitions(topic: string, ...partitions: readonly number[]): Promise<string> {
     for (;;) {
-      const { resultsByTopicV3AndBelow } = await this.#client.ask(messages.addPartitionsToTxn, 3, {
+      const { resultsByTopicV3AndBelow } = await this.#client.send(messages.addPartitionsToTxn, 3, {
         v3AndBelowTransactionalId: this.transactionalId,
         v3AndBelowProducerId: this.producerId,
         v3AndBelowProducerEpoch: this.producerEpoch,
         v3AndBelowTopics: [{ name: topic, partitions }],
       });
-      const told = named(resultsByTopicV3AndBelow![0]!.resultsByPartition[0]!.partitionErrorCode);
-      if (told !== 'CONCURRENT_TRANSACTIONS') return told;
+      const reported = named(resultsByTopicV3AndBelow![0]!.resultsByPartition[0]!.partitionErrorCode);
+      if (reported !== 'CONCURRENT_TRANSACTIONS') return reported;
     }
   }
 
   /** For earlier clients. */
   async addOffsets(groupId: string): Promise<string> {
-    const { errorCode } = await this.#client.ask(messages.addOffsetsToTxn, 3, { ...this.#self, groupId });
+    const { errorCode } = await this.#client.send(messages.addOffsetsToTxn, 3, { ...this.#self, groupId });
     return named(errorCode);
   }
 
   async commitOffset(groupId: string, topic: string, committedOffset: number): Promise<string> {
     const offset = { partitionIndex: 0, committedOffset, committedLeaderEpoch: -1, committedMetadata: '' };
-    const { topics } = await this.#client.ask(messages.txnOffsetCommit, this.#versions.offsets, {
+    const { topics } = await this.#client.send(messages.txnOffsetCommit, this.#versions.offsets, {
       ...this.#self,
       groupId,
       generationId: -1,
@@ -111,7 +111,7 @@ export class TransactionalProducer {
 
   async end(outcome: 'abort' | 'commit'): Promise<string> {
     const version = this.#versions.end;
-    const ended = await this.#client.ask(messages.endTxn, version, {
+    const ended = await this.#client.send(messages.endTxn, version, {
       ...this.#self,
       committed: outcome === 'commit',
     });

@@ -1,6 +1,6 @@
 // Transactions over the Kafka protocol, against a real broker.
 
-import { ANONYMOUS_CALLER, type BrokerContext, type Call } from '@tidemark/api';
+import { ANONYMOUS_CALLER, type BrokerContext, type ApiCall } from '@tidemark/api';
 import { Producer, ProducerFenced } from '@tidemark/client';
 import { errorName, failure } from '@tidemark/core';
 import { expect } from 'chai';
@@ -39,7 +39,7 @@ describe('transactions over the Kafka protocol', () => {
   const committed = async (topic: string, count: number): Promise<readonly string[]> => {
     for (;;) {
       const partition = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1_000_000 };
-      const { responses } = await client.ask(messages.fetch, 12, {
+      const { responses } = await client.send(messages.fetch, 12, {
         maxWaitMs: 100,
         minBytes: 1,
         maxBytes: 1_000_000,
@@ -61,7 +61,7 @@ describe('transactions over the Kafka protocol', () => {
     topic: string,
     requireStable: boolean,
   ): Promise<number | string> => {
-    const fetched = await client.ask(messages.offsetFetch, 9, {
+    const fetched = await client.send(messages.offsetFetch, 9, {
       requireStable,
       groups: [{ groupId, topics: [{ name: topic, partitionIndexes: [0] }] }] as never,
     });
@@ -71,8 +71,8 @@ describe('transactions over the Kafka protocol', () => {
   /** Resolves when the coordinator of the group is loaded. */
   const groupServed = async (groupId: string): Promise<void> => {
     for (let isServed = false; !isServed;) {
-      await client.ask(messages.findCoordinator, 6, { keyType: 0, coordinatorKeys: [groupId] });
-      const fetched = await client.ask(messages.offsetFetch, 9, {
+      await client.send(messages.findCoordinator, 6, { keyType: 0, coordinatorKeys: [groupId] });
+      const fetched = await client.send(messages.offsetFetch, 9, {
         requireStable: true,
         groups: [{ groupId, topics: null }] as never,
       });
@@ -183,7 +183,7 @@ describe('transactions over the Kafka protocol', () => {
     const producer = new TransactionalProducer(client, 'listed');
     await producer.init();
     await producer.send(topic, ['open']);
-    const { transactionStates } = await client.ask(messages.describeTransactions, 0, {
+    const { transactionStates } = await client.send(messages.describeTransactions, 0, {
       transactionalIds: ['listed', 'unknown'],
     });
     expect(transactionStates[0]).to.deep.include({
@@ -194,7 +194,7 @@ describe('transactions over the Kafka protocol', () => {
       topics: [{ topic, partitions: [0] }],
     });
     expect(errorName(transactionStates[1]!.errorCode)).to.equal('TRANSACTIONAL_ID_NOT_FOUND');
-    const listed = await client.ask(messages.listTransactions, 1, {
+    const listed = await client.send(messages.listTransactions, 1, {
       stateFilters: ['Ongoing', 'Sleeping'],
       producerIdFilters: [],
       durationFilter: -1,
@@ -207,14 +207,14 @@ describe('transactions over the Kafka protocol', () => {
     });
     // Only clients of Tidemark prepare transactions. Kafka has no state of its own for them.
     const { producerId, producerEpoch, transactionalId } = producer;
-    const prepared = await context.transactions.ask<'prepareTransaction'>({
+    const prepared = await context.transactions.send<'prepareTransaction'>({
       type: 'prepareTransaction',
       transactionalId,
       producerId,
       producerEpoch,
-    } as never).answer;
+    } as never).response;
     expect(prepared.ok).to.equal(true);
-    const again = await client.ask(messages.listTransactions, 1, {
+    const again = await client.send(messages.listTransactions, 1, {
       stateFilters: ['Ongoing'],
       producerIdFilters: [],
       durationFilter: -1,
@@ -244,14 +244,14 @@ describe('transactions over the Kafka protocol', () => {
         callback();
       },
     };
-    const codeAfter = async (refusals: number): Promise<string> => {
+    const codeAfter = async (rejections: number): Promise<string> => {
       const loading = failure('COORDINATOR_LOAD_IN_PROGRESS');
-      const ask = () => ({
-        answer: Promise.resolve(refusals-- > 0 ? loading : { ok: true, producerId: 7, producerEpoch: 0 }),
+      const send = () => ({
+        response: Promise.resolve(rejections-- > 0 ? loading : { ok: true, producerId: 7, producerEpoch: 0 }),
       });
-      const node = { clock, transactions: { ask } } as unknown as BrokerContext;
+      const node = { clock, transactions: { send } } as unknown as BrokerContext;
       const run: KafkaCall['run'] = async (definition, request) =>
-        definition.handle(node, request, { onEnd: () => undefined } as unknown as Call);
+        definition.handle(node, request, { onEnd: () => undefined } as unknown as ApiCall);
       const call = { version: 5, run } as KafkaCall;
       const response = await handler.handle(call, {
         transactionalId: 'early',
@@ -271,7 +271,7 @@ describe('transactions over the Kafka protocol', () => {
       { producerId, producerEpoch }: Pick<TransactionalProducer, 'producerEpoch' | 'producerId'>,
       { by = client, transactionResult = false } = {},
     ): Promise<string> => {
-      const { markers } = await by.ask(messages.writeTxnMarkers, 1, {
+      const { markers } = await by.send(messages.writeTxnMarkers, 1, {
         markers: [
           {
             producerId,
@@ -316,8 +316,8 @@ describe('transactions over the Kafka protocol', () => {
         allows: (_: unknown, operation: string) => operation !== 'alter',
       };
       const stranger = await KafkaClient.connect({ ...context, authorizer }, ANONYMOUS_CALLER);
-      const asked = { producerId: 1, producerEpoch: 0 };
-      expect(await abort('any', asked, { by: stranger })).to.equal('CLUSTER_AUTHORIZATION_FAILED');
+      const requested = { producerId: 1, producerEpoch: 0 };
+      expect(await abort('any', requested, { by: stranger })).to.equal('CLUSTER_AUTHORIZATION_FAILED');
       stranger.close();
     });
 
@@ -325,9 +325,9 @@ describe('transactions over the Kafka protocol', () => {
       const topic = await newTopic();
       const unknown = new TransactionalProducer(client, 'unknown-to-coordinators');
       Object.assign(unknown, { producerId: 2 ** 40, producerEpoch: 3 });
-      context.replicas.useTransactionGate({ join: () => Promise.resolve(undefined) });
+      context.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
       expect(await unknown.send(topic, ['hanging'])).to.equal('ok');
-      context.replicas.useTransactionGate(context.transactionGate);
+      context.replicas.useTransactionVerifier(context.addPartitionsToTxnManager);
       const next = new TransactionalProducer(client, 'after-hanging');
       await next.init();
       await next.send(topic, ['kept']);

@@ -8,14 +8,14 @@ import { ReceiveMemory } from '@tidemark/net';
 import { apiVersions } from '../src/requests/api-versions.ts';
 import { findCoordinator } from '../src/requests/groups/find-coordinator.ts';
 import { heartbeat } from '../src/requests/groups/heartbeat.ts';
-import { metadata } from '../src/requests/metadata.ts';
 import { offsetCommit } from '../src/requests/groups/offset-commit.ts';
-import { produce } from '../src/requests/produce.ts';
 import { handlers } from '../src/requests/index.ts';
+import { metadata } from '../src/requests/metadata.ts';
+import { produce } from '../src/requests/produce.ts';
 import { Connection } from '../src/server/connection.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
+import { LargeRequestScheduler } from '../src/server/large-request-scheduler.ts';
 import { ShareSessionCache } from '../src/server/share-session-cache.ts';
-import { Turns } from '../src/server/turns.ts';
 import { encoded } from './raw-client.ts';
 
 /** The body of the response on a new connection, or `closed`. */
@@ -43,7 +43,7 @@ function outcomeOf(request: Buffer): Promise<WireReader | 'closed'> {
       caller: ANONYMOUS_CALLER,
       sasl: undefined,
       maxRequestBytes: 1_000_000,
-      turns: new Turns(),
+      scheduler: new LargeRequestScheduler(),
       fetchSessions: new FetchSessionCache(0),
       shareSessions: new ShareSessionCache(),
       onDenied: ignore,

@@ -1,5 +1,5 @@
 export { freePorts, isFreePort } from './free-ports.ts';
-export { aborted, keepRunning } from './keep-running.ts';
+export { whenAborted, restartOnExit } from './restart-on-exit.ts';
 export {
   FAST_FAILOVER,
   LocalCluster,
@@ -9,12 +9,12 @@ export {
   type NodeSpec,
   type Roles,
 } from './local-cluster.ts';
-export { PeerLinks, type LinkState } from './peer-links.ts';
+export { PeerProxies, type LinkState } from './peer-proxies.ts';
 export {
   cleanEnvironment,
   cliOf,
   ServerProcess,
-  type Listeners,
+  type ListenerAddresses,
   type LogLine,
   type ServerOptions,
   type ServerSettings,

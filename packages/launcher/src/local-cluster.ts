@@ -8,12 +8,12 @@ import {
   isPortInUse,
   MAX_PORT_ATTEMPTS,
   ServerProcess,
-  type Listeners,
+  type ListenerAddresses,
   type ServerOptions,
   type ServerSettings,
 } from './server-process.ts';
 
-export type ListenerName = keyof Listeners;
+export type ListenerName = keyof ListenerAddresses;
 export type Roles = 'broker,controller' | 'controller' | 'broker';
 type Ports = Readonly<Partial<Record<ListenerName, number>>>;
 type ProcessOptions = Omit<ServerOptions, 'settings'>;
@@ -44,7 +44,7 @@ export interface LocalClusterOptions extends ProcessOptions {
   readonly listeners?: readonly ListenerName[];
   /** An absolute path, which `dispose` keeps. Default: a temporary directory, which `dispose` removes. */
   readonly directory?: string;
-  /** Returns `controller.quorum.voters` for one node, given the PEER ports of all nodes. Use it to put `PeerLinks` between the nodes. */
+  /** Returns `controller.quorum.voters` for one node, given the PEER ports of all nodes. Use it to put `PeerProxies` between the nodes. */
   readonly votersSeenBy?: (id: number, peerPorts: ReadonlyMap<number, number>) => Promise<string>;
 }
 
@@ -181,7 +181,7 @@ async function assignPorts({
   }));
 }
 
-function listenersOn(ports: Ports, previous: Listeners | undefined): string {
+function listenersOn(ports: Ports, previous: ListenerAddresses | undefined): string {
   const listeners = Object.entries(ports).map(([name, port]) => {
     const kept = port === 0 && name !== 'PEER' ? previous?.[name as ListenerName] : undefined;
     return `${name}://${kept ?? `${HOST}:${port}`}`;

@@ -9,7 +9,7 @@ import { join, resolve as resolvePath } from 'node:path';
 import { createInterface } from 'node:readline';
 
 /** `host:port` by listener name. */
-export interface Listeners {
+export interface ListenerAddresses {
   readonly CLIENT: string;
   readonly KAFKA?: string;
   readonly PEER?: string;
@@ -34,7 +34,7 @@ export interface ServerOptions {
    * Broker settings by name, or a function of the addresses of the previous start. By default, `log.dirs` is `data` in the directory, and
    * `listeners` contains CLIENT, PEER and HTTP on free ports of 127.0.0.1, which stay the same after a restart.
    */
-  readonly settings?: ServerSettings | ((previous: Listeners | undefined) => ServerSettings);
+  readonly settings?: ServerSettings | ((previous: ListenerAddresses | undefined) => ServerSettings);
   /** Default: this process's environment without TIDEMARK_ variables and NODE_OPTIONS. */
   readonly environment?: NodeJS.ProcessEnv;
   /** `inherit` writes the log to this process's stderr. By default, the log is available in `stderr` and `log`. */
@@ -44,7 +44,7 @@ export interface ServerOptions {
   /** Called at each start with the process id. */
   readonly onSpawn?: (pid: number) => void;
   /** Called at each start when the ports are bound, before the server joins the quorum. */
-  readonly onListening?: (listeners: Listeners) => void;
+  readonly onListening?: (listeners: ListenerAddresses) => void;
 }
 
 export type ServerSettings = Readonly<Record<string, string>>;
@@ -77,7 +77,7 @@ export class ServerProcess {
   readonly directory: string;
   readonly #options: ServerOptions;
   #process: ChildProcess | undefined;
-  #listeners: Listeners | undefined;
+  #listeners: ListenerAddresses | undefined;
   #stderr = '';
   #log: LogLine[] = [];
 
@@ -91,7 +91,7 @@ export class ServerProcess {
   }
 
   /** The server's current addresses, or the last ones if it has exited. */
-  get listeners(): Listeners {
+  get listeners(): ListenerAddresses {
     if (this.#listeners === undefined) throw new Error('the server has not been started');
     return this.#listeners;
   }
@@ -223,14 +223,14 @@ export class ServerProcess {
     return work.finally(() => clearTimeout(timer));
   }
 
-  #ready(child: ChildProcess): Promise<Listeners> {
+  #ready(child: ChildProcess): Promise<ListenerAddresses> {
     return new Promise((resolve, reject) => {
       child.on('message', (message) => {
-        const { listening } = message as { readonly listening?: Listeners };
+        const { listening } = message as { readonly listening?: ListenerAddresses };
         if (listening !== undefined) this.#options.onListening?.(listening);
       });
       createInterface({ input: child.stdout! }).on('line', (line) => {
-        if (line.startsWith('{')) resolve((JSON.parse(line) as { addresses: Listeners }).addresses);
+        if (line.startsWith('{')) resolve((JSON.parse(line) as { addresses: ListenerAddresses }).addresses);
       });
       child.on('error', reject);
       // Wait for `close` instead of `exit`, so that the whole log has been read.

@@ -1,9 +1,9 @@
 export { readWholeFile, replaceFile } from './disk/atomic-file.ts';
-export type { AppendBatch, Appended, AppendOptions, AppendResult } from './append/appender.ts';
-export type { CleanablePart } from './compaction/cleanable-part.ts';
+export type { AppendBatch, AppendInfo, AppendOptions, AppendResult } from './append/appender.ts';
+export type { CleanableRange } from './compaction/cleanable-range.ts';
 export { defaultCleanerSettings, type CleanerSettings } from './compaction/cleaner-settings.ts';
 export type { CleanShutdown } from './recovery/clean-shutdown.ts';
-export type { FolderEvents, FolderSettings } from './folder-context.ts';
+export type { LogDirEvents, LogDirSettings } from './log-dir-context.ts';
 export type { CleaningReport } from './compaction/log-compaction.ts';
 export {
   defaultLogConfig,
@@ -12,9 +12,14 @@ export {
   MAX_BATCH_BYTES as MAX_APPEND_BATCH_BYTES,
   type LogConfig,
 } from './log-config.ts';
-export { DISK_FULL_MESSAGE, saysDataLost, saysDiskFull, saysRefused } from './disk/disk-failure.ts';
+export {
+  DISK_FULL_MESSAGE,
+  isDataLossError,
+  isCausedByFullDisk,
+  isCausedByOpenFailure,
+} from './disk/disk-failure.ts';
 export type { LogDamage } from './log-state.ts';
-export { LogFolder, type LogFolderOptions } from './log-folder.ts';
+export { LogManager, type LogManagerOptions } from './log-manager.ts';
 export type { HostedPartition } from './partition-directories.ts';
 export { ACCEPT_LOSS_FILE } from './segment/segment-files.ts';
 export type { CommittedBatches, CommittedResult } from './read/committed-reader.ts';
@@ -34,4 +39,4 @@ export {
   type AbortedTransaction,
 } from './transaction/aborted-transaction.ts';
 export { DEFAULT_INLINE_BYTES, type BatchWorker, type FinishedTask } from './offload/batch-worker.ts';
-export { LoopBudget } from './offload/loop-budget.ts';
+export { EventLoopBudget } from './offload/event-loop-budget.ts';

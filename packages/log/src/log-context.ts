@@ -6,7 +6,7 @@ import type { CleanerSettings } from './compaction/cleaner-settings.ts';
 import type { OpenFiles } from './disk/open-files.ts';
 import type { SegmentIndexes } from './index/segment-indexes.ts';
 import type { BatchWorker } from './offload/batch-worker.ts';
-import type { TailBudget } from './read/tail-cache.ts';
+import type { TailCacheBudget } from './read/tail-cache.ts';
 import type { SearchIndexCache } from './search/search-index-cache.ts';
 import type { Segment } from './segment/segment.ts';
 
@@ -17,7 +17,7 @@ export interface WriteLimits {
   /** Appends to a partition are rejected while it has this many pending bytes. */
   readonly maxPartitionPendingBytes: number;
   /** Appends to all partitions are rejected while the folder has this many pending bytes. */
-  readonly maxFolderPendingBytes: number;
+  readonly maxLogDirPendingBytes: number;
 }
 
 export interface IndexCache {
@@ -39,7 +39,7 @@ export interface LogContext {
   readonly files: OpenFiles;
   readonly indexes: IndexCache;
   readonly searchIndexes: SearchIndexCache;
-  readonly tailBudget: TailBudget;
+  readonly tailBudget: TailCacheBudget;
   readonly limits: WriteLimits;
   readonly maxProducerIds: number;
   readonly verifyReads: boolean;
@@ -56,7 +56,7 @@ export interface LogContext {
    * Decides what a failed disk operation means for the folder. `full`: the folder continues and the caller must revert its operation.
    * `offline`: the folder goes offline, if it is not yet. Rethrows errors that do not come from the disk, because they are bugs.
    */
-  judge(error: unknown): 'full' | 'offline';
+  handleDiskError(error: unknown): 'full' | 'offline';
   /**
    * Durably lowers the checkpoints before a truncation: nothing at or above `offset` counts as synced, and nothing at or above `end` as
    * committed.
@@ -76,7 +76,7 @@ export interface LogContext {
 }
 
 /** The error for operations on a closed log. */
-export const closedLog = (name: string): Failure =>
+export const logClosedFailure = (name: string): Failure =>
   failure('UNKNOWN_TOPIC_OR_PARTITION', `The log ${name} is closed.`);
 
 /** A function, so that the state is read again after every await. */

@@ -136,7 +136,7 @@ export class LogFiles {
       await work();
       return true;
     } catch (error) {
-      this.#context.judge(error);
+      this.#context.handleDiskError(error);
       this.#context.warn(`${what} of ${this.#state.name} could not be written and will be retried.`, error);
       return false;
     }

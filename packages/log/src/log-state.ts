@@ -1,7 +1,7 @@
 // The state that the parts of one log share. Contract: each offset has a single writer. logStart <= flushed <= written <= next, where written
 // is the log end offset for readers and next is the offset of the next append.
 
-import type { Purges } from './compaction/purges.ts';
+import type { PurgeTracker } from './compaction/purge-tracker.ts';
 import type { LogConfig } from './log-config.ts';
 import type { ProducerState } from './producer/producer-state.ts';
 import type { TailCache } from './read/tail-cache.ts';
@@ -32,7 +32,7 @@ export interface LogState {
   readonly producers: ProducerState;
   readonly manifest: ManifestFile;
   readonly tail: TailCache;
-  readonly purges: Purges;
+  readonly purges: PurgeTracker;
   /** The first damage that the reader has found. */
   damage: LogDamage | undefined;
   /** A scan other than the reader's has found an invalid batch, and the log was not verified since. */
@@ -40,7 +40,7 @@ export interface LogState {
   /** Incremented by every truncation, swap of cleaned segments and close, so that concurrent reads notice. */
   truncations: number;
   /** Set while the files are being truncated. Data read in the meantime may be inconsistent. Settles when the truncation has ended. */
-  cutting: Promise<void> | undefined;
+  truncation: Promise<void> | undefined;
   /** The log is closed and no longer uses its files. The folder may contain another log of the same name. */
   isReleased: boolean;
   /** Files were created in the directory since it was last synced. */

@@ -3,16 +3,16 @@
 
 import { TidemarkError, type Disk, type TopicId, decodeUtf8, encodeUtf8, isTopicId } from '@tidemark/core';
 import { readWholeFile, replaceFile } from './disk/atomic-file.ts';
-import type { FolderCheckpoints } from './disk/folder-checkpoints.ts';
-import type { FolderContext } from './folder-context.ts';
+import type { LogDirCheckpoints } from './disk/log-dir-checkpoints.ts';
+import type { LogDirContext } from './log-dir-context.ts';
 import {
-  isDeletedFolderName,
+  isDeletedDirectoryName,
   isRenamedFrom,
   parsePartitionName,
-  renamedFolderName,
+  renamedDirectoryName,
   type PartitionName,
 } from './partition-name.ts';
-import { lostData } from './recovery/lost-data.ts';
+import { dataLossError } from './recovery/data-loss-checks.ts';
 import {
   ACCEPT_LOSS_FILE,
   isFileOfLog,
@@ -28,16 +28,16 @@ export interface HostedPartition extends PartitionName {
 }
 
 export class PartitionDirectories {
-  readonly #context: FolderContext;
+  readonly #context: LogDirContext;
   readonly #disk: Disk;
-  readonly #checkpoints: FolderCheckpoints;
+  readonly #checkpoints: LogDirCheckpoints;
   readonly #root: string;
   readonly #newId: () => string;
   /** The directories that exist, with the topic ID in their `partition.metadata`. */
   readonly #found = new Map<string, TopicId | undefined>();
 
   /** `newId` returns a unique word for the name of a renamed directory. */
-  constructor(context: FolderContext, root: string, newId: () => string) {
+  constructor(context: LogDirContext, root: string, newId: () => string) {
     this.#context = context;
     this.#disk = context.disk;
     this.#checkpoints = context.checkpoints;
@@ -52,7 +52,7 @@ export class PartitionDirectories {
       if (kind !== 'directory') continue;
       if (parsePartitionName(name) !== undefined) {
         this.#found.set(name, await readPartitionMetadata(this.#disk, this.#pathOf(name)));
-      } else if (isDeletedFolderName(name) && (await this.#hasOnlyLogFiles(name))) deleted.push(name);
+      } else if (isDeletedDirectoryName(name) && (await this.#hasOnlyLogFiles(name))) deleted.push(name);
     }
     if (deleted.length === 0) return;
     // A crash after the rename has left their entries.
@@ -105,12 +105,15 @@ export class PartitionDirectories {
       const isKnown = known === undefined ? recoveryPoint !== undefined : known === topicId;
       const hasSegments = files.some((file) => parseSegmentFile(file)?.kind === 'log');
       const wasEmpty = recoveryPoint === 0 && (isClean || known === undefined);
-      if (isKnown && !exists && !wasEmpty) throw lostData(name, 'has lost its directory');
+      if (isKnown && !exists && !wasEmpty) throw dataLossError(name, 'has lost its directory');
       if (isKnown && exists)
         this.#context.warn(`The partition.metadata of ${name} is missing or damaged and is written again.`);
       else if (!hasSegments) await this.#create(name, files);
       else if (!acceptsLoss)
-        throw lostData(name, 'has segments of an unknown topic: partition.metadata is missing or damaged');
+        throw dataLossError(
+          name,
+          'has segments of an unknown topic: partition.metadata is missing or damaged',
+        );
       await writePartitionMetadata(this.#disk, path, topicId);
     }
     this.#found.set(name, topicId);
@@ -131,7 +134,7 @@ export class PartitionDirectories {
 
   /** Durably gives the directory a name that is not that of a partition, and returns the new path. */
   async rename(name: string, kind: 'delete' | 'stray'): Promise<string> {
-    const target = this.#pathOf(renamedFolderName(name, this.#newId(), kind));
+    const target = this.#pathOf(renamedDirectoryName(name, this.#newId(), kind));
     await this.#disk.rename(this.#pathOf(name), target);
     this.#found.delete(name);
     // Drop cached file handles, so that the next log of this name does not use the old files.

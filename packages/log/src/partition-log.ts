@@ -16,17 +16,17 @@ import {
   type Timer,
   type TopicId,
 } from '@tidemark/core';
-import { Admission } from './append/admission.ts';
+import { AppendAdmission } from './append/admission.ts';
 import { Appender, type AppendBatch, type AppendOptions, type AppendResult } from './append/appender.ts';
 import { CommitLoop } from './append/commit-loop.ts';
 import { CommitQueue, type RollSnapshot } from './append/commit-queue.ts';
 import { SyncLoop } from './append/sync-loop.ts';
-import { cleanablePart, firstDirtyOf, type CleanablePart } from './compaction/cleanable-part.ts';
+import { findCleanableRange, firstDirtyOffsetOf, type CleanableRange } from './compaction/cleanable-range.ts';
 import { LogCompaction, type CleaningReport } from './compaction/log-compaction.ts';
-import { firstGap, Purges } from './compaction/purges.ts';
+import { firstCompactionGap, PurgeTracker } from './compaction/purge-tracker.ts';
 import { storageError } from './disk/disk-failure.ts';
 import { hasRetention, isCompacted, maxSegmentMs, type LogConfig } from './log-config.ts';
-import { closedLog, type LogContext } from './log-context.ts';
+import { logClosedFailure, type LogContext } from './log-context.ts';
 import { LogFiles } from './log-files.ts';
 import type { LogDamage, LogState } from './log-state.ts';
 import { LogProducers } from './producer/log-producers.ts';
@@ -41,7 +41,7 @@ import type { RecoveredLog, RecoveryReport } from './recovery/recovery.ts';
 import { truncateFully, truncateLog } from './recovery/truncation.ts';
 import { LogRetention } from './retention/log-retention.ts';
 import { LogSearch } from './search/log-search.ts';
-import { findAborted } from './transaction/aborted-search.ts';
+import { findAbortedTransactions } from './transaction/aborted-transaction-search.ts';
 import type { AbortedTransaction } from './transaction/aborted-transaction.ts';
 
 export interface PartitionLogOptions {
@@ -67,7 +67,7 @@ export class PartitionLog {
   readonly recovery: RecoveryReport;
   readonly #context: LogContext;
   readonly #state: LogState;
-  readonly #admission: Admission;
+  readonly #admission: AppendAdmission;
   readonly #queue: CommitQueue;
   readonly #appender: Appender;
   readonly #commit: CommitLoop;
@@ -104,18 +104,18 @@ export class PartitionLog {
     const state: LogState = {
       ...log,
       ...ends,
-      purges: new Purges(endOffset),
+      purges: new PurgeTracker(endOffset),
       damage: undefined,
       isDamageSuspected: report.damagedBatches > 0,
       durableStartOffset: logStartOffset,
       truncations: 0,
-      cutting: undefined,
+      truncation: undefined,
       isReleased: false,
       isDirectoryDirty: true,
     };
     this.#state = state;
     this.#acknowledgeable = endOffset;
-    this.#admission = new Admission(context, name);
+    this.#admission = new AppendAdmission(context, name);
     this.#queue = new CommitQueue(context.limits.maxWriteBytes);
     this.#files = new LogFiles(context, state);
     this.#sync = new SyncLoop(context, state, () => this.#flushed());
@@ -303,7 +303,7 @@ export class PartitionLog {
    */
   async abortedTransactions(from: Offset, upTo: Offset): Promise<readonly AbortedTransaction[]> {
     try {
-      return await findAborted(this.#context, this.#state, { from, upTo });
+      return await findAbortedTransactions(this.#context, this.#state, { from, upTo });
     } catch (error) {
       throw storageError(error);
     }
@@ -357,7 +357,7 @@ export class PartitionLog {
 
   /** Resolves when all earlier appends are durable. Rejects with KAFKA_STORAGE_ERROR. */
   flush(): Promise<void> {
-    if (this.#state.isReleased) return Promise.reject(TidemarkError.from(closedLog(this.name)));
+    if (this.#state.isReleased) return Promise.reject(TidemarkError.from(logClosedFailure(this.name)));
     return this.#sync.through(this.#state.nextOffset);
   }
 
@@ -398,7 +398,7 @@ export class PartitionLog {
     offset: Offset,
   ): Promise<{ readonly ok: true; readonly logStartOffset: Offset } | Failure> {
     return this.#maintain(async () => {
-      if (this.#state.isReleased) return closedLog(this.name);
+      if (this.#state.isReleased) return logClosedFailure(this.name);
       if (offset > this.#acknowledgeable) {
         const message = `Offset ${offset} is above the end of ${this.name}, ${this.#acknowledgeable}.`;
         return failure('OFFSET_OUT_OF_RANGE', message);
@@ -442,7 +442,7 @@ export class PartitionLog {
 
   /** The end of the part that the cleaner of this log has compacted. The log start offset if there is none, or if that is unknown. */
   get firstDirtyOffset(): Offset {
-    return firstDirtyOf(this.#context, this.#state) as Offset;
+    return firstDirtyOffsetOf(this.#context, this.#state) as Offset;
   }
 
   /** Compaction has removed no tombstone and no transaction marker at or above this offset. A gap below it may have contained one. */
@@ -467,7 +467,7 @@ export class PartitionLog {
 
   /** A lower bound of the first offset that compaction may have removed from batches that were read at `offset`; Infinity if they have no gap. */
   firstGap(parts: readonly Uint8Array[], offset: Offset): number {
-    return firstGap(this.#context, this.#state, parts, offset);
+    return firstCompactionGap(this.#context, this.#state, parts, offset);
   }
 
   /** Why this log is not cleaned until it is reopened; undefined if it can be cleaned. */
@@ -476,7 +476,7 @@ export class PartitionLog {
   }
 
   /** The part below the last stable offset that can be cleaned; undefined if there is none or the log is not compacted. */
-  async cleanablePart(nowMs: number, highWatermark: Offset): Promise<CleanablePart | undefined> {
+  async cleanablePart(nowMs: number, highWatermark: Offset): Promise<CleanableRange | undefined> {
     const { minCompactionLagMs = 0 } = this.#state.config;
     const mayWait = isCompacted(this.#state.config) && minCompactionLagMs > 0;
     if (mayWait && this.#state.segments.hasUnknown) {
@@ -491,15 +491,15 @@ export class PartitionLog {
       const { active } = this.#state.segments;
       if (active.sizeBytes > 0 && active.ageMs(nowMs) > maxSegmentMs(config)) await this.#rollIdle();
       const limit = Math.min(this.lastStableOffset(highWatermark), this.#acknowledgeable);
-      return cleanablePart(this.#context, this.#state, this.#times, limit, nowMs);
+      return findCleanableRange(this.#context, this.#state, this.#times, limit, nowMs);
     });
   }
 
   /**
-   * Cleans the part returned by `cleanablePart`, concurrently with other operations. A truncation, a removal of these segments or a close
+   * Cleans the part returned by `findCleanableRange`, concurrently with other operations. A truncation, a removal of these segments or a close
    * interrupts it. Rejects with KAFKA_STORAGE_ERROR if the disk fails.
    */
-  clean(part: CleanablePart, nowMs: number): Promise<CleaningReport> {
+  clean(part: CleanableRange, nowMs: number): Promise<CleaningReport> {
     return this.#compaction.clean(part, nowMs);
   }
 
@@ -596,13 +596,13 @@ export class PartitionLog {
   }
 
   #assertUsable(): void {
-    if (this.#state.isReleased) throw TidemarkError.from(closedLog(this.name));
+    if (this.#state.isReleased) throw TidemarkError.from(logClosedFailure(this.name));
     if (this.#context.offline !== undefined) throw TidemarkError.from(this.#context.offline);
   }
 
   /** Runs a truncation without concurrent operations. Appends are rejected while it waits for its turn, because the log end will change. */
   #exclusively(work: () => Promise<void>): Promise<Offset> {
-    this.#admission.cuts += 1;
+    this.#admission.truncations += 1;
     return this.#maintain(async () => {
       try {
         this.#assertUsable();
@@ -620,7 +620,7 @@ export class PartitionLog {
           new TidemarkError('KAFKA_STORAGE_ERROR', 'The log was truncated.'),
         );
         this.#sync.release();
-        this.#admission.cuts -= 1;
+        this.#admission.truncations -= 1;
       }
       await this.#files.attempt('The leader epochs', () => this.#files.saveEpochs());
       await this.#files.saveManifest();

@@ -25,19 +25,19 @@ export function parsePartitionName(name: string): PartitionName | undefined {
 
 /** A renamed directory keeps this much of its name, so that it stays a valid file name. */
 const KEPT_NAME_BYTES = 200;
-const DELETED_FOLDER = /^(.{1,200})\.[0-9a-z]{5,}-delete$/;
+const DELETED_DIRECTORY = /^(.{1,200})\.[0-9a-z]{5,}-delete$/;
 
 /** The new name of a directory, with Kafka's suffixes: `delete` if it is about to be removed, `stray` if it is kept. */
-export function renamedFolderName(name: string, id: string, kind: 'delete' | 'stray'): string {
+export function renamedDirectoryName(name: string, id: string, kind: 'delete' | 'stray'): string {
   return `${name.slice(0, KEPT_NAME_BYTES)}.${id.padStart(5, '0')}-${kind}`;
 }
 
-export function isDeletedFolderName(name: string): boolean {
-  const kept = DELETED_FOLDER.exec(name)?.[1];
+export function isDeletedDirectoryName(name: string): boolean {
+  const kept = DELETED_DIRECTORY.exec(name)?.[1];
   return kept !== undefined && (kept.length === KEPT_NAME_BYTES || parsePartitionName(kept) !== undefined);
 }
 
 /** Whether the directory of the partition `name` could have been renamed to `deletedName`. */
 export function isRenamedFrom(deletedName: string, name: string): boolean {
-  return DELETED_FOLDER.exec(deletedName)?.[1] === name.slice(0, KEPT_NAME_BYTES);
+  return DELETED_DIRECTORY.exec(deletedName)?.[1] === name.slice(0, KEPT_NAME_BYTES);
 }

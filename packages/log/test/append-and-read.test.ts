@@ -7,20 +7,20 @@ import {
   batchOf,
   brokerEpoch,
   concat,
-  openFolder,
+  openLogManager,
   openLog,
   readAll,
   readFrom,
   smallSegments,
   valuesOf,
-} from './story.ts';
+} from './scenario.ts';
 
 describe('a partition log', () => {
   for (const tailBytes of [0, 1 << 20]) {
     const where = tailBytes === 0 ? 'from the disk' : 'from memory';
 
     it(`assigns offsets in call order and reads the batches back ${where}`, async () => {
-      const world = await openFolder(undefined, { tailBytes });
+      const world = await openLogManager(undefined, { tailBytes });
       const log = await openLog(world, smallSegments);
       const results = ['a', 'b', 'c'].map((text) => append(log, batchOf({ text, records: 2 })));
       expect(results.map((result) => result.ok && result.baseOffset)).to.deep.equal([0, 2, 4]);
@@ -30,11 +30,11 @@ describe('a partition log', () => {
       expect(log.logEndOffset).to.equal(6);
       expect(log.acknowledgeableEndOffset).to.equal(6);
       expect(await valuesOf(log)).to.deep.equal(['a', 'a', 'b', 'b', 'c', 'c']);
-      await world.folder.close();
+      await world.logManager.close();
     });
 
     it(`returns whole batches, starting with the one that contains the offset, ${where}`, async () => {
-      const world = await openFolder(undefined, { tailBytes });
+      const world = await openLogManager(undefined, { tailBytes });
       const log = await openLog(world);
       const size = batchOf({ records: 3 }).length;
       await appended(log, { records: 3 });
@@ -50,21 +50,21 @@ describe('a partition log', () => {
       expect(await readFrom(log, 0, { maxBytes: 1 })).to.include({ sizeBytes: size, nextOffset: 3 });
       expect(await readFrom(log, 9)).to.include({ ok: true, sizeBytes: 0, nextOffset: 9 });
       expect(await readFrom(log, 10)).to.include({ ok: false, error: 'OFFSET_OUT_OF_RANGE' });
-      await world.folder.close();
+      await world.logManager.close();
     });
   }
 
   it('keeps its records after a clean shutdown and needs no recovery', async () => {
-    const first = await openFolder();
-    expect(first.folder.cleanShutdown).to.equal(undefined);
+    const first = await openLogManager();
+    expect(first.logManager.cleanShutdown).to.equal(undefined);
     const log = await openLog(first, smallSegments);
     for (let index = 0; index < 50; index++) await appended(log, { text: String(index) });
     expect(log.segmentCount).to.be.greaterThan(3);
-    await first.folder.close({ brokerEpoch: brokerEpoch(42) });
+    await first.logManager.close({ brokerEpoch: brokerEpoch(42) });
 
-    const second = await openFolder(first.disk);
-    expect(second.folder.cleanShutdown).to.deep.equal({ version: 1, brokerEpoch: 42 });
-    expect(second.folder.listPartitions().map(({ name }) => name)).to.deep.equal(['orders-0']);
+    const second = await openLogManager(first.disk);
+    expect(second.logManager.cleanShutdown).to.deep.equal({ version: 1, brokerEpoch: 42 });
+    expect(second.logManager.listPartitions().map(({ name }) => name)).to.deep.equal(['orders-0']);
     const again = await openLog(second, smallSegments);
     expect(again.recovery).to.include({ clean: true, truncatedBytes: 0 });
     expect(again.logEndOffset).to.equal(50);
@@ -72,27 +72,27 @@ describe('a partition log', () => {
     await appended(again, { text: 'more' });
     expect((await readAll(again, 50)).map(({ baseOffset }) => baseOffset)).to.deep.equal([50]);
     expect(second.warnings).to.deep.equal([]);
-    await second.folder.close();
+    await second.logManager.close();
   });
 
   it('keeps its records after an unclean shutdown', async () => {
-    const first = await openFolder();
+    const first = await openLogManager();
     const log = await openLog(first, smallSegments);
     for (let index = 0; index < 50; index++) await appended(log, { text: String(index) });
     await log.flush();
     const disk = first.disk.fork('nothing', new SimPrng(1));
 
-    const second = await openFolder(disk);
-    expect(second.folder.cleanShutdown).to.equal(undefined);
+    const second = await openLogManager(disk);
+    expect(second.logManager.cleanShutdown).to.equal(undefined);
     const again = await openLog(second, smallSegments);
     expect(again.recovery.clean).to.equal(false);
     expect(await valuesOf(again)).to.deep.equal(Array.from({ length: 50 }, (_, index) => String(index)));
-    await second.folder.close();
-    await first.folder.close();
+    await second.logManager.close();
+    await first.logManager.close();
   });
 
   it('appends several batches at once, even across segments', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     const bytes = concat(
       Array.from({ length: 30 }, (_, index) => batchOf({ text: String(index), records: 2 })),
@@ -103,12 +103,12 @@ describe('a partition log', () => {
     expect(log.segmentCount).to.be.greaterThan(2);
     expect(await valuesOf(log)).to.have.length(60);
     expect((await readAll(log, 13, 1)).map(({ baseOffset }) => baseOffset)[0]).to.equal(12);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is flushed in the background with flush.policy=os: after flush.messages, after flush.ms and when a segment rolls', async () => {
     const config = { ...defaultLogConfig, flushPolicy: 'os' as const, flushMessages: 10, flushMs: 500 };
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, config);
     const rest = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
     await appended(log, { records: 9 });
@@ -127,11 +127,11 @@ describe('a partition log', () => {
     await appended(log);
     await rest();
     expect(log.flushedOffset, 'the roll flushes everything written so far').to.equal(12);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('does not withdraw acknowledgements when flush.policy changes', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, { ...defaultLogConfig, flushPolicy: 'os' });
     await appended(log);
     const heard: number[] = [];
@@ -142,12 +142,12 @@ describe('a partition log', () => {
     await appended(log);
     await log.flush();
     expect(heard).to.deep.equal([2]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('acknowledges after the write with flush.policy=os and after the sync with flush.policy=ack', async () => {
     for (const flushPolicy of ['os', 'ack'] as const) {
-      const world = await openFolder();
+      const world = await openLogManager();
       const log = await openLog(world, { ...defaultLogConfig, flushPolicy });
       const heard: number[] = [];
       log.onAcknowledgeable((end) => heard.push(end));
@@ -160,7 +160,7 @@ describe('a partition log', () => {
       await log.flush();
       expect(heard).to.deep.equal([1]);
       expect(log.flushedOffset).to.equal(1);
-      await world.folder.close();
+      await world.logManager.close();
     }
   });
 });

@@ -1,13 +1,13 @@
 // Crashes a compacted log at every disk operation of a scenario, in every crash mode. The mutants prove that the test detects errors.
-import { type Disk } from '@tidemark/core';
+import { expect } from 'chai';
+import type { Disk } from '@tidemark/core';
 import {
   exploreCompactionFaults,
   exploreCompactionPoints,
   lyingDisk,
   type CompactionPointOptions,
 } from '@tidemark/simulation';
-import { expect } from 'chai';
-import { KeyOffsets } from '../src/compaction/key-offsets.ts';
+import { OffsetMap } from '../src/compaction/offset-map.ts';
 
 const firstSeed = Number(process.env['SEED'] ?? 1);
 const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 1) }, (_, at) => firstSeed + at);
@@ -25,7 +25,7 @@ describe('a compacted log with disk faults', () => {
       expect(report.faults.join('\n')).to.equal('');
       expect(states).to.be.greaterThan(1_000);
       expect(cleanedBytes).to.be.greaterThan(1_000);
-      expect(report.told.size, 'kinds of steps').to.be.at.least(6);
+      expect(report.stepCounts.size, 'kinds of steps').to.be.at.least(6);
     });
   }
   for (const error of ['EIO', 'ENOSPC'] as const) {
@@ -68,15 +68,15 @@ describe('the compaction checker detects', () => {
 
   it('a last value that is dropped as if it were replaced', async function () {
     this.timeout(120_000);
-    const get = Object.getOwnPropertyDescriptor(KeyOffsets.prototype, 'get')!.value as KeyOffsets['get'];
-    KeyOffsets.prototype.get = function (bytes, at, length) {
+    const get = Object.getOwnPropertyDescriptor(OffsetMap.prototype, 'get')!.value as OffsetMap['get'];
+    OffsetMap.prototype.get = function (bytes, at, length) {
       const offset = get.call(this, bytes, at, length);
       return offset < 0 ? offset : offset + 1;
     };
     try {
       await caught({}, /C2/);
     } finally {
-      KeyOffsets.prototype.get = get;
+      OffsetMap.prototype.get = get;
     }
   });
 });

@@ -10,8 +10,8 @@ import {
   recordsOf,
   rollOver,
   type Found,
-} from './compaction-story.ts';
-import { append, at, epoch, headersOf, NAME, readAll, readFrom } from './story.ts';
+} from './compaction-scenario.ts';
+import { append, at, epoch, headersOf, NAME, readAll, readFrom } from './scenario.ts';
 
 const brief = (found: readonly Found[]): (readonly [number, string | null, string | null])[] =>
   found
@@ -47,12 +47,12 @@ describe('compaction', () => {
     expect([log.logStartOffset, log.logEndOffset]).to.deep.equal([0, end]);
     const [first] = await readAll(log);
     expect(first).to.include({ baseOffset: 0, lastOffsetDelta: 2, recordCount: 1, partitionLeaderEpoch: 1 });
-    await world.folder.close();
+    await world.logManager.close();
     const again = await openCompacted(world.disk);
     expect(again.log.logEndOffset).to.equal(end);
     expect(brief(await recordsOf(again.log))).to.have.length(4);
     expect(await cleanAll(again), 'nothing to clean after a restart').to.deep.equal([]);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('also removes records from memory', async () => {
@@ -66,10 +66,10 @@ describe('compaction', () => {
     expect(left.some(({ value }) => value === 'secret')).to.equal(false);
     // The batch with the largest timestamp still exists, but it is empty and only keeps its producer's sequence.
     expect(await log.maxTimestamp()).to.include({ offset: left[0]!.offset, timestampMs: 1_000 });
-    await world.folder.close();
+    await world.logManager.close();
     const again = await openCompacted(world.disk);
     expect(await again.log.maxTimestamp()).to.include({ offset: left[0]!.offset, timestampMs: 1_000 });
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('keeps tombstones forever if delete.retention.ms has no limit', async () => {
@@ -86,7 +86,7 @@ describe('compaction', () => {
       await put(log, [['b', 'x']], { timestampMs });
       await rollOver(log);
     }
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('cleans an idle log within max.compaction.lag.ms, although nothing else rolls its active segment', async () => {
@@ -107,7 +107,7 @@ describe('compaction', () => {
       const { segmentCount } = log;
       await cleanAll(world, writtenMs + 50_000);
       expect(log.segmentCount, 'an empty segment is not rolled again').to.equal(segmentCount);
-      await world.folder.close();
+      await world.logManager.close();
     }
   });
 
@@ -120,7 +120,7 @@ describe('compaction', () => {
     await rollOver(log);
     expect(await cleanAll(world, writtenMs + 499)).to.deep.equal([]);
     expect(await cleanAll(world, writtenMs + 500)).to.have.length(1);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('removes records that an earlier cleaning kept once they are replaced', async () => {
@@ -138,7 +138,7 @@ describe('compaction', () => {
         `b${round}`,
       ]);
     }
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('returns the next batch for a removed offset', async () => {
@@ -161,7 +161,7 @@ describe('compaction', () => {
       sizeBytes: 0,
       nextOffset: 2,
     });
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('keeps a tombstone for delete.retention.ms after its first cleaning', async () => {
@@ -208,7 +208,7 @@ describe('compaction', () => {
       [1, 'b', '1'],
       [3, 'c', '1'],
     ]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('keeps tombstones that the full offset map did not reach, even after their delete horizon', async () => {
@@ -224,14 +224,14 @@ describe('compaction', () => {
     for (let key = 0; key < 20; key++) await put(log, [[`key-${key}`, 'x']]);
     await put(log, [['gone', null]]);
     await rollOver(log);
-    await world.folder.checkpoint();
+    await world.logManager.checkpoint();
     for (let nowMs = 10_000; ; nowMs += 5_000) {
-      const report = await world.folder.cleanNext(nowMs);
+      const report = await world.logManager.cleanNext(nowMs);
       const values = (await recordsOf(log)).filter(({ key }) => key === 'gone').map(({ value }) => value);
       expect([['1', null], [null], []], `at ${nowMs}`).to.deep.include(values);
       if (report === undefined) break;
     }
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('skips the active segment, uncommitted records and records younger than min.compaction.lag.ms', async () => {
@@ -241,12 +241,12 @@ describe('compaction', () => {
     await put(log, [['a', '2']], { timestampMs: 1_000 });
     expect(await cleanAll(world), 'active').to.deep.equal([]);
     await rollOver(log);
-    await world.folder.checkpoint();
-    expect(await world.folder.cleanNext(9_000, () => at(1)), 'high watermark').to.equal(undefined);
-    expect(await world.folder.cleanNext(1_499), 'too young').to.equal(undefined);
-    expect(await world.folder.cleanNext(1_500)).to.include({ type: 'cleaned' });
+    await world.logManager.checkpoint();
+    expect(await world.logManager.cleanNext(9_000, () => at(1)), 'high watermark').to.equal(undefined);
+    expect(await world.logManager.cleanNext(1_499), 'too young').to.equal(undefined);
+    expect(await world.logManager.cleanNext(1_500)).to.include({ type: 'cleaned' });
     expect(brief(await recordsOf(log))).to.deep.equal([[1, 'a', '2']]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('waits for min.cleanable.dirty.ratio, but at most max.compaction.lag.ms', async () => {
@@ -259,7 +259,7 @@ describe('compaction', () => {
     await rollOver(log);
     expect(await cleanAll(world, 1_100), 'half of the log is dirty').to.deep.equal([]);
     expect(await cleanAll(world, 7_000)).to.have.length(1);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('keeps the last batch of a producer as an empty batch, so that retries are still detected', async () => {
@@ -279,12 +279,12 @@ describe('compaction', () => {
       baseSequence: 1,
       maxTimestamp: 1_000,
     });
-    await world.folder.close();
+    await world.logManager.close();
     for (const path of files(world.disk, '.snapshot')) await world.disk.removeFile(path);
     const again = await openCompacted(world.disk);
     const retry = append(again.log, keyedBatch([['a', '2']], { producerId: 7, baseSequence: 1 }));
     expect(retry).to.include({ ok: true, duplicate: true, baseOffset: 1 });
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('keeps an empty batch at the end of the cleaned section, so that followers reach this offset', async () => {
@@ -308,7 +308,7 @@ describe('compaction', () => {
       [end, 'b', '1'],
     ]);
     expect((await readAll(log)).some(({ recordCount }) => recordCount === 0)).to.equal(false);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('merges small segments and deletes the old files after file.delete.delay.ms', async () => {
@@ -330,7 +330,7 @@ describe('compaction', () => {
     await new Promise((resolve) => setImmediate(resolve));
     expect(files(world.disk, '.deleted')).to.deep.equal([]);
     expect(files(world.disk, '.cleaned').concat(files(world.disk, '.swap'))).to.deep.equal([]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('continues correctly after a truncation', async () => {
@@ -353,7 +353,7 @@ describe('compaction', () => {
     const view = await recordsOf(log);
     const again = await openCompacted(world.disk.crash('nothing', new SimPrng(1)));
     expect(await recordsOf(again.log)).to.deep.equal(view);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('accepts offset gaps as a follower and recovers the same end offset after a crash', async () => {
@@ -377,7 +377,7 @@ describe('compaction', () => {
     expect((await recordsOf(again.log)).map(({ offset }) => offset)).to.deep.equal(offsets);
     expect(await again.log.truncateTo(at(700))).to.equal(41);
     expect((await recordsOf(again.log)).map(({ offset }) => offset)).to.deep.equal([5, 6, 40]);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('reports a corrupt log as uncleanable and skips it', async () => {
@@ -385,16 +385,16 @@ describe('compaction', () => {
     const { log } = world;
     await put(log, [['a', '1']]);
     await rollOver(log);
-    await world.folder.checkpoint();
+    await world.logManager.checkpoint();
     const file = await world.disk.open(`data/${NAME}/00000000000000000000.log`, 'write');
     await file.write([Uint8Array.of(1)], 70);
     await file.close();
-    expect(await world.folder.cleanNext(10_000)).to.include({ type: 'uncleanable', name: NAME });
-    expect(world.folder.uncleanable.get(NAME)).to.include({ error: 'CORRUPT_MESSAGE' });
+    expect(await world.logManager.cleanNext(10_000)).to.include({ type: 'uncleanable', name: NAME });
+    expect(world.logManager.uncleanable.get(NAME)).to.include({ error: 'CORRUPT_MESSAGE' });
     expect(log.isDamageSuspected).to.equal(true);
-    expect(await world.folder.cleanNext(10_000)).to.equal(undefined);
+    expect(await world.logManager.cleanNext(10_000)).to.equal(undefined);
     expect(world.offline).to.deep.equal([]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is combined with retention for cleanup.policy=compact,delete, but not for compact', async () => {
@@ -411,7 +411,7 @@ describe('compaction', () => {
       await cleanAll(world, 1_050);
       const removed = await log.runRetention(5_000, log.logEndOffset);
       expect(removed > 0, cleanupPolicy).to.equal(cleanupPolicy === 'compact,delete');
-      await world.folder.close();
+      await world.logManager.close();
     }
   });
 
@@ -426,11 +426,11 @@ describe('compaction', () => {
     const { log } = world;
     await put(log, [['a', '1']]);
     await rollOver(log);
-    await world.folder.checkpoint();
+    await world.logManager.checkpoint();
     const from = world.clock.monotonicMs();
-    await world.clock.settle(world.folder.cleanNext(10_000));
+    await world.clock.settle(world.logManager.cleanNext(10_000));
     // The log is read twice at 100 bytes per second.
     expect(world.clock.monotonicMs() - from).to.be.within(3_000, 10_000);
-    await world.folder.close();
+    await world.logManager.close();
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { appended, at, batchOf, NAME, openFolder, openLog, readFrom, smallSegments } from './story.ts';
+import { appended, at, batchOf, NAME, openLogManager, openLog, readFrom, smallSegments } from './scenario.ts';
 
 const BATCHES = 30;
 const BATCH_BYTES = batchOf().length;
@@ -7,10 +7,10 @@ const BATCH_BYTES = batchOf().length;
 const isLeaderEpoch = (byte: number): boolean => byte >= 12 && byte < 16;
 
 async function filled(tailBytes = 0) {
-  const world = await openFolder(undefined, { tailBytes });
+  const world = await openLogManager(undefined, { tailBytes });
   const log = await openLog(world, smallSegments);
   for (let count = 0; count < BATCHES; count++) await appended(log);
-  await world.folder.checkpoint();
+  await world.logManager.checkpoint();
   const flip = async (position: number, mask = 1): Promise<void> => {
     const file = await world.disk.open(`data/${NAME}/${'0'.repeat(20)}.log`, 'write');
     const byte = new Uint8Array(1);

@@ -6,8 +6,7 @@ import { NO_LIMIT } from '@tidemark/config';
 import { TidemarkError, type ProducerId } from '@tidemark/core';
 import { ACCEPT_LOSS_FILE, type LogConfig, type PartitionLog } from '@tidemark/log';
 import { fileDamages, SimPrng, type SimDisk } from '@tidemark/simulation';
-import { cleanAll } from './compaction-story.ts';
-import { hiddenRecords, indexSegments } from './search-story.ts';
+import { cleanAll } from './compaction-scenario.ts';
 import {
   append,
   appended,
@@ -15,14 +14,15 @@ import {
   batchOf,
   epoch,
   NAME,
-  openFolder,
+  openLogManager,
   openLog,
   readAll,
   smallSegments,
   valuesOf,
   type World,
-} from './story.ts';
-import { abortedIn, committedValues, Transactor } from './transaction-story.ts';
+} from './scenario.ts';
+import { hiddenRecords, indexSegments } from './search-scenario.ts';
+import { abortedIn, committedValues, Transactor } from './transaction-scenario.ts';
 
 const DIRECTORY = `data/${NAME}`;
 const ROUNDS = 12;
@@ -51,8 +51,8 @@ async function fill(world: World, config: LogConfig): Promise<PartitionLog> {
     if (round === 7) await cleanAll(world);
   }
   append(log, batchOf({ text: 'last', key: 'last' }), { leaderEpoch: epoch(12) });
-  await world.folder.checkpoint();
-  await world.folder.saveHighWatermarks(new Map([[NAME, log.logEndOffset]]));
+  await world.logManager.checkpoint();
+  await world.logManager.saveHighWatermarks(new Map([[NAME, log.logEndOffset]]));
   await indexSegments(log);
   await world.disk.syncDirectory(DIRECTORY);
   return log;
@@ -84,9 +84,9 @@ const segmentsOf = (disk: SimDisk): [string, Uint8Array][] =>
 const copyOf = (disk: SimDisk): SimDisk => disk.fork('all', new SimPrng(1));
 
 async function stopped(config: LogConfig, isClean: boolean): Promise<{ disk: SimDisk; expected: unknown }> {
-  const world = await openFolder();
+  const world = await openLogManager();
   const expected = await viewOf(await fill(world, config));
-  if (isClean) await world.folder.close();
+  if (isClean) await world.logManager.close();
   return { disk: world.disk.fork('nothing', new SimPrng(1)), expected };
 }
 
@@ -97,16 +97,16 @@ async function expectRestored(
   expected: unknown,
   what: string,
 ): Promise<void> {
-  const world = await openFolder(disk);
+  const world = await openLogManager(disk);
   const log = await openLog(world, config).catch((cause: unknown) =>
     expect.fail(`${what}: ${String(cause)}`),
   );
-  const crashed = await openFolder(disk.fork('nothing', new SimPrng(1)));
+  const crashed = await openLogManager(disk.fork('nothing', new SimPrng(1)));
   expect(await viewOf(log), what).to.deep.equal(expected);
   expect(await viewOf(await openLog(crashed, config)), `${what}, then a crash`).to.deep.equal(expected);
   await indexSegments(log);
-  await world.folder.close();
-  const again = await openFolder(disk);
+  await world.logManager.close();
+  const again = await openLogManager(disk);
   expect(await viewOf(await openLog(again, config)), `${what}, then a restart`).to.deep.equal(expected);
   expect(again.warnings, `${what} is repaired on disk`).to.deep.equal([]);
 }
@@ -116,14 +116,14 @@ async function expectRejected(disk: SimDisk, config: LogConfig, what: string): P
   const before = segmentsOf(disk);
   let message = '';
   for (let start = 0; start < 2; start++) {
-    const world = await openFolder(disk);
+    const world = await openLogManager(disk);
     const error = await openLog(world, config).catch((cause: unknown) => cause);
     expect(error, what).to.be.instanceOf(TidemarkError).and.to.include({ error: 'CORRUPT_MESSAGE' });
     ({ message } = error as TidemarkError);
     expect(world.offline, what).to.deep.equal([]);
     await appended(await openLog(world, config, 'others-0'));
-    await world.folder.deletePartition('others-0');
-    await world.folder.close();
+    await world.logManager.deletePartition('others-0');
+    await world.logManager.close();
   }
   expect(segmentsOf(disk), `${what}: the segments are unchanged`).to.deep.equal(before);
   return message;
@@ -195,19 +195,19 @@ for (const [policy, config] of Object.entries(configs)) {
       });
 
       it('keeps the other segments once an operator accepts the loss of one', async () => {
-        const all = await valuesOf(await openLog(await openFolder(copyOf(intact)), config));
+        const all = await valuesOf(await openLog(await openLogManager(copyOf(intact)), config));
         for (const damage of ['missing', 'halved', 'zeroed'] as const) {
           const disk = copyOf(intact);
           disk.damage(segmentsOf(disk)[1]![0], damage);
           await (await disk.open(`${DIRECTORY}/${ACCEPT_LOSS_FILE}`, 'create')).close();
-          const world = await openFolder(disk);
+          const world = await openLogManager(disk);
           const left = await valuesOf(await openLog(world, config));
           expect([left[0], left.at(-1), left.length < all.length]).to.deep.equal([all[0], 'last', true]);
           expect(filesOf(disk).join()).not.to.contain(ACCEPT_LOSS_FILE);
-          const crashed = await openFolder(disk.fork('nothing', new SimPrng(1)));
+          const crashed = await openLogManager(disk.fork('nothing', new SimPrng(1)));
           expect(await valuesOf(await openLog(crashed, config))).to.deep.equal(left);
-          await world.folder.close();
-          expect(await valuesOf(await openLog(await openFolder(disk), config))).to.deep.equal(left);
+          await world.logManager.close();
+          expect(await valuesOf(await openLog(await openLogManager(disk), config))).to.deep.equal(left);
         }
       });
     });
@@ -246,7 +246,7 @@ describe('a log of a version without manifests', () => {
 
   it('reads only the segments that a reader of committed records needs', async () => {
     const disk = copyOf(intact);
-    const log = await openLog(await openFolder(disk), config);
+    const log = await openLog(await openLogManager(disk), config);
     const read = new Set<string>();
     disk.observe(({ path }) => {
       if (path.endsWith('.log')) read.add(path);
@@ -258,11 +258,11 @@ describe('a log of a version without manifests', () => {
 
 describe('a log that crashed before its first checkpoint', () => {
   it('is not opened without a segment that was rolled or acknowledged', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     for (let index = 0; index < 40; index++) await appended(log);
     await log.flush();
-    await world.folder.saveHighWatermarks(new Map([[NAME, log.logEndOffset]]));
+    await world.logManager.saveHighWatermarks(new Map([[NAME, log.logEndOffset]]));
     for (const [path] of segmentsOf(world.disk)) {
       const disk = copyOf(world.disk);
       disk.damage(path, 'missing');
@@ -274,7 +274,7 @@ describe('a log that crashed before its first checkpoint', () => {
 describe('a running log', () => {
   it('rebuilds an index of aborted transactions that disappears or shrinks', async () => {
     for (const damage of ['missing', 'shortened by 34'] as const) {
-      const world = await openFolder();
+      const world = await openLogManager();
       const log = await fill(world, configs.delete);
       const expected = await abortedIn(log);
       for (const path of filesOf(world.disk)) if (path.endsWith('.txnindex')) world.disk.damage(path, damage);

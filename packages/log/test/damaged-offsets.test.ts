@@ -7,21 +7,21 @@ import {
   concat,
   headersOf,
   NAME,
-  openFolder,
+  openLogManager,
   openLog,
   readFrom,
   smallSegments,
-} from './story.ts';
+} from './scenario.ts';
 
 const BATCHES = 30;
 
 describe('a flipped bit in a base offset', () => {
   for (const maxBytes of [1, 1 << 20]) {
     it(`ends reads of ${maxBytes} bytes with an error, and no record is skipped or moved`, async () => {
-      const world = await openFolder();
+      const world = await openLogManager();
       const log = await openLog(world, smallSegments);
       for (let count = 0; count < BATCHES; count++) await appended(log);
-      await world.folder.checkpoint();
+      await world.logManager.checkpoint();
       const batchBytes = batchOf().length;
       const inFirstSegment = Math.floor(smallSegments.segmentBytes / batchBytes);
       const file = await world.disk.open(`data/${NAME}/${'0'.repeat(20)}.log`, 'create');
@@ -52,15 +52,17 @@ describe('a flipped bit in a base offset', () => {
   for (const isClean of [true, false]) {
     it(`keeps the log closed if it is in the last batch, after a ${isClean ? 'shutdown' : 'crash'}`, async () => {
       for (let count = 1; count <= 5; count++) {
-        const world = await openFolder();
+        const world = await openLogManager();
         const log = await openLog(world, smallSegments);
         for (let left = count; left > 0; left--) await appended(log);
-        await (isClean ? world.folder.close() : world.folder.checkpoint());
+        await (isClean ? world.logManager.close() : world.logManager.checkpoint());
         const disk = world.disk.passOn({});
         const file = await disk.open(`data/${NAME}/${'0'.repeat(20)}.log`, 'write');
         await file.write([batchOf({ baseOffset: count + 15 })], (count - 1) * batchOf().length);
         await file.close();
-        const opened = await openLog(await openFolder(disk), smallSegments).catch((error: unknown) => error);
+        const opened = await openLog(await openLogManager(disk), smallSegments).catch(
+          (error: unknown) => error,
+        );
         expect(String(opened), `${count} batches`).to.contain('damaged base offset');
       }
     });

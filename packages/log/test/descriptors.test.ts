@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { DiskError, type Disk, type DiskFile } from '@tidemark/core';
 import { diskConformance, SimClock, SimDisk, SimPrng } from '@tidemark/simulation';
 import { DescriptorCache } from '../src/disk/descriptor-cache.ts';
-import { appended, openFolder, openLog, smallSegments, valuesOf } from './story.ts';
+import { appended, openLogManager, openLog, smallSegments, valuesOf } from './scenario.ts';
 
 /** Counts the open files of a disk, and rejects more than `limit` like the system. */
 class Descriptors {
@@ -46,7 +46,7 @@ describe('a log folder with more partitions than file descriptors', () => {
     it(`stays within its limit and keeps every flushed record with flush.policy=${flushPolicy}`, async () => {
       const disk = new SimDisk();
       const descriptors = new Descriptors(disk);
-      const world = await openFolder(disk, { disk: descriptors.disk, maxOpenFiles: 16 });
+      const world = await openLogManager(disk, { disk: descriptors.disk, maxOpenFiles: 16 });
       const config = { ...smallSegments, flushPolicy };
       const values = ['a', 'b', 'c'];
       await Promise.all(
@@ -57,8 +57,8 @@ describe('a log folder with more partitions than file descriptors', () => {
           await log.flush();
         }),
       );
-      const crashed = await openFolder(disk.fork('nothing', new SimPrng(1)));
-      await world.folder.close();
+      const crashed = await openLogManager(disk.fork('nothing', new SimPrng(1)));
+      await world.logManager.close();
       expect(descriptors.peak).to.be.at.most(16);
       expect(descriptors.open).to.equal(0);
       for (const name of NAMES)
@@ -67,7 +67,7 @@ describe('a log folder with more partitions than file descriptors', () => {
   }
 
   it('goes offline if a file cannot be synced when it loses its descriptor', async () => {
-    const world = await openFolder(undefined, { maxOpenFiles: 4 });
+    const world = await openLogManager(undefined, { maxOpenFiles: 4 });
     const config = { ...smallSegments, flushPolicy: 'os' } as const;
     const logs = await Promise.all(NAMES.slice(0, 4).map((name) => openLog(world, config, name)));
     world.disk.inject({ operation: 'sync', path: (path) => path.endsWith('.log'), error: 'EIO' });
@@ -81,7 +81,7 @@ describe('a log folder in a process without free file descriptors', () => {
   it('closes its own files first, then waits with a warning, and stays online', async () => {
     const disk = new SimDisk();
     const descriptors = new Descriptors(disk);
-    const world = await openFolder(disk, { disk: descriptors.disk });
+    const world = await openLogManager(disk, { disk: descriptors.disk });
     const logs = await Promise.all(NAMES.slice(0, 4).map((name) => openLog(world, smallSegments, name)));
     descriptors.limit = 1;
     for (const log of logs.slice(1)) await appended(log);

@@ -7,13 +7,13 @@ import {
   appended,
   batchOf,
   epoch,
-  openFolder,
+  openLogManager,
   openLog,
   readFrom,
   smallSegments,
   valuesOf,
   type World,
-} from './story.ts';
+} from './scenario.ts';
 
 async function rejection(work: Promise<unknown>): Promise<TidemarkError> {
   try {
@@ -43,19 +43,19 @@ async function written(world: World, texts: readonly string[]): Promise<Awaited<
 describe('short writes', () => {
   it('are continued until all data is written', async () => {
     const disk = new SimDisk({ shortWriteOneIn: 2 });
-    const world = await openFolder(disk);
+    const world = await openLogManager(disk);
     const log = await openLog(world, smallSegments);
     const texts = Array.from({ length: 60 }, (_, index) => `record ${index}`);
     await Promise.all(texts.map((text) => appended(log, { text })));
     for (const text of texts) await appended(log, { text });
     expect(await valuesOf(log)).to.deep.equal([...texts, ...texts]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 });
 
 describe('a full disk', () => {
   it('rejects appends but not reads, and accepts appends again once there is space', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await written(world, ['a', 'b']);
     world.disk.capacityBytes = world.disk.usedBytes;
     const big = append(log, batchOf({ text: 'big', valueBytes: 9000 }));
@@ -80,7 +80,7 @@ describe('a full disk', () => {
     expect((await flushing).error).to.equal('KAFKA_STORAGE_ERROR');
     expect(log.nextOffset).to.equal(2);
     expect(log.pendingBytes).to.equal(0);
-    expect(world.folder.pendingBytes).to.equal(0);
+    expect(world.logManager.pendingBytes).to.equal(0);
     expect(await valuesOf(log)).to.deep.equal(['a', 'b']);
     expect(world.offline).to.deep.equal([]);
 
@@ -103,15 +103,15 @@ describe('a full disk', () => {
     await log.flush();
     await appended(log, { text: 'c' });
     expect(await valuesOf(log)).to.deep.equal(['a', 'b', 'lost', 'c']);
-    await world.folder.close();
+    await world.logManager.close();
 
-    const again = await openFolder(world.disk);
+    const again = await openLogManager(world.disk);
     expect(await valuesOf(await openLog(again, config))).to.deep.equal(['a', 'b', 'lost', 'c']);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('leaves no data of a failed write that spans several segments', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await written(world, ['a', 'b']);
     const before = [...world.disk.contents().keys()].filter((path) => path.endsWith('.log'));
     // The first write of the group fills the first segment, and the second one starts the next segment.
@@ -124,12 +124,12 @@ describe('a full disk', () => {
     world.disk.clearFaults();
     for (let index = 0; index < 30; index++) await appended(log, { text: `kept ${index}` });
     expect(await valuesOf(log)).to.have.length(32);
-    await world.folder.close();
+    await world.logManager.close();
     expect(world.offline).to.deep.equal([]);
   });
 
   it('does not change the leader epoch, which continues at the log end offset', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await written(world, ['a', 'b']);
     log.assignLeaderEpoch(epoch(4));
     world.disk.inject({ error: 'ENOSPC', operation: 'write' });
@@ -140,12 +140,12 @@ describe('a full disk', () => {
     expect(log.endOffsetForEpoch(epoch(1))).to.deep.equal({ epoch: 1, endOffset: 2 });
     await appended(log, { leaderEpoch: 4 });
     expect(log.endOffsetForEpoch(epoch(1))).to.deep.equal({ epoch: 1, endOffset: 2 });
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is reported each time, and the owner can check for free space', async () => {
-    let told = 0;
-    const world = await openFolder(new SimDisk(), { onDiskFull: () => (told += 1) });
+    let reported = 0;
+    const world = await openLogManager(new SimDisk(), { onDiskFull: () => (reported += 1) });
     const log = await written(world, ['a']);
     log.updateConfig({ ...smallSegments, segmentBytes: 100_000 });
     const names = [...world.disk.contents().keys()];
@@ -154,18 +154,18 @@ describe('a full disk', () => {
       const result = append(log, batchOf({ text: 'x', valueBytes: 9000 }));
       if (result.ok) await rejection(result.written);
     }
-    expect(told).to.equal(2);
-    expect(await world.folder.hasRoom()).to.equal(false);
+    expect(reported).to.equal(2);
+    expect(await world.logManager.hasSpace()).to.equal(false);
     world.disk.capacityBytes = Infinity;
-    expect(await world.folder.hasRoom()).to.equal(true);
+    expect(await world.logManager.hasSpace()).to.equal(true);
     expect([...world.disk.contents().keys()], 'no files are left behind').to.deep.equal(names);
-    await world.folder.close();
-    expect(await world.folder.hasRoom()).to.equal(false);
+    await world.logManager.close();
+    expect(await world.logManager.hasSpace()).to.equal(false);
     expect(world.offline).to.deep.equal([]);
   });
 
   it('does not prevent retention from freeing space', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const texts = Array.from({ length: 40 }, (_, index) => String(index));
     const log = await written(world, texts);
     await log.checkpoint();
@@ -182,7 +182,7 @@ describe('a full disk', () => {
     expect(result.ok).to.equal(true);
     if (result.ok) await result.written;
     world.disk.capacityBytes = Infinity;
-    await world.folder.close();
+    await world.logManager.close();
   });
 });
 
@@ -194,7 +194,7 @@ describe('a failing disk', () => {
   ];
   for (const { what, operation, error } of failures) {
     it(`takes the whole log folder offline after ${what}, reports it once and stops writing and syncing`, async () => {
-      const world = await openFolder();
+      const world = await openLogManager();
       const log = await written(world, ['a']);
       const other = await openLog(world, smallSegments, 'other-0');
       world.disk.inject({ error, operation });
@@ -220,17 +220,17 @@ describe('a failing disk', () => {
         await rejection(each.flush());
         await rejection(each.truncateTo(each.logStartOffset));
       }
-      await rejection(world.folder.openPartition('third-0', log.topicId, smallSegments));
-      await world.folder.checkpoint();
-      await world.folder.runRetention(0);
-      await world.folder.close();
+      await rejection(world.logManager.openPartition('third-0', log.topicId, smallSegments));
+      await world.logManager.checkpoint();
+      await world.logManager.runRetention(0);
+      await world.logManager.close();
       expect([writes(), syncs()], 'writes and syncs after the failure').to.deep.equal([0, 0]);
       expect(world.offline).to.have.length(1);
 
-      const again = await openFolder(world.disk);
-      expect(again.folder.cleanShutdown, 'no clean shutdown marker').to.equal(undefined);
+      const again = await openLogManager(world.disk);
+      expect(again.logManager.cleanShutdown, 'no clean shutdown marker').to.equal(undefined);
       expect((await valuesOf(await openLog(again, smallSegments)))[0]).to.equal('a');
-      await again.folder.close();
+      await again.logManager.close();
     });
   }
 });
@@ -238,14 +238,14 @@ describe('a failing disk', () => {
 describe('a disk error while a log is opened', () => {
   for (const operation of ['read', 'sync'] as const) {
     it(`takes the log folder offline after a failed ${operation}`, async () => {
-      const before = await openFolder();
+      const before = await openLogManager();
       await written(before, ['a', 'b']);
       const disk = before.disk.crash('all', new SimPrng(1));
-      const world = await openFolder(disk);
+      const world = await openLogManager(disk);
       disk.inject({ operation, error: 'EIO' });
       expect((await rejection(openLog(world, smallSegments))).error).to.equal('KAFKA_STORAGE_ERROR');
       expect(world.offline).to.have.length(1);
-      await world.folder.close();
+      await world.logManager.close();
     });
   }
 });
@@ -253,7 +253,7 @@ describe('a disk error while a log is opened', () => {
 describe('a disk error during a truncation', () => {
   it('takes the log folder offline, because memory and disk may differ', async () => {
     for (const operation of ['truncate', 'remove', 'syncDirectory'] as const) {
-      const world = await openFolder();
+      const world = await openLogManager();
       const log = await written(
         world,
         Array.from({ length: 30 }, (_, index) => String(index)),
@@ -263,13 +263,13 @@ describe('a disk error during a truncation', () => {
         'KAFKA_STORAGE_ERROR',
       );
       expect(world.offline, operation).to.have.length(1);
-      await world.folder.close();
+      await world.logManager.close();
       world.disk.clearFaults();
-      const again = await openFolder(world.disk);
+      const again = await openLogManager(world.disk);
       const values = await valuesOf(await openLog(again, smallSegments));
       expect(values).to.deep.equal(Array.from({ length: values.length }, (_, index) => String(index)));
       expect(values.length).to.be.within(5, 30);
-      await again.folder.close();
+      await again.logManager.close();
     }
   });
 });
@@ -289,25 +289,25 @@ describe('a checkpoint that cannot be synced', () => {
   ];
   for (const { what, file, work } of works) {
     it(`takes the log folder offline and is not retried: ${what}`, async () => {
-      const world = await openFolder();
+      const world = await openLogManager();
       const log = await written(
         world,
         Array.from({ length: 30 }, (_, index) => String(index)),
       );
       await log.flush();
-      await world.folder.checkpoint();
+      await world.logManager.checkpoint();
       world.disk.inject({ operation: 'sync', error: 'EIO', path: (path) => path.includes(file) });
       expect((await rejection(work(world))).error).to.equal('KAFKA_STORAGE_ERROR');
       expect(world.offline).to.have.length(1);
       world.disk.clearFaults();
       const syncs = count(world.disk, 'sync');
       await rejection(work(world));
-      await world.folder.close();
+      await world.logManager.close();
       expect(syncs()).to.equal(0);
-      const again = await openFolder(world.disk);
+      const again = await openLogManager(world.disk);
       const kept = await valuesOf(await openLog(again, smallSegments));
       expect(kept.at(-1)).to.equal('29');
-      await again.folder.close();
+      await again.logManager.close();
     });
   }
 });
@@ -315,13 +315,13 @@ describe('a checkpoint that cannot be synced', () => {
 describe('an index that a reader has rebuilt', () => {
   /** Opens a log with rolled segments whose index files are missing. */
   async function withoutIndexes(): Promise<{ world: World; log: PartitionLog }> {
-    const before = await openFolder();
+    const before = await openLogManager();
     const values = Array.from({ length: 30 }, (_, index) => String(index));
     await written(before, values);
-    await before.folder.close();
+    await before.logManager.close();
     const { disk } = before;
     for (const path of disk.contents().keys()) if (path.endsWith('index')) await disk.removeFile(path);
-    const world = await openFolder(disk);
+    const world = await openLogManager(disk);
     return { world, log: await openLog(world, smallSegments) };
   }
 
@@ -334,7 +334,7 @@ describe('an index that a reader has rebuilt', () => {
       world.disk.clearFaults();
       const writes = count(world.disk, 'write');
       await readFrom(log, 15);
-      await world.folder.close();
+      await world.logManager.close();
       expect(writes()).to.equal(0);
     });
   }
@@ -345,21 +345,21 @@ describe('an index that a reader has rebuilt', () => {
     expect(await readFrom(log, 3)).to.include({ ok: true });
     expect(world.warnings.join()).to.contain('could not be written');
     expect(world.offline).to.have.length(0);
-    await world.folder.close();
+    await world.logManager.close();
   });
 });
 
 describe('pending writes', () => {
   it('are limited per partition and per log folder, and the error names the limit', async () => {
     const size = batchOf().length;
-    const limits = { maxPartitionPendingBytes: 3 * size, maxFolderPendingBytes: 4 * size };
-    const world = await openFolder(undefined, limits);
+    const limits = { maxPartitionPendingBytes: 3 * size, maxLogDirPendingBytes: 4 * size };
+    const world = await openLogManager(undefined, limits);
     const log = await openLog(world);
     const other = await openLog(world, smallSegments, 'other-0');
     for (let index = 0; index < 3; index++) expect(append(log, batchOf()).ok).to.equal(true);
-    const refused = append(log, batchOf());
-    expect(refused).to.include({ ok: false, error: 'THROTTLING_QUOTA_EXCEEDED' });
-    if (!refused.ok) expect(refused.message).to.contain(`the limit is ${3 * size}`);
+    const rejected = append(log, batchOf());
+    expect(rejected).to.include({ ok: false, error: 'THROTTLING_QUOTA_EXCEEDED' });
+    if (!rejected.ok) expect(rejected.message).to.contain(`the limit is ${3 * size}`);
     expect(append(other, batchOf()).ok).to.equal(true);
     const full = append(other, batchOf());
     if (full.ok) throw new Error('expected a rejection');
@@ -368,12 +368,12 @@ describe('pending writes', () => {
     await log.flush();
     await other.flush();
     expect(append(log, batchOf()).ok).to.equal(true);
-    await world.folder.close();
-    expect(world.folder.pendingBytes).to.equal(0);
+    await world.logManager.close();
+    expect(world.logManager.pendingBytes).to.equal(0);
   });
 
   it('are combined into one write and one sync', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const [writes, syncs] = [count(world.disk, 'write'), count(world.disk, 'sync')];
     const ends: number[] = [];
@@ -384,6 +384,6 @@ describe('pending writes', () => {
     expect(writes()).to.equal(1);
     expect(syncs()).to.equal(1);
     expect(ends).to.deep.equal([100]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 });

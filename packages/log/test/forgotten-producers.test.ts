@@ -5,7 +5,7 @@ import { defaultLogConfig, type PartitionLog } from '@tidemark/log';
 import { SimPrng } from '@tidemark/simulation';
 import { ForgottenProducers, MAX_ID_RANGES } from '../src/producer/forgotten-producers.ts';
 import { encodeProducerSnapshot } from '../src/producer/producer-snapshot.ts';
-import { append, at, batchOf, NAME, openFolder, openLog } from './story.ts';
+import { append, at, batchOf, NAME, openLogManager, openLog } from './scenario.ts';
 
 const forgottenOf = (log: PartitionLog, ...ids: number[]): number[] =>
   ids.filter((id) => log.producers.mayHaveForgotten(id as ProducerId));
@@ -27,21 +27,21 @@ describe('the forgotten producers of a log', () => {
   });
 
   it('are the evicted ones, also after a crash and on a replica that starts after their records', async () => {
-    const world = await openFolder(undefined, { maxProducerIds: 2 });
+    const world = await openLogManager(undefined, { maxProducerIds: 2 });
     const log = await openLog(world);
     for (const id of [1, 3, 5]) write(log, id);
     await log.checkpoint();
     write(log, 7);
     await log.flush();
-    const crashed = await openFolder(world.disk.crash('nothing', new SimPrng(1)), { maxProducerIds: 2 });
+    const crashed = await openLogManager(world.disk.crash('nothing', new SimPrng(1)), { maxProducerIds: 2 });
     const recovered = await openLog(crashed);
     expect(forgottenOf(recovered, 1, 2, 3, 4, 8)).deep.equal([1, 3]);
     await recovered.deleteRecordsBefore(at(4));
-    const other = await openFolder();
+    const other = await openLogManager();
     const copy = await openLog(other);
     await copy.truncateFullyAndStartAt(at(4), { producers: recovered.producers.snapshotAtStart() });
     expect(forgottenOf(copy, 1, 2, 3, 4, 8)).deep.equal([1, 3]);
-    await Promise.all([crashed.folder.close(), other.folder.close()]);
+    await Promise.all([crashed.logManager.close(), other.logManager.close()]);
   });
 
   const losses: Record<string, (log: PartitionLog) => unknown> = {
@@ -51,31 +51,31 @@ describe('the forgotten producers of a log', () => {
   };
   for (const [name, lose] of Object.entries(losses)) {
     it(`are all earlier producers if the replica ${name}`, async () => {
-      const world = await openFolder();
+      const world = await openLogManager();
       await lose(await openLog(world));
-      await world.folder.close();
-      const again = await openFolder(world.disk);
+      await world.logManager.close();
+      const again = await openLogManager(world.disk);
       const log = await openLog(again);
       expect(forgottenOf(log, 0, 999, 1_000)).deep.equal([0, 999, 1_000]);
       log.producers.boundForgotten(1_000 as ProducerId);
       log.producers.boundForgotten(2_000 as ProducerId);
       expect(forgottenOf(log, 0, 999, 1_000)).deep.equal([0, 999]);
-      await again.folder.close();
+      await again.logManager.close();
     });
   }
 
   it('are all producers if an earlier version has written the snapshot', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     write(await openLog(world), 1);
-    await world.folder.close();
+    await world.logManager.close();
     const path = `data/${NAME}/00000000000000000001.snapshot`;
     await world.disk.removeFile(path);
     const file = await world.disk.open(path, 'create');
     await file.write([encodeProducerSnapshot({ entries: [], forgotten: undefined })], 0);
     await file.close();
-    const again = await openFolder(world.disk);
+    const again = await openLogManager(world.disk);
     const log = await openLog(again, defaultLogConfig);
     expect([log.producers.all.length, forgottenOf(log, 1)]).deep.equal([0, [1]]);
-    await again.folder.close();
+    await again.logManager.close();
   });
 });

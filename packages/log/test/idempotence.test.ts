@@ -15,13 +15,13 @@ import {
   batchOf,
   concat,
   NAME,
-  openFolder,
+  openLogManager,
   openLog,
   smallSegments,
   TOPIC_ID,
   type World,
-} from './story.ts';
-import { mark } from './transaction-story.ts';
+} from './scenario.ts';
+import { mark } from './transaction-scenario.ts';
 
 const MAX_SEQUENCE = 2 ** 31 - 1;
 
@@ -41,7 +41,7 @@ const outcome = (result: AppendResult): string =>
 
 describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
   it('gets the original result when it repeats one of its last five batches, written or queued', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     for (let batch = 0; batch < 7; batch++) {
       expect(outcome(send(log, batch * 2, { records: 2 }))).to.equal(`${batch * 2}-${batch * 2 + 1}`);
@@ -55,11 +55,11 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
       expect(again).to.equal(`again ${batch * 2}-${batch * 2 + 1}`);
     }
     expect(log.nextOffset).to.equal(14);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('gets DUPLICATE_SEQUENCE_NUMBER for an older batch and OUT_OF_ORDER_SEQUENCE_NUMBER for a gap', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     for (let sequence = 0; sequence < 8; sequence++) {
       send(log, sequence);
@@ -71,11 +71,11 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
       'OUT_OF_ORDER_SEQUENCE_NUMBER',
     );
     expect(outcome(send(log, 8))).to.equal('8-8');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('starts a new epoch at sequence 0, which fences the old epoch', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     send(log, 0);
     expect(outcome(send(log, 1, { epoch: 1 }))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
@@ -83,20 +83,20 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
     expect(outcome(send(log, 1))).to.equal('INVALID_PRODUCER_EPOCH');
     expect(outcome(send(log, 0, { epoch: 1 }))).to.equal('again 1-1');
     expect(outcome(send(log, 1, { epoch: 1 }))).to.equal('2-2');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('may start at any sequence if it is unknown, but earlier batches are not treated as duplicates', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     expect(outcome(send(log, 100))).to.equal('0-0');
     expect(outcome(send(log, 99))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
     expect(outcome(send(log, 101))).to.equal('1-1');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('wraps its sequence from 2^31 - 1 to 0, even within a batch', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     expect(outcome(send(log, MAX_SEQUENCE))).to.equal('0-0');
     expect(outcome(send(log, 0))).to.equal('1-1');
@@ -104,11 +104,11 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
     expect(outcome(send(log, MAX_SEQUENCE - 1, { records: 3, producerId: 10 }))).to.equal('2-4');
     expect(outcome(send(log, 1, { producerId: 10 }))).to.equal('5-5');
     expect(outcome(send(log, MAX_SEQUENCE - 1, { records: 3, producerId: 10 }))).to.equal('again 2-4');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('gets all batches of an append accepted or none', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const batch = (baseSequence: number): Uint8Array =>
       batchOf({ producerId: 9, producerEpoch: 0, baseSequence });
@@ -118,11 +118,11 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
     expect(log.nextOffset).to.equal(0);
     expect(outcome(append(log, concat([batch(0), batch(1)])))).to.equal('0-1');
     expect(outcome(send(log, 2))).to.equal('2-2');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('may repeat several batches in one append, but not together with new ones', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const batch = (baseSequence: number, producerId = 9): Uint8Array =>
       batchOf({ producerId, producerEpoch: 0, baseSequence });
@@ -137,11 +137,11 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
     expect(log.nextOffset).to.equal(2);
     expect(outcome(send(log, 2))).to.equal('2-2');
     expect(outcome(send(log, 0, { producerId: 10 }))).to.equal('3-3');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is still recognized by its last five batches after a rejected append of several batches', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     for (let sequence = 0; sequence < 5; sequence++) send(log, sequence);
     await log.flush();
@@ -149,33 +149,33 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
     expect(outcome(append(log, concat(gap)))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
     for (let sequence = 0; sequence < 5; sequence++)
       expect(outcome(send(log, sequence))).to.equal(`again ${sequence}-${sequence}`);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   for (const stop of ['a clean shutdown', 'a crash', 'a crash after a checkpoint'] as const) {
     it(`is recognized by its last five batches after ${stop}, across segments`, async () => {
-      const world = await openFolder();
+      const world = await openLogManager();
       const log = await openLog(world, smallSegments);
       for (let sequence = 0; sequence < 30; sequence++) {
         send(log, sequence);
         await log.flush();
-        if (stop === 'a crash after a checkpoint' && sequence === 20) await world.folder.checkpoint();
+        if (stop === 'a crash after a checkpoint' && sequence === 20) await world.logManager.checkpoint();
       }
-      if (stop === 'a clean shutdown') await world.folder.close();
+      if (stop === 'a clean shutdown') await world.logManager.close();
       const disk = stop === 'a clean shutdown' ? world.disk : world.disk.crash('nothing', new SimPrng(1));
-      const again = await openFolder(disk);
+      const again = await openLogManager(disk);
       const reopened = await openLog(again, smallSegments);
       for (let sequence = 25; sequence < 30; sequence++) {
         expect(outcome(send(reopened, sequence))).to.equal(`again ${sequence}-${sequence}`);
       }
       expect(outcome(send(reopened, 31))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
       expect(outcome(send(reopened, 30))).to.equal('30-30');
-      await again.folder.close();
+      await again.logManager.close();
     });
   }
 
   it('is recognized by its remaining batches after a truncation (rule 2)', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     for (let sequence = 0; sequence < 30; sequence++) send(log, sequence);
     await log.flush();
@@ -183,11 +183,11 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
     expect(outcome(send(log, 11))).to.equal('again 11-11');
     expect(outcome(send(log, 13))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
     expect(outcome(send(log, 12))).to.equal('12-12');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('expires after producer.id.expiration.ms without appends', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, {
       ...defaultLogConfig,
       producerIdExpirationMs: 5000,
@@ -208,11 +208,11 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
     await world.clock.advance(1);
     await clean();
     expect(outcome(send(log, 100))).to.equal('1-1');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is forgotten if there are too many producers and it was inactive for the longest time', async () => {
-    const world = await openFolder(undefined, { maxProducerIds: 3 });
+    const world = await openLogManager(undefined, { maxProducerIds: 3 });
     const log = await openLog(world);
     for (const producerId of [1, 2, 3, 1, 4])
       send(log, producerId === 1 ? log.nextOffset && 1 : 0, { producerId });
@@ -220,16 +220,16 @@ describe('an idempotent producer (rule 11, KIP-98, KIP-360)', () => {
     expect(gap(1)).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
     expect(gap(3)).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
     expect(gap(2), 'unknown again').to.match(/^\d/);
-    await world.folder.close();
+    await world.logManager.close();
   });
 });
 
 describe('a producer snapshot file', () => {
   it('has version 1 of the Kafka format', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     send(log, 5, { records: 3, epoch: 2, producerId: 77 });
-    await world.folder.close();
+    await world.logManager.close();
     const bytes = Buffer.from(world.disk.contents().get(`data/${NAME}/00000000000000000003.snapshot`)!);
     expect(bytes.readInt16BE(0), 'version').to.equal(1);
     expect(bytes.readUInt32BE(2), 'CRC of the rest').to.equal(crc32c(bytes.subarray(6)));
@@ -264,10 +264,10 @@ describe('a producer snapshot file', () => {
   });
 
   it('is ignored if it is damaged, and the state is rebuilt from the log', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     for (let sequence = 0; sequence < 6; sequence++) send(log, sequence);
-    await world.folder.close();
+    await world.logManager.close();
     const path = `data/${NAME}/00000000000000000006.snapshot`;
     const good = world.disk.contents().get(path)!;
     fc.assert(
@@ -281,18 +281,18 @@ describe('a producer snapshot file', () => {
     const file = await world.disk.open(path, 'write');
     await file.write([new Uint8Array([0xff])], 12);
     await file.close();
-    const again = await openFolder(world.disk);
-    const reopened = await again.folder.openPartition(NAME, TOPIC_ID, defaultLogConfig);
+    const again = await openLogManager(world.disk);
+    const reopened = await again.logManager.openPartition(NAME, TOPIC_ID, defaultLogConfig);
     expect(outcome(send(reopened, 3))).to.equal('again 3-3');
     expect(outcome(send(reopened, 6))).to.equal('6-6');
-    await again.folder.close();
+    await again.logManager.close();
   });
 });
 
 describe('a replica that starts after deleted records', () => {
   /** Producer 9 has only deleted records, at 0 to 3. Producer 8 has sequence 0 at offset 4, and 1 and 2 in a batch at 5. */
   async function started(logStartOffset: number, firstBatchOffset = logStartOffset) {
-    const leaderWorld = await openFolder();
+    const leaderWorld = await openLogManager();
     const leader = await openLog(leaderWorld);
     send(leader, 0, { records: 2 });
     send(leader, 2, { records: 2 });
@@ -302,8 +302,8 @@ describe('a replica that starts after deleted records', () => {
     expect(leader.producers.snapshotAtStart()).to.equal(undefined);
     await leader.deleteRecordsBefore(at(logStartOffset));
     const start = { firstBatchOffset: at(firstBatchOffset), producers: leader.producers.snapshotAtStart() };
-    await leaderWorld.folder.close();
-    const world = await openFolder();
+    await leaderWorld.logManager.close();
+    const world = await openLogManager();
     const log = await openLog(world);
     await log.truncateFullyAndStartAt(at(logStartOffset), start);
     return { world, log };
@@ -313,19 +313,19 @@ describe('a replica that starts after deleted records', () => {
     it(`knows the sequences of their producers${isCrashed ? ' after a crash' : ''}`, async () => {
       let { world, log } = await started(5);
       if (isCrashed) {
-        world = await openFolder(world.disk.crash('nothing', new SimPrng(1)));
+        world = await openLogManager(world.disk.crash('nothing', new SimPrng(1)));
         log = await openLog(world);
       }
       expect(outcome(send(log, 5))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
       expect(outcome(send(log, 0, { records: 2 }))).to.equal('again 0-1');
       expect(outcome(send(log, 1, { producerId: 8, records: 2 })), 'not copied yet').to.equal('5-6');
       expect(outcome(send(log, 4))).to.equal('7-7');
-      await world.folder.close();
+      await world.logManager.close();
     });
   }
 
   async function copyOf(leader: PartitionLog): Promise<{ world: World; log: PartitionLog }> {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     await log.truncateFullyAndStartAt(leader.logStartOffset, {
       producers: leader.producers.snapshotAtStart(),
@@ -334,7 +334,7 @@ describe('a replica that starts after deleted records', () => {
   }
 
   it('knows an epoch that a deleted marker has raised', async () => {
-    const leaderWorld = await openFolder();
+    const leaderWorld = await openLogManager();
     const leader = await openLog(leaderWorld);
     append(leader, batchOf({ producerId: 9, producerEpoch: 0, baseSequence: 0, isTransactional: true }));
     mark(leader, { producerId: 9, producerEpoch: 1 });
@@ -344,11 +344,11 @@ describe('a replica that starts after deleted records', () => {
     expect(outcome(send(log, 1))).to.equal('INVALID_PRODUCER_EPOCH');
     expect(outcome(send(log, 1, { epoch: 1 }))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
     expect(outcome(send(log, 0, { epoch: 1 }))).to.equal('2-2');
-    await Promise.all([world.folder.close(), leaderWorld.folder.close()]);
+    await Promise.all([world.logManager.close(), leaderWorld.logManager.close()]);
   });
 
   it('gets at most 1,000 producers, and prefers producers without remaining records', async () => {
-    const leaderWorld = await openFolder();
+    const leaderWorld = await openLogManager();
     const leader = await openLog(leaderWorld);
     send(leader, 0);
     for (const sequence of [0, 1]) {
@@ -359,7 +359,7 @@ describe('a replica that starts after deleted records', () => {
     const { world, log } = await copyOf(leader);
     expect(log.producers.all).to.have.length(1_000);
     expect(outcome(send(log, 2))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
-    await Promise.all([world.folder.close(), leaderWorld.folder.close()]);
+    await Promise.all([world.logManager.close(), leaderWorld.logManager.close()]);
   });
 
   it('replays a batch that contains the offset of the last snapshot', async () => {
@@ -379,6 +379,6 @@ describe('a replica that starts after deleted records', () => {
     await log.truncateTo(at(7));
     expect(outcome(send(log, 3, { producerId: 8 }))).to.equal('7-7');
     expect(outcome(send(log, 5))).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
-    await world.folder.close();
+    await world.logManager.close();
   });
 });

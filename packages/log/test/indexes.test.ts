@@ -1,17 +1,17 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { defaultLogConfig, type LogConfig } from '@tidemark/log';
-import { type SimDisk } from '@tidemark/simulation';
+import type { SimDisk } from '@tidemark/simulation';
 import {
   appended,
   batchOf,
   headersOf,
   NAME,
-  openFolder,
+  openLogManager,
   openLog,
   smallSegments,
   type World,
-} from './story.ts';
+} from './scenario.ts';
 
 function file(disk: SimDisk, name: string): Buffer {
   const bytes = disk.contents().get(`data/${NAME}/${name}`);
@@ -54,10 +54,10 @@ function indexFaults(disk: SimDisk): string[] {
 }
 
 async function filled(config: LogConfig, timestamps: readonly number[]): Promise<World> {
-  const world = await openFolder();
+  const world = await openLogManager();
   const log = await openLog(world, config);
   for (const timestampMs of timestamps) await appended(log, { timestampMs, records: 1 + (timestampMs % 3) });
-  await world.folder.close();
+  await world.logManager.close();
   return world;
 }
 
@@ -99,7 +99,7 @@ describe('index files', () => {
     for (const name of [...names(disk, '.index'), ...names(disk, '.timeindex')]) {
       await disk.removeFile(`data/${NAME}/${name}`);
     }
-    const world = await openFolder(disk);
+    const world = await openLogManager(disk);
     const log = await openLog(world, smallSegments);
     // A search by time visits every segment and so loads every index.
     await log.offsetForTimestamp(2000, log.logEndOffset);
@@ -107,7 +107,7 @@ describe('index files', () => {
       const options = { maxBytes: 1, upTo: log.logEndOffset, atLeastOne: true };
       await log.read(offset as typeof log.logEndOffset, options);
     }
-    await world.folder.close();
+    await world.logManager.close();
     expect(world.warnings.filter((text) => text.includes('have been rebuilt'))).to.not.have.length(0);
     const after = disk.contents();
     for (const [path, bytes] of before) {

@@ -10,14 +10,14 @@ import {
   at,
   batchOf,
   NAME,
-  openFolder,
+  openLogManager,
   openLog,
   readFrom,
   smallSegments,
   TOPIC_ID,
   valuesOf,
   type World,
-} from './story.ts';
+} from './scenario.ts';
 
 const numbers = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, index) => String(from + index));
@@ -45,11 +45,11 @@ async function turns(count: number): Promise<void> {
 
 describe('a queued truncation', () => {
   it('makes the log busy and rejects appends as soon as it is requested', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     for (const text of numbers(0, 40)) await appended(log, { text });
     let isQuiet: boolean | undefined;
-    let refused: unknown;
+    let rejected: unknown;
     let cutting: Promise<unknown> | undefined;
     let quiet: Promise<void> | undefined;
     await during(
@@ -59,22 +59,22 @@ describe('a queued truncation', () => {
       () => {
         cutting = log.truncateTo(at(15));
         isQuiet = log.isQuiet;
-        refused = append(log, batchOf({ text: 'of the next leader' }));
+        rejected = append(log, batchOf({ text: 'of the next leader' }));
         quiet = log.quiet();
       },
     );
     await quiet;
     expect(log.nextOffset, 'the end offset is final once the log is quiet').to.equal(15);
     expect(isQuiet).to.equal(false);
-    expect(refused).to.include({ ok: false, error: 'REPLICA_NOT_AVAILABLE' });
+    expect(rejected).to.include({ ok: false, error: 'REPLICA_NOT_AVAILABLE' });
     await cutting;
-    await world.folder.close();
+    await world.logManager.close();
   });
 });
 
 describe('a full disk during retention', () => {
   it('leaves no data of a failed write, even if retention has rolled the segment', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const config = { ...smallSegments, retentionMs: 1_000 };
     const log = await openLog(world, config);
     await appended(log, { text: 'old' });
@@ -97,12 +97,12 @@ describe('a full disk during retention', () => {
     await log.flush();
     expect(log.flushedOffset).to.equal(2);
     for (const [number, { disk, values }] of failures.entries()) {
-      const again = await openFolder(disk);
+      const again = await openLogManager(disk);
       const found = await valuesOf(await openLog(again, config));
       expect(found, `power failure before step ${number}`).to.include.members(values);
-      await again.folder.close();
+      await again.logManager.close();
     }
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('keeps the segment to which a pending write may be rolled back', async () => {
@@ -118,7 +118,7 @@ describe('a full disk during retention', () => {
         };
         if (fulls === 1) later();
       };
-      const world = await openFolder(undefined, { onDiskFull });
+      const world = await openLogManager(undefined, { onDiskFull });
       const log = await openLog(world, { ...smallSegments, retentionMs: 1_000 });
       for (const text of numbers(0, 30)) await appended(log, { text });
       await log.flush();
@@ -133,14 +133,14 @@ describe('a full disk during retention', () => {
       await log.flush();
       expect(await valuesOf(log), `appended after ${wait} turns`).to.include('kept');
       expect(world.offline).to.deep.equal([]);
-      await world.folder.close();
+      await world.logManager.close();
     }
   });
 });
 
 describe('retention', () => {
   it('makes progress while records are constantly appended', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, { ...smallSegments, retentionBytes: 2_000 });
     for (const text of numbers(0, 60)) await appended(log, { text });
     await log.flush();
@@ -151,57 +151,57 @@ describe('retention', () => {
     expect(await log.runRetention(0, at(60))).to.be.greaterThan(0);
     stop();
     if (last.ok) await last.written;
-    await world.folder.close();
+    await world.logManager.close();
   });
 });
 
 describe('a reader', () => {
   it('does not interfere with a recreated partition of the same name', async () => {
     for (let turn = 0; turn < 60; turn++) {
-      const world = await openFolder();
+      const world = await openLogManager();
       const log = await openLog(world, smallSegments);
       for (const text of numbers(0, 60)) await appended(log, { text });
       await log.flush();
       await readFrom(log, 0);
-      const deleting = world.folder.deletePartition(NAME);
+      const deleting = world.logManager.deletePartition(NAME);
       await turns(turn);
       const reading = readFrom(log, 0);
       await deleting;
       const topicId = topicIdFromBytes(new Uint8Array(16).fill(9));
-      const next = await world.folder.openPartition(NAME, topicId, smallSegments);
+      const next = await world.logManager.openPartition(NAME, topicId, smallSegments);
       for (const text of numbers(100, 110)) await appended(next, { text });
       await next.flush();
       await reading;
-      const again = await openFolder(world.disk.crash('nothing', new SimPrng(3)));
-      const opened = await again.folder.openPartition(NAME, topicId, smallSegments);
+      const again = await openLogManager(world.disk.crash('nothing', new SimPrng(3)));
+      const opened = await again.logManager.openPartition(NAME, topicId, smallSegments);
       expect(await valuesOf(opened), `read after ${turn} turns`).to.deep.equal(numbers(100, 110));
-      await again.folder.close();
+      await again.logManager.close();
     }
   });
 
   it('waits for a running truncation and never reports a corrupt log', async () => {
     for (const to of [5, 500]) {
       for (let step = 0, steps = 1; step < steps; step++) {
-        const world = await openFolder();
+        const world = await openLogManager();
         const log = await openLog(world, smallSegments);
         for (const text of numbers(0, 60)) await appended(log, { text });
         const reads: ReturnType<typeof readFrom>[] = [];
-        const looks: Promise<unknown>[] = [];
+        const checks: Promise<unknown>[] = [];
         steps = await during(
           world,
           step,
           () => (to < 60 ? log.truncateTo(at(to)) : log.truncateFullyAndStartAt(at(to))),
           () => {
             for (const offset of [0, 3, 15, 59]) reads.push(readFrom(log, offset));
-            looks.push(log.offsetForTimestamp(1_000, at(60)), log.maxTimestamp());
+            checks.push(log.offsetForTimestamp(1_000, at(60)), log.maxTimestamp());
           },
         );
-        await Promise.all(looks);
+        await Promise.all(checks);
         for (const read of await Promise.all(reads)) {
           if (!read.ok)
             expect(read.error, `before step ${step}: ${read.message}`).to.equal('OFFSET_OUT_OF_RANGE');
         }
-        await world.folder.close();
+        await world.logManager.close();
       }
     }
   });
@@ -212,12 +212,12 @@ describe('a reader that rebuilds an index', () => {
 
   /** Opens a log with five rolled segments whose index files are missing. */
   async function withoutIndexes(): Promise<{ world: World; log: PartitionLog }> {
-    const { disk, folder } = await openFolder();
-    const log = await folder.openPartition(NAME, TOPIC_ID, config);
+    const { disk, logManager } = await openLogManager();
+    const log = await logManager.openPartition(NAME, TOPIC_ID, config);
     for (const text of numbers(0, 60)) await appended(log, { text });
-    await folder.close();
+    await logManager.close();
     for (const path of disk.contents().keys()) if (path.endsWith('index')) await disk.removeFile(path);
-    const world = await openFolder(disk);
+    const world = await openLogManager(disk);
     return { world, log: await openLog(world, config) };
   }
 
@@ -262,7 +262,7 @@ describe('a reader that rebuilds an index', () => {
               .map((path) => path.slice(0, -ending.length));
           expect(bases('.log'), `${wait} turns`).to.include.members(bases('.index'));
           expect(bases('.log'), `${wait} turns`).to.include.members(bases('.timeindex'));
-          await world.folder.close();
+          await world.logManager.close();
         }
       });
     }
@@ -271,7 +271,7 @@ describe('a reader that rebuilds an index', () => {
 
 describe('flush.ms', () => {
   it('applies to records that are written during another sync', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, { ...smallSegments, flushPolicy: 'os', flushMs: 1_000 });
     // Several rolled segments start a sync that takes a while.
     const results = numbers(0, 40).map((text) => append(log, batchOf({ text })));
@@ -284,6 +284,6 @@ describe('flush.ms', () => {
     await world.clock.advance(1_000);
     await turns(50);
     expect(log.flushedOffset).to.equal(41);
-    await world.folder.close();
+    await world.logManager.close();
   });
 });

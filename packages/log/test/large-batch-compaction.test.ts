@@ -1,8 +1,8 @@
+import { expect } from 'chai';
 import { BatchBuilder, compressionTypes, type CompressionType } from '@tidemark/record';
 import { SimBatchWorker, SimClock, simCodecs as codecs, SimPrng } from '@tidemark/simulation';
-import { expect } from 'chai';
-import { cleanAll, openCompacted, recordsOf, rollOver } from './compaction-story.ts';
-import { append, readAll } from './story.ts';
+import { cleanAll, openCompacted, recordsOf, rollOver } from './compaction-scenario.ts';
+import { append, readAll } from './scenario.ts';
 
 /** Cleans batches that lose all, some and none of their records, before and after the delete horizon. */
 async function cleaned(compression: CompressionType, records: number, inlineBytes?: number) {
@@ -37,7 +37,7 @@ async function cleaned(compression: CompressionType, records: number, inlineByte
     expect(report).include({ type: 'cleaned', isComplete: true });
     states.push(await readAll(world.log), await recordsOf(world.log, codecs));
   }
-  await world.folder.close();
+  await world.logManager.close();
   return { states, pauses, tasks: batchWorker?.taskCount };
 }
 

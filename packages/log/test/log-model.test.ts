@@ -3,7 +3,7 @@
 
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { type LogConfig, type PartitionLog } from '@tidemark/log';
+import type { LogConfig, PartitionLog } from '@tidemark/log';
 import { crashModes, SimDisk, SimPrng } from '@tidemark/simulation';
 import {
   append,
@@ -11,13 +11,13 @@ import {
   batchOf,
   concat,
   epoch,
-  openFolder,
+  openLogManager,
   openLog,
   readFrom,
   smallSegments,
   headersOf,
   type World,
-} from './story.ts';
+} from './scenario.ts';
 
 interface ModelBatch {
   readonly base: number;
@@ -26,7 +26,7 @@ interface ModelBatch {
   readonly bytes: number;
 }
 
-class Story {
+class Scenario {
   world!: World;
   log!: PartitionLog;
   batches: ModelBatch[] = [];
@@ -42,7 +42,7 @@ class Story {
   }
 
   async open(disk: SimDisk): Promise<void> {
-    this.world = await openFolder(disk, { tailBytes: this.tailBytes });
+    this.world = await openLogManager(disk, { tailBytes: this.tailBytes });
     this.log = await openLog(this.world, this.config);
   }
 
@@ -82,102 +82,104 @@ class Story {
   }
 }
 
-type Step = (story: Story) => Promise<void>;
+type Step = (scenario: Scenario) => Promise<void>;
 
 const appendStep = fc
   .tuple(
     fc.array(fc.tuple(fc.integer({ min: 1, max: 4 }), fc.nat(300)), { minLength: 1, maxLength: 4 }),
     fc.boolean(),
   )
-  .map(([sizes, wait]): Step => async (story) => {
+  .map(([sizes, wait]): Step => async (scenario) => {
     const parts = sizes.map(([records, valueBytes]) => batchOf({ records, valueBytes }));
-    const result = append(story.log, concat(parts), { leaderEpoch: epoch(story.epoch) });
+    const result = append(scenario.log, concat(parts), { leaderEpoch: epoch(scenario.epoch) });
     if (!result.ok) throw new Error(result.message);
     for (const [index, [records]] of sizes.entries()) {
-      const [base, last] = [story.end, story.end + records - 1];
-      story.batches.push({ base, last, epoch: story.epoch, bytes: parts[index]!.length });
-      story.end = last + 1;
+      const [base, last] = [scenario.end, scenario.end + records - 1];
+      scenario.batches.push({ base, last, epoch: scenario.epoch, bytes: parts[index]!.length });
+      scenario.end = last + 1;
     }
     if (wait) await result.written;
   });
 
-const quiet = async (story: Story): Promise<void> => story.log.flush();
-const within = (story: Story, part: number): number =>
-  Math.floor(story.start + part * (story.end - story.start + 1));
+const quiet = async (scenario: Scenario): Promise<void> => scenario.log.flush();
+const within = (scenario: Scenario, part: number): number =>
+  Math.floor(scenario.start + part * (scenario.end - scenario.start + 1));
 const part = fc.double({ min: 0, max: 0.999, noNaN: true });
 
-const truncateStep = part.map((share): Step => async (story) => {
-  const offset = within(story, share);
-  story.cut(offset);
-  await story.log.truncateTo(at(offset));
+const truncateStep = part.map((share): Step => async (scenario) => {
+  const offset = within(scenario, share);
+  scenario.cut(offset);
+  await scenario.log.truncateTo(at(offset));
 });
 
-const restartStep = fc.nat(50).map((ahead): Step => async (story) => {
-  const offset = story.end + ahead;
-  await story.log.truncateFullyAndStartAt(at(offset));
-  story.batches = [];
-  story.start = offset;
-  story.end = offset;
+const restartStep = fc.nat(50).map((ahead): Step => async (scenario) => {
+  const offset = scenario.end + ahead;
+  await scenario.log.truncateFullyAndStartAt(at(offset));
+  scenario.batches = [];
+  scenario.start = offset;
+  scenario.end = offset;
 });
 
-const deleteStep = part.map((share): Step => async (story) => {
-  await quiet(story);
-  const offset = Math.min(within(story, share), story.end);
-  const result = await story.log.deleteRecordsBefore(at(offset));
-  expect(result).to.deep.equal({ ok: true, logStartOffset: Math.max(story.start, offset) });
-  story.start = Math.max(story.start, offset);
+const deleteStep = part.map((share): Step => async (scenario) => {
+  await quiet(scenario);
+  const offset = Math.min(within(scenario, share), scenario.end);
+  const result = await scenario.log.deleteRecordsBefore(at(offset));
+  expect(result).to.deep.equal({ ok: true, logStartOffset: Math.max(scenario.start, offset) });
+  scenario.start = Math.max(scenario.start, offset);
 });
 
-const retentionStep = fc.nat(3000).map((retentionBytes): Step => async (story) => {
-  await quiet(story);
-  story.log.updateConfig({ ...story.config, retentionBytes });
-  await story.log.runRetention(0, story.log.logEndOffset);
-  story.log.updateConfig(story.config);
+const retentionStep = fc.nat(3000).map((retentionBytes): Step => async (scenario) => {
+  await quiet(scenario);
+  scenario.log.updateConfig({ ...scenario.config, retentionBytes });
+  await scenario.log.runRetention(0, scenario.log.logEndOffset);
+  scenario.log.updateConfig(scenario.config);
   // Copies the new log start offset into the model. `check` compares the rest.
-  expect(story.log.logStartOffset).to.be.within(story.start, story.end);
-  story.start = story.log.logStartOffset;
+  expect(scenario.log.logStartOffset).to.be.within(scenario.start, scenario.end);
+  scenario.start = scenario.log.logStartOffset;
   // At most one segment more than the limit.
-  expect(story.log.sizeBytes).to.be.lessThan(retentionBytes + story.config.segmentBytes + 1);
+  expect(scenario.log.sizeBytes).to.be.lessThan(retentionBytes + scenario.config.segmentBytes + 1);
 });
 
-const readStep = fc.tuple(part, fc.nat(2000), part).map(([share, maxBytes, bound]): Step => async (story) => {
-  await quiet(story);
-  const [offset, upTo] = [Math.min(within(story, share), story.end), within(story, bound)];
-  const result = await readFrom(story.log, offset, { maxBytes, upTo, atLeastOne: true });
-  if (!result.ok) throw new Error(result.message);
-  let size = 0;
-  const expected = story.readable.filter((batch) => {
-    if (batch.last < offset || batch.last >= upTo || size < 0) return false;
-    const fits = size === 0 || size + batch.bytes <= maxBytes;
-    size = fits ? size + batch.bytes : -1;
-    return fits;
+const readStep = fc
+  .tuple(part, fc.nat(2000), part)
+  .map(([share, maxBytes, bound]): Step => async (scenario) => {
+    await quiet(scenario);
+    const [offset, upTo] = [Math.min(within(scenario, share), scenario.end), within(scenario, bound)];
+    const result = await readFrom(scenario.log, offset, { maxBytes, upTo, atLeastOne: true });
+    if (!result.ok) throw new Error(result.message);
+    let size = 0;
+    const expected = scenario.readable.filter((batch) => {
+      if (batch.last < offset || batch.last >= upTo || size < 0) return false;
+      const fits = size === 0 || size + batch.bytes <= maxBytes;
+      size = fits ? size + batch.bytes : -1;
+      return fits;
+    });
+    const bases = headersOf(concat(result.parts)).map(({ baseOffset }) => baseOffset as number);
+    // A disk read can stop at the end of a segment, so it may return only the first of the expected batches, but at least one.
+    expect(expected.map(({ base }) => base).slice(0, bases.length)).to.deep.equal(bases);
+    expect(bases.length === 0).to.equal(expected.length === 0);
   });
-  const bases = headersOf(concat(result.parts)).map(({ baseOffset }) => baseOffset as number);
-  // A disk read can stop at the end of a segment, so it may return only the first of the expected batches, but at least one.
-  expect(expected.map(({ base }) => base).slice(0, bases.length)).to.deep.equal(bases);
-  expect(bases.length === 0).to.equal(expected.length === 0);
-});
 
-const newEpochStep = fc.constant<Step>(async (story) => {
-  story.epoch += 1;
+const newEpochStep = fc.constant<Step>(async (scenario) => {
+  scenario.epoch += 1;
   await Promise.resolve();
 });
 
-const checkpointStep = fc.constant<Step>(async (story) => story.world.folder.checkpoint());
+const checkpointStep = fc.constant<Step>(async (scenario) => scenario.world.logManager.checkpoint());
 
-const reopenStep = fc.constant<Step>(async (story) => {
-  await story.world.folder.close();
-  expect(story.world.warnings).to.deep.equal([]);
-  await story.open(story.world.disk);
-  expect(story.log.recovery.clean).to.equal(true);
+const reopenStep = fc.constant<Step>(async (scenario) => {
+  await scenario.world.logManager.close();
+  expect(scenario.world.warnings).to.deep.equal([]);
+  await scenario.open(scenario.world.disk);
+  expect(scenario.log.recovery.clean).to.equal(true);
 });
 
 const crashStep = fc
   .tuple(fc.constantFrom(...crashModes), fc.nat())
-  .map(([mode, seed]): Step => async (story) => {
-    await quiet(story);
-    await story.open(story.world.disk.crash(mode, new SimPrng(seed)));
-    expect(story.log.recovery.damagedBatches).to.equal(0);
+  .map(([mode, seed]): Step => async (scenario) => {
+    await quiet(scenario);
+    await scenario.open(scenario.world.disk.crash(mode, new SimPrng(seed)));
+    expect(scenario.log.recovery.damagedBatches).to.equal(0);
   });
 
 const step: fc.Arbitrary<Step> = fc.oneof(
@@ -199,13 +201,13 @@ describe('the log model', () => {
       it(`matches the log after any operations (flush.policy=${flushPolicy}, a tail of ${tailBytes} bytes)`, async () => {
         await fc.assert(
           fc.asyncProperty(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
-            const story = new Story({ ...smallSegments, flushPolicy, segmentBytes: 1400 }, tailBytes);
-            await story.open(new SimDisk({ shortWriteOneIn: 5 }));
-            for (const tell of steps) await tell(story);
-            await quiet(story);
-            await story.check();
-            expect(story.world.offline).to.deep.equal([]);
-            await story.world.folder.close();
+            const scenario = new Scenario({ ...smallSegments, flushPolicy, segmentBytes: 1400 }, tailBytes);
+            await scenario.open(new SimDisk({ shortWriteOneIn: 5 }));
+            for (const notify of steps) await notify(scenario);
+            await quiet(scenario);
+            await scenario.check();
+            expect(scenario.world.offline).to.deep.equal([]);
+            await scenario.world.logManager.close();
           }),
           { numRuns: 40 },
         );

@@ -6,9 +6,18 @@ import { NO_LIMIT } from '@tidemark/config';
 import { TidemarkError, topicIdFromBytes } from '@tidemark/core';
 import { defaultCleanerSettings, type LogConfig, type PartitionLog } from '@tidemark/log';
 import { crashModes, SimDisk, SimPrng } from '@tidemark/simulation';
-import { keyedBatch, recordsOf } from './compaction-story.ts';
-import { hiddenRecords, indexSegments } from './search-story.ts';
-import { append, at, NAME, openFolder, openLog, readFrom, smallSegments, type World } from './story.ts';
+import { keyedBatch, recordsOf } from './compaction-scenario.ts';
+import {
+  append,
+  at,
+  NAME,
+  openLogManager,
+  openLog,
+  readFrom,
+  smallSegments,
+  type World,
+} from './scenario.ts';
+import { hiddenRecords, indexSegments } from './search-scenario.ts';
 
 /** The high watermark. Truncations stay above it; deletions and cleaning stay below it. */
 const HIGH_WATERMARK = 40;
@@ -32,7 +41,7 @@ interface Promised {
 }
 
 /** A log and the records that its caller expects in it. */
-class Told {
+class Expected {
   readonly world: World;
   log: PartitionLog;
   /** Expected values by offset. */
@@ -71,76 +80,82 @@ class Told {
   }
 }
 
-type Operation = (told: Told) => Promise<unknown>;
+type Operation = (reported: Expected) => Promise<unknown>;
 
-const cutting = async (told: Told, from: number, work: () => Promise<number>): Promise<void> => {
-  told.cut = Math.min(told.cut, from);
-  const { log } = told;
+const cutting = async (reported: Expected, from: number, work: () => Promise<number>): Promise<void> => {
+  reported.cut = Math.min(reported.cut, from);
+  const { log } = reported;
   const end = await work();
-  if (told.log !== log) return;
-  told.values = new Map([...told.values].filter(([offset]) => offset < from && offset < end));
-  told.cut = Infinity;
+  if (reported.log !== log) return;
+  reported.values = new Map([...reported.values].filter(([offset]) => offset < from && offset < end));
+  reported.cut = Infinity;
 };
 
 const operations: Readonly<Record<string, Operation>> = {
-  append: async (told) => {
+  append: async (reported) => {
     for (let round = 0; round < 2; round++) {
-      await Promise.all(Array.from({ length: 12 }, (_, index) => told.append(`appended ${round}.${index}`)));
+      await Promise.all(
+        Array.from({ length: 12 }, (_, index) => reported.append(`appended ${round}.${index}`)),
+      );
     }
   },
-  flush: async (told) => {
-    const written = told.append('flushed');
-    await Promise.all([written, told.log.flush()]);
+  flush: async (reported) => {
+    const written = reported.append('flushed');
+    await Promise.all([written, reported.log.flush()]);
   },
-  truncate: (told) => cutting(told, CUT, () => told.log.truncateTo(at(CUT))),
-  'start anew': (told) => cutting(told, 0, () => told.log.truncateFullyAndStartAt(at(500))),
-  'delete records': (told) => told.log.deleteRecordsBefore(at(25)),
-  retention: async (told) => {
-    told.log.updateConfig({ ...told.log.config, retentionBytes: 2_000 });
-    await told.log.runRetention(0, at(HIGH_WATERMARK));
+  truncate: (reported) => cutting(reported, CUT, () => reported.log.truncateTo(at(CUT))),
+  'start anew': (reported) => cutting(reported, 0, () => reported.log.truncateFullyAndStartAt(at(500))),
+  'delete records': (reported) => reported.log.deleteRecordsBefore(at(25)),
+  retention: async (reported) => {
+    reported.log.updateConfig({ ...reported.log.config, retentionBytes: 2_000 });
+    await reported.log.runRetention(0, at(HIGH_WATERMARK));
   },
-  checkpoint: (told) => told.world.folder.checkpoint(),
-  config: async (told) => {
+  checkpoint: (reported) => reported.world.logManager.checkpoint(),
+  config: async (reported) => {
     for (const flushPolicy of ['ack', 'os', 'ack'] as const) {
-      told.log.updateConfig({ ...told.log.config, flushPolicy });
+      reported.log.updateConfig({ ...reported.log.config, flushPolicy });
       await Promise.resolve();
     }
   },
-  clean: (told) => told.world.folder.cleanNext(10_000, () => at(HIGH_WATERMARK)),
-  read: async (told) => {
-    const { log } = told;
+  clean: (reported) => reported.world.logManager.cleanNext(10_000, () => at(HIGH_WATERMARK)),
+  read: async (reported) => {
+    const { log } = reported;
     for (let offset: number = log.logStartOffset; ;) {
       const read = await readFrom(log, offset, { maxBytes: 300 });
-      if (told.isClosed) return;
+      if (reported.isClosed) return;
       if (!read.ok) expect(read.error, read.message).to.equal('OFFSET_OUT_OF_RANGE');
       if (!read.ok || read.sizeBytes === 0) return;
       offset = read.nextOffset;
     }
   },
-  'index for searches': (told) => indexSegments(told.log),
-  'look by time': async (told) => {
-    await told.log.offsetForTimestamp(900, at(HIGH_WATERMARK));
-    await told.log.maxTimestamp();
+  'index for searches': (reported) => indexSegments(reported.log),
+  'look by time': async (reported) => {
+    await reported.log.offsetForTimestamp(900, at(HIGH_WATERMARK));
+    await reported.log.maxTimestamp();
   },
-  'full disk': async (told) => {
-    told.world.disk.inject({ error: 'ENOSPC', operation: 'write', path: (path) => path.endsWith('.log') });
-    await Promise.all(Array.from({ length: 15 }, (_, index) => told.append(`may be lost ${index}`)));
+  'full disk': async (reported) => {
+    reported.world.disk.inject({
+      error: 'ENOSPC',
+      operation: 'write',
+      path: (path) => path.endsWith('.log'),
+    });
+    await Promise.all(Array.from({ length: 15 }, (_, index) => reported.append(`may be lost ${index}`)));
   },
-  delete: async (told) => {
-    told.isClosed = true;
-    told.isDeleted = true;
-    const { folder } = told.world;
-    await folder.deletePartition(NAME);
-    told.log = await folder.openPartition(NAME, OTHER_TOPIC, config);
-    told.values = new Map();
-    told.cut = Infinity;
-    told.world.disk.clearFaults();
-    for (let index = 0; index < 9; index++) await told.append(`of another topic ${index}`);
-    await told.log.flush();
+  delete: async (reported) => {
+    reported.isClosed = true;
+    reported.isDeleted = true;
+    const { logManager } = reported.world;
+    await logManager.deletePartition(NAME);
+    reported.log = await logManager.openPartition(NAME, OTHER_TOPIC, config);
+    reported.values = new Map();
+    reported.cut = Infinity;
+    reported.world.disk.clearFaults();
+    for (let index = 0; index < 9; index++) await reported.append(`of another topic ${index}`);
+    await reported.log.flush();
   },
-  close: async (told) => {
-    told.isClosed = true;
-    await told.world.folder.close();
+  close: async (reported) => {
+    reported.isClosed = true;
+    await reported.world.logManager.close();
   },
 };
 
@@ -151,10 +166,10 @@ async function open(
   disk: SimDisk,
   policy: LogConfig['flushPolicy'],
   values: ReadonlyMap<number, string>,
-): Promise<Told> {
-  const world = await openFolder(disk, { cleaner: defaultCleanerSettings, tailBytes: 1_000 });
+): Promise<Expected> {
+  const world = await openLogManager(disk, { cleaner: defaultCleanerSettings, tailBytes: 1_000 });
   const log = await openLog(world, { ...config, flushPolicy: policy });
-  return new Told(world, log, values);
+  return new Expected(world, log, values);
 }
 
 /** Checks that all expected records exist with the right values. */
@@ -173,9 +188,9 @@ async function check({ values, start, end }: Promised, log: PartitionLog, where:
   expect(await hiddenRecords(log), `${where}: skipped by searches`).to.deep.equal([]);
 }
 
-async function settled(name: string, told: Told, mayFail: boolean): Promise<void> {
+async function settled(name: string, reported: Expected, mayFail: boolean): Promise<void> {
   try {
-    await operations[name]!(told);
+    await operations[name]!(reported);
   } catch (cause) {
     if (!mayFail || name === 'delete' || !(cause instanceof TidemarkError)) throw cause;
   }
@@ -194,31 +209,31 @@ async function meet(
 ): Promise<boolean> {
   const where = `${second} started before step ${step} of ${first} (${policy})`;
   const prng = new SimPrng(step + 1);
-  const told = await open(base.disk.fork('all', prng), policy, base.values);
-  const { world } = told;
-  for (let index = 0; index < 8; index++) await told.append(`not flushed ${index}`);
+  const reported = await open(base.disk.fork('all', prng), policy, base.values);
+  const { world } = reported;
+  for (let index = 0; index < 8; index++) await reported.append(`not flushed ${index}`);
   let steps = 0;
-  let isOver = false;
+  let isClosed = false;
   const failsAt = step + 1 + prng.below(12);
   let failure: { readonly disk: SimDisk; readonly promised: Promised } | undefined;
   let other: Promise<void> | undefined;
   const mayFail = spoiling.has(first) || spoiling.has(second);
   const stop = world.disk.observe((_, phase) => {
     if (phase !== 'before') return;
-    if (steps === step && !isOver) {
-      other = Promise.resolve().then(() => settled(second, told, mayFail));
+    if (steps === step && !isClosed) {
+      other = Promise.resolve().then(() => settled(second, reported, mayFail));
     }
-    if (steps === failsAt && !told.isDeleted) {
+    if (steps === failsAt && !reported.isDeleted) {
       const mode = crashModes[prng.below(crashModes.length)]!;
-      failure = { disk: world.disk.fork(mode, prng), promised: told.promised };
+      failure = { disk: world.disk.fork(mode, prng), promised: reported.promised };
     }
     steps += 1;
   });
-  await settled(first, told, mayFail);
-  isOver = true;
+  await settled(first, reported, mayFail);
+  isClosed = true;
   await other;
   const isMet = other !== undefined;
-  await (other ?? settled(second, told, mayFail));
+  await (other ?? settled(second, reported, mayFail));
   stop();
   world.disk.clearFaults();
   expect(world.offline.map(String), where).to.deep.equal([]);
@@ -226,38 +241,42 @@ async function meet(
     const again = await open(failure.disk, policy, new Map());
     await check(failure.promised, again.log, `${where}, the power failed at ${failsAt}`);
     expect(again.log.recovery, where).to.include({ damagedBatches: 0 });
-    await again.world.folder.close();
+    await again.world.logManager.close();
   }
-  if (!told.isClosed || told.isDeleted) {
-    await told.log.quiet();
-    for (let index = 0; index < 10; index++) await told.append(`last ${index}`);
-    await told.log.flush();
-    expect(told.promised.end, where).to.equal(told.log.nextOffset);
-    await check(told.promised, told.log, `${where}, at the end`);
-    const again = await openFolder(world.disk.fork('nothing', prng), { cleaner: defaultCleanerSettings });
-    await check(told.promised, await openAs(again, told), `${where}, after a power failure at the end`);
-    await again.folder.close();
-    await world.folder.close();
+  if (!reported.isClosed || reported.isDeleted) {
+    await reported.log.quiet();
+    for (let index = 0; index < 10; index++) await reported.append(`last ${index}`);
+    await reported.log.flush();
+    expect(reported.promised.end, where).to.equal(reported.log.nextOffset);
+    await check(reported.promised, reported.log, `${where}, at the end`);
+    const again = await openLogManager(world.disk.fork('nothing', prng), { cleaner: defaultCleanerSettings });
+    await check(
+      reported.promised,
+      await openAs(again, reported),
+      `${where}, after a power failure at the end`,
+    );
+    await again.logManager.close();
+    await world.logManager.close();
   }
-  const last = await openFolder(world.disk, { cleaner: defaultCleanerSettings });
-  const log = await openAs(last, told);
-  await check(told.promised, log, `${where}, after a clean shutdown`);
+  const last = await openLogManager(world.disk, { cleaner: defaultCleanerSettings });
+  const log = await openAs(last, reported);
+  await check(reported.promised, log, `${where}, after a clean shutdown`);
   expect(log.recovery, where).to.include({ clean: true, truncatedBytes: 0 });
-  await last.folder.close();
+  await last.logManager.close();
   expect(world.offline.map(String), where).to.deep.equal([]);
   return isMet;
 }
 
-function openAs({ folder }: World, { log }: Told): Promise<PartitionLog> {
-  return folder.openPartition(NAME, log.topicId, config);
+function openAs({ logManager }: World, { log }: Expected): Promise<PartitionLog> {
+  return logManager.openPartition(NAME, log.topicId, config);
 }
 
 async function baseDisk(): Promise<{ readonly disk: SimDisk; readonly values: ReadonlyMap<number, string> }> {
-  const told = await open(new SimDisk(), 'ack', new Map());
-  for (let index = 0; index < 60; index++) await told.append(`base ${index}`);
-  expect(await indexSegments(told.log)).to.be.above(3);
-  await told.world.folder.close();
-  return { disk: told.world.disk, values: told.values };
+  const reported = await open(new SimDisk(), 'ack', new Map());
+  for (let index = 0; index < 60; index++) await reported.append(`base ${index}`);
+  expect(await indexSegments(reported.log)).to.be.above(3);
+  await reported.world.logManager.close();
+  return { disk: reported.world.disk, values: reported.values };
 }
 
 /**

@@ -6,13 +6,13 @@ import {
   appended,
   batchOf,
   NAME,
-  openFolder,
+  openLogManager,
   openLog,
   readFrom,
   smallSegments,
   valuesOf,
   type World,
-} from './story.ts';
+} from './scenario.ts';
 
 const numbers = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, index) => String(from + index));
@@ -23,11 +23,11 @@ const SIZE = batchOf({ text: '0' }).length;
 
 /** A disk after a power failure with `total` records, the first `checked` of them below the recovery point. */
 async function crashed(checked: number, total = 30): Promise<SimDisk> {
-  const world = await openFolder();
+  const world = await openLogManager();
   const log = await openLog(world, smallSegments);
   for (const text of numbers(0, total)) {
     await appended(log, { text });
-    if (Number(text) + 1 === checked) await world.folder.checkpoint();
+    if (Number(text) + 1 === checked) await world.logManager.checkpoint();
   }
   await log.flush();
   return world.disk.crash('all', new SimPrng(1));
@@ -53,7 +53,7 @@ const lastLog = (disk: SimDisk): { path: string; bytes: Uint8Array } => {
 };
 
 async function reopened(disk: SimDisk): Promise<{ world: World; log: Awaited<ReturnType<typeof openLog>> }> {
-  const world = await openFolder(disk);
+  const world = await openLogManager(disk);
   return { world, log: await openLog(world, smallSegments) };
 }
 
@@ -72,7 +72,7 @@ describe('recovery after an unclean shutdown', () => {
       expect(twice.log.recovery.truncatedBytes).to.equal(0);
       await appended(twice.log, { text: 'next' });
       expect((await valuesOf(twice.log)).at(-1)).to.equal('next');
-      await twice.world.folder.close();
+      await twice.world.logManager.close();
     }
   });
 
@@ -97,7 +97,7 @@ describe('recovery after an unclean shutdown', () => {
       await damage(disk);
       const { world, log } = await reopened(disk);
       expect(await valuesOf(log)).to.deep.equal(numbers(0, base + 1));
-      await world.folder.close();
+      await world.logManager.close();
     });
   }
 
@@ -111,7 +111,7 @@ describe('recovery after an unclean shutdown', () => {
     const base = Number(/(\d{20})\.log$/.exec(logs[2]!)![1]);
     expect(await valuesOf(log)).to.deep.equal(numbers(0, base));
     expect(log.recovery.removedSegments).to.equal(logs.length - 3);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('scans the log only from the recovery point', async () => {
@@ -119,7 +119,7 @@ describe('recovery after an unclean shutdown', () => {
     const { world, log } = await reopened(disk);
     // The scan starts at the last index entry below the recovery point: at most one index interval and one batch earlier.
     expect(log.recovery.scannedBytes).to.be.lessThan(2 * SIZE + smallSegments.indexIntervalBytes + 2 * SIZE);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('leaves damage below the recovery point, which readers report', async () => {
@@ -131,7 +131,7 @@ describe('recovery after an unclean shutdown', () => {
     expect(before).to.include({ ok: true, nextOffset: 3 });
     expect(await readFrom(log, 3)).to.include({ ok: false, error: 'CORRUPT_MESSAGE' });
     expect(await readFrom(log, 4)).to.include({ ok: true });
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('skips a damaged batch just below the recovery point', async () => {
@@ -142,23 +142,23 @@ describe('recovery after an unclean shutdown', () => {
     expect(log.recovery).to.include({ damagedBatches: 1, truncatedBytes: 0 });
     expect(log.logEndOffset).to.equal(30);
     expect(await readFrom(log, 29)).to.include({ ok: false, error: 'CORRUPT_MESSAGE' });
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('refuses to open a log whose end is unknown because synced data is damaged', async () => {
     const disk = await crashed(30);
     const { path, bytes } = lastLog(disk);
     await patch(disk, path, bytes.length - SIZE + 8, new Uint8Array([0x7f]));
-    const world = await openFolder(disk);
-    let refused: unknown;
+    const world = await openLogManager(disk);
+    let rejected: unknown;
     try {
       await openLog(world, smallSegments);
     } catch (error) {
-      refused = error;
+      rejected = error;
     }
-    expect(refused).to.be.instanceOf(TidemarkError).and.to.include({ error: 'CORRUPT_MESSAGE' });
-    expect((refused as TidemarkError).message).to.contain('everything below offset 30 was synced');
-    await world.folder.close();
+    expect(rejected).to.be.instanceOf(TidemarkError).and.to.include({ error: 'CORRUPT_MESSAGE' });
+    expect((rejected as TidemarkError).message).to.contain('everything below offset 30 was synced');
+    await world.logManager.close();
   });
 
   it('refuses to open a log that ends below the recovery point', async () => {
@@ -189,7 +189,7 @@ describe('recovery after an unclean shutdown', () => {
       for (let offset = 0; offset < 30; offset++) {
         expect(await readFrom(log, offset, { maxBytes: 1 })).to.include({ ok: true, nextOffset: offset + 1 });
       }
-      await world.folder.close();
+      await world.logManager.close();
     });
   }
 
@@ -200,30 +200,30 @@ describe('recovery after an unclean shutdown', () => {
     expect(await valuesOf(log)).to.deep.equal(numbers(0, 30));
     expect(log.recovery.scannedBytes).to.equal(30 * SIZE);
     expect(world.warnings[0]).to.contain('recovery-point-offset-checkpoint cannot be read');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('syncs the recovered records before new ones are appended', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, { ...smallSegments, flushPolicy: 'os' });
     for (const text of numbers(0, 5)) await appended(log, { text });
     // Only the process crashes, so the page cache survives.
-    const second = await openFolder(world.disk.crash('all', new SimPrng(1)));
+    const second = await openLogManager(world.disk.crash('all', new SimPrng(1)));
     const again = await openLog(second, smallSegments);
     expect(again.flushedOffset).to.equal(5);
-    const third = await openFolder(second.disk.crash('nothing', new SimPrng(1)));
+    const third = await openLogManager(second.disk.crash('nothing', new SimPrng(1)));
     expect(await valuesOf(await openLog(third, smallSegments))).to.deep.equal(numbers(0, 5));
-    await third.folder.close();
+    await third.logManager.close();
   });
 });
 
 describe('a log without a manifest that has a gap below the recovery point', () => {
   const holed = async (config: LogConfig): Promise<SimDisk> => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, config);
     for (const text of numbers(0, 60)) await appended(log, { text });
     await log.flush();
-    await world.folder.checkpoint();
+    await world.logManager.checkpoint();
     const disk = world.disk.crash('nothing', new SimPrng(1));
     // Remove the segments in the middle, but keep the one with the recovery point.
     const logs = [...disk.contents().keys()].filter((path) => path.endsWith('.log')).slice(2, -1);
@@ -238,22 +238,22 @@ describe('a log without a manifest that has a gap below the recovery point', () 
   it('is rejected with the missing offsets and left unchanged', async () => {
     const disk = await holed(smallSegments);
     const before = [...disk.contents()].filter(([path]) => path.startsWith(`data/${NAME}/`));
-    const world = await openFolder(disk);
-    const refused: unknown = await openLog(world, smallSegments).catch((cause: unknown) => cause);
-    expect(refused).to.be.instanceOf(TidemarkError);
-    const { error, message } = refused as TidemarkError;
+    const world = await openLogManager(disk);
+    const rejected: unknown = await openLog(world, smallSegments).catch((cause: unknown) => cause);
+    expect(rejected).to.be.instanceOf(TidemarkError);
+    const { error, message } = rejected as TidemarkError;
     expect(error).to.equal('CORRUPT_MESSAGE');
     expect(message).to.contain('lacks the offsets from 22 to 54');
     expect([...disk.contents()].filter(([path]) => path.startsWith(`data/${NAME}/`))).to.deep.equal(before);
     expect(world.offline).to.deep.equal([]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is opened if the topic is compacted', async () => {
     const config = { ...smallSegments, cleanupPolicy: 'compact' } as const;
-    const world = await openFolder(await holed(config));
+    const world = await openLogManager(await holed(config));
     const log = await openLog(world, config);
     expect((await valuesOf(log)).length).to.equal(27);
-    await world.folder.close();
+    await world.logManager.close();
   });
 });

@@ -1,13 +1,14 @@
 // Another program removes the files of an open log.
 
 import { expect } from 'chai';
-import { append, appended, batchOf, NAME, openFolder, openLog } from './story.ts';
+import { append, appended, batchOf, NAME, openLogManager, openLog } from './scenario.ts';
 
 describe('a log whose active segment is removed', () => {
   it('stops accepting appends when its high watermark is saved', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
-    const save = (): Promise<void> => world.folder.saveHighWatermarks(new Map([[NAME, log.logEndOffset]]));
+    const save = (): Promise<void> =>
+      world.logManager.saveHighWatermarks(new Map([[NAME, log.logEndOffset]]));
     await save();
     await appended(log);
     await save();
@@ -15,7 +16,7 @@ describe('a log whose active segment is removed', () => {
     await world.disk.removeFile(`data/${NAME}/${'0'.repeat(20)}.log`);
     await appended(log);
     await save();
-    expect(world.folder.offline?.message).to.contain('removed file');
+    expect(world.logManager.offline?.message).to.contain('removed file');
     expect(append(log, batchOf())).to.include({ ok: false, error: 'KAFKA_STORAGE_ERROR' });
   });
 });

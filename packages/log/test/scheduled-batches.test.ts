@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import type { AppendResult, PartitionLog } from '@tidemark/log';
-import { append, at, batchOf, concat, openFolder, openLog, smallSegments } from './story.ts';
+import { append, at, batchOf, concat, openLogManager, openLog, smallSegments } from './scenario.ts';
 
 const outcome = (result: AppendResult): string =>
   result.ok ? `${result.duplicate ? 'again ' : ''}${result.baseOffset}-${result.lastOffset}` : result.error;
 
 describe('batches with scheduled records', () => {
   it('are recognized if the producer repeats them, although the leader has added control batches', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const own = { producerId: 9, producerEpoch: 0 };
     const control = batchOf({ isControl: true });
@@ -19,11 +19,11 @@ describe('batches with scheduled records', () => {
     expect(outcome(append(log, hidden()))).to.equal('5-5');
     expect(outcome(append(log, hidden()))).to.equal('again 5-5');
     expect(outcome(append(log, batchOf({ ...own, baseSequence: 4 })))).to.equal('6-6');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('are found by their offsets after a restart and a truncation', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     const plain = (): AppendResult => append(log, batchOf({ valueBytes: 300 }));
     expect(log.producers.scheduledFrom(at(0))).to.equal(undefined);
@@ -34,18 +34,18 @@ describe('batches with scheduled records', () => {
     const found = (in_: PartitionLog): unknown =>
       [0, 2, 5].map((offset) => in_.producers.scheduledFrom(at(offset)));
     expect(found(log)).to.deep.equal([1, 4, undefined]);
-    await world.folder.close();
-    const again = await openFolder(world.disk);
+    await world.logManager.close();
+    const again = await openLogManager(world.disk);
     const reopened = await openLog(again, smallSegments);
     expect(found(reopened)).to.deep.equal([1, 4, undefined]);
     expect(reopened.producers.all).to.deep.equal([]);
     await reopened.truncateTo(at(4));
     expect(found(reopened)).to.deep.equal([1, undefined, undefined]);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('are searched from the first offset if there were more than the log remembers', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     for (let count = 0; count < 9; count++) {
       append(log, batchOf());
@@ -58,6 +58,6 @@ describe('batches with scheduled records', () => {
       17,
       undefined,
     ]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 });

@@ -2,13 +2,13 @@ import { expect } from 'chai';
 import { NO_LIMIT } from '@tidemark/config';
 import { encodeUtf8 } from '@tidemark/core';
 import type { LogConfig, PartitionLog, SearchPlan } from '@tidemark/log';
-import { BatchBuilder, type RecordTerm } from '@tidemark/record';
+import { BatchBuilder, type SearchTerm } from '@tidemark/record';
 import { SimPrng, type SimDisk } from '@tidemark/simulation';
-import { cleanAll, compacted, put } from './compaction-story.ts';
-import { indexingOptions, keyTerm } from './search-story.ts';
-import { append, at, epoch, NAME, openFolder, openLog, smallSegments, type World } from './story.ts';
+import { cleanAll, compacted, put } from './compaction-scenario.ts';
+import { append, at, epoch, NAME, openLogManager, openLog, smallSegments, type World } from './scenario.ts';
+import { indexingOptions, keyTerm } from './search-scenario.ts';
 
-const header = (name: string, text: string): RecordTerm => ({
+const header = (name: string, text: string): SearchTerm => ({
   header: encodeUtf8(name),
   value: encodeUtf8(text),
 });
@@ -17,7 +17,7 @@ const pathOf = (baseOffset: number): string =>
 const indexesOn = (disk: SimDisk): string[] =>
   [...disk.contents().keys()].filter((path) => path.includes('.searchindex'));
 
-function plan(log: PartitionLog, from: number, ...terms: readonly RecordTerm[]): Promise<SearchPlan> {
+function plan(log: PartitionLog, from: number, ...terms: readonly SearchTerm[]): Promise<SearchPlan> {
   return log.search.plan({ from: at(from), upTo: log.logEndOffset, terms, maxBytes: 1 });
 }
 
@@ -48,7 +48,7 @@ async function indexAll(world: World, log: PartitionLog): Promise<number[]> {
 }
 
 async function filled(config: LogConfig = smallSegments): Promise<{ world: World; log: PartitionLog }> {
-  const world = await openFolder();
+  const world = await openLogManager();
   const log = await openLog(world, config);
   await fill(log, 0, 30);
   return { world, log };
@@ -74,15 +74,15 @@ describe('a search index', () => {
       });
     };
     await check(log);
-    await world.folder.close();
-    const again = await openFolder(world.disk);
+    await world.logManager.close();
+    const again = await openLogManager(world.disk);
     await check(await openLog(again, smallSegments));
     expect(again.warnings).deep.equal([]);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('contains every header of every record, but no null values', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     const builder = new BatchBuilder({ capacityBytes: 1_024 });
     const headers = [
@@ -98,7 +98,7 @@ describe('a search index', () => {
     expect(appended.ok).equal(true);
     await fill(log, 2, 30);
     await indexAll(world, log);
-    const has = async (...terms: RecordTerm[]): Promise<boolean> => {
+    const has = async (...terms: SearchTerm[]): Promise<boolean> => {
       const found = await plan(log, 0, ...terms);
       return !found.isIndexed || found.sizeBytes > 0;
     };
@@ -110,11 +110,11 @@ describe('a search index', () => {
       expect(await has(term), JSON.stringify(term)).equal(false);
     }
     expect(await has(header('a', '1'), keyTerm('a'))).equal(false);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('finds about 1 % of the keys that a block does not contain, or less', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, { ...smallSegments, segmentBytes: 300_000 });
     const name = (number: number): string => `customer-${number}`;
     for (let batch = 0; batch < 50; batch++) {
@@ -129,18 +129,18 @@ describe('a search index', () => {
     expect(wrong).above(0).below(300);
     // About 10 bits for each key.
     expect(world.disk.contents().get(pathOf(0))!.length).below(20_000);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is loaded again if others have taken its memory', async () => {
     const { world, log } = await filled();
     const [first = -1, second = -1] = await indexAll(world, log);
-    await world.folder.close();
+    await world.logManager.close();
     for (const [searchIndexCacheBytes, loads] of [
       [1_000_000, 2],
       [1, 4],
     ]) {
-      const again = await openFolder(world.disk, { searchIndexCacheBytes });
+      const again = await openLogManager(world.disk, { searchIndexCacheBytes });
       const opened = await openLog(again, smallSegments);
       const loaded = new Set<number>();
       world.disk.observe(({ number, operation, path }) => {
@@ -151,14 +151,14 @@ describe('a search index', () => {
         expect(await isRead(opened, base, `k${String(base).padStart(3, '0')}`)).equal(true);
       }
       expect(loaded.size).equal(loads);
-      await again.folder.close();
+      await again.logManager.close();
     }
   });
 
   it('is replaced if it is damaged', async () => {
     const { world, log } = await filled();
     await indexAll(world, log);
-    await world.folder.close();
+    await world.logManager.close();
     const intact = world.disk.contents().get(pathOf(0))!;
     const prng = new SimPrng(5);
     for (let round = 0; round < 40; round++) {
@@ -168,13 +168,13 @@ describe('a search index', () => {
       await file.truncate(0);
       await file.write([bytes], 0);
       await file.close();
-      const again = await openFolder(world.disk);
+      const again = await openLogManager(world.disk);
       const opened = await openLog(again, smallSegments);
       expect(await plan(opened, 0, keyTerm('k999'))).deep.equal({ isIndexed: false, indexable: 0 });
       expect(again.warnings).lengthOf(1);
       await opened.search.index(at(0), indexingOptions);
       expect(await isRead(opened, 0, 'k999')).equal(false);
-      await again.folder.close();
+      await again.logManager.close();
       expect(world.disk.contents().get(pathOf(0))).deep.equal(intact);
     }
   });
@@ -184,7 +184,7 @@ describe('a search index', () => {
     await indexAll(world, log);
     log.updateConfig({ ...smallSegments, searchIndex: false });
     expect(await plan(log, 0, keyTerm('k999'))).deep.equal({ isIndexed: false, indexable: undefined });
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is only in memory if the disk is full, and the log continues', async () => {
@@ -200,10 +200,10 @@ describe('a search index', () => {
     expect(indexesOn(world.disk)).deep.equal([]);
     expect(world.offline).deep.equal([]);
     await fill(log, 30, 31);
-    await world.folder.close();
-    const again = await openFolder(world.disk);
+    await world.logManager.close();
+    const again = await openLogManager(world.disk);
     expect(await isRead(await openLog(again, smallSegments), 0, 'k999')).equal(true);
-    await again.folder.close();
+    await again.logManager.close();
   });
 });
 
@@ -221,7 +221,7 @@ describe('the search index of a segment that changes', () => {
     expect(await isRead(log, 0, 'n004')).equal(true);
     expect(await isRead(log, 0, 'k002')).equal(true);
     expect(await isRead(log, 0, 'k004')).equal(false);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is not used if the file of an earlier segment with the same size comes back', async () => {
@@ -230,14 +230,14 @@ describe('the search index of a segment that changes', () => {
     const old = world.disk.contents().get(pathOf(0))!;
     await log.truncateFullyAndStartAt(at(0));
     await fill(log, 0, 30, 'n');
-    await world.folder.close();
+    await world.logManager.close();
     const file = await world.disk.open(pathOf(0), 'create');
     await file.write([old], 0);
     await file.close();
-    const again = await openFolder(world.disk);
+    const again = await openLogManager(world.disk);
     expect(await isRead(await openLog(again, smallSegments), 0, 'n000')).equal(true);
     expect(again.warnings).lengthOf(1);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('is not created if the segment is truncated in the meantime', async () => {
@@ -253,7 +253,7 @@ describe('the search index of a segment that changes', () => {
     await log.search.index(at(0), { ...indexingOptions, pace });
     expect(indexesOn(world.disk)).deep.equal([]);
     expect(await isRead(log, 0, 'n004')).equal(true);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is not created if the log is closed or the topic disables indexes in the meantime', async () => {
@@ -272,18 +272,18 @@ describe('the search index of a segment that changes', () => {
       log.updateConfig({ ...smallSegments, searchIndex: false });
     });
     log.updateConfig(smallSegments);
-    await interrupted(() => world.folder.close());
+    await interrupted(() => world.logManager.close());
     expect(world.offline).deep.equal([]);
   });
 
   it('is not loaded while the segment is truncated', async () => {
     const { world, log } = await filled();
     await indexAll(world, log);
-    await world.folder.close();
+    await world.logManager.close();
     // The load begins before each step of the truncation, and of the appends after it.
     for (let step = 1; step < 60; step++) {
       const disk = world.disk.fork('all', new SimPrng(1));
-      const again = await openFolder(disk);
+      const again = await openLogManager(disk);
       const opened = await openLog(again, smallSegments);
       let loading: Promise<unknown> | undefined;
       const last = disk.stepCount + step;
@@ -294,7 +294,7 @@ describe('the search index of a segment that changes', () => {
       await fill(opened, 3, 30, 'n');
       await loading;
       expect(await isRead(opened, 0, 'n004'), `step ${step}`).equal(true);
-      await again.folder.close();
+      await again.logManager.close();
     }
   });
 
@@ -320,13 +320,13 @@ describe('the search index of a segment that changes', () => {
     await log.deleteRecordsBefore(log.logEndOffset);
     await world.clock.advance(20);
     expect(indexesOn(world.disk)).deep.equal([]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is removed at the start if its segment is gone or active', async () => {
     const { world, log } = await filled();
     const bases = await indexAll(world, log);
-    await world.folder.close();
+    await world.logManager.close();
     const bytes = world.disk.contents().get(pathOf(0))!;
     const [active] = [...world.disk.contents().keys()].filter((path) => path.endsWith('.log')).slice(-1);
     for (const path of [pathOf(5_000), active!.replace('.log', '.searchindex'), `${pathOf(0)}.tmp`]) {
@@ -334,9 +334,9 @@ describe('the search index of a segment that changes', () => {
       await file.write([bytes], 0);
       await file.close();
     }
-    const again = await openFolder(world.disk);
+    const again = await openLogManager(world.disk);
     await openLog(again, { ...smallSegments, retentionMs: NO_LIMIT });
     expect(indexesOn(world.disk)).deep.equal(bases.map(pathOf));
-    await again.folder.close();
+    await again.logManager.close();
   });
 });

@@ -9,10 +9,10 @@ import { encodeUtf8 } from '@tidemark/core';
 import { defaultCleanerSettings, type LogConfig, type PartitionLog } from '@tidemark/log';
 import { BatchBuilder } from '@tidemark/record';
 import { crashModes, SimDisk, SimPrng } from '@tidemark/simulation';
-import { cleanAll } from './compaction-story.ts';
-import { hiddenRecords, indexSegments } from './search-story.ts';
-import { append, at, openFolder, openLog, smallSegments, type World } from './story.ts';
-import { Transactor } from './transaction-story.ts';
+import { cleanAll } from './compaction-scenario.ts';
+import { append, at, openLogManager, openLog, smallSegments, type World } from './scenario.ts';
+import { hiddenRecords, indexSegments } from './search-scenario.ts';
+import { Transactor } from './transaction-scenario.ts';
 
 const codecs = nodeCodecs();
 const VALUE = encodeUtf8('v'.repeat(80));
@@ -25,7 +25,7 @@ const config: LogConfig = {
   fileDeleteDelayMs: 0,
 };
 
-class Story {
+class Scenario {
   world!: World;
   log!: PartitionLog;
   /** Indexes that are being built. */
@@ -40,7 +40,11 @@ class Story {
 
   async open(disk: SimDisk): Promise<void> {
     const { searchIndexCacheBytes } = this;
-    this.world = await openFolder(disk, { codecs, cleaner: defaultCleanerSettings, searchIndexCacheBytes });
+    this.world = await openLogManager(disk, {
+      codecs,
+      cleaner: defaultCleanerSettings,
+      searchIndexCacheBytes,
+    });
     this.log = await openLog(this.world, config);
   }
 
@@ -50,7 +54,7 @@ class Story {
   }
 }
 
-type Step = (story: Story) => Promise<unknown>;
+type Step = (scenario: Scenario) => Promise<unknown>;
 
 const share = fc.double({ min: 0, max: 0.999, noNaN: true });
 const text = fc.nat(30).map(String);
@@ -71,8 +75,8 @@ const appendStep = fc
 
 const transactionStep = fc
   .tuple(text, fc.constantFrom('commit', 'abort'))
-  .map(([key, end]): Step => async (story) => {
-    const transactor = new Transactor(story.log, (story.producers += 1));
+  .map(([key, end]): Step => async (scenario) => {
+    const transactor = new Transactor(scenario.log, (scenario.producers += 1));
     transactor.write('value', { key });
     const ended = transactor.end(end);
     if (ended.ok) await ended.written;
@@ -84,30 +88,35 @@ const steps: readonly fc.WeightedArbitrary<Step>[] = [
   { weight: 3, arbitrary: fc.constant(({ log }) => indexSegments(log, codecs)) },
   {
     weight: 3,
-    arbitrary: fc.constant((story) => {
-      story.building = Promise.all([story.building, indexSegments(story.log, codecs)]);
+    arbitrary: fc.constant((scenario) => {
+      scenario.building = Promise.all([scenario.building, indexSegments(scenario.log, codecs)]);
       return Promise.resolve();
     }),
   },
   { weight: 2, arbitrary: fc.constant(({ world }) => cleanAll(world)) },
-  { weight: 2, arbitrary: share.map((part) => (story) => story.log.truncateTo(at(story.within(part)))) },
+  {
+    weight: 2,
+    arbitrary: share.map((part) => (scenario) => scenario.log.truncateTo(at(scenario.within(part)))),
+  },
   { weight: 1, arbitrary: fc.constant(({ log }) => log.truncateFullyAndStartAt(log.logStartOffset)) },
   {
     weight: 1,
-    arbitrary: share.map((part) => (story) => story.log.deleteRecordsBefore(at(story.within(part * 0.5)))),
+    arbitrary: share.map(
+      (part) => (scenario) => scenario.log.deleteRecordsBefore(at(scenario.within(part * 0.5))),
+    ),
   },
   {
     weight: 2,
-    arbitrary: fc.constant(async (story) => {
-      await story.world.folder.close();
-      await story.building;
-      await story.open(story.world.disk);
+    arbitrary: fc.constant(async (scenario) => {
+      await scenario.world.logManager.close();
+      await scenario.building;
+      await scenario.open(scenario.world.disk);
     }),
   },
   {
     weight: 2,
-    arbitrary: fc.tuple(fc.constantFrom(...crashModes), fc.nat()).map(([mode, seed]) => async (story) => {
-      await story.open(story.world.disk.crash(mode, new SimPrng(seed)));
+    arbitrary: fc.tuple(fc.constantFrom(...crashModes), fc.nat()).map(([mode, seed]) => async (scenario) => {
+      await scenario.open(scenario.world.disk.crash(mode, new SimPrng(seed)));
     }),
   },
 ];
@@ -116,24 +125,24 @@ describe('searches with indexes', () => {
   it('never skip a record with the terms, after any operations', async function () {
     this.timeout(60_000);
     let indexed = 0;
-    const story = fc.array(fc.oneof(...steps), { minLength: 20, maxLength: 80, size: 'max' });
+    const scenario = fc.array(fc.oneof(...steps), { minLength: 20, maxLength: 80, size: 'max' });
     await fc.assert(
-      fc.asyncProperty(story, fc.constantFrom(1, 1_000_000), async (told, cacheBytes) => {
-        const story = new Story(cacheBytes);
-        await story.open(new SimDisk());
-        for (const step of told) {
-          await step(story);
-          expect(await hiddenRecords(story.log, codecs)).to.deep.equal([]);
+      fc.asyncProperty(scenario, fc.constantFrom(1, 1_000_000), async (reported, cacheBytes) => {
+        const scenario = new Scenario(cacheBytes);
+        await scenario.open(new SimDisk());
+        for (const step of reported) {
+          await step(scenario);
+          expect(await hiddenRecords(scenario.log, codecs)).to.deep.equal([]);
         }
-        await story.building;
-        await story.log.flush();
-        await indexSegments(story.log, codecs);
-        expect(await hiddenRecords(story.log, codecs)).to.deep.equal([]);
-        indexed += [...story.world.disk.contents().keys()].filter((path) =>
+        await scenario.building;
+        await scenario.log.flush();
+        await indexSegments(scenario.log, codecs);
+        expect(await hiddenRecords(scenario.log, codecs)).to.deep.equal([]);
+        indexed += [...scenario.world.disk.contents().keys()].filter((path) =>
           path.endsWith('.searchindex'),
         ).length;
-        expect(story.world.offline).to.deep.equal([]);
-        await story.world.folder.close();
+        expect(scenario.world.offline).to.deep.equal([]);
+        await scenario.world.logManager.close();
       }),
       { numRuns: 60 },
     );

@@ -2,19 +2,19 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { BatchBuilder, rewriteMaxTimestamp, validateBatches } from '@tidemark/record';
 import { SimPrng, type SimDisk } from '@tidemark/simulation';
-import { cleanAll, openCompacted, put, rollOver } from './compaction-story.ts';
+import { cleanAll, openCompacted, put, rollOver } from './compaction-scenario.ts';
 import {
   append,
   appended,
   at,
   NO_CODECS,
   epoch,
-  openFolder,
+  openLogManager,
   openLog,
   readAll,
   smallSegments,
   type World,
-} from './story.ts';
+} from './scenario.ts';
 
 interface Timed {
   readonly offset: number;
@@ -26,7 +26,7 @@ async function timed(
   batches: readonly (readonly number[])[],
   tailBytes: number,
 ): Promise<{ world: World; log: Awaited<ReturnType<typeof openLog>>; records: Timed[] }> {
-  const world = await openFolder(undefined, { tailBytes, codecs: NO_CODECS });
+  const world = await openLogManager(undefined, { tailBytes, codecs: NO_CODECS });
   const log = await openLog(world, smallSegments);
   const records: Timed[] = [];
   for (const timestamps of batches) {
@@ -67,7 +67,7 @@ describe('lookup by timestamp', () => {
           expect(
             unbounded && { offset: unbounded.offset as number, timestampMs: unbounded.timestampMs },
           ).to.deep.equal(expected);
-          await world.folder.close();
+          await world.logManager.close();
         },
       ),
       { numRuns: 60 },
@@ -88,18 +88,18 @@ describe('lookup by timestamp', () => {
             const left = records.slice(from);
             const largest = Math.max(-1, ...left.map((record) => record.timestampMs));
             expected = left.find((record) => record.timestampMs === largest);
-            const there = await log.maxTimestamp();
-            expect(there?.offset, `from ${from} on`).to.equal(expected?.offset);
+            const existing = await log.maxTimestamp();
+            expect(existing?.offset, `from ${from} on`).to.equal(expected?.offset);
           }
           const plain = async (from: typeof log): Promise<Timed | undefined> => {
             const found = await from.maxTimestamp();
             return found && { offset: found.offset, timestampMs: found.timestampMs };
           };
           expect(await plain(log)).to.deep.equal(expected);
-          await world.folder.close();
-          const again = await openFolder(world.disk);
+          await world.logManager.close();
+          const again = await openLogManager(world.disk);
           expect(await plain(await openLog(again, smallSegments))).to.deep.equal(expected);
-          await again.folder.close();
+          await again.logManager.close();
         },
       ),
       { numRuns: 40 },
@@ -110,12 +110,12 @@ describe('lookup by timestamp', () => {
     const { world, log } = await timed([[1], [5], [3], [9], [2]], 0);
     expect(await log.maxTimestamp(at(3))).to.include({ offset: 1, timestampMs: 5 });
     expect(await log.maxTimestamp()).to.include({ offset: 3, timestampMs: 9 });
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('finds the largest timestamp after a crash in a segment that ended at the last checkpoint', async () => {
     const { world, log } = await timed([[1], [9], [3]], 0);
-    await world.folder.checkpoint();
+    await world.logManager.checkpoint();
     const { segmentCount } = log;
     // The crash comes before the index of the finished segment is written again.
     let crashed: SimDisk | undefined;
@@ -126,11 +126,11 @@ describe('lookup by timestamp', () => {
     await appended(log, { timestampMs: 2, valueBytes: 900 });
     expect(log.segmentCount).to.equal(segmentCount + 1);
     await log.flush();
-    await world.folder.close();
-    const again = await openFolder(crashed);
+    await world.logManager.close();
+    const again = await openLogManager(crashed);
     const found = await (await openLog(again, smallSegments)).maxTimestamp();
     expect(found).to.include({ offset: 1, timestampMs: 9 });
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('finds the largest timestamp after a crash while the indexes of a compacted segment are written', async () => {
@@ -139,7 +139,7 @@ describe('lookup by timestamp', () => {
     await put(world.log, [['b', '1']]);
     await put(world.log, [['b', '2']]);
     await rollOver(world.log);
-    await world.folder.checkpoint();
+    await world.logManager.checkpoint();
     const crashes: SimDisk[] = [];
     world.disk.observe(({ path }) => {
       if (path.includes('index')) crashes.push(world.disk.fork('all', new SimPrng(1)));
@@ -149,9 +149,9 @@ describe('lookup by timestamp', () => {
     for (const disk of crashes) {
       const again = await openCompacted(disk);
       expect(await again.log.maxTimestamp()).to.include({ offset: 0, timestampMs: 9_000 });
-      await again.folder.close();
+      await again.logManager.close();
     }
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('returns no record below the log start offset', async () => {
@@ -162,11 +162,11 @@ describe('lookup by timestamp', () => {
       timestampMs: 3,
       leaderEpoch: 1,
     });
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('corrects the maximum timestamp of a batch from a client', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     const builder = new BatchBuilder({ capacityBytes: 1000 });
     for (const timestampMs of [5, 9, 7]) builder.append(timestampMs, null, null);
@@ -183,11 +183,11 @@ describe('lookup by timestamp', () => {
     const [stored] = await readAll(log);
     expect(stored).to.include({ maxTimestamp: 9 });
     expect(await log.maxTimestamp()).to.deep.include({ offset: 1, timestampMs: 9 });
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it("uses the broker's time for topics with LogAppendTime", async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, { ...smallSegments, messageTimestampType: 'LogAppendTime' });
     const nowMs = world.clock.wallMs();
     const result = await appended(log, { timestampMs: 5 });
@@ -195,6 +195,6 @@ describe('lookup by timestamp', () => {
     const [batch] = await readAll(log);
     expect(batch).to.include({ timestampType: 'LogAppendTime', maxTimestamp: nowMs });
     expect(await log.maxTimestamp()).to.deep.equal({ offset: 0, timestampMs: nowMs, leaderEpoch: 1 });
-    await world.folder.close();
+    await world.logManager.close();
   });
 });

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { LogConfig, PartitionLog } from '@tidemark/log';
-import { appended, at, openFolder, openLog, readAll, smallSegments, type World } from './story.ts';
-import { abortedIn, committedValues, Transactor } from './transaction-story.ts';
+import { appended, at, openLogManager, openLog, readAll, smallSegments, type World } from './scenario.ts';
+import { abortedIn, committedValues, Transactor } from './transaction-scenario.ts';
 
 const HOUR = 3_600_000;
 const compacted: LogConfig = {
@@ -16,9 +16,9 @@ const compacted: LogConfig = {
 async function clean(world: World, log: PartitionLog): Promise<void> {
   for (let index = 0; index < 12; index++)
     await appended(log, { key: 'filler', text: 'filler', valueBytes: 100 });
-  await world.folder.checkpoint();
+  await world.logManager.checkpoint();
   for (;;) {
-    const report = await world.folder.cleanNext(world.clock.wallMs(), () => log.logEndOffset);
+    const report = await world.logManager.cleanNext(world.clock.wallMs(), () => log.logEndOffset);
     if (report === undefined) return;
     expect(report.type).to.equal('cleaned');
   }
@@ -32,7 +32,7 @@ const markers = async (log: PartitionLog): Promise<number[]> =>
 
 describe('compaction of transactions', () => {
   it('removes aborted values, and keeps the committed ones that they did not replace', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, compacted);
     const producer = new Transactor(log, 1);
     producer.write('old', { key: 'a' });
@@ -47,11 +47,11 @@ describe('compaction of transactions', () => {
       ({ recordCount, baseOffset }) => recordCount > 0 && baseOffset === 2,
     );
     expect(left).to.deep.equal([]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('keeps an abort marker for delete.retention.ms, and a commit marker while a record is left', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, compacted);
     const producer = new Transactor(log, 1);
     producer.write('kept', { key: 'a' });
@@ -71,11 +71,11 @@ describe('compaction of transactions', () => {
     expect(await markers(log)).to.deep.equal([1, 5]);
     expect(await abortedIn(log), 'with its index entry').to.deep.equal([]);
     expect(await valuesBut(log, 'filler')).to.deep.equal(['kept', 'last']);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('stops at the last stable offset', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, compacted);
     const producer = new Transactor(log, 1);
     await appended(log, { key: 'a', text: 'one' });
@@ -87,11 +87,11 @@ describe('compaction of transactions', () => {
     producer.end('commit');
     await clean(world, log);
     expect(await valuesBut(log, 'filler')).to.deep.equal(['open', 'three']);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('does not hide the next transactions of a producer, also after a crash', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, compacted);
     const producer = new Transactor(log, 1);
     for (let index = 0; index < 8; index++) {
@@ -103,16 +103,16 @@ describe('compaction of transactions', () => {
       expect(await valuesBut(log, 'filler')).to.deep.equal(['1', '3', '5', '7']);
       await world.clock.advance(HOUR + 1);
     }
-    await world.folder.close();
-    const again = await openFolder(world.disk);
+    await world.logManager.close();
+    const again = await openLogManager(world.disk);
     const reopened = await openLog(again, compacted);
     expect(await valuesBut(reopened, 'filler')).to.deep.equal(['1', '3', '5', '7']);
     expect(reopened.lastStableOffset(at(reopened.logEndOffset))).to.equal(reopened.logEndOffset);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('keeps the epoch of a producer whose records are gone', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, compacted);
     const producer = new Transactor(log, 1);
     producer.write('aborted', { key: 'a' });
@@ -125,6 +125,6 @@ describe('compaction of transactions', () => {
     expect(marker).to.equal(1);
     const batches = await readAll(log, 1);
     expect(batches[0]).to.include({ producerEpoch: 1, isControl: true });
-    await world.folder.close();
+    await world.logManager.close();
   });
 });

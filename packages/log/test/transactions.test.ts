@@ -2,8 +2,18 @@ import { expect } from 'chai';
 import type { Disk } from '@tidemark/core';
 import { defaultLogConfig, type AppendResult, type PartitionLog } from '@tidemark/log';
 import { SimPrng } from '@tidemark/simulation';
-import { append, appended, at, batchOf, concat, NAME, openFolder, openLog, smallSegments } from './story.ts';
-import { abortedIn, committedValues, mark, Transactor } from './transaction-story.ts';
+import {
+  append,
+  appended,
+  at,
+  batchOf,
+  concat,
+  NAME,
+  openLogManager,
+  openLog,
+  smallSegments,
+} from './scenario.ts';
+import { abortedIn, committedValues, mark, Transactor } from './transaction-scenario.ts';
 
 const outcome = (result: AppendResult): string =>
   result.ok ? `${result.duplicate ? 'again ' : ''}${result.baseOffset}` : result.error;
@@ -22,7 +32,7 @@ async function overwrite(disk: Disk, path: string, bytes: Uint8Array): Promise<v
 
 describe('a transaction in a log (KIP-98, KIP-890)', () => {
   it('holds back the last stable offset until it ends', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const [one, two] = [new Transactor(log, 1), new Transactor(log, 2)];
     await appended(log, { records: 5, text: 'plain' });
@@ -37,11 +47,11 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     await log.flush();
     expect(stableOffset(log)).to.equal(10);
     expect(await committedValues(log)).to.deep.equal([...Array(5).fill('plain'), 'a', 'plain too']);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('counts as open until its marker is below the high watermark', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const producer = new Transactor(log, 1);
     producer.write('a', { records: 3 });
@@ -50,11 +60,11 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     expect(stableOffset(log, 2)).to.equal(0);
     expect(stableOffset(log, 3), 'the marker is not committed').to.equal(0);
     expect(stableOffset(log, 4)).to.equal(4);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is listed by its marker if it was aborted, with its true first offset', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const [one, two] = [new Transactor(log, 1), new Transactor(log, 2)];
     one.write('a', { records: 4 });
@@ -68,11 +78,11 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     expect(await abortedIn(log, 6, 8)).to.deep.equal(['2 4-7']);
     expect(await abortedIn(log, 0, 4)).to.deep.equal(['1 0-5']);
     expect(await abortedIn(log, 8, 9)).to.deep.equal([]);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('begins a new epoch with its marker: sequences start at 0, and earlier batches are fenced', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const producer = new Transactor(log, 1);
     producer.write('a');
@@ -83,11 +93,11 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     expect(write(1, 1)).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
     expect(write(1, 0)).to.equal('2');
     expect(write(1, 0), 'a repeat of the present epoch').to.equal('again 2');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('continues its sequence over several transactions of an older client', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const write = (baseSequence: number): string =>
       outcome(append(log, batchOf({ producerId: 1, producerEpoch: 0, baseSequence, isTransactional: true })));
@@ -95,22 +105,22 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     mark(log, { producerId: 1, producerEpoch: 0 });
     expect(write(0)).to.equal('again 0');
     expect(write(1)).to.equal('2');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('excludes other batches of its producer', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const producer = new Transactor(log, 1);
     producer.write('a');
     expect(outcome(producer.write('b', { isTransactional: false }))).to.equal('INVALID_TXN_STATE');
     producer.end('commit');
     expect(outcome(producer.write('b', { isTransactional: false }))).to.equal('2');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('rejects markers of earlier epochs and coordinators, and accepts repeated ones', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const check = (producerEpoch: number, coordinatorEpoch: number, isStrict = true): string | undefined =>
       log.producers.checkMarker({ producerId: 1, producerEpoch, coordinatorEpoch, isStrict })?.error;
@@ -128,11 +138,11 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     producer.sequence = 0;
     producer.write('b');
     expect(check(2, 3), 'late, in the next transaction').to.equal('INVALID_PRODUCER_EPOCH');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is kept by retention until it has ended', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, { ...smallSegments, retentionBytes: 1 });
     const fill = async (): Promise<void> => {
       const { segmentCount } = log;
@@ -149,11 +159,11 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     await log.flush();
     await log.runRetention(0, log.logEndOffset);
     expect(log.logStartOffset).above(firstOffset);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is never forgotten while it is open', async () => {
-    const world = await openFolder(undefined, { maxProducerIds: 2 });
+    const world = await openLogManager(undefined, { maxProducerIds: 2 });
     const log = await openLog(world);
     const producer = new Transactor(log, 1);
     producer.write('a');
@@ -167,11 +177,11 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     expect([...log.producers.all].map(({ producerId }) => producerId)).to.deep.equal([1]);
     new Transactor(log, 2).write('b');
     expect(outcome(new Transactor(log, 3).write('c'))).to.equal('THROTTLING_QUOTA_EXCEEDED');
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is open again if a full disk reverts its marker, and not begun if it reverts its first batch', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const [one, two] = [new Transactor(log, 1), new Transactor(log, 2)];
     one.write('a');
@@ -195,11 +205,11 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     mark(log, { type: 'abort', producerId: 1, producerEpoch: 1 });
     await log.flush();
     expect(await abortedIn(log)).to.deep.equal(['1 0-1']);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('starts at the log start if its first records were deleted', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const producer = new Transactor(log, 1);
     for (let index = 0; index < 5; index++) producer.write(`${index}`);
@@ -209,14 +219,14 @@ describe('a transaction in a log (KIP-98, KIP-890)', () => {
     producer.end('commit');
     await log.flush();
     expect(await committedValues(log)).to.deep.equal(['3', '4']);
-    await world.folder.close();
+    await world.logManager.close();
   });
 });
 
 describe('the index of aborted transactions', () => {
   for (const stop of ['a clean shutdown', 'a crash', 'a crash after a checkpoint'] as const) {
     it(`has the same transactions after ${stop}, across segments`, async () => {
-      const world = await openFolder();
+      const world = await openLogManager();
       let log = await openLog(world, smallSegments);
       const [long, short] = [new Transactor(() => log, 1), new Transactor(() => log, 2)];
       long.write('long');
@@ -224,14 +234,14 @@ describe('the index of aborted transactions', () => {
         short.write(`${index}`);
         short.end(index % 3 === 0 ? 'abort' : 'commit');
         await log.flush();
-        if (index === 20 && stop === 'a crash after a checkpoint') await world.folder.checkpoint();
+        if (index === 20 && stop === 'a crash after a checkpoint') await world.logManager.checkpoint();
       }
       expect(log.segmentCount).to.be.greaterThan(3);
       const before = await abortedIn(log);
       expect(before).to.have.length(10);
       const clean = stop === 'a clean shutdown';
-      if (clean) await world.folder.close();
-      const again = await openFolder(clean ? world.disk : world.disk.fork('nothing', new SimPrng(1)));
+      if (clean) await world.logManager.close();
+      const again = await openLogManager(clean ? world.disk : world.disk.fork('nothing', new SimPrng(1)));
       log = await openLog(again, smallSegments);
       expect(await abortedIn(log)).to.deep.equal(before);
       expect(stableOffset(log), 'the long transaction is still open').to.equal(0);
@@ -240,12 +250,12 @@ describe('the index of aborted transactions', () => {
       expect(await abortedIn(log)).to.deep.equal([...before, '1 0-61']);
       const committed = Array.from({ length: 30 }, (_, index) => index).filter((index) => index % 3 !== 0);
       expect(await committedValues(log)).to.deep.equal(committed.map(String));
-      await again.folder.close();
+      await again.logManager.close();
     });
   }
 
   it('loses the markers that a truncation removes', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     const producer = new Transactor(log, 1);
     for (let index = 0; index < 20; index++) {
@@ -253,21 +263,21 @@ describe('the index of aborted transactions', () => {
       producer.end('abort');
       await log.flush();
     }
-    await world.folder.checkpoint();
+    await world.logManager.checkpoint();
     await log.truncateTo(at(11));
     expect(await abortedIn(log)).to.deep.equal(['1 0-1', '1 2-3', '1 4-5', '1 6-7', '1 8-9']);
     expect(stableOffset(log), 'the transaction at 10 is open again').to.equal(10);
     mark(log, { producerId: 1, producerEpoch: 6 });
     await appended(log, { text: 'after' });
-    await world.folder.checkpoint();
-    const again = await openFolder(world.disk.fork('nothing', new SimPrng(1)));
+    await world.logManager.checkpoint();
+    const again = await openLogManager(world.disk.fork('nothing', new SimPrng(1)));
     const reopened = await openLog(again, smallSegments);
     expect(await abortedIn(reopened)).to.deep.equal(await abortedIn(log));
     expect(await committedValues(reopened)).to.deep.equal(['5', 'after']);
   });
 
   it('is rebuilt from the log if its file is damaged', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     const [long, short] = [new Transactor(log, 1), new Transactor(log, 2)];
     long.write('long');
@@ -278,25 +288,25 @@ describe('the index of aborted transactions', () => {
     }
     await log.flush();
     const before = await abortedIn(log);
-    await world.folder.close();
+    await world.logManager.close();
     const files = (await world.disk.list(`data/${NAME}`)).map(({ name }) => name);
     const indexes = files.filter((name) => name.endsWith('.txnindex'));
     expect(indexes.length).to.be.greaterThan(2);
     for (const name of indexes) await overwrite(world.disk, `data/${NAME}/${name}`, new Uint8Array(68));
-    const again = await openFolder(world.disk);
+    const again = await openLogManager(world.disk);
     expect(await abortedIn(await openLog(again, smallSegments))).to.deep.equal(before);
     expect(again.warnings.join()).to.contain('index of aborted transactions');
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('has no file without aborted transactions, and loses it with its segment', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const config = { ...smallSegments, fileDeleteDelayMs: 0 };
     const log = await openLog(world, config);
     const producer = new Transactor(log, 1);
     const fill = async (): Promise<void> => {
       for (let index = 0; index < 20; index++) await appended(log);
-      await world.folder.checkpoint();
+      await world.logManager.checkpoint();
     };
     producer.write('a');
     producer.end('commit');
@@ -312,11 +322,11 @@ describe('the index of aborted transactions', () => {
     await log.deleteRecordsBefore(at(first + 15));
     await world.clock.advance(1);
     expect(await files()).to.equal(0);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('can be searched in a file with thousands of entries', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, { ...smallSegments, segmentBytes: 1 << 20 });
     const producer = new Transactor(log, 1);
     for (let index = 0; index < 1300; index++) {
@@ -325,17 +335,17 @@ describe('the index of aborted transactions', () => {
     }
     await appended(log, { valueBytes: 1 << 19 });
     await appended(log, { valueBytes: 1 << 19 });
-    await world.folder.checkpoint();
+    await world.logManager.checkpoint();
     expect(log.segmentCount).to.equal(2);
     expect(await abortedIn(log, 2001, 2003)).to.deep.equal(['1 2000-2001', '1 2002-2003']);
     expect(await abortedIn(log, 0, 1)).to.deep.equal(['1 0-1']);
     expect(await abortedIn(log, 2599, 2600)).to.deep.equal(['1 2598-2599']);
     expect(await abortedIn(log, 100, 2500)).to.have.length(1200);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('is the same on a follower', async () => {
-    const [leader, follower] = [await openFolder(), await openFolder()];
+    const [leader, follower] = [await openLogManager(), await openLogManager()];
     const [from, to] = [await openLog(leader), await openLog(follower)];
     const [one, two] = [new Transactor(from, 1), new Transactor(from, 2)];
     one.write('a');
@@ -349,6 +359,6 @@ describe('the index of aborted transactions', () => {
     await to.flush();
     expect(await abortedIn(to)).to.deep.equal(['1 0-2']);
     expect(stableOffset(to)).to.equal(1);
-    await Promise.all([leader.folder.close(), follower.folder.close()]);
+    await Promise.all([leader.logManager.close(), follower.logManager.close()]);
   });
 });

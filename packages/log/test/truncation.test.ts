@@ -9,19 +9,19 @@ import {
   epoch,
   headersOf,
   NAME,
-  openFolder,
+  openLogManager,
   openLog,
   readAll,
   smallSegments,
   valuesOf,
-} from './story.ts';
+} from './scenario.ts';
 
 const numbers = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, index) => String(from + index));
 
 describe('truncation', () => {
   it('truncates to a batch boundary at or below the offset, where appends continue', async () => {
-    const world = await openFolder(undefined, { tailBytes: 1 << 20 });
+    const world = await openLogManager(undefined, { tailBytes: 1 << 20 });
     const log = await openLog(world, smallSegments);
     for (const text of numbers(0, 20)) await appended(log, { text, records: 2 });
     expect(await log.truncateTo(at(13)), 'offset 13 is in the middle of a batch').to.equal(12);
@@ -31,39 +31,39 @@ describe('truncation', () => {
     await appended(log, { text: 'new' });
     await log.flush();
     expect((await valuesOf(log)).slice(-2)).to.deep.equal(['5', 'new']);
-    await world.folder.close();
-    const again = await openFolder(world.disk);
+    await world.logManager.close();
+    const again = await openLogManager(world.disk);
     expect((await valuesOf(await openLog(again, smallSegments))).slice(-2)).to.deep.equal(['5', 'new']);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('survives an immediate power failure and never mixes old and new records', async () => {
     for (const mode of ['nothing', 'all', 'prefix', 'reordered'] as const) {
-      const world = await openFolder();
+      const world = await openLogManager();
       const log = await openLog(world, smallSegments);
       for (const text of numbers(0, 40)) await appended(log, { text });
       await log.checkpoint();
-      await world.folder.checkpoint();
+      await world.logManager.checkpoint();
       await log.truncateTo(at(15));
       for (const text of numbers(100, 120)) append(log, batchOf({ text }));
       await log.flush();
       for (const text of numbers(120, 130)) await appended(log, { text });
-      const again = await openFolder(world.disk.crash(mode, new SimPrng(3)));
+      const again = await openLogManager(world.disk.crash(mode, new SimPrng(3)));
       const values = await valuesOf(await openLog(again, smallSegments));
       expect(values.slice(0, 35), mode).to.deep.equal([...numbers(0, 15), ...numbers(100, 120)]);
       expect(values.slice(35), mode).to.deep.equal(numbers(120, 120 + values.length - 35));
-      await again.folder.close();
+      await again.logManager.close();
     }
   });
 
   it('does not treat new records as synced because of a concurrent sync, at any step', async () => {
-    for (let asked = 0; ; asked++) {
-      const world = await openFolder();
+    for (let requested = 0; ; requested++) {
+      const world = await openLogManager();
       const log = await openLog(world, { ...smallSegments, flushPolicy: 'os' });
       for (const text of numbers(0, 60)) await appended(log, { text });
       let steps = 0;
       const stop = world.disk.observe(() => {
-        if (steps++ !== asked) return;
+        if (steps++ !== requested) return;
         log.updateConfig({ ...log.config, flushPolicy: 'ack' });
         log.updateConfig({ ...log.config, flushPolicy: 'os' });
       });
@@ -71,18 +71,18 @@ describe('truncation', () => {
       stop();
       for (const text of numbers(100, 120)) append(log, batchOf({ text }));
       await log.flush();
-      const again = await openFolder(world.disk.crash('nothing', new SimPrng(3)));
+      const again = await openLogManager(world.disk.crash('nothing', new SimPrng(3)));
       expect(
         await valuesOf(await openLog(again, smallSegments)),
-        `sync requested at step ${asked}`,
+        `sync requested at step ${requested}`,
       ).to.deep.equal([...numbers(0, 15), ...numbers(100, 120)]);
-      await again.folder.close();
-      if (asked >= steps) break;
+      await again.logManager.close();
+      if (requested >= steps) break;
     }
   });
 
   it('rejects appends while it runs', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     await appended(log);
     await appended(log);
@@ -91,32 +91,32 @@ describe('truncation', () => {
     expect(append(log, batchOf())).to.include({ ok: false, error: 'REPLICA_NOT_AVAILABLE' });
     await cutting;
     expect(append(log, batchOf())).to.include({ ok: true, baseOffset: 1 });
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('also applies to queued appends', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const results = numbers(0, 5).map((text) => append(log, batchOf({ text })));
     expect(await log.truncateTo(at(2))).to.equal(2);
     for (const result of results) if (result.ok) await result.written;
     expect(await valuesOf(log)).to.deep.equal(['0', '1']);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('to the log end offset drops the leader epochs that start there (rule 2)', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     await appended(log, { leaderEpoch: 3 });
     log.assignLeaderEpoch(epoch(5));
     expect(log.latestEpoch).to.equal(5);
     await log.truncateTo(at(1));
     expect(log.latestEpoch).to.equal(3);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('leaves an empty log if the log starts within the truncated batch', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     await appended(log, { records: 5 });
     await log.flush();
@@ -124,16 +124,16 @@ describe('truncation', () => {
     expect(await log.truncateTo(at(4))).to.equal(2);
     expect([log.logStartOffset, log.logEndOffset]).to.deep.equal([2, 2]);
     await appended(log, { text: 'next' });
-    await world.folder.close();
-    const again = await openFolder(world.disk);
+    await world.logManager.close();
+    const again = await openLogManager(world.disk);
     const reopened = await openLog(again);
     expect([reopened.logStartOffset, reopened.logEndOffset]).to.deep.equal([2, 3]);
     expect(await valuesOf(reopened)).to.deep.equal(['next']);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('starts the log anew at the given offset if it is below the log start offset or truncates everything', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     for (const text of numbers(0, 30)) await appended(log, { text });
     expect(await log.truncateFullyAndStartAt(at(500))).to.equal(500);
@@ -145,36 +145,36 @@ describe('truncation', () => {
     expect([log.logStartOffset, log.logEndOffset]).to.deep.equal([100, 100]);
     await appended(log, { text: 'other' });
     await log.flush();
-    const again = await openFolder(world.disk.crash('nothing', new SimPrng(1)));
+    const again = await openLogManager(world.disk.crash('nothing', new SimPrng(1)));
     const reopened = await openLog(again, smallSegments);
     expect([reopened.logStartOffset, reopened.logEndOffset]).to.deep.equal([100, 101]);
     expect(await valuesOf(reopened)).to.deep.equal(['other']);
-    await again.folder.close();
+    await again.logManager.close();
   });
 });
 
 describe('a truncation that fails on a full disk', () => {
   it('is not applied by a later checkpoint if the log has continued', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     for (const text of numbers(0, 10)) await appended(log, { text });
     const isLogStart = (path: string): boolean => path.includes('log-start');
     world.disk.inject({ operation: 'write', path: isLogStart, error: 'ENOSPC' });
-    const refused: unknown = await log.truncateFullyAndStartAt(at(20)).catch((error: unknown) => error);
-    expect(refused).to.have.property('error', 'KAFKA_STORAGE_ERROR');
+    const rejected: unknown = await log.truncateFullyAndStartAt(at(20)).catch((error: unknown) => error);
+    expect(rejected).to.have.property('error', 'KAFKA_STORAGE_ERROR');
     // The replica has become the leader.
     for (const text of numbers(10, 30)) await appended(log, { text });
-    await world.folder.checkpoint();
-    await world.folder.close();
-    const again = await openFolder(world.disk);
+    await world.logManager.checkpoint();
+    await world.logManager.close();
+    const again = await openLogManager(world.disk);
     expect(await valuesOf(await openLog(again, smallSegments))).to.deep.equal(numbers(0, 30));
-    await again.folder.close();
+    await again.logManager.close();
   });
 });
 
 describe("a follower's append", () => {
   it('accepts batches at or above the log end offset unchanged, unless the leader epoch decreases', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const follow = (bytes: Uint8Array): ReturnType<typeof append> =>
       append(log, bytes, { origin: 'follower' });
@@ -201,14 +201,14 @@ describe("a follower's append", () => {
       baseOffset: 5,
     });
     expect(log.nextOffset).to.equal(6);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('cuts off a torn first batch that starts below the log start offset, also after a checkpoint', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     await log.truncateFullyAndStartAt(at(12), { firstBatchOffset: at(10) });
-    await world.folder.checkpoint();
+    await world.logManager.checkpoint();
     const crashed: SimDisk[] = [];
     const stop = world.disk.observe(() => {
       for (const mode of crashModes) crashed.push(world.disk.fork(mode, new SimPrng(crashed.length)));
@@ -219,11 +219,11 @@ describe("a follower's append", () => {
     await log.flush();
     stop();
     for (const disk of crashed) {
-      const again = await openFolder(disk);
+      const again = await openLogManager(disk);
       expect((await openLog(again)).nextOffset).to.be.oneOf([12, 15]);
-      await again.folder.close();
+      await again.logManager.close();
     }
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('accepts a first batch that starts below the log start offset if the log was truncated for it', async () => {
@@ -231,7 +231,7 @@ describe("a follower's append", () => {
     const next = (): Uint8Array => batchOf({ baseOffset: 15, leaderEpoch: 5, text: 'next' });
     for (const mode of ['nothing', 'all', 'prefix', 'reordered'] as const) {
       for (const isFlushed of [true, false]) {
-        const world = await openFolder();
+        const world = await openLogManager();
         const log = await openLog(world);
         await log.truncateFullyAndStartAt(at(12));
         const follow = (...batches: Uint8Array[]): ReturnType<typeof append> =>
@@ -248,7 +248,7 @@ describe("a follower's append", () => {
         expect(follow(inside(), next())).to.include({ ok: true, lastOffset: 15 });
         if (isFlushed) await log.flush();
         expect(follow(inside())).to.include({ ok: false, error: 'OFFSET_OUT_OF_RANGE' });
-        const again = await openFolder(world.disk.crash(mode, new SimPrng(3)));
+        const again = await openLogManager(world.disk.crash(mode, new SimPrng(3)));
         const reopened = await openLog(again);
         const { logStartOffset, nextOffset } = reopened;
         expect(logStartOffset, mode).to.equal(12);
@@ -262,13 +262,13 @@ describe("a follower's append", () => {
         expect(reopened.leaderEpochs, mode).to.deep.equal(
           epochs.filter(({ startOffset }) => startOffset < nextOffset),
         );
-        await again.folder.close();
+        await again.logManager.close();
       }
     }
   });
 
   it('stores producer sequences for a later leadership (rule 11)', async () => {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world);
     const producer = { producerId: 8, producerEpoch: 1, baseSequence: 40, leaderEpoch: 2 };
     append(log, batchOf({ ...producer, baseOffset: 0 }), { origin: 'follower' });
@@ -276,16 +276,16 @@ describe("a follower's append", () => {
       duplicate: true,
       baseOffset: 0,
     });
-    await world.folder.close();
+    await world.logManager.close();
   });
 });
 
 describe('leader epochs (KIP-101, KIP-279, KIP-320)', () => {
   async function withEpochs(): Promise<{
-    world: Awaited<ReturnType<typeof openFolder>>;
+    world: Awaited<ReturnType<typeof openLogManager>>;
     log: Awaited<ReturnType<typeof openLog>>;
   }> {
-    const world = await openFolder();
+    const world = await openLogManager();
     const log = await openLog(world, smallSegments);
     for (const [leaderEpoch, batches] of [
       [2, 10],
@@ -307,7 +307,7 @@ describe('leader epochs (KIP-101, KIP-279, KIP-320)', () => {
     expect(log.endOffsetForEpoch(epoch(8)), 'unknown epoch').to.equal(undefined);
     expect(log.epochAt(at(9))).to.equal(2);
     expect(log.epochAt(at(10))).to.equal(3);
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('are written to batches, and appends with an older epoch are fenced', async () => {
@@ -317,7 +317,7 @@ describe('leader epochs (KIP-101, KIP-279, KIP-320)', () => {
     ]);
     const stale = append(log, batchOf(), { leaderEpoch: epoch(6) });
     expect(stale).to.include({ ok: false, error: 'FENCED_LEADER_EPOCH' });
-    await world.folder.close();
+    await world.logManager.close();
   });
 
   it('are truncated and deleted with the log, and stored in the Kafka format', async () => {
@@ -327,7 +327,7 @@ describe('leader epochs (KIP-101, KIP-279, KIP-320)', () => {
     expect(log.endOffsetForEpoch(epoch(2))).to.deep.equal({ epoch: 2, endOffset: 12 });
     await log.truncateTo(at(20));
     expect(log.endOffsetForEpoch(epoch(7))).to.deep.equal({ epoch: 7, endOffset: 20 });
-    await world.folder.close();
+    await world.logManager.close();
     const text = Buffer.from(world.disk.contents().get(`data/${NAME}/leader-epoch-checkpoint`)!).toString();
     expect(text).to.equal('0\n2\n3 12\n7 15\n');
   });
@@ -336,21 +336,21 @@ describe('leader epochs (KIP-101, KIP-279, KIP-320)', () => {
     for (const lost of [false, true]) {
       const { world, log } = await withEpochs();
       await log.flush();
-      if (lost) await world.folder.checkpoint();
+      if (lost) await world.logManager.checkpoint();
       const disk = world.disk.crash('nothing', new SimPrng(1));
       if (lost) await disk.removeFile(`data/${NAME}/leader-epoch-checkpoint`);
-      const again = await openFolder(disk);
+      const again = await openLogManager(disk);
       const reopened = await openLog(again, smallSegments);
       expect(reopened.endOffsetForEpoch(epoch(5))).to.deep.equal({ epoch: 3, endOffset: 15 });
       expect(reopened.endOffsetForEpoch(epoch(7))).to.deep.equal({ epoch: 7, endOffset: 35 });
-      await again.folder.close();
+      await again.logManager.close();
     }
   });
 });
 
 describe('handing over a buffer', () => {
   it('lets the tail keep it; otherwise the caller may reuse it after the write', async () => {
-    const world = await openFolder(undefined, { tailBytes: 1 << 20 });
+    const world = await openLogManager(undefined, { tailBytes: 1 << 20 });
     const log = await openLog(world);
     const bytes = batchOf({ text: 'mine' });
     const result = append(log, bytes);
@@ -365,6 +365,6 @@ describe('handing over a buffer', () => {
     const read = log.read(at(1), { maxBytes: 1 << 20, upTo: at(2), atLeastOne: true });
     if (read instanceof Promise || !read.ok) throw new Error('expected the batch in the tail');
     expect(headersOf(read.parts[0]!)[0]!.baseOffset).to.equal(1);
-    await world.folder.close();
+    await world.logManager.close();
   });
 });

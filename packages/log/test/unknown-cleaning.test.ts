@@ -3,8 +3,8 @@
 
 import { expect } from 'chai';
 import { SimPrng, type SimDisk } from '@tidemark/simulation';
-import { cleanAll, openCompacted, put, recordsOf, rollOver, type Found } from './compaction-story.ts';
-import { appended, NAME, openFolder, openLog, smallSegments } from './story.ts';
+import { cleanAll, openCompacted, put, recordsOf, rollOver, type Found } from './compaction-scenario.ts';
+import { appended, NAME, openLogManager, openLog, smallSegments } from './scenario.ts';
 
 const RECOVERY_POINTS = 'data/recovery-point-offset-checkpoint';
 const CLEANER = 'data/cleaner-offset-checkpoint';
@@ -32,7 +32,7 @@ async function cleanedAndCrashed(): Promise<{ disk: SimDisk; kept: readonly Foun
   }
   await rollOver(log);
   await cleanAll(world);
-  await world.folder.checkpoint();
+  await world.logManager.checkpoint();
   const kept = await recordsOf(log);
   return { disk: world.disk.crash('nothing', new SimPrng(1)), kept };
 }
@@ -50,7 +50,7 @@ describe('a compacted log with unreadable checkpoints', () => {
       const again = await openCompacted(disk, { segmentBytes: 200 });
       expect(await recordsOf(again.log)).to.deep.equal(kept);
       expect(again.log.recovery).to.include({ truncatedBytes: 0, removedSegments: 0 });
-      await again.folder.close();
+      await again.logManager.close();
     });
   }
 
@@ -58,13 +58,13 @@ describe('a compacted log with unreadable checkpoints', () => {
     const { disk, kept } = await cleanedAndCrashed();
     await damage(disk, RECOVERY_POINTS);
     await damage(disk, CLEANER);
-    const between = await openFolder(disk);
+    const between = await openLogManager(disk);
     await appended(await openLog(between, smallSegments, 'others-0'));
-    await between.folder.checkpoint();
+    await between.logManager.checkpoint();
     const again = await openCompacted(between.disk.crash('nothing', new SimPrng(1)), { segmentBytes: 200 });
     expect(again.warnings).to.deep.equal([]);
     expect(await recordsOf(again.log)).to.deep.equal(kept);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('keeps the records after a gap if the recovery points are lost and the first cleaning was interrupted', async () => {
@@ -74,7 +74,7 @@ describe('a compacted log with unreadable checkpoints', () => {
     await overwrite(disk, CLEANER, '0\n1\norders 0 0\n');
     const again = await openCompacted(disk, { segmentBytes: 200 });
     expect(await recordsOf(again.log)).to.deep.equal(kept);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('is cleaned from the beginning', async () => {
@@ -85,7 +85,7 @@ describe('a compacted log with unreadable checkpoints', () => {
     const [report] = await cleanAll(again);
     expect(report).to.include({ type: 'cleaned', isComplete: true });
     expect(await cleanAll(again)).to.deep.equal([]);
-    await again.folder.close();
+    await again.logManager.close();
   });
 
   it('is truncated at a segment that a crash removed once its recovery point is known again', async () => {
@@ -93,7 +93,7 @@ describe('a compacted log with unreadable checkpoints', () => {
     await damage(disk, RECOVERY_POINTS);
     await damage(disk, CLEANER);
     const world = await openCompacted(disk, { segmentBytes: 200 });
-    await world.folder.checkpoint();
+    await world.logManager.checkpoint();
     for (let value = 0; value < 12; value++)
       await put(world.log, [[`c${value}`, String(value).padEnd(100, '.')]]);
     const torn = world.disk.crash('all', new SimPrng(1));
@@ -102,6 +102,6 @@ describe('a compacted log with unreadable checkpoints', () => {
     const again = await openCompacted(torn, { segmentBytes: 200 });
     expect(again.log.recovery.removedSegments).to.equal(2);
     expect((await recordsOf(again.log)).slice(0, kept.length)).to.deep.equal(kept);
-    await again.folder.close();
+    await again.logManager.close();
   });
 });

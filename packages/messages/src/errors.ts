@@ -5,18 +5,18 @@ import { errorTable, type TidemarkError, type ErrorName, type Failure } from '@t
 import type { ErrorDetail } from './generated/messages.ts';
 
 /** `controller` is set only for NOT_CONTROLLER, by handlers that know the controller. */
-export type WireError = Required<Omit<ErrorDetail, 'controller'>> & Pick<ErrorDetail, 'controller'>;
+export type ResponseError = Required<Omit<ErrorDetail, 'controller'>> & Pick<ErrorDetail, 'controller'>;
 
-export function errorDetail(error: ErrorName, message: string): WireError {
+export function errorDetail(error: ErrorName, message: string): ResponseError {
   const { code, retriable } = errorTable[error];
   return { code, name: error, message, retriable };
 }
 
-export function failureDetail(failure: Failure): WireError {
+export function failureDetail(failure: Failure): ResponseError {
   return errorDetail(failure.error, failure.message);
 }
 
-export function thrownDetail(thrown: TidemarkError): WireError {
+export function errorDetailFromThrown(thrown: TidemarkError): ResponseError {
   return errorDetail(thrown.error, thrown.detail);
 }
 

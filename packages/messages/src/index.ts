@@ -1,4 +1,4 @@
-export * from './answers.ts';
+export * from './produce-fetch-responses.ts';
 export * from './errors.ts';
 export * from './generated/messages.ts';
-export * from './share.ts';
+export * from './share-responses.ts';

@@ -17,7 +17,7 @@ export interface ConnectionLimits {
 }
 
 /** The limits that can change at run time. */
-export type ConnectionCounts = Pick<ConnectionLimits, 'maxConnections' | 'maxConnectionsPerIp'>;
+export type DynamicConnectionLimits = Pick<ConnectionLimits, 'maxConnections' | 'maxConnectionsPerIp'>;
 
 /** The TLS options of a listener. */
 export interface ListenerTls {
@@ -43,7 +43,7 @@ export interface ConnectionAcceptorOptions {
 }
 
 /** Returns IPv4 addresses in the usual notation, even on an IPv6 socket. */
-export const plainAddress = (remoteAddress: string): string => remoteAddress.replace(/^::ffff:/, '');
+export const normalizeIpAddress = (remoteAddress: string): string => remoteAddress.replace(/^::ffff:/, '');
 
 type OnConnection = (socket: Socket, peer: PeerConnection) => void;
 
@@ -65,7 +65,7 @@ export class ConnectionAcceptor {
   #onConnection: OnConnection | undefined;
   #throttle: ConnectionThrottle | undefined;
   #server: Server | undefined;
-  #counts: ConnectionCounts;
+  #counts: DynamicConnectionLimits;
 
   constructor(options: ConnectionAcceptorOptions) {
     this.#options = options;
@@ -99,7 +99,7 @@ export class ConnectionAcceptor {
   }
 
   /** Applies to new connections. */
-  limitConnections(counts: ConnectionCounts): void {
+  limitConnections(counts: DynamicConnectionLimits): void {
     this.#counts = counts;
     if (this.#server !== undefined) this.#server.maxConnections = counts.maxConnections;
   }
@@ -152,7 +152,7 @@ export class ConnectionAcceptor {
     socket.once('close', () => this.#sockets.delete(socket));
     // Until the protocol takes over the socket, this is its only error listener. A 'close' event follows each error.
     socket.on('error', () => socket.destroy());
-    const delayMs = this.#throttle?.(plainAddress(socket.remoteAddress ?? '')) ?? 0;
+    const delayMs = this.#throttle?.(normalizeIpAddress(socket.remoteAddress ?? '')) ?? 0;
     if (delayMs > 0) {
       this.#closeAfter(socket, delayMs);
       return;

@@ -16,7 +16,7 @@ export function occupiedBytesOf(bytes: Uint8Array): number {
   return byteLength === SLAB_BYTES && bytes.length < SLAB_BYTES / 2 ? bytes.length : byteLength;
 }
 
-export const LENGTH_BYTES = 4;
+export const LENGTH_PREFIX_BYTES = 4;
 
 /** Reads the big-endian length that precedes each message. It can be split over several chunks. */
 export class LengthPrefix {
@@ -25,12 +25,12 @@ export class LengthPrefix {
 
   /** As a signed 32-bit integer. Undefined until all its bytes have arrived. */
   get value(): number | undefined {
-    return this.#filled < LENGTH_BYTES ? undefined : this.#value;
+    return this.#filled < LENGTH_PREFIX_BYTES ? undefined : this.#value;
   }
 
   /** Adds the bytes of `chunk` from `at` on that belong to the length, and returns their number. */
   add(chunk: Uint8Array, at: number): number {
-    const count = Math.min(chunk.length - at, LENGTH_BYTES - this.#filled);
+    const count = Math.min(chunk.length - at, LENGTH_PREFIX_BYTES - this.#filled);
     for (let index = 0; index < count; index++) this.#value = (this.#value << 8) | chunk[at + index]!;
     this.#filled += count;
     return count;

@@ -7,12 +7,12 @@ export {
   type ListenerTls,
   type PeerConnection,
   ConnectionAcceptor,
-  plainAddress,
-  type ConnectionCounts,
+  normalizeIpAddress,
+  type DynamicConnectionLimits,
 } from './connection-acceptor.ts';
-export { FrameAssembler, LENGTH_BYTES, LengthPrefix, occupiedBytesOf } from './frame-assembler.ts';
+export { FrameAssembler, LENGTH_PREFIX_BYTES, LengthPrefix, occupiedBytesOf } from './frame-assembler.ts';
 export { identifyPeer } from './peer/identify-peer.ts';
-export { TcpNetwork, type PeerQueue, type TcpNetworkOptions } from './peer/tcp-network.ts';
-export { ReceiveMemory, type Received } from './receive-memory.ts';
+export { TcpNetwork, type PeerQueueStats, type TcpNetworkOptions } from './peer/tcp-network.ts';
+export { ReceiveMemory, type ReceiveAllocation } from './receive-memory.ts';
 export { secureConnection, type TlsConnectionOptions } from './security/tls-connection.ts';
 export { type ChunkReceiver, readSocket } from './socket-reader.ts';

@@ -5,12 +5,12 @@
 
 import { BufferPool } from '@tidemark/core';
 
-/** The memory of one call. `giveUp` ends the call, which must call `end` immediately or later. */
-export interface Received {
+/** The memory of one call. `abandon` ends the call, which must call `end` immediately or later. */
+export interface ReceiveAllocation {
   readonly address: string;
   /** The same object for all calls on a connection. */
   readonly connection: object;
-  giveUp(): void;
+  abandon(): void;
 }
 
 class Holder<Key> {
@@ -43,10 +43,10 @@ export class ReceiveMemory {
   readonly #limitBytes: number;
   readonly #addresses = new Holder<string>();
   readonly #connections = new Holder<object>();
-  readonly #calls = new Holder<Received>();
+  readonly #calls = new Holder<ReceiveAllocation>();
   readonly #addressOf = new WeakMap<object, string>();
   #usedBytes = 0;
-  #givenUp = 0;
+  #abandoned = 0;
 
   constructor(limitBytes: number, buffers = new BufferPool()) {
     this.buffers = buffers;
@@ -62,12 +62,12 @@ export class ReceiveMemory {
   }
 
   /** Number of calls that were ended at the limit. */
-  get givenUpCount(): number {
-    return this.#givenUp;
+  get abandonedCount(): number {
+    return this.#abandoned;
   }
 
   /** Adds or, if negative, releases memory. Above the limit, ends the largest calls, which can include this one. */
-  change(call: Received, bytes: number): void {
+  change(call: ReceiveAllocation, bytes: number): void {
     if (bytes === 0) return;
     this.#addressOf.set(call.connection, call.address);
     this.#add(call, bytes);
@@ -76,19 +76,19 @@ export class ReceiveMemory {
       const connection = this.#connections.largest((each) => this.#addressOf.get(each) === address);
       const largest = this.#calls.largest((each) => each.connection === connection);
       if (largest === undefined) return;
-      this.#givenUp += 1;
+      this.#abandoned += 1;
       this.end(largest);
-      largest.giveUp();
+      largest.abandon();
     }
   }
 
   /** Releases all memory of the call. */
-  end(call: Received): void {
+  end(call: ReceiveAllocation): void {
     const held = this.#calls.of.get(call);
     if (held !== undefined) this.#add(call, -held);
   }
 
-  #add(call: Received, bytes: number): void {
+  #add(call: ReceiveAllocation, bytes: number): void {
     this.#usedBytes += bytes;
     this.#calls.add(call, bytes);
     this.#connections.add(call.connection, bytes);

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { BufferPool, releaseBytes, retainBytes } from '@tidemark/core';
 import { FrameQueue } from '../src/peer/frame-queue.ts';
-import { BEAT, FrameReader } from '../src/peer/frame-reader.ts';
+import { HEARTBEAT_FRAME_LENGTH, FrameReader } from '../src/peer/frame-reader.ts';
 
 const MAX_BYTES = 200_000;
 
@@ -40,7 +40,7 @@ function framed(...payloads: readonly Uint8Array[]): Buffer {
 }
 
 const beat = Buffer.alloc(4);
-beat.writeUInt32BE(BEAT);
+beat.writeUInt32BE(HEARTBEAT_FRAME_LENGTH);
 
 describe('messages on a connection between nodes', () => {
   const sizes = fc.oneof(fc.integer({ min: 0, max: 40 }), fc.integer({ min: 0, max: 70_000 }));

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import { ReceiveMemory, type Received } from '@tidemark/net';
+import { ReceiveMemory, type ReceiveAllocation } from '@tidemark/net';
 
-interface Call extends Received {
+interface Call extends ReceiveAllocation {
   readonly name: string;
 }
 
@@ -11,7 +11,7 @@ describe('ReceiveMemory', () => {
     name,
     address,
     connection,
-    giveUp: () => ended.push(name),
+    abandon: () => ended.push(name),
   });
 
   beforeEach(() => {
@@ -33,7 +33,7 @@ describe('ReceiveMemory', () => {
     // The additional data comes from another address than the largest one, and that call is not ended.
     memory.change(large, 5);
     expect(ended).to.deep.equal(['half']);
-    expect([memory.usedBytes, memory.givenUpCount]).to.deep.equal([85, 1]);
+    expect([memory.usedBytes, memory.abandonedCount]).to.deep.equal([85, 1]);
   });
 
   it('ends as many calls as needed, including the one that requests memory', () => {

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import type { ScramMechanism } from '@tidemark/core';
 import {
-  finishExchange,
+  finishScramExchange,
   parseClientFirst,
   ScramClient,
   ScramError,
@@ -28,9 +28,9 @@ describe('SCRAM', () => {
       nonce,
       verifiers: [keys],
     } as const;
-    const answer = finishExchange(exchange, final)?.serverFinal;
-    expect(answer?.toString()).to.equal('v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=');
-    expect(client.isServer(answer!)).to.equal(true);
+    const response = finishScramExchange(exchange, final)?.serverFinal;
+    expect(response?.toString()).to.equal('v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=');
+    expect(client.isServer(response!)).to.equal(true);
     expect(client.isServer(Buffer.from(`v=${Buffer.alloc(32).toString('base64')}`))).to.equal(false);
   });
 
@@ -47,11 +47,11 @@ describe('SCRAM', () => {
     const nonce = `${first.nonce}server`;
     const serverFirst = serverFirstMessage(nonce, keys);
     const final = await client.final(Buffer.from(serverFirst));
-    const answer = finishExchange(
+    const response = finishScramExchange(
       { mechanism, clientFirstBare: first.bare, serverFirst, nonce, verifiers: [keys] },
       final,
     );
-    return answer !== undefined && client.isServer(answer.serverFinal);
+    return response !== undefined && client.isServer(response.serverFinal);
   }
 
   it('accepts only the right password, for any user name', async () => {
@@ -93,7 +93,7 @@ describe('SCRAM', () => {
         ),
         (text) => {
           try {
-            expect(finishExchange(at, Buffer.from(text))).to.equal(undefined);
+            expect(finishScramExchange(at, Buffer.from(text))).to.equal(undefined);
           } catch (error) {
             expect(error).to.be.instanceOf(ScramError);
           }

@@ -4,24 +4,24 @@ import { expect } from 'chai';
 import type { NodeId } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/net';
 import { networkConformance } from '@tidemark/simulation';
-import { encodeHello, HELLO_BYTES, PROTOCOL_VERSION } from '../src/peer/handshake.ts';
-import { STALE_AFTER_MS } from '../src/peer/host-lookup.ts';
-import { HELLO_TIMEOUT_MS } from '../src/peer/incoming-connection.ts';
+import { encodeHandshake, HANDSHAKE_BYTES, PROTOCOL_VERSION } from '../src/peer/handshake.ts';
+import { DNS_STALE_AFTER_MS } from '../src/peer/host-resolver.ts';
+import { HANDSHAKE_TIMEOUT_MS } from '../src/peer/incoming-connection.ts';
 import { CONNECT_STEP_TIMEOUT_MS, SLOW_CONNECT_MS } from '../src/peer/outgoing-connection.ts';
-import { RETRY_AFTER_MS } from '../src/peer/peer-link.ts';
+import { RECONNECT_BACKOFF_MS } from '../src/peer/peer-link.ts';
 import {
-  answerTo,
+  responseTo,
   HandClock,
   LIMIT_BYTES,
   sendUntilHeard,
-  StandingClock,
+  ManualClock,
   tcpServer,
   ThreeNodes,
   until,
-} from './peer-story.ts';
+} from './peer-scenario.ts';
 
 const helloFrom = (from: number, to: number, version = PROTOCOL_VERSION): Buffer =>
-  encodeHello({ version, from: from as NodeId, to: to as NodeId });
+  encodeHandshake({ version, from: from as NodeId, to: to as NodeId });
 
 function lengthOf(bytes: number): Buffer {
   const length = Buffer.alloc(4);
@@ -81,7 +81,7 @@ describe('TcpNetwork', () => {
   });
 
   it('reports a peer that refuses connections, once per attempt', async () => {
-    const clock = new StandingClock();
+    const clock = new ManualClock();
     const [a, b, c] = (await start({ clock })).nodes;
     const refused: number[] = [];
     a.onRefused((peer) => refused.push(peer));
@@ -97,31 +97,31 @@ describe('TcpNetwork', () => {
     const startMs = clock.nowMs;
     while (refused.length < 4) {
       const turn = turns;
-      clock.nowMs += RETRY_AFTER_MS / 10;
+      clock.nowMs += RECONNECT_BACKOFF_MS / 10;
       await until(() => turns >= turn + 2);
-      const attempts = Math.floor((clock.nowMs - startMs) / RETRY_AFTER_MS) + 1;
+      const attempts = Math.floor((clock.nowMs - startMs) / RECONNECT_BACKOFF_MS) + 1;
       expect(refused.length, 'one report per attempt').to.be.at.most(attempts);
     }
     expect(new Set(refused)).to.deep.equal(new Set([2]));
     clearInterval(sending);
     await three.listen(2, port);
-    const passing = setInterval(() => (clock.nowMs += RETRY_AFTER_MS), 5);
+    const passing = setInterval(() => (clock.nowMs += RECONNECT_BACKOFF_MS), 5);
     await sendUntilHeard(a, b, 2);
     clearInterval(passing);
   });
 
   it('reports that the process of a peer has ended without another message to it', async () => {
-    const clock = new StandingClock();
+    const clock = new ManualClock();
     const [a, b] = (await start({ clock })).nodes;
     await sendUntilHeard(a, b, 1);
-    clock.nowMs += RETRY_AFTER_MS;
+    clock.nowMs += RECONNECT_BACKOFF_MS;
     const refused = new Promise((resolve) => a.onRefused(resolve));
     await three.stopListening(2);
     expect(await refused).to.equal(2);
   });
 
   it('reports a process that still accepts a connection while it ends', async () => {
-    const clock = new StandingClock();
+    const clock = new ManualClock();
     const [a, b] = (await start({ clock })).nodes;
     const refused = new Promise((resolve) => a.onRefused(resolve));
     const ending = await server((socket) => {
@@ -134,7 +134,7 @@ describe('TcpNetwork', () => {
     three.move(2, ending.port);
     a.send(b.self, new Uint8Array(1));
     await until(() => a.queues()[0]!.queuedBytes === 0);
-    clock.nowMs += RETRY_AFTER_MS;
+    clock.nowMs += RECONNECT_BACKOFF_MS;
     ending.sockets[0]!.destroy();
     const passing = setInterval(() => (clock.nowMs += 5), 1);
     expect(await refused).to.equal(2);
@@ -205,7 +205,7 @@ describe('TcpNetwork', () => {
     const arrived = new Promise((resolve) => b.onMessage(({ payload }) => payload[0] === 2 && resolve(true)));
     a.sendBulk(b.self, [new Uint8Array([2])]);
     await until(() => lookups.length === 2);
-    clock.fire(STALE_AFTER_MS);
+    clock.fire(DNS_STALE_AFTER_MS);
     await arrived;
   });
 
@@ -330,7 +330,7 @@ describe('a connection to a node is rejected', () => {
   async function reasonFor(...data: readonly Uint8Array[]): Promise<string | undefined> {
     three = await ThreeNodes.start();
     three.nodes[0].onMessage(() => expect.fail('a message was received'));
-    await answerTo(three.portOf(1), ...data);
+    await responseTo(three.portOf(1), ...data);
     return three.rejected[0];
   }
 
@@ -355,7 +355,7 @@ describe('a connection to a node is rejected', () => {
 
   it('with an answer that names the node and its version', async () => {
     three = await ThreeNodes.start();
-    expect(await answerTo(three.portOf(1), helloFrom(2, 9, 7))).to.deep.equal(helloFrom(1, 2));
+    expect(await responseTo(three.portOf(1), helloFrom(2, 9, 7))).to.deep.equal(helloFrom(1, 2));
   });
 
   it('if the handshake is not completed in time', async () => {
@@ -365,8 +365,8 @@ describe('a connection to a node is rejected', () => {
     const closed = new Promise((resolve) => socket.on('close', resolve));
     // The node may reset the connection, because it does not read the rest.
     socket.on('error', () => undefined);
-    socket.write(helloFrom(2, 1).subarray(0, HELLO_BYTES - 1));
-    const ticks = setInterval(() => clock.fire(HELLO_TIMEOUT_MS), 5);
+    socket.write(helloFrom(2, 1).subarray(0, HANDSHAKE_BYTES - 1));
+    const ticks = setInterval(() => clock.fire(HANDSHAKE_TIMEOUT_MS), 5);
     await closed;
     clearInterval(ticks);
     expect(three.rejected[0]).to.contain('did not complete the handshake');
@@ -375,7 +375,7 @@ describe('a connection to a node is rejected', () => {
   it('if it has the largest incomplete message when the memory is full', async () => {
     const received = new ReceiveMemory(1_000_000);
     three = await ThreeNodes.start({ received });
-    const large = answerTo(three.portOf(1), helloFrom(2, 1), lengthOf(900_000), Buffer.alloc(700_000));
+    const large = responseTo(three.portOf(1), helloFrom(2, 1), lengthOf(900_000), Buffer.alloc(700_000));
     const small = connect(three.portOf(1), '127.0.0.1');
     await until(() => received.usedBytes >= 700_000);
     small.write(Buffer.concat([helloFrom(3, 1), lengthOf(600_000), Buffer.alloc(500_000)]));

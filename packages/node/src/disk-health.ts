@@ -5,7 +5,7 @@ import type { MetadataNode } from '@tidemark/quorum';
 import { DiskFailover } from './disk/disk-failover.ts';
 import { DiskProbe } from './disk/disk-probe.ts';
 import { DiskWatchdog, type DiskOperation } from './disk/disk-watchdog.ts';
-import { watchedDisk, watchedStore } from './disk/watched-ports.ts';
+import { watchedDisk, watchedStore } from './disk/watched-storage.ts';
 import { METADATA_STORE_NAME } from './log-directory.ts';
 import type { DiskStatus, NodePorts } from './node-ports.ts';
 

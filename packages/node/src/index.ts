@@ -1,5 +1,5 @@
-export * from './disk/full-disk.ts';
-export { CatchUp, type CatchUpStep } from './catch-up.ts';
+export * from './disk/full-disk-handler.ts';
+export { CatchUpTracker, type CatchUpStep } from './catch-up-tracker.ts';
 export * from './node-ports.ts';
 export { nodeSettings, type NodeSettings } from './node-settings.ts';
 export { checkMetaProperties, readMetaProperties, type MetaProperties } from './meta-properties.ts';

@@ -9,12 +9,12 @@ import {
   type BrokerConfig,
 } from '@tidemark/config';
 import { DiskError } from '@tidemark/core';
-import { LogFolder, type FolderEvents } from '@tidemark/log';
+import { LogManager, type LogDirEvents } from '@tidemark/log';
 import { METADATA_LOG_NAME } from '@tidemark/quorum';
 import { checkMetaProperties, createMetaProperties, type MetaProperties } from './meta-properties.ts';
 import type { NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
-import { RESTORE_OR_EMPTY, StartupError } from './startup-error.ts';
+import { LOST_METADATA_REMEDY, StartupError } from './startup-error.ts';
 
 /** Name of the metadata store's folder in `log.dirs`. */
 export const METADATA_STORE_NAME = 'metadata';
@@ -22,7 +22,7 @@ export const METADATA_STORE_NAME = 'metadata';
 const ROOT = '.';
 const PROGRESS_EVERY_MS = 1_000;
 
-export interface FoundDirectory {
+export interface LogDirectoryInfo {
   readonly meta: MetaProperties;
   /** True if the directory contains its identity but no metadata log or store, which means that the node's votes and records are lost. */
   readonly isEmptied: boolean;
@@ -34,7 +34,7 @@ export interface FoundDirectory {
 export async function checkDirectory(
   { disk, directory }: NodePorts,
   config: BrokerConfig,
-): Promise<FoundDirectory | undefined> {
+): Promise<LogDirectoryInfo | undefined> {
   const isPresent = (await disk.stat(ROOT)) !== undefined;
   const meta = isPresent ? await checkMetaProperties(disk, config, directory) : undefined;
   const entries = isPresent ? await disk.list(ROOT) : [];
@@ -53,7 +53,7 @@ export async function checkDirectory(
   if (names.includes(METADATA_LOG_NAME)) {
     throw new StartupError(
       `the directory ${directory} has data but no meta.properties, which identifies its node and cluster`,
-      RESTORE_OR_EMPTY,
+      LOST_METADATA_REMEDY,
     );
   }
   // Without a configured cluster.id, each node would generate its own, and the nodes could not form a cluster.
@@ -78,13 +78,13 @@ function checkHostDirectories(config: BrokerConfig, directory: string, names: re
   );
 }
 
-export function openLogFolder(
+export function openLogManager(
   ports: NodePorts,
   { folder }: NodeSettings,
-  { onOffline, onDiskFull }: Pick<FolderEvents, 'onOffline' | 'onDiskFull'>,
-): Promise<LogFolder> {
+  { onOffline, onDiskFull }: Pick<LogDirEvents, 'onOffline' | 'onDiskFull'>,
+): Promise<LogManager> {
   const { disk, clock, prng, codecs, batchWorker, log, failure } = ports;
-  return LogFolder.open({
+  return LogManager.open({
     ...folder,
     disk,
     clock,
@@ -109,17 +109,17 @@ export function openLogFolder(
  * If a directory contains only its identity, the node gets a new directory ID. With the old one it could vote twice in the same term, and
  * would count as a replica of records that it has lost. The caller must hold the directory's lock.
  */
-export async function identityOf(
+export async function ensureNodeIdentity(
   ports: NodePorts,
   config: BrokerConfig,
-  known: FoundDirectory | undefined,
-  folder: LogFolder,
+  known: LogDirectoryInfo | undefined,
+  logManager: LogManager,
 ): Promise<MetaProperties> {
   if (known?.isEmptied === false) return known.meta;
   const clusterId = known?.meta.clusterId ?? initialClusterId(config);
   const made = await createMetaProperties(ports, clusterId, config.get('node.id'));
   // The cluster expects no records from the new ID.
-  for (const { name } of folder.listMissingPartitions()) await folder.deletePartition(name);
+  for (const { name } of logManager.listMissingPartitions()) await logManager.deletePartition(name);
   if (known !== undefined) {
     ports.log.warn(
       { directoryId: made.directoryId, before: known.meta.directoryId },
@@ -131,11 +131,11 @@ export async function identityOf(
 
 /** Logs the progress of a recovery once per second. Short recoveries log nothing. */
 function recoveryProgress({ clock, log }: NodePorts): (name: string, scannedBytes: number) => void {
-  let saidAtMs = clock.monotonicMs();
+  let loggedAtMs = clock.monotonicMs();
   return (partition, scannedBytes) => {
     const nowMs = clock.monotonicMs();
-    if (nowMs - saidAtMs < PROGRESS_EVERY_MS) return;
-    saidAtMs = nowMs;
+    if (nowMs - loggedAtMs < PROGRESS_EVERY_MS) return;
+    loggedAtMs = nowMs;
     log.info({ partition, scannedBytes }, 'checking the ends of the logs');
   };
 }
@@ -154,7 +154,7 @@ export function startupFailure(cause: unknown, directory: string): unknown {
   if (cause.code === 'EBADMSG') {
     return new StartupError(
       `the directory ${directory} has a damaged file (${cause.message})`,
-      RESTORE_OR_EMPTY,
+      LOST_METADATA_REMEDY,
       { cause },
     );
   }

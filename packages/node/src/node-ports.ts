@@ -25,7 +25,7 @@ export interface NodePorts {
   readonly disk: Disk;
   /** The path of the log directory, for error messages. */
   readonly directory: string;
-  /** Maximum number of file descriptors for the log directory, see `FolderSettings`. */
+  /** Maximum number of file descriptors for the log directory, see `LogDirSettings`. */
   readonly maxOpenFiles?: number | undefined;
   /** Shared with the listeners of the process. Default: a pool of its own. */
   readonly buffers?: BufferPool | undefined;
@@ -45,20 +45,20 @@ export interface NodePorts {
   readonly advertised: readonly Listener[];
   /** Returns the ID of a new log directory, a UUID in the form of topic IDs. Default: random. */
   readonly newDirectoryId?: (() => string) | undefined;
-  readonly log: NodeLog;
-  readonly failure: NodeFailure;
+  readonly log: NodeLogger;
+  readonly failure: FatalErrorHandler;
   readonly observer: NodeObserver;
 }
 
 /** The process log. */
-export interface NodeLog {
+export interface NodeLogger {
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;
   error(fields: object, message: string): void;
 }
 
 /** Ends the process after a fatal failure, such as a bug or a failed disk. */
-export interface NodeFailure {
+export interface FatalErrorHandler {
   /** Whether `raise` was called. The node then does not hand over leadership, because its state cannot be trusted. */
   readonly isRaised: boolean;
   raise(cause: unknown, what: string): void;
@@ -91,7 +91,7 @@ export interface NodeObserver {
 }
 
 /** The part of a process that serves clients, as far as a shutdown needs it. */
-export interface ClientServer {
+export interface ClientFacingServer {
   /** Ends open streams and rejects new requests. */
   stop(): void;
   /** Resolves when pending calls have ended, or after the grace period. */

@@ -9,7 +9,7 @@ import {
 } from '@tidemark/config';
 import type { MetadataImage } from '@tidemark/controller';
 import type { BrokerId, NodeId } from '@tidemark/core';
-import type { FolderSettings, LogConfig } from '@tidemark/log';
+import type { LogDirSettings, LogConfig } from '@tidemark/log';
 import { type BrokerLifecycleOptions, metadataLogConfig, type MetadataNodeOptions } from '@tidemark/quorum';
 import { defaultRaftLimits } from '@tidemark/raft';
 import { type ReplicaManagerOptions, topicSettings } from '@tidemark/replica';
@@ -18,7 +18,7 @@ import { featureSettings, type FeatureSettings } from './features/broker-feature
 export interface NodeSettings extends FeatureSettings {
   readonly config: BrokerConfig;
   /** Memory and cleaner of the log directory. */
-  readonly folder: Omit<FolderSettings, 'codecs'>;
+  readonly folder: Omit<LogDirSettings, 'codecs'>;
   readonly metadataLog: LogConfig;
   readonly metadata: Pick<
     MetadataNodeOptions,

@@ -12,7 +12,7 @@ import {
   type KeyValueStore,
   type NodeId,
 } from '@tidemark/core';
-import { saysDataLost, type LogConfig, type LogFolder, type PartitionLog } from '@tidemark/log';
+import { isDataLossError, type LogConfig, type LogManager, type PartitionLog } from '@tidemark/log';
 import {
   METADATA_LOG_NAME,
   METADATA_TOPIC_ID,
@@ -23,25 +23,25 @@ import {
 } from '@tidemark/quorum';
 import type { RaftObserver } from '@tidemark/raft';
 import type { MetaProperties } from './meta-properties.ts';
-import type { NodeLog, NodePorts } from './node-ports.ts';
+import type { NodeLogger, NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
-import { RESTORE_OR_EMPTY, StartupError } from './startup-error.ts';
+import { LOST_METADATA_REMEDY, StartupError } from './startup-error.ts';
 import { discoverVoters } from './voter-discovery.ts';
 
-export interface MetadataParts extends Pick<NodePorts, 'openNetwork'> {
+export interface OpenMetadataOptions extends Pick<NodePorts, 'openNetwork'> {
   readonly identity: MetaProperties;
-  readonly folder: LogFolder;
+  readonly logManager: LogManager;
   readonly store: KeyValueStore;
   readonly onDiskFull: () => void;
 }
 
 /** Minimum interval between log messages about a full disk, in ms. */
-const TOLD_EVERY_MS = 60_000;
+const LOG_INTERVAL_MS = 60_000;
 
 export async function openMetadata(
   { clock, prng, disk, log, failure, observer, advertised, identifyPeer }: NodePorts,
   { config, metadata: settings, metadataLog }: NodeSettings,
-  { identity, folder, store, openNetwork, onDiskFull }: MetadataParts,
+  { identity, logManager, store, openNetwork, onDiskFull }: OpenMetadataOptions,
 ): Promise<MetadataNode> {
   const { clusterId, directoryId } = identity;
   const nodeId = identity.nodeId as NodeId;
@@ -57,8 +57,8 @@ export async function openMetadata(
           endpoint: { host: voter.host, port: voter.port },
         }));
   const directory = new PeerDirectory(configuredVoters);
-  const isLogNew = !folder.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
-  const partition = await openMetadataLog(folder, metadataLog, role.isController, log);
+  const isLogNew = !logManager.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
+  const partition = await openMetadataLog(logManager, metadataLog, role.isController, log);
   const network = openNetwork(directory);
   // The network must be open first: other nodes, and this one, ask it for its ID.
   if (role.bootstrapServers.length > 0) {
@@ -109,40 +109,40 @@ export async function openMetadata(
       log.info({ broker }, 'a broker sends no heartbeats and refuses connections: fencing it'),
     onUnreachable: (broker) =>
       log.warn({ broker }, 'a broker does not respond to most of the nodes that monitor it: fencing it'),
-    onDutyFailed: (command, cause) =>
+    onTaskFailed: (command, cause) =>
       log.warn({ command: command.type, cause: cause.message }, 'a controller task failed'),
     onFatal: (cause) => failure.raise(cause, whatFailed(cause)),
-    hasRoom: () => folder.hasRoom(),
+    hasSpace: () => logManager.hasSpace(),
     onDiskFull: diskFullLogger(clock, log, onDiskFull),
   });
 }
 
 /** A node that cannot vote replaces a log that has lost records. The quorum may have counted on those of a controller. */
 export async function openMetadataLog(
-  folder: LogFolder,
+  logManager: LogManager,
   config: LogConfig,
   isController: boolean,
-  log: Pick<NodeLog, 'warn'>,
+  log: Pick<NodeLogger, 'warn'>,
 ): Promise<PartitionLog> {
   try {
-    return await folder.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, config);
+    return await logManager.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, config);
   } catch (cause) {
-    if (!saysDataLost(cause)) throw cause;
+    if (!isDataLossError(cause)) throw cause;
     if (isController) {
       throw new StartupError(
         `the metadata log of this controller is incomplete (${cause.detail})`,
-        RESTORE_OR_EMPTY,
+        LOST_METADATA_REMEDY,
         { cause },
       );
     }
     log.warn({ err: cause }, 'the metadata log is incomplete and is copied again');
   }
-  await folder.setAside(METADATA_LOG_NAME);
-  await folder.deletePartition(METADATA_LOG_NAME);
-  return folder.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, config);
+  await logManager.setAside(METADATA_LOG_NAME);
+  await logManager.deletePartition(METADATA_LOG_NAME);
+  return logManager.openPartition(METADATA_LOG_NAME, METADATA_TOPIC_ID, config);
 }
 
-function loggingObserver(log: NodeLog, observer: RaftObserver | undefined): RaftObserver {
+function loggingObserver(log: NodeLogger, observer: RaftObserver | undefined): RaftObserver {
   return {
     ...observer,
     roleChanged: (role, term, leader) => {
@@ -156,13 +156,13 @@ function loggingObserver(log: NodeLog, observer: RaftObserver | undefined): Raft
   };
 }
 
-function diskFullLogger(clock: Clock, log: NodeLog, onDiskFull: () => void): () => void {
-  let toldMs = -Infinity;
+function diskFullLogger(clock: Clock, log: NodeLogger, onDiskFull: () => void): () => void {
+  let reportedMs = -Infinity;
   return () => {
     onDiskFull();
     const nowMs = clock.monotonicMs();
-    if (nowMs - toldMs < TOLD_EVERY_MS) return;
-    toldMs = nowMs;
+    if (nowMs - reportedMs < LOG_INTERVAL_MS) return;
+    reportedMs = nowMs;
     log.error(
       {},
       'the disk is full: this node cannot persist metadata and does not take part in the quorum until there is free space',

@@ -9,26 +9,32 @@
 
 import { nodeRole } from '@tidemark/config';
 import type { BrokerEpoch, BrokerId, KeyValueStore, Network } from '@tidemark/core';
-import type { LogFolder } from '@tidemark/log';
-import type { BrokerLifecycle, MetadataNode, ProducerIds } from '@tidemark/quorum';
+import type { LogManager } from '@tidemark/log';
+import type { BrokerLifecycle, MetadataNode, ProducerIdManager } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
 import { type InternalProducer, RecordSearch, type ReplicaManager } from '@tidemark/replica';
-import { brokerLifecycle, featureContext, fullDisk, registered, replicaManager } from './broker-parts.ts';
-import { CatchUp } from './catch-up.ts';
-import { DirectoryLevel } from './directory-level.ts';
+import {
+  createBrokerLifecycle,
+  createFeatureContext,
+  createFullDiskHandler,
+  waitForRegistration,
+  createReplicaManager,
+} from './broker-components.ts';
+import { CatchUpTracker } from './catch-up-tracker.ts';
 import { DiskHealth } from './disk-health.ts';
-import type { FullDisk } from './disk/full-disk.ts';
+import type { FullDiskHandler } from './disk/full-disk-handler.ts';
 import { openFeatures, type FeatureServices } from './features/broker-features.ts';
 import type { Feature } from './features/feature.ts';
-import { checkDirectory, identityOf, openLogFolder, startupFailure } from './log-directory.ts';
-import type { ClientServer, DiskStatus, NodePorts } from './node-ports.ts';
+import { checkDirectory, ensureNodeIdentity, openLogManager, startupFailure } from './log-directory.ts';
+import { MetadataVersionRecorder } from './metadata-version-recorder.ts';
+import type { ClientFacingServer, DiskStatus, NodePorts } from './node-ports.ts';
 import type { NodeSettings } from './node-settings.ts';
 import { openMetadata } from './open-metadata.ts';
 
 /** The parts of a broker that serve requests. */
 export interface BrokerServices extends FeatureServices {
   readonly replicas: ReplicaManager;
-  readonly producerIds: ProducerIds;
+  readonly producerIds: ProducerIdManager;
   readonly internalProducer: InternalProducer;
   readonly recordSearch: RecordSearch;
 }
@@ -45,12 +51,12 @@ export interface OpenNode {
   readonly codecs: Codecs;
   readonly metadata: MetadataNode;
   /** A node serves clients before it has caught up. */
-  readonly catchUp: CatchUp;
+  readonly catchUp: CatchUpTracker;
   readonly disk: DiskStatus;
   /** Undefined on a node without the broker role. */
   readonly broker: OpenBroker | undefined;
   /** Shuts the node down. Call once. Rejects if the logs could not be closed cleanly, or if the disk hangs. */
-  close(clients: ClientServer): Promise<void>;
+  close(clients: ClientFacingServer): Promise<void>;
 }
 
 /** Maximum time that a quorum leader waits for another voter to take over when it shuts down, in ms. */
@@ -77,54 +83,54 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   const { codecs, observer } = ports;
   const { config } = settings;
   const known = await checkDirectory(ports, config);
-  const onDiskFull = (): void => parts.fullDisk?.met();
-  const folder = await openLogFolder(ports, settings, {
+  const onDiskFull = (): void => parts.fullDisk?.onDiskFull();
+  const logManager = await openLogManager(ports, settings, {
     onOffline: () => parts.replicas?.storageFailed(),
     onDiskFull,
   });
-  parts.folder = folder;
-  const identity = await identityOf(ports, config, known, folder);
+  parts.logManager = logManager;
+  const identity = await ensureNodeIdentity(ports, config, known, logManager);
   const { clusterId } = identity;
   const self = identity.nodeId as BrokerId;
   observer.onStage?.('joining the quorum: the first start needs all voters, later starts need a leader');
   parts.store = await ports.openStore();
   const metadata = await openMetadata(ports, settings, {
     identity,
-    folder,
+    logManager,
     onDiskFull,
     store: parts.store,
     openNetwork: (peers) => (parts.network = ports.openNetwork(peers)),
   });
   parts.metadata = metadata;
-  parts.directoryLevel = new DirectoryLevel(ports, identity, metadata);
+  parts.directoryLevel = new MetadataVersionRecorder(ports, identity, metadata);
   const { diskHealth } = parts;
-  diskHealth.start(metadata, () => parts.lifecycle?.wishesChanged());
+  diskHealth.start(metadata, () => parts.lifecycle?.onWantsFenceChanged());
   observer.onMetadata?.(metadata);
   parts.catchUp = catchUpOf(ports, settings, metadata, parts);
   const node = { self, clusterId, codecs, metadata, disk: diskHealth, catchUp: parts.catchUp };
   if (!nodeRole(config).isBroker) {
     return { ...node, broker: undefined, close: (clients) => shutDown(ports, settings, parts, clients) };
   }
-  const lifecycle = brokerLifecycle(ports, settings, {
+  const lifecycle = createBrokerLifecycle(ports, settings, {
     metadata,
-    folder,
+    logManager,
     identity,
     wantsFence: () => diskHealth.isWithdrawn || parts.fullDisk?.wantsFence === true,
     withdrawnUntilMs: () => diskHealth.withdrawnUntilMs,
   });
   parts.lifecycle = lifecycle;
-  parts.fullDisk = fullDisk(ports, {
+  parts.fullDisk = createFullDiskHandler(ports, {
     self,
     metadata,
-    folder,
+    logManager,
     lifecycle,
-    onRoom: () => parts.replicas?.roomFound(),
+    onSpaceAvailable: () => parts.replicas?.onDiskSpaceAvailable(),
   });
   observer.onStage?.('waiting to be registered with the controller');
-  const epoch = await registered(lifecycle);
-  const replicas = replicaManager(ports, settings, { self, metadata, folder, lifecycle, epoch });
+  const epoch = await waitForRegistration(lifecycle);
+  const replicas = createReplicaManager(ports, settings, { self, metadata, logManager, lifecycle, epoch });
   parts.replicas = replicas;
-  const context = featureContext(ports, settings, { self, metadata, replicas, epoch });
+  const context = createFeatureContext(ports, settings, { self, metadata, replicas, epoch });
   replicas.floors.connect(context.calls);
   parts.features = openFeatures(context, settings);
   const { services } = parts.features;
@@ -150,8 +156,8 @@ function catchUpOf(
   { config, lifecycle }: NodeSettings,
   metadata: MetadataNode,
   parts: NodeParts,
-): CatchUp {
-  return new CatchUp({
+): CatchUpTracker {
+  return new CatchUpTracker({
     metadata,
     broker: nodeRole(config).isBroker ? (config.get('node.id') as BrokerId) : undefined,
     isLeaderFaulty: (topic, { partition }) =>
@@ -168,7 +174,7 @@ async function shutDown(
   { failure, log }: NodePorts,
   { controlledShutdownMs }: NodeSettings,
   parts: NodeParts,
-  clients: ClientServer,
+  clients: ClientFacingServer,
   epoch?: BrokerEpoch,
 ): Promise<void> {
   const { lifecycle, replicas, metadata } = parts;
@@ -191,13 +197,13 @@ async function shutDown(
 /** The parts that are open, also while the node starts. */
 class NodeParts {
   readonly diskHealth: DiskHealth;
-  folder: LogFolder | undefined;
+  logManager: LogManager | undefined;
   store: KeyValueStore | undefined;
   network: Network | undefined;
   metadata: MetadataNode | undefined;
-  directoryLevel: DirectoryLevel | undefined;
-  catchUp: CatchUp | undefined;
-  fullDisk: FullDisk | undefined;
+  directoryLevel: MetadataVersionRecorder | undefined;
+  catchUp: CatchUpTracker | undefined;
+  fullDisk: FullDiskHandler | undefined;
   lifecycle: BrokerLifecycle | undefined;
   replicas: ReplicaManager | undefined;
   features: Feature<FeatureServices> | undefined;
@@ -232,6 +238,6 @@ class NodeParts {
     await this.directoryLevel?.close();
     await this.network?.close();
     await this.store?.close();
-    await this.folder?.close({ brokerEpoch });
+    await this.logManager?.close({ brokerEpoch });
   }
 }

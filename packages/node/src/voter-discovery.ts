@@ -7,7 +7,7 @@ import { Sleeper } from '@tidemark/async';
 import { hostAndPort } from '@tidemark/config';
 import type { Clock, NodeId, PeerEndpoint } from '@tidemark/core';
 import type { VoterAddress } from '@tidemark/quorum';
-import type { NodeLog } from './node-ports.ts';
+import type { NodeLogger } from './node-ports.ts';
 import { StartupError } from './startup-error.ts';
 
 const RETRY_BACKOFF_MS = 250;
@@ -20,7 +20,7 @@ export interface VoterDiscovery {
   /** Resolves with the ID of the node at an address, or with the reason why it is unknown. */
   readonly identify: (server: PeerEndpoint) => Promise<NodeId | string>;
   readonly clock: Clock;
-  readonly log: NodeLog;
+  readonly log: NodeLogger;
 }
 
 /** Stays pending until enough servers have responded. Throws `StartupError` if the addresses do not name one node each. */

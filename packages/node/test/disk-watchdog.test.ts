@@ -6,7 +6,7 @@ import { DiskWatchdog } from '../src/disk/disk-watchdog.ts';
 
 const TIMEOUT_MS = 5_000;
 
-class Scene {
+class Fixture {
   readonly clock = new SimClock();
   readonly watchdog: DiskWatchdog;
   /** The paths of the operations that have hung. */
@@ -45,47 +45,47 @@ class Scene {
 
 describe('the disk watchdog', () => {
   it('finds one operation that hangs while all others succeed, until it returns', async () => {
-    const scene = new Scene();
-    scene.start('stuck', 20_000);
-    await scene.work(4_900, 1);
-    expect(scene.watchdog.hang).to.equal(undefined);
-    await scene.work(700, 1);
-    expect(scene.watchdog.hang).to.include({ name: 'read', path: 'stuck' });
-    await scene.work(14_000, 2_000);
-    expect(scene.watchdog.hang?.path, 'slow operations do not hide it').to.equal('stuck');
-    await scene.work(1_000, 1);
-    expect(scene.watchdog.hang).to.equal(undefined);
+    const fixture = new Fixture();
+    fixture.start('stuck', 20_000);
+    await fixture.work(4_900, 1);
+    expect(fixture.watchdog.hang).to.equal(undefined);
+    await fixture.work(700, 1);
+    expect(fixture.watchdog.hang).to.include({ name: 'read', path: 'stuck' });
+    await fixture.work(14_000, 2_000);
+    expect(fixture.watchdog.hang?.path, 'slow operations do not hide it').to.equal('stuck');
+    await fixture.work(1_000, 1);
+    expect(fixture.watchdog.hang).to.equal(undefined);
   });
 
   it('accepts a slow disk with a long queue', async () => {
-    const scene = new Scene();
-    for (let at = 1; at <= 20; at++) scene.start(`queued-${at}`, at * 4_000);
-    await scene.clock.advance(90_000);
-    expect([...scene.hung]).to.deep.equal([]);
+    const fixture = new Fixture();
+    for (let at = 1; at <= 20; at++) fixture.start(`queued-${at}`, at * 4_000);
+    await fixture.clock.advance(90_000);
+    expect([...fixture.hung]).to.deep.equal([]);
   });
 
   it('accepts an operation that passes a moving queue several times, but not forever', async () => {
-    const scene = new Scene();
-    scene.start('several steps', 12_000);
-    scene.start('stuck', 200_000);
-    await scene.work(60_000, 3_000);
-    expect([...scene.hung]).to.deep.equal([]);
-    await scene.work(20_000, 3_000);
-    expect([...scene.hung]).to.deep.equal(['stuck']);
+    const fixture = new Fixture();
+    fixture.start('several steps', 12_000);
+    fixture.start('stuck', 200_000);
+    await fixture.work(60_000, 3_000);
+    expect([...fixture.hung]).to.deep.equal([]);
+    await fixture.work(20_000, 3_000);
+    expect([...fixture.hung]).to.deep.equal(['stuck']);
   });
 
   it('does not count a pause of the process', async () => {
-    const scene = new Scene();
-    scene.start('read after the pause', 61_100);
-    scene.pauseMs = 60_000;
-    await scene.clock.advance(70_000);
-    expect([...scene.hung]).to.deep.equal([]);
+    const fixture = new Fixture();
+    fixture.start('read after the pause', 61_100);
+    fixture.pauseMs = 60_000;
+    await fixture.clock.advance(70_000);
+    expect([...fixture.hung]).to.deep.equal([]);
   });
 
   it('is disabled with a timeout of 0', async () => {
-    const scene = new Scene(0);
-    scene.start('stuck', 200_000);
-    await scene.clock.advance(100_000);
-    expect(scene.watchdog.hang).to.equal(undefined);
+    const fixture = new Fixture(0);
+    fixture.start('stuck', 200_000);
+    await fixture.clock.advance(100_000);
+    expect(fixture.watchdog.hang).to.equal(undefined);
   });
 });

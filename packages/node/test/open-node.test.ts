@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
 import { decodeUtf8, encodeUtf8, TidemarkError, type NodeId } from '@tidemark/core';
 import { readWholeFile, replaceFile } from '@tidemark/log';
-import { nodeSettings, openNode, StartupError, type NodeFailure, type OpenNode } from '@tidemark/node';
+import { nodeSettings, openNode, StartupError, type FatalErrorHandler, type OpenNode } from '@tidemark/node';
 import { upgradeMetadata } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
 import { fileDamages, SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
@@ -15,7 +15,7 @@ const peer: Listener = { name: 'PEER', kind: 'PEER', host: 'localhost', port: 92
 class Machine {
   readonly clock = new SimClock();
   readonly events: string[] = [];
-  readonly failure: { isRaised: boolean; raise: NodeFailure['raise'] } = {
+  readonly failure: { isRaised: boolean; raise: FatalErrorHandler['raise'] } = {
     isRaised: false,
     raise: () => (this.failure.isRaised = true),
   };
@@ -143,9 +143,9 @@ describe('a node', () => {
   it('rejects the directory of another node and leaves it usable', async () => {
     const machine = new Machine();
     await machine.stop(await machine.start());
-    const refused = await machine.start('node.id=2').catch((cause: unknown) => cause);
-    expect(refused).to.be.instanceOf(StartupError);
-    expect((refused as Error).message).to.contain('node.id is 2, but the directory /data belongs to node 1');
+    const rejected = await machine.start('node.id=2').catch((cause: unknown) => cause);
+    expect(rejected).to.be.instanceOf(StartupError);
+    expect((rejected as Error).message).to.contain('node.id is 2, but the directory /data belongs to node 1');
     expect((await machine.start()).self).to.equal(1);
   });
 });

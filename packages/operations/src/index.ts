@@ -1,12 +1,12 @@
 export {
   brokerOverview,
-  registeredBroker,
+  requireRegisteredBroker,
   setDrained,
   drainLeaders,
   restoreLeaders,
   type BrokerRow,
 } from './cluster/brokers.ts';
-export { freePercent, diskOverview, type BrokerDisk, type TopicSize } from './cluster/disk-usage.ts';
+export { freeDiskPercent, diskOverview, type BrokerDisk, type TopicSize } from './cluster/disk-usage.ts';
 export { healthWithDrained, type HealthWithDrained } from './cluster/health.ts';
 export { quorumOverview, observerToAdd } from './cluster/quorum.ts';
 export { nodesOf, checkRestart, awaitRestartable } from './cluster/restart-check.ts';
@@ -16,7 +16,7 @@ export {
   deadLetterTopics,
   findDeadLetter,
   type DeadLetterTopic,
-  type LetterRow,
+  type DeadLetterRow,
 } from './dead-letters/dead-letter-list.ts';
 export { type DeadLetter, type IsTopicDeleted } from './dead-letters/dead-letters.ts';
 export { type PausedDeadLetters } from './dead-letters/paused-dead-letters.ts';
@@ -24,16 +24,16 @@ export { resendRecords, type ResendOptions } from './dead-letters/resend.ts';
 export { type GroupChange, type GroupRates } from './groups/group-changes.ts';
 export { memberName, diagnoseGroup, type GroupDiagnosis } from './groups/group-diagnosis.ts';
 export {
-  groupSituation,
+  fetchGroupStatus,
   groupRows,
   topicLags,
   groupOverview,
   inspectGroup,
   type GroupPartitionRow,
-  type GroupSituation,
+  type GroupStatus,
   type TopicLag,
-} from './groups/group-situation.ts';
-export { GroupWatch, type GroupLook } from './groups/group-watch.ts';
+} from './groups/group-status.ts';
+export { GroupWatch, type GroupObservation } from './groups/group-watch.ts';
 export {
   planOffsetReset,
   planGroupClone,
@@ -41,20 +41,20 @@ export {
   type SeekRow,
   type OffsetReset,
 } from './groups/offset-reset.ts';
-export { aclSentence, checkAcl } from './manifest/acl-entry.ts';
+export { formatAcl, checkAcl } from './manifest/acl-entry.ts';
 export { clusterManifest, manifestChanges, applyChange } from './manifest/cluster-manifest.ts';
-export { type Change, type Action, type Plan } from './manifest/manifest-plan.ts';
+export { type ManifestChange, type ManifestAction, type ManifestPlan } from './manifest/manifest-plan.ts';
 export { MAX_MANIFEST_BYTES, parseManifest, type TopicManifest, type Manifest } from './manifest/manifest.ts';
 export {
   balanceLeaderPlan,
   leaderChanges,
   type BrokerStates,
-  type LedPartition,
+  type PartitionWithLeader,
   type LeaderChange,
 } from './moves/leader-plan.ts';
-export { planLeaders, changeLeaders } from './moves/leader-rebalance.ts';
+export { planLeaderRebalance, changeLeaders } from './moves/leader-rebalance.ts';
 export {
-  placedPartitions,
+  fetchPartitionPlacements,
   previewMoves,
   executeMoves,
   requireNoMoves,
@@ -63,7 +63,7 @@ export {
   type MovePreview,
   type SizedPartition,
   type MovePlan,
-  type FollowOptions,
+  type FollowMovesOptions,
   type MoveOptions,
   type MoveResult,
 } from './moves/partition-moves.ts';
@@ -72,7 +72,7 @@ export {
   reassignmentFile,
   proposeReassignment,
   type PlannedPartition,
-  type PlacedPartition,
+  type PartitionPlacement,
   type MoveThrottle,
 } from './moves/reassignment-plan.ts';
 export { removeThrottle } from './moves/reassignment-throttle.ts';
@@ -84,9 +84,9 @@ export {
   type MoveRow,
   type ReassignmentOptions,
 } from './moves/reassignment.ts';
-export { type BrokerPlace, type WeighedPartition } from './moves/rebalance-plan.ts';
+export { type BrokerLocation, type WeightedPartition } from './moves/rebalance-plan.ts';
 export { planRebalance, planEvacuation, planReplacement } from './moves/replica-rebalance.ts';
-export { ANSWER_MS, type ClientConfig, type OperationContext } from './operation-context.ts';
+export { RESPONSE_TIMEOUT_MS, type ClientConfig, type OperationContext } from './operation-context.ts';
 export { OperationError, type OperationProblem } from './operation-error.ts';
 export {
   startingOffset,
@@ -95,16 +95,21 @@ export {
   type StartingOffset,
 } from './partitions/offset-spec.ts';
 export { diagnosePartition, electPartitionLeader } from './partitions/partition-leader.ts';
-export { formatPartitions, nameOf, recordName, type RecordName } from './partitions/partition-names.ts';
+export {
+  formatPartitions,
+  formatPartition,
+  formatRecordAddress,
+  type RecordAddress,
+} from './partitions/partition-names.ts';
 export {
   noSuchPartition,
   selectPartitions,
   type TopicSelector,
-  type PartitionEnds,
+  type PartitionOffsetRange,
 } from './partitions/partition-selection.ts';
 export {
   unstablePartitions,
-  blockedReads,
+  findBlockedReads,
   findUnstablePartitions,
   type OpenTransaction,
   type UnstablePartition,
@@ -119,14 +124,14 @@ export {
   type ReceiptLine,
 } from './receipts/receipt-line.ts';
 export {
-  VERDICTS,
+  RECEIPT_VERDICTS,
   type LogReader,
   type LogBounds,
-  type ReadRecords,
-  type Verdict,
-  type Finding,
+  type RecordChecksums,
+  type ReceiptVerdict,
+  type VerifyFinding,
   type VerifierOptions,
-  type Verification,
+  type VerifyResult,
 } from './receipts/receipt-verifier.ts';
 export { ReceiptWindows, type NumberedReceipt, type WindowLimits } from './receipts/receipt-windows.ts';
 export { RecordChecksum } from './receipts/record-checksum.ts';
@@ -138,25 +143,25 @@ export {
   type GroupProgress,
   type TraceGap,
 } from './records/group-progress.ts';
-export { readRecord, noRecordAt, type StoredRecord } from './records/one-record.ts';
+export { readRecord, noRecordError, type StoredRecord } from './records/read-record.ts';
 export {
-  resolveSpans,
+  resolveReadRanges,
   requirePartitions,
-  topicSpans,
-  type Span,
+  topicReadRanges,
+  type PartitionReadRange,
   type RangeOptions,
 } from './records/record-range.ts';
 export {
   searchRecords,
   searchSelectors,
-  type SpanSearch,
-  type SearchedPart,
+  type RangeSearch,
+  type SearchStats,
   type SearchOptions,
 } from './records/record-search.ts';
-export { readTrace, type RecordTrace } from './records/record-trace.ts';
+export { readRecordTrace, type RecordTrace } from './records/record-trace.ts';
 export { type HeaderView, type RecordView } from './records/record-view.ts';
 export { type RecordTransaction } from './records/transaction-outcome.ts';
-export { planRecordDeletion, type Deletion } from './topics/record-deletion.ts';
-export { prepareCopy, copyRecords, type RecordCopyOptions } from './topics/topic-copy.ts';
+export { planRecordDeletion, type PlannedRecordDeletion } from './topics/record-deletion.ts';
+export { prepareTopicCopy, copyRecords, type RecordCopyOptions } from './topics/topic-copy.ts';
 export { inspectTopic, type PartitionRow, type TopicInspection } from './topics/topic-inspection.ts';
 export { topicRow, topicOverview, type ListedTopic } from './topics/topic-overview.ts';

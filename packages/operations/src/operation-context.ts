@@ -16,12 +16,12 @@ export interface OperationContext {
 }
 
 /** Default timeout in ms. Brokers answer these requests from memory, so a slower one is frozen, disconnected or down. */
-export const ANSWER_MS = 2_000;
+export const RESPONSE_TIMEOUT_MS = 2_000;
 
 /** For details that complement other output, which must also be shown if they cannot be read. */
-export async function orNone<T>(answer: Promise<T>): Promise<T | undefined> {
+export async function undefinedOnError<T>(response: Promise<T>): Promise<T | undefined> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     if (error instanceof TidemarkError) return undefined;
     throw error;

@@ -50,5 +50,5 @@ export class OperationError extends Error {
 }
 
 /** `suggestion` says how to correct the input. */
-export const invalidInput = (message: string, suggestion?: string): OperationError =>
+export const invalidInputError = (message: string, suggestion?: string): OperationError =>
   new OperationError({ type: 'invalid-input', suggestion }, message);

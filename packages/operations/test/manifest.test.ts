@@ -95,7 +95,7 @@ quotas:
     expect(conflicts[1]).to.include('tidemark reassign');
   });
 
-  const refusals: readonly (readonly [text: string, message: string])[] = [
+  const rejections: readonly (readonly [text: string, message: string])[] = [
     ['topics: [{ name: a, partition: 1 }]', 'topics[0] has an unknown field "partition"'],
     ['topics: [{ name: a }, { name: a }]', 'topics has "a" twice'],
     ['topics: [{ name: 5 }]', 'topics[0].name must be a string, not a number'],
@@ -117,11 +117,11 @@ quotas:
     ['topics: [', 'cluster.yaml is not valid YAML'],
     ['- a', 'cluster.yaml must be a mapping'],
   ];
-  for (const [text, message] of refusals) {
+  for (const [text, message] of rejections) {
     it(`rejects ${text}`, async () => {
       const error = await parse(text).then(
         () => undefined,
-        (refusal: unknown) => refusal as Error,
+        (error: unknown) => error as Error,
       );
       expect(error?.message).to.include(message);
     });

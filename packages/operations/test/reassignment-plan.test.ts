@@ -1,11 +1,11 @@
 // Tests reassignment files, plans with the fewest moves, and the replicas that a throttle applies to.
 import { expect } from 'chai';
 import {
-  mergedMembers,
+  mergeThrottledReplicas,
   parseReassignment,
   proposeReassignment,
   reassignmentFile,
-  throttleOf,
+  planMoveThrottle,
 } from '../src/moves/reassignment-plan.ts';
 
 const placed = (partition: number, replicas: number[], addingReplicas: number[] = []) => ({
@@ -56,7 +56,7 @@ describe('reassignment plan', () => {
   });
 
   it('throttles existing replicas as leaders and new ones as followers, only for moved partitions', () => {
-    const throttle = throttleOf(
+    const throttle = planMoveThrottle(
       [placed(0, [1, 2]), placed(1, [2, 3]), placed(2, [1, 2, 3], [3])],
       [planned(0, [2, 4]), planned(1, [3, 2]), planned(2, [2, 3])],
     );
@@ -66,8 +66,8 @@ describe('reassignment plan', () => {
   });
 
   it('keeps the throttles of ongoing reassignments', () => {
-    expect(mergedMembers('', ['0:1'])).to.equal('0:1');
-    expect(mergedMembers('0:1,0:2', ['0:2', '1:1'])).to.equal('0:1,0:2,1:1');
-    expect(mergedMembers('*', ['0:2'])).to.equal('*');
+    expect(mergeThrottledReplicas('', ['0:1'])).to.equal('0:1');
+    expect(mergeThrottledReplicas('0:1,0:2', ['0:2', '1:1'])).to.equal('0:1,0:2,1:1');
+    expect(mergeThrottledReplicas('*', ['0:2'])).to.equal('*');
   });
 });

@@ -7,18 +7,18 @@ import {
   balanceReplicaPlan,
   evacuationPlan,
   replacementPlan,
-  type WeighedPartition,
+  type WeightedPartition,
 } from '../src/moves/rebalance-plan.ts';
 import fc from 'fast-check';
 
-const partition = (at: number, replicas: readonly number[], weight = 1): WeighedPartition => ({
+const partition = (at: number, replicas: readonly number[], weight = 1): WeightedPartition => ({
   topic: 'orders',
   partition: at,
   replicas,
   weight,
 });
 const brokers = [1, 2, 3, 4].map((id) => ({ id, rack: '' }));
-const after = (before: readonly WeighedPartition[], plan: readonly { readonly partition: number }[]) =>
+const after = (before: readonly WeightedPartition[], plan: readonly { readonly partition: number }[]) =>
   before.map((each) => ({ ...each, ...plan.find(({ partition: at }) => at === each.partition) }));
 
 describe('plans for hosts with several brokers', () => {

@@ -4,11 +4,11 @@ import fc from 'fast-check';
 import { TidemarkError } from '@tidemark/core';
 import {
   ReceiptVerifier,
-  type Finding,
+  type VerifyFinding,
   type LogBounds,
   type LogReader,
-  type ReadRecords,
-  type Verification,
+  type RecordChecksums,
+  type VerifyResult,
 } from '../src/receipts/receipt-verifier.ts';
 import type { NumberedReceipt } from '../src/receipts/receipt-windows.ts';
 
@@ -35,7 +35,7 @@ class PlantedLog implements LogReader {
     return Promise.resolve({ startOffset: this.startOffset, endOffset: this.endOffset });
   }
 
-  async *read(_topic: string, _partition: number, from: number, to: number): AsyncGenerator<ReadRecords> {
+  async *read(_topic: string, _partition: number, from: number, to: number): AsyncGenerator<RecordChecksums> {
     this.onRead();
     if (from < this.startOffset) throw new TidemarkError('OFFSET_OUT_OF_RANGE');
     await Promise.resolve();
@@ -66,8 +66,8 @@ const receipt = (baseOffset: number, count: number, line = baseOffset + 1): Numb
   line,
 });
 
-interface Verified extends Verification {
-  readonly findings: readonly Finding[];
+interface Verified extends VerifyResult {
+  readonly findings: readonly VerifyFinding[];
 }
 
 async function verify(
@@ -75,7 +75,7 @@ async function verify(
   windows: readonly (readonly NumberedReceipt[])[],
   searchOffsets = 50,
 ): Promise<Verified> {
-  const findings: Finding[] = [];
+  const findings: VerifyFinding[] = [];
   const verifier = new ReceiptVerifier({
     reader: log,
     searchOffsets,
@@ -88,7 +88,7 @@ async function verify(
   return { ...verifier.result, findings };
 }
 
-const told = ({ findings }: Verified) =>
+const notify = ({ findings }: Verified) =>
   findings.map(({ verdict, offset, count, movedTo }) => [
     verdict,
     offset,
@@ -108,7 +108,7 @@ describe('receipt verification', () => {
 
   it('finds no errors in an intact log, and reads each record once', async () => {
     const result = await verify(log, [receipts]);
-    expect(told(result)).to.deep.equal([]);
+    expect(notify(result)).to.deep.equal([]);
     expect(result).to.deep.include({ receipts: 10 });
     expect(result.records.ok).to.equal(100);
     expect(log.recordsRead).to.equal(100);
@@ -119,7 +119,7 @@ describe('receipt verification', () => {
     log.endOffset = 93;
     log.records.delete(41);
     const result = await verify(log, [receipts]);
-    expect(told(result)).to.deep.equal([
+    expect(notify(result)).to.deep.equal([
       ['lost', 41, 1],
       ['lost', 93, 7],
     ]);
@@ -136,7 +136,7 @@ describe('receipt verification', () => {
     log.records.set(56, 78);
     log.records.set(57, -1);
     const result = await verify(log, [receipts]);
-    expect(told(result)).to.deep.equal([
+    expect(notify(result)).to.deep.equal([
       ['changed', 55, 2],
       ['changed', 57, 1],
     ]);
@@ -151,7 +151,7 @@ describe('receipt verification', () => {
     log.endOffset = 103;
     const result = await verify(log, [receipts]);
     expect(result.records).to.include({ ok: 60, moved: 40, changed: 0, lost: 0 });
-    expect(told(result)[0]).to.deep.equal(['moved', 60, 10, 63]);
+    expect(notify(result)[0]).to.deep.equal(['moved', 60, 10, 63]);
     const near = await verify(log, [receipts], 2);
     expect(near.records).to.include({ ok: 60, moved: 0, changed: 40 });
   });
@@ -161,13 +161,13 @@ describe('receipt verification', () => {
     for (const offset of log.records.keys()) log.records.set(offset, 5);
     const alike = receipts.map((each) => ({ ...each, checksums: each.checksums.map(() => 5) }));
     log.records.set(50, 6);
-    expect(told(await verify(log, [alike]))).to.deep.equal([['changed', 50, 1]]);
+    expect(notify(await verify(log, [alike]))).to.deep.equal([['changed', 50, 1]]);
   });
 
   it('reports records below the log start offset as expired, not as lost', async () => {
     log.startOffset = 25;
     const result = await verify(log, [receipts]);
-    expect(told(result)).to.deep.equal([
+    expect(notify(result)).to.deep.equal([
       ['expired', 0, 10],
       ['expired', 10, 10],
       ['expired', 20, 5],
@@ -186,9 +186,9 @@ describe('receipt verification', () => {
 
   it('reports all records of a deleted or recreated topic as lost', async () => {
     log.topicId = 'id-2';
-    const anew = await verify(log, [receipts]);
-    expect(anew.records.lost).to.equal(100);
-    expect(anew.findings[0]!.detail).to.equal(
+    const recreated = await verify(log, [receipts]);
+    expect(recreated.records.lost).to.equal(100);
+    expect(recreated.findings[0]!.detail).to.equal(
       'the topic was deleted; a topic with the same name was created (id-2)',
     );
     log.exists = false;
@@ -197,7 +197,7 @@ describe('receipt verification', () => {
 
   it('counts receipts without an offset as unplaced', async () => {
     const result = await verify(log, [[receipt(-1, 4)]]);
-    expect(told(result)).to.deep.equal([['unplaced', -1, 4]]);
+    expect(notify(result)).to.deep.equal([['unplaced', -1, 4]]);
     expect(result.records).to.include({ unplaced: 4, lost: 0 });
   });
 
@@ -207,7 +207,7 @@ describe('receipt verification', () => {
     const windows = shuffled.map((each) => [each]);
     for (const result of [await verify(log, [shuffled]), await verify(log, windows)]) {
       expect(result.records).to.include({ ok: 117, changed: 3 });
-      expect(told(result).every(([verdict, offset]) => verdict === 'changed' && offset === 55)).to.equal(
+      expect(notify(result).every(([verdict, offset]) => verdict === 'changed' && offset === 55)).to.equal(
         true,
       );
     }

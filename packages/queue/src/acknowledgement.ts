@@ -2,7 +2,7 @@
 
 import { failure, type Failure } from '@tidemark/core';
 import type { OffsetRange } from './acquisition.ts';
-import { ACQUIRED, AVAILABLE, BLOCKED, type RecordStates, type Run } from './record-states.ts';
+import { ACQUIRED, AVAILABLE, BLOCKED, type RecordStates, type StateRun } from './record-states.ts';
 
 /**
  * - `accept`: the record is finished.
@@ -26,25 +26,25 @@ export interface Acknowledgement extends OffsetRange {
   readonly reason?: string | undefined;
 }
 
-export interface CheckContext {
+export interface AcknowledgementContext {
   readonly states: RecordStates;
   /** Records before this offset were deleted from the log. */
   readonly deletedTo: number;
   readonly canRenew: boolean;
   /** Whether the member has locked these records, which have a lock. */
-  readonly isHeld: (run: Run) => boolean;
+  readonly isHeld: (run: StateRun) => boolean;
 }
 
 /** `acknowledgements` are in the order of their offsets. */
 export function checkAcknowledgements(
   acknowledgements: readonly Acknowledgement[],
-  context: CheckContext,
+  context: AcknowledgementContext,
 ): Failure | undefined {
   let previous = -1;
   for (const acknowledgement of acknowledgements) {
     const { firstOffset, lastOffset, types } = acknowledgement;
-    const refused = malformed(acknowledgement, context.states.end) ?? notHeld(acknowledgement, context);
-    if (refused !== undefined) return refused;
+    const error = malformed(acknowledgement, context.states.end) ?? notHeld(acknowledgement, context);
+    if (error !== undefined) return error;
     if (!context.canRenew && types.includes('renew')) return NO_RENEWAL;
     if (firstOffset <= previous) {
       return failure('INVALID_RECORD_STATE', `the request acknowledges record ${firstOffset} twice`);
@@ -76,7 +76,7 @@ function malformed({ firstOffset, lastOffset, types }: Acknowledgement, end: num
 
 function notHeld(
   { firstOffset, lastOffset, deliveryCount }: Acknowledgement,
-  context: CheckContext,
+  context: AcknowledgementContext,
 ): Failure | undefined {
   const { states, deletedTo, isHeld } = context;
   // Deleted records need no acknowledgement, and the member could not know that they are gone.

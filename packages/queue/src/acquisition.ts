@@ -2,7 +2,7 @@
 // that keeps failing is delivered in smaller and smaller parts, and at last record by record, so that one bad record does not exhaust the
 // deliveries of its neighbors. A member that does not report when it starts a record gets suspects one by one.
 
-import { ACQUIRED, AVAILABLE, SUSPECT, type RecordStates, type Run } from './record-states.ts';
+import { ACQUIRED, AVAILABLE, LOCK_LOST_MARK, type RecordStates, type StateRun } from './record-states.ts';
 
 export interface OffsetRange {
   readonly firstOffset: number;
@@ -15,14 +15,14 @@ export interface OffsetRange {
  * - `confirm`: before it starts the record, and it waits for the response. The record is a suspect.
  * - `alone`: the same, and it processes only one such record at a time. The suspect has failed repeatedly, or has its last attempt.
  */
-export type StartRule = 'report' | 'confirm' | 'alone';
+export type StartReportMode = 'report' | 'confirm' | 'alone';
 
 /** Records that were delivered to a member. */
 export interface AcquiredRange extends OffsetRange {
   /** 1 for the first delivery. */
   readonly deliveryCount: number;
   /** Undefined for members that do not report starts. Their suspects are `alone`: the response must contain nothing else. */
-  readonly start?: StartRule | undefined;
+  readonly start?: StartReportMode | undefined;
 }
 
 export interface DeliverableBatch extends OffsetRange {
@@ -40,18 +40,18 @@ export interface ReadRecords {
   readonly batches: readonly DeliverableBatch[];
   /** At least one batch is delivered, even if it has more records. */
   readonly maxRecords: number;
-  /** True: never more than `maxRecords`, even if that divides a batch (`share.acquire.mode=record_limit`). */
+  /** True: never more than `maxRecords`, even if that divides a batch (`share.acquireRecords.mode=record_limit`). */
   readonly isExact: boolean;
-  /** The member follows the `StartRule` of its records. */
+  /** The member follows the `StartReportMode` of its records. */
   readonly reportsStarts?: boolean;
   /** The response contains records of other partitions already. */
   readonly hasOthers?: boolean;
 }
 
 export interface AcquisitionEffects {
-  lock(run: Run): void;
+  lock(run: StateRun): void;
   /** The records have been delivered as often as possible: the limit is lower than before. */
-  exhausted(run: Run): void;
+  exhausted(run: StateRun): void;
   /** There are no records with these offsets. */
   absent(first: number, last: number): void;
 }
@@ -67,7 +67,7 @@ export interface AcquisitionLimits {
 const ALONE_FROM = 3;
 
 /** `isWanted` leaves available records for later deliveries. */
-export function acquire(
+export function acquireRecords(
   states: RecordStates,
   limits: AcquisitionLimits,
   read: ReadRecords,
@@ -126,16 +126,16 @@ function wasDelivered(states: RecordStates, offset: number): boolean {
 }
 
 function startRule(
-  { count, marks }: Run,
+  { count, marks }: StateRun,
   { deliveryLimit }: AcquisitionLimits,
   { reportsStarts = false }: ReadRecords,
-): StartRule | undefined {
-  if ((marks & SUSPECT) === 0) return reportsStarts ? 'report' : undefined;
+): StartReportMode | undefined {
+  if ((marks & LOCK_LOST_MARK) === 0) return reportsStarts ? 'report' : undefined;
   return reportsStarts && count + 1 < Math.min(ALONE_FROM, deliveryLimit) ? 'confirm' : 'alone';
 }
 
 /** The first records of an available run, as far as they are all wanted or all not. */
-function evenPart(run: Run, isWanted: ((offset: number) => boolean) | undefined): Run {
+function evenPart(run: StateRun, isWanted: ((offset: number) => boolean) | undefined): StateRun {
   if (isWanted === undefined || run.state !== AVAILABLE) return run;
   const isFirstWanted = isWanted(run.first);
   let { first: last } = run;
@@ -151,7 +151,11 @@ function partSize(count: number, deliveryLimit: number, batchSize: number): numb
   return Math.max(1, Math.floor(batchSize / 2 ** (count - half + 1)));
 }
 
-function append(acquired: AcquiredRange[], { first, last, count }: Run, start: StartRule | undefined): void {
+function append(
+  acquired: AcquiredRange[],
+  { first, last, count }: StateRun,
+  start: StartReportMode | undefined,
+): void {
   const deliveryCount = count + 1;
   const previous = acquired.at(-1);
   if (

@@ -1,10 +1,10 @@
 // Collects what has changed since the state was stored last.
 
 import type { ShardTime } from '@tidemark/core';
-import type { Holds } from './holds.ts';
-import type { Inspection } from './inspection.ts';
-import type { JoinedRun } from './joined-runs.ts';
-import { causeOf } from './dead-letters.ts';
+import type { AcquisitionLocks } from './acquisition-locks.ts';
+import { deadLetterReasonOf } from './dead-letters.ts';
+import type { MergedRun } from './merged-runs.ts';
+import type { RecordInspection } from './record-inspection.ts';
 import {
   ACKNOWLEDGED,
   ACQUIRED,
@@ -14,9 +14,9 @@ import {
   DEAD,
   WAITING,
   type RecordStates,
-  type Run,
+  type StateRun,
 } from './record-states.ts';
-import { append, type ShareStateChange, type StateBatch } from './state/share-state.ts';
+import { appendStateBatch, type ShareStateChange, type StateBatch } from './state/share-state.ts';
 
 /** Deadlines are stored in steps of this size, in ms, so that neighbors that are delivered or fail together are one batch. */
 const STEP_MS = 10;
@@ -27,20 +27,24 @@ const MAX_MEMBER_LENGTH = 64;
 
 export class ChangedRecords {
   readonly #states: RecordStates;
-  readonly #holds: Holds;
-  readonly #inspection: Pick<Inspection, 'storedRuns'>;
+  readonly #locks: AcquisitionLocks;
+  readonly #inspection: Pick<RecordInspection, 'storedRuns'>;
   /** In the order of the changes. May overlap. */
   #ranges: { first: number; last: number }[] = [];
   #storedStart: number;
 
-  constructor(states: RecordStates, holds: Holds, inspection: Pick<Inspection, 'storedRuns'>) {
+  constructor(
+    states: RecordStates,
+    locks: AcquisitionLocks,
+    inspection: Pick<RecordInspection, 'storedRuns'>,
+  ) {
     this.#states = states;
-    this.#holds = holds;
+    this.#locks = locks;
     this.#inspection = inspection;
     this.#storedStart = states.start;
   }
 
-  add({ first, last }: Pick<Run, 'first' | 'last'>): void {
+  add({ first, last }: Pick<StateRun, 'first' | 'last'>): void {
     const previous = this.#ranges.at(-1);
     if (previous?.last === first - 1) previous.last = last;
     else this.#ranges.push({ first, last });
@@ -59,7 +63,7 @@ export class ChangedRecords {
       at = Math.max(at, first);
       while (at <= last && at < end) {
         for (const run of this.#inspection.storedRuns(at, last)) {
-          append(batches, this.#stored(run, time));
+          appendStateBatch(batches, this.#stored(run, time));
           at = run.last + 1;
         }
       }
@@ -77,7 +81,7 @@ export class ChangedRecords {
       hold,
       acknowledgedPriority,
       marks,
-    }: JoinedRun,
+    }: MergedRun,
     { nowMs, timestampMs }: ShardTime,
   ): StateBatch {
     const batch: { -readonly [Field in keyof StateBatch]: StateBatch[Field] } = {
@@ -93,7 +97,7 @@ export class ChangedRecords {
         break;
       case ACQUIRED:
       case WAITING: {
-        const { deadlineMs, member } = this.#holds.get(hold);
+        const { deadlineMs, member } = this.#locks.get(hold);
         const waitMs = Math.max(0, deadlineMs - nowMs);
         batch.hold = {
           timestampMs: stepped(timestampMs + waitMs),
@@ -110,7 +114,7 @@ export class ChangedRecords {
         break;
       case DEAD:
         batch.state = 'archived';
-        batch.death = causeOf(hold);
+        batch.deadLetterReason = deadLetterReasonOf(hold);
     }
     if (marks !== 0) batch.marks = marks;
     return batch;

@@ -1,11 +1,11 @@
 // Records that are not delivered again, until their dead letters are stored.
 
 import type { OffsetRange } from './acquisition.ts';
-import type { Run } from './record-states.ts';
-import { deathCauses, type DeathCause } from './state/share-state.ts';
+import type { StateRun } from './record-states.ts';
+import { deadLetterReasons, type DeadLetterReason } from './state/share-state.ts';
 
 export interface DeadLetter extends OffsetRange {
-  readonly cause: DeathCause;
+  readonly cause: DeadLetterReason;
   readonly deliveryCount: number;
   /** What the member said. */
   readonly reason: string | undefined;
@@ -30,7 +30,7 @@ export class DeadLetters {
   }
 
   /** Returns the number of the cause, which the state of the records keeps. */
-  add({ first, last, count }: Run, cause: DeathCause, reason: string | undefined): number {
+  add({ first, last, count }: StateRun, cause: DeadLetterReason, reason: string | undefined): number {
     // Neighbors with the same reason share its memory.
     if (reason !== this.#lastReason) {
       this.#lastReason = reason;
@@ -44,16 +44,16 @@ export class DeadLetters {
       deliveryCount: count,
       reason: this.#lastReason,
     });
-    return deathCauses.indexOf(cause);
+    return deadLetterReasons.indexOf(cause);
   }
 
   /** The records of a run are finished. `leftCount` others still wait for their dead letters. */
-  finished({ first, last }: Run, leftCount: number): void {
+  finished({ first, last }: StateRun, leftCount: number): void {
     this.#sizeBytes *= leftCount / (leftCount + last + 1 - first);
   }
 
   /** The group keeps no dead letters. */
-  drop({ first, last }: Run): void {
+  drop({ first, last }: StateRun): void {
     this.#droppedCount += last + 1 - first;
   }
 
@@ -64,4 +64,4 @@ export class DeadLetters {
   }
 }
 
-export const causeOf = (number: number): DeathCause => deathCauses[number]!;
+export const deadLetterReasonOf = (number: number): DeadLetterReason => deadLetterReasons[number]!;

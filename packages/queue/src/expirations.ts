@@ -2,8 +2,15 @@
 // it, but it is not delivered again.
 
 import type { ShardTime } from '@tidemark/core';
-import { OffsetIndex } from './offset-index.ts';
-import { ACQUIRED, BLOCK, blockOf, isOver, type RecordStates, type Run } from './record-states.ts';
+import {
+  ACQUIRED,
+  OFFSETS_PER_BLOCK,
+  blockOf,
+  isTerminal,
+  type RecordStates,
+  type StateRun,
+} from './record-states.ts';
+import { SparseOffsetMap } from './sparse-offset-map.ts';
 
 /** Records that expire. */
 export interface ExpiringRecords {
@@ -20,7 +27,7 @@ interface Block {
 export class Expirations {
   readonly #states: RecordStates;
   /** When each unfinished record expires, in monotonic ms. */
-  readonly #times = new OffsetIndex();
+  readonly #times = new SparseOffsetMap();
   /** The blocks with such records, in the order of their offsets. */
   readonly #blocks = new Map<number, Block>();
   #nextMs = Infinity;
@@ -44,7 +51,7 @@ export class Expirations {
   add({ offsets, timestampsMs }: ExpiringRecords, { nowMs, timestampMs }: ShardTime): void {
     for (let at = 0; at < offsets.length; at++) {
       const offset = offsets[at]!;
-      if (offset < this.#states.start || isOver(this.#states.stateAt(offset))) continue;
+      if (offset < this.#states.start || isTerminal(this.#states.stateAt(offset))) continue;
       if (!this.#blocks.has(blockOf(offset))) this.#blocks.set(blockOf(offset), { nextMs: Infinity });
       this.#times.set(offset, nowMs + timestampsMs[at]! - timestampMs);
       this.#wake(offset);
@@ -62,14 +69,14 @@ export class Expirations {
     if (!this.#times.hasBlock(blockOf(first))) this.#blocks.delete(blockOf(first));
   }
 
-  /** Calls `giveUp` for expired records that no member holds. Those in blocks from `endOffset` on are left for a later call. */
-  expire(nowMs: number, endOffset: () => number, giveUp: (run: Run) => void): void {
+  /** Calls `archive` for expired records that no member holds. Those in blocks from `endOffset` on are left for a later call. */
+  expire(nowMs: number, endOffset: () => number, archive: (run: StateRun) => void): void {
     if (nowMs < this.#nextMs && !this.#isBehind) return;
     this.#nextMs = Infinity;
     for (const [index, block] of this.#blocks) {
-      this.#isBehind = block.nextMs <= nowMs && index * BLOCK >= endOffset();
+      this.#isBehind = block.nextMs <= nowMs && index * OFFSETS_PER_BLOCK >= endOffset();
       if (this.#isBehind) return;
-      if (block.nextMs <= nowMs) this.#expireBlock(index * BLOCK, block, nowMs, giveUp);
+      if (block.nextMs <= nowMs) this.#expireBlock(index * OFFSETS_PER_BLOCK, block, nowMs, archive);
       this.#nextMs = Math.min(this.#nextMs, block.nextMs);
     }
   }
@@ -82,10 +89,10 @@ export class Expirations {
     this.#nextMs = Math.min(this.#nextMs, atMs);
   }
 
-  #expireBlock(base: number, block: Block, nowMs: number, giveUp: (run: Run) => void): void {
+  #expireBlock(base: number, block: Block, nowMs: number, archive: (run: StateRun) => void): void {
     const timeOf = (offset: number): number => this.#times.get(offset) ?? Infinity;
     block.nextMs = Infinity;
-    const end = base + BLOCK;
+    const end = base + OFFSETS_PER_BLOCK;
     let last = -1;
     for (let at = base; at < end; at++) {
       const atMs = timeOf(at);
@@ -96,7 +103,7 @@ export class Expirations {
       last = Math.max(last, at);
       while (last + 1 < end && timeOf(last + 1) <= nowMs) last++;
       const run = this.#states.runAt(at, last);
-      if (run.state !== ACQUIRED) giveUp(run);
+      if (run.state !== ACQUIRED) archive(run);
       at = run.last;
     }
   }

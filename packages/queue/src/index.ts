@@ -1,22 +1,28 @@
 export type { AcknowledgeType, Acknowledgement } from './acknowledgement.ts';
-export type { AcquiredRange, DeliverableBatch, OffsetRange, ReadRecords, StartRule } from './acquisition.ts';
+export type {
+  AcquiredRange,
+  DeliverableBatch,
+  OffsetRange,
+  ReadRecords,
+  StartReportMode,
+} from './acquisition.ts';
 export type { DeadLetter } from './dead-letters.ts';
 export type { ExpiringRecords } from './expirations.ts';
-export type { InspectedRecords } from './inspection.ts';
+export type { InspectedRecords } from './record-inspection.ts';
 export { JobStates, type JobDescription, type JobState } from './job-states.ts';
-export { OpenDeadLetters, sourceKey } from './open-dead-letters.ts';
+export { OpenDeadLetters, deadLetterSourceKey } from './open-dead-letters.ts';
 export type { KeyedRecords } from './key-order.ts';
-export { DEFAULT_LEVEL, type PrioritizedRecords } from './prioritized-records.ts';
-export { GRANT_MS, RateWindow, type RateLimit } from './rate-window.ts';
+export { DEFAULT_PRIORITY, type PrioritizedRecords } from './prioritized-records.ts';
+export { PERMIT_TTL_MS, RateWindow, type RateLimit } from './rate-window.ts';
 export type { DescribedState, RecordDescription } from './record-description.ts';
-export { SharePartition, type Departure, type SharePartitionStatus } from './share-partition.ts';
-export { allBatches, type PagedState } from './state/paged-state.ts';
+export { SharePartition, type MemberLeaveReason, type SharePartitionStatus } from './share-partition.ts';
+export { allStateBatches, type PagedState } from './state/paged-state.ts';
 export {
-  deathCauses,
+  deadLetterReasons,
   includesOffset,
   mergeBatches,
-  partsOf,
-  type DeathCause,
+  splitStateChange,
+  type DeadLetterReason,
   type ShareState,
   type ShareStateChange,
   type StateBatch,
@@ -32,12 +38,12 @@ export {
 } from './state/share-state-record.ts';
 export type * from './state/share-state-request.ts';
 export {
-  PAGE_BATCHES,
+  BATCHES_PER_PAGE,
   shareStateKey,
   ShareStateShard,
   type ShareStateOutput,
-  type ShareStateTypes,
+  type ShareStateShardTypes,
 } from './state/share-state-shard.ts';
 export { decodePage, type StatePage } from './state/state-page.ts';
-export type { StoredStarts } from './state/stored-starts.ts';
+export type { StoredRateWindow } from './state/rate-window-record.ts';
 export type { SharePartitionSettings } from './share-partition-settings.ts';

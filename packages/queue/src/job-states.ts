@@ -2,8 +2,8 @@
 //
 // Contract: offsets from `endOffset` on have not been read. They are waiting if the log has a record there.
 
+import { AcquisitionLocks } from './acquisition-locks.ts';
 import type { OffsetRange } from './acquisition.ts';
-import { Holds } from './holds.ts';
 import { LastErrors } from './last-errors.ts';
 import {
   ACQUIRED,
@@ -13,7 +13,7 @@ import {
   isFinished,
   RecordStates,
   WAITING,
-  type Run,
+  type StateRun,
 } from './record-states.ts';
 import { includesOffset } from './state/share-state.ts';
 
@@ -34,22 +34,27 @@ const UNREAD: JobDescription = { state: 'waiting', deliveryCount: 0 };
 
 export class JobStates {
   readonly #states: RecordStates;
-  readonly #holds: Holds;
+  readonly #locks: AcquisitionLocks;
   readonly #errors: LastErrors;
   readonly #cancelled: readonly OffsetRange[];
 
   /** `cancelled`: the ranges that the group will skip when it reads them, in ascending order. */
-  constructor(states: RecordStates, holds: Holds, errors: LastErrors, cancelled: readonly OffsetRange[]) {
+  constructor(
+    states: RecordStates,
+    locks: AcquisitionLocks,
+    errors: LastErrors,
+    cancelled: readonly OffsetRange[],
+  ) {
     this.#cancelled = cancelled;
     this.#states = states;
-    this.#holds = holds;
+    this.#locks = locks;
     this.#errors = errors;
   }
 
   /** For a partition that the group has never read. */
   static unread(startOffset: number, cancelled: readonly OffsetRange[] = []): JobStates {
     const states = new RecordStates(startOffset);
-    return new JobStates(states, new Holds(), new LastErrors(states), cancelled);
+    return new JobStates(states, new AcquisitionLocks(), new LastErrors(states), cancelled);
   }
 
   /** The number of records from `endOffset` on that do not wait, because they were cancelled. */
@@ -102,14 +107,14 @@ export class JobStates {
     return {
       state,
       deliveryCount: run.count,
-      member: run.state === ACQUIRED ? this.#holds.get(run.hold).member : error?.member,
-      retryAtMs: run.state === WAITING ? this.#holds.get(run.hold).deadlineMs : undefined,
+      member: run.state === ACQUIRED ? this.#locks.get(run.hold).member : error?.member,
+      retryAtMs: run.state === WAITING ? this.#locks.get(run.hold).deadlineMs : undefined,
       lastError: error?.message,
     };
   }
 }
 
-function stateOf({ state, count }: Run): JobState | undefined {
+function stateOf({ state, count }: StateRun): JobState | undefined {
   if (isFinished(state)) return undefined;
   if (state === ACQUIRED) return 'active';
   if (state === DEAD) return 'dead';

@@ -4,8 +4,8 @@
 // the group has got its order only now. Keys are compared by their hashes, so two keys with the same hash also wait for each other. A chain takes
 // 16 bytes per record and about 64 per key.
 
-import { OffsetIndex } from './offset-index.ts';
-import { AVAILABLE, BLOCKED, isOver, type RecordStates, type Run } from './record-states.ts';
+import { AVAILABLE, BLOCKED, isTerminal, type RecordStates, type StateRun } from './record-states.ts';
+import { SparseOffsetMap } from './sparse-offset-map.ts';
 
 /** Records with keys, in the order of their offsets. */
 export interface KeyedRecords {
@@ -18,16 +18,19 @@ const KEY_BYTES = 64;
 
 export class KeyOrder {
   readonly #states: RecordStates;
-  readonly #onChanged: (run: Run, state: typeof AVAILABLE | typeof BLOCKED) => void;
+  readonly #onChanged: (run: StateRun, state: typeof AVAILABLE | typeof BLOCKED) => void;
   /** For each record but the first one of its chain: the one before it. */
-  readonly #previous = new OffsetIndex();
+  readonly #previous = new SparseOffsetMap();
   /** For each record: the next one of its chain. The last one has the negated hash instead. */
-  readonly #next = new OffsetIndex();
+  readonly #next = new SparseOffsetMap();
   /** The last record of each chain, by hash. */
   readonly #last = new Map<number, number>();
 
   /** `onChanged` is called after an available run was blocked, or a blocked one has become available. */
-  constructor(states: RecordStates, onChanged: (run: Run, state: typeof AVAILABLE | typeof BLOCKED) => void) {
+  constructor(
+    states: RecordStates,
+    onChanged: (run: StateRun, state: typeof AVAILABLE | typeof BLOCKED) => void,
+  ) {
     this.#states = states;
     this.#onChanged = onChanged;
   }
@@ -80,7 +83,7 @@ export class KeyOrder {
 
   #add(offset: number, hash: number): void {
     const state = this.#states.stateAt(offset);
-    if (isOver(state)) return;
+    if (isTerminal(state)) return;
     const previous = this.#last.get(hash);
     if (previous !== undefined) {
       const run = this.#states.runAt(offset, offset);

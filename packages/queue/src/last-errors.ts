@@ -3,7 +3,7 @@
 // Contract: only in memory, and limited in bytes. At the limit, the errors of finished records are removed first, then the oldest ones. Records that
 // succeed cost nothing.
 
-import { isOver, type RecordStates, type Run } from './record-states.ts';
+import { isTerminal, type RecordStates, type StateRun } from './record-states.ts';
 
 export interface LastError {
   /** The member that had the record. */
@@ -32,7 +32,7 @@ export class LastErrors {
   }
 
   /** Without a message, the earlier errors of the records are only removed. */
-  set({ first, last }: Run, member: string | undefined, message: string | undefined): void {
+  set({ first, last }: StateRun, member: string | undefined, message: string | undefined): void {
     if (message === undefined && this.#errors.size === 0) return;
     for (let offset = first; offset <= last; offset++) {
       this.#delete(offset);
@@ -48,7 +48,7 @@ export class LastErrors {
   #shrink(): void {
     const states = this.#states;
     for (const offset of this.#errors.keys()) {
-      if (offset < states.start || isOver(states.stateAt(offset))) this.#delete(offset);
+      if (offset < states.start || isTerminal(states.stateAt(offset))) this.#delete(offset);
     }
     for (const offset of this.#errors.keys()) {
       if (4 * this.#sizeBytes <= 3 * MAX_BYTES) return;

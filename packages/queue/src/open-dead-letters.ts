@@ -18,7 +18,7 @@ export interface DeadRecord extends DeadLetterSource {
 /** A source takes about as much memory as this number of dead letters. */
 const SOURCE_SIZE = 16;
 
-export const sourceKey = ({ topic, topicId, partition }: DeadLetterSource): string =>
+export const deadLetterSourceKey = ({ topic, topicId, partition }: DeadLetterSource): string =>
   `${topic}:${partition}:${topicId}`;
 
 export class OpenDeadLetters {
@@ -50,7 +50,7 @@ export class OpenDeadLetters {
       this.#unindexedCount += 1;
       return;
     }
-    const key = sourceKey(record);
+    const key = deadLetterSourceKey(record);
     const source = this.#sources.get(key) ?? { topic: record.topic, letters: new Map<number, number>() };
     this.#sources.set(key, source);
     if (!source.letters.delete(record.offset)) this.#count += 1;
@@ -59,7 +59,7 @@ export class OpenDeadLetters {
 
   /** Closes the dead letters of these records, unless they are at `endOffset` or later. */
   close(source: DeadLetterSource, recordOffsets: readonly number[], endOffset: number): void {
-    const key = sourceKey(source);
+    const key = deadLetterSourceKey(source);
     const letters = this.#sources.get(key)?.letters;
     if (letters === undefined) return;
     for (const each of recordOffsets) {
@@ -91,7 +91,7 @@ export class OpenDeadLetters {
   }
 
   isOpen(record: DeadRecord, offset: number): boolean {
-    return this.#sources.get(sourceKey(record))?.letters.get(record.offset) === offset;
+    return this.#sources.get(deadLetterSourceKey(record))?.letters.get(record.offset) === offset;
   }
 
   /** Of the records of this topic, or of all topics. Without `unindexedCount`. */

@@ -3,9 +3,9 @@
 import type { OffsetRange } from './acquisition.ts';
 
 /** Priorities are from 0 to 9. */
-export const LEVELS = 10;
+export const PRIORITY_LEVELS = 10;
 /** The priority of records that do not have one, as in JMS. */
-export const DEFAULT_LEVEL = 4;
+export const DEFAULT_PRIORITY = 4;
 
 export interface PrioritizedRecords {
   /** In ascending order. Records that are not listed have the default priority. */

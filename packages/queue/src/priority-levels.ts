@@ -3,9 +3,16 @@
 // With aging, a record counts as older by a fixed time for each level, and the oldest one is first. So a record with a low priority waits only
 // for those that arrive during a limited time. The age is known for blocks of 1024 offsets, not for each record.
 
-import { joinRuns, type JoinedRun } from './joined-runs.ts';
-import { DEFAULT_LEVEL, LEVELS, type PrioritizedRecords } from './prioritized-records.ts';
-import { ACKNOWLEDGED, AVAILABLE, BLOCK, blockOf, type RecordStates, type Run } from './record-states.ts';
+import { mergeRuns, type MergedRun } from './merged-runs.ts';
+import { DEFAULT_PRIORITY, PRIORITY_LEVELS, type PrioritizedRecords } from './prioritized-records.ts';
+import {
+  ACKNOWLEDGED,
+  AVAILABLE,
+  OFFSETS_PER_BLOCK,
+  blockOf,
+  type RecordStates,
+  type StateRun,
+} from './record-states.ts';
 
 interface Block {
   readonly index: number;
@@ -24,10 +31,10 @@ interface Block {
 /** The objects of a block, here and in `RecordStates`. */
 const BLOCK_BYTES = 320;
 /** Levels and states of a block with several priorities. Other blocks have states of their own only while they are being delivered. */
-const MIXED_BYTES = 2 * BLOCK + 400;
+const MIXED_BYTES = 2 * OFFSETS_PER_BLOCK + 400;
 /** Never written. Complete blocks with only one level share these. */
-const UNIFORM: readonly Uint8Array[] = Array.from({ length: LEVELS }, (_, level) =>
-  new Uint8Array(BLOCK).fill(level + 1),
+const UNIFORM: readonly Uint8Array[] = Array.from({ length: PRIORITY_LEVELS }, (_, level) =>
+  new Uint8Array(OFFSETS_PER_BLOCK).fill(level + 1),
 );
 
 export class PriorityLevels {
@@ -35,9 +42,9 @@ export class PriorityLevels {
   /** In the order of their offsets. Blocks with only acknowledged records are left out. */
   readonly #blocks = new Map<number, Block>();
   /** Number of available records by level. */
-  readonly #available = Array.from({ length: LEVELS }, () => 0);
+  readonly #available = Array.from({ length: PRIORITY_LEVELS }, () => 0);
   /** By level: no earlier block has available records. */
-  readonly #firstBlocks = Array.from({ length: LEVELS }, () => Infinity);
+  readonly #firstBlocks = Array.from({ length: PRIORITY_LEVELS }, () => Infinity);
   /** Blocks whose `batches` are outdated. */
   readonly #uncounted = new Set<Block>();
   #batches = 0;
@@ -68,20 +75,24 @@ export class PriorityLevels {
     this.#end = last + 1;
     for (let at = first; at <= last;) {
       const block = this.#open(at, timestampMs);
-      const end = Math.min(last + 1, at - (at % BLOCK) + BLOCK);
-      block.levels.fill(DEFAULT_LEVEL + 1, at % BLOCK, end - at + (at % BLOCK));
+      const end = Math.min(last + 1, at - (at % OFFSETS_PER_BLOCK) + OFFSETS_PER_BLOCK);
+      block.levels.fill(DEFAULT_PRIORITY + 1, at % OFFSETS_PER_BLOCK, end - at + (at % OFFSETS_PER_BLOCK));
       this.#uncounted.add(block);
       at = end;
     }
     for (let at = 0; at < offsets.length; at++) {
       const offset = offsets[at]!;
-      if (offset >= first) this.#blockOf(offset)!.levels[offset % BLOCK] = levels[at]! + 1;
+      if (offset >= first) this.#blockOf(offset)!.levels[offset % OFFSETS_PER_BLOCK] = levels[at]! + 1;
     }
     for (const { firstOffset, lastOffset } of absent) {
       for (const run of this.#runs(Math.max(first, firstOffset), lastOffset)) {
         // Others were delivered before they were removed from the log.
         if (run.state !== ACKNOWLEDGED) continue;
-        this.#blockOf(run.first)!.levels.fill(0, run.first % BLOCK, (run.last % BLOCK) + 1);
+        this.#blockOf(run.first)!.levels.fill(
+          0,
+          run.first % OFFSETS_PER_BLOCK,
+          (run.last % OFFSETS_PER_BLOCK) + 1,
+        );
       }
     }
     for (const run of this.#runs(first, last)) if (run.state === AVAILABLE) this.#count(run, 1);
@@ -92,7 +103,7 @@ export class PriorityLevels {
   }
 
   /** Called after the state of a run has changed to `state`. */
-  changed(run: Run, state: Run['state']): void {
+  changed(run: StateRun, state: StateRun['state']): void {
     const block = this.#blockOf(run.first);
     if (block === undefined) return;
     this.#uncounted.add(block);
@@ -123,7 +134,7 @@ export class PriorityLevels {
   }
 
   /** How to store the inspected records around this one, which is in the window. Undefined if each run is stored as it is. */
-  joinedAround(offset: number): readonly JoinedRun[] | undefined {
+  joinedAround(offset: number): readonly MergedRun[] | undefined {
     const block = offset < this.#end ? this.#blockOf(offset) : undefined;
     return block?.isMixed === true ? this.#joined(block) : undefined;
   }
@@ -147,7 +158,7 @@ export class PriorityLevels {
   }
 
   #dropIfAcknowledged(index: number): void {
-    if (!this.#states.isBlockAcknowledged((index + 1) * BLOCK - 1)) return;
+    if (!this.#states.isBlockAcknowledged((index + 1) * OFFSETS_PER_BLOCK - 1)) return;
     this.#drop(this.#blocks.get(index)!);
     const previous = this.#blocks.get(index - 1);
     if (previous !== undefined) this.#uncounted.add(previous);
@@ -170,7 +181,7 @@ export class PriorityLevels {
       const available = this.#available.map(() => 0);
       block = {
         index: blockOf(offset),
-        levels: new Uint8Array(BLOCK),
+        levels: new Uint8Array(OFFSETS_PER_BLOCK),
         available,
         timestampMs,
         batches: 0,
@@ -186,7 +197,7 @@ export class PriorityLevels {
   /** Compares the levels of added records with that of the record before them. */
   #checkMixed(index: number, first: number, last: number): void {
     const block = this.#blocks.get(index)!;
-    const base = index * BLOCK;
+    const base = index * OFFSETS_PER_BLOCK;
     const added = block.levels.subarray(
       Math.max(first - 1, base, this.#states.start) - base,
       last + 1 - base,
@@ -202,7 +213,7 @@ export class PriorityLevels {
     this.#mixedBlocks -= 1;
   }
 
-  *#runs(first: number, last: number): Generator<Run> {
+  *#runs(first: number, last: number): Generator<StateRun> {
     for (let at = first; at <= last;) {
       const run = this.#states.runAt(at, last);
       at = run.last + 1;
@@ -210,10 +221,10 @@ export class PriorityLevels {
     }
   }
 
-  #joined(block: Block): readonly JoinedRun[] {
-    const first = Math.max(block.index * BLOCK, this.#states.start);
-    const end = Math.min((block.index + 1) * BLOCK, this.#end);
-    const runs = joinRuns(this.#states, first, end - 1, (offset) => levelIn(block, offset));
+  #joined(block: Block): readonly MergedRun[] {
+    const first = Math.max(block.index * OFFSETS_PER_BLOCK, this.#states.start);
+    const end = Math.min((block.index + 1) * OFFSETS_PER_BLOCK, this.#end);
+    const runs = mergeRuns(this.#states, first, end - 1, (offset) => levelIn(block, offset));
     const [only] = runs;
     // Records that were never delivered are not stored.
     const isUntouched =
@@ -227,14 +238,14 @@ export class PriorityLevels {
   }
 
   #counted(block: Block, runs: number): void {
-    const batches = runs + (this.#states.isBlockAcknowledged((block.index + 1) * BLOCK) ? 1 : 0);
+    const batches = runs + (this.#states.isBlockAcknowledged((block.index + 1) * OFFSETS_PER_BLOCK) ? 1 : 0);
     this.#batches += batches - block.batches;
     block.batches = batches;
     this.#uncounted.delete(block);
   }
 
   /** The records of a run are in one block. */
-  #count({ first, last }: Run, change: 1 | -1): void {
+  #count({ first, last }: StateRun, change: 1 | -1): void {
     const block = this.#blockOf(first)!;
     this.#first = undefined;
     for (let offset = first; offset <= last; offset++) {
@@ -248,7 +259,7 @@ export class PriorityLevels {
 
   #find(): number | undefined {
     let best: { readonly level: number; readonly block: Block } | undefined;
-    for (let level = LEVELS - 1; level >= 0; level--) {
+    for (let level = PRIORITY_LEVELS - 1; level >= 0; level--) {
       const block = this.#firstBlockWith(level);
       if (block === undefined) continue;
       const agedMs = best === undefined ? 0 : (best.level - level) * this.#agingMs;
@@ -272,7 +283,7 @@ export class PriorityLevels {
   #findIn({ index, levels }: Block, level: number): number | undefined {
     const { start, end } = this.#states;
     for (let at = levels.indexOf(level + 1); at >= 0; at = levels.indexOf(level + 1, at + 1)) {
-      const offset = index * BLOCK + at;
+      const offset = index * OFFSETS_PER_BLOCK + at;
       if (offset >= start && offset < end && this.#states.runAt(offset, offset).state === AVAILABLE)
         return offset;
     }
@@ -281,6 +292,6 @@ export class PriorityLevels {
 }
 
 function levelIn(block: Block | undefined, offset: number): number | undefined {
-  const level = block?.levels[offset % BLOCK] ?? 0;
+  const level = block?.levels[offset % OFFSETS_PER_BLOCK] ?? 0;
   return level === 0 ? undefined : level - 1;
 }

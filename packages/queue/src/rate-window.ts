@@ -4,7 +4,7 @@
 // Contract: times are monotonic and never decrease. Permits without a report count as started at the deadline of their grant.
 
 import type { ShardTime } from '@tidemark/core';
-import type { StoredStarts } from './state/stored-starts.ts';
+import type { StoredRateWindow } from './state/rate-window-record.ts';
 
 export interface RateLimit {
   /** `share.rate.limit.max` */
@@ -21,7 +21,7 @@ interface Bucket {
 }
 
 /** The records of a grant start within this time, or not at all. */
-export const GRANT_MS = 5_000;
+export const PERMIT_TTL_MS = 5_000;
 /** The number of buckets per window, in memory and in the stored state. */
 const BUCKETS = 1_000;
 const STORED_BUCKETS = 50;
@@ -36,7 +36,7 @@ export class RateWindow {
   #usedCount = 0;
 
   /** `stored` is the last state of the previous coordinator. Its age is measured with the wall clocks of both. */
-  constructor(limit: RateLimit, stored: StoredStarts | undefined, time: ShardTime) {
+  constructor(limit: RateLimit, stored: StoredRateWindow | undefined, time: ShardTime) {
     this.limit = limit;
     if (stored === undefined) return;
     const storedMs = time.nowMs - Math.max(0, time.timestampMs - stored.timestampMs);
@@ -70,7 +70,7 @@ export class RateWindow {
   }
 
   grant(id: string, count: number, nowMs: number): void {
-    this.#grants.set(id, { count, deadlineMs: nowMs + GRANT_MS });
+    this.#grants.set(id, { count, deadlineMs: nowMs + PERMIT_TTL_MS });
     this.#usedCount += count;
   }
 
@@ -86,7 +86,7 @@ export class RateWindow {
   }
 
   /** Must be stored before a grant is used. */
-  stored({ nowMs, timestampMs }: ShardTime): StoredStarts {
+  stored({ nowMs, timestampMs }: ShardTime): StoredRateWindow {
     const buckets: Bucket[] = [];
     let grantedCount = this.#usedCount;
     for (const { lastMs, count } of this.#buckets) {

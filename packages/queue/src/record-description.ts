@@ -1,6 +1,6 @@
 // What a share group knows about a single record, for operators.
 
-import type { Holds } from './holds.ts';
+import type { AcquisitionLocks } from './acquisition-locks.ts';
 import {
   ACKNOWLEDGED,
   ACQUIRED,
@@ -43,13 +43,17 @@ const NAMES: Readonly<Record<RecordState, DescribedState>> = {
   [BLOCKED]: 'blocked',
 };
 
-export function describeRecord(states: RecordStates, holds: Holds, offset: number): RecordDescription {
+export function describeRecord(
+  states: RecordStates,
+  locks: AcquisitionLocks,
+  offset: number,
+): RecordDescription {
   if (offset < states.start) return { state: 'passed', deliveryCount: 0 };
   // The group has not read this far yet.
   if (offset >= states.end) return { state: 'available', deliveryCount: 0 };
   const { state, count, hold } = states.runAt(offset, offset);
   const described = { state: NAMES[state], deliveryCount: count };
   if (state !== ACQUIRED && state !== WAITING) return described;
-  const { member, deadlineMs } = holds.get(hold);
+  const { member, deadlineMs } = locks.get(hold);
   return { ...described, member, deadlineMs };
 }

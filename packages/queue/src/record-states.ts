@@ -27,35 +27,35 @@ export type RecordState = 0 | 1 | 2 | 3 | 4 | 5 | 6;
 export const isFinished = (state: RecordState): boolean => state === ACKNOWLEDGED || state === ARCHIVED;
 
 /** The record will not be delivered again. */
-export const isOver = (state: RecordState): boolean => state === DEAD || isFinished(state);
+export const isTerminal = (state: RecordState): boolean => state === DEAD || isFinished(state);
 
 /** Mark of a record whose lock was lost, until an attempt ends with a result. It may be the one that crashes its members. */
-export const SUSPECT = 1;
+export const LOCK_LOST_MARK = 1;
 /** Mark of a locked record that its member may only have fetched ahead. The delivery does not count if the lock is lost. */
-export const UNSTARTED = 2;
+export const UNSTARTED_MARK = 2;
 /** The marks are kept in the bits above the count. */
 const COUNT_BITS = 14;
 
 /** Neighboring records with the same state. */
-export interface Run {
+export interface StateRun {
   readonly first: number;
   readonly last: number;
   readonly state: RecordState;
   /** How often the records were delivered. 0 for finished ones. */
   readonly count: number;
-  /** The hold that the records belong to, or 0. See `Holds`. */
+  /** The hold that the records belong to, or 0. See `AcquisitionLocks`. */
   readonly hold: number;
-  /** `SUSPECT` and `UNSTARTED`. 0 for finished records. */
+  /** `LOCK_LOST_MARK` and `UNSTARTED_MARK`. 0 for finished records. */
   readonly marks: number;
 }
 
 /** The number of offsets in a block. A run never extends beyond its block. */
-export const BLOCK = 1024;
+export const OFFSETS_PER_BLOCK = 1024;
 
 interface Block {
   states: Uint8Array;
   counts: Uint16Array;
-  holds: Uint32Array;
+  locks: Uint32Array;
   available: number;
   finished: number;
   /** Number of records with a count, a mark or a hold. */
@@ -65,18 +65,18 @@ interface Block {
 }
 
 /** Never written. With priorities, most records of a long window have not been delivered. */
-const ALL_AVAILABLE = new Uint8Array(BLOCK);
-const NO_COUNTS = new Uint16Array(BLOCK);
-const NO_HOLDS = new Uint32Array(BLOCK);
+const ALL_AVAILABLE = new Uint8Array(OFFSETS_PER_BLOCK);
+const NO_COUNTS = new Uint16Array(OFFSETS_PER_BLOCK);
+const NO_HOLDS = new Uint32Array(OFFSETS_PER_BLOCK);
 
 /** The memory of a block with states of its own, and what its counts and holds add. */
-export const BLOCK_BYTES = BLOCK + 400;
-const DELIVERED_BYTES = 6 * BLOCK + 400;
+export const BLOCK_BYTES = OFFSETS_PER_BLOCK + 400;
+const DELIVERED_BYTES = 6 * OFFSETS_PER_BLOCK + 400;
 
 const emptyBlock = (): Block => ({
   states: ALL_AVAILABLE,
   counts: NO_COUNTS,
-  holds: NO_HOLDS,
+  locks: NO_HOLDS,
   available: 0,
   finished: 0,
   delivered: 0,
@@ -85,8 +85,8 @@ const emptyBlock = (): Block => ({
 
 /** Stands for the missing blocks. */
 const ALL_ACKNOWLEDGED = emptyBlock();
-ALL_ACKNOWLEDGED.states = new Uint8Array(BLOCK).fill(ACKNOWLEDGED);
-ALL_ACKNOWLEDGED.finished = BLOCK;
+ALL_ACKNOWLEDGED.states = new Uint8Array(OFFSETS_PER_BLOCK).fill(ACKNOWLEDGED);
+ALL_ACKNOWLEDGED.finished = OFFSETS_PER_BLOCK;
 
 export class RecordStates {
   /** Blocks of the window that are missing here have only acknowledged records. */
@@ -139,7 +139,7 @@ export class RecordStates {
         block = emptyBlock();
         this.#blocks.set(index, block);
       }
-      const next = Math.min(end, (index + 1) * BLOCK);
+      const next = Math.min(end, (index + 1) * OFFSETS_PER_BLOCK);
       block.available += next - this.#end;
       block.runs = undefined;
       this.#uncounted.add(index);
@@ -153,10 +153,10 @@ export class RecordStates {
   appendAcknowledged(end: number): void {
     while (this.#end < end) {
       const index = blockOf(this.#end);
-      const next = Math.min(end, (index + 1) * BLOCK);
-      if (next - this.#end === BLOCK) {
+      const next = Math.min(end, (index + 1) * OFFSETS_PER_BLOCK);
+      if (next - this.#end === OFFSETS_PER_BLOCK) {
         this.#recount(index - 1);
-        this.#totals[ACKNOWLEDGED]! += BLOCK;
+        this.#totals[ACKNOWLEDGED]! += OFFSETS_PER_BLOCK;
         this.#end = next;
       } else {
         const first = this.#end;
@@ -181,28 +181,28 @@ export class RecordStates {
 
   /** The record must be in the window. */
   stateAt(offset: number): RecordState {
-    return this.#block(offset).states[offset % BLOCK] as RecordState;
+    return this.#block(offset).states[offset % OFFSETS_PER_BLOCK] as RecordState;
   }
 
   /** The run that begins at `first`, up to `last`. It may end before a neighbor with the same state. */
-  runAt(first: number, last: number): Run {
+  runAt(first: number, last: number): StateRun {
     invariant(first >= this.#start && last < this.#end, 'a record is in the window', { first, last });
-    const { states, counts, holds } = this.#block(first);
-    const from = first % BLOCK;
-    const to = Math.min(BLOCK - 1, from + last - first);
+    const { states, counts, locks } = this.#block(first);
+    const from = first % OFFSETS_PER_BLOCK;
+    const to = Math.min(OFFSETS_PER_BLOCK - 1, from + last - first);
     const state = states[from] as RecordState;
     const count = counts[from]!;
-    const hold = holds[from]!;
+    const hold = locks[from]!;
     let at = states === ALL_ACKNOWLEDGED.states ? to + 1 : from + 1;
-    while (at <= to && states[at] === state && counts[at] === count && holds[at] === hold) at++;
+    while (at <= to && states[at] === state && counts[at] === count && locks[at] === hold) at++;
     const marks = count >> COUNT_BITS;
     return { first, last: first + at - 1 - from, state, count: count - (marks << COUNT_BITS), hold, marks };
   }
 
   /** The runs from `first` on. `isSparse`: may leave out records without a count or a hold, which is faster. The states must not change meanwhile. */
-  *runsFrom(first: number, isSparse: boolean): Generator<Run> {
+  *runsFrom(first: number, isSparse: boolean): Generator<StateRun> {
     for (let at = Math.max(first, this.#start); at < this.#end;) {
-      if (isSparse && this.#block(at).delivered === 0) at = (blockOf(at) + 1) * BLOCK;
+      if (isSparse && this.#block(at).delivered === 0) at = (blockOf(at) + 1) * OFFSETS_PER_BLOCK;
       else {
         const run = this.runAt(at, this.#end - 1);
         at = run.last + 1;
@@ -212,12 +212,12 @@ export class RecordStates {
   }
 
   /** Changes all records of a run that `runAt` has returned, or of a part of it. */
-  change(run: Run, state: RecordState, count: number, hold = 0, marks = run.marks): void {
+  change(run: StateRun, state: RecordState, count: number, hold = 0, marks = run.marks): void {
     const { first, last, state: before } = run;
     invariant(!isFinished(before), 'a finished record does not change', { first, last });
     const index = blockOf(first);
     const block = this.#block(first);
-    const from = first % BLOCK;
+    const from = first % OFFSETS_PER_BLOCK;
     const size = last + 1 - first;
     this.#sizeBytes -= bytesOf(block);
     fill(block, from, size, { state, count: isFinished(state) ? 0 : count + (marks << COUNT_BITS), hold });
@@ -238,16 +238,20 @@ export class RecordStates {
   }
 
   /** Turns all archived records into acknowledged ones, so that finished neighbors are one run. Calls `onChanged` with each former run. */
-  mergeFinished(onChanged: (run: Run) => void): void {
+  mergeFinished(onChanged: (run: StateRun) => void): void {
     for (const index of this.#withArchived) {
       const block = this.#blocks.get(index)!;
-      const end = Math.min(this.#end, (index + 1) * BLOCK);
-      const runs: Run[] = [];
-      for (let at = Math.max(this.#start, index * BLOCK); at < end;) {
+      const end = Math.min(this.#end, (index + 1) * OFFSETS_PER_BLOCK);
+      const runs: StateRun[] = [];
+      for (let at = Math.max(this.#start, index * OFFSETS_PER_BLOCK); at < end;) {
         const run = this.runAt(at, end - 1);
         at = run.last + 1;
         if (run.state !== ARCHIVED) continue;
-        fill(block, run.first % BLOCK, at - run.first, { state: ACKNOWLEDGED, count: 0, hold: 0 });
+        fill(block, run.first % OFFSETS_PER_BLOCK, at - run.first, {
+          state: ACKNOWLEDGED,
+          count: 0,
+          hold: 0,
+        });
         this.#totals[ARCHIVED]! -= at - run.first;
         this.#totals[ACKNOWLEDGED]! += at - run.first;
         runs.push(run);
@@ -263,11 +267,12 @@ export class RecordStates {
   get firstAvailable(): number | undefined {
     if (this.#totals[AVAILABLE] === 0) return undefined;
     for (let index = Math.max(this.#firstAvailableBlock, blockOf(this.#start)); ; index++) {
-      invariant(index * BLOCK < this.#end, 'an available record is in a block');
-      const block = this.#block(index * BLOCK);
+      invariant(index * OFFSETS_PER_BLOCK < this.#end, 'an available record is in a block');
+      const block = this.#block(index * OFFSETS_PER_BLOCK);
       this.#firstAvailableBlock = index;
       // Records after the end look available, too, but come last.
-      if (block.available > 0) return index * BLOCK + block.states.indexOf(AVAILABLE, this.#skipped(index));
+      if (block.available > 0)
+        return index * OFFSETS_PER_BLOCK + block.states.indexOf(AVAILABLE, this.#skipped(index));
     }
   }
 
@@ -276,14 +281,14 @@ export class RecordStates {
     while (this.#start < this.#end) {
       const index = blockOf(this.#start);
       const { states, finished } = this.#block(this.#start);
-      const blockEnd = Math.min(this.#end, (index + 1) * BLOCK);
+      const blockEnd = Math.min(this.#end, (index + 1) * OFFSETS_PER_BLOCK);
       let next = this.#start;
-      if (finished === BLOCK) next = blockEnd;
-      else while (next < blockEnd && isFinished(states[next % BLOCK] as RecordState)) next++;
+      if (finished === OFFSETS_PER_BLOCK) next = blockEnd;
+      else while (next < blockEnd && isFinished(states[next % OFFSETS_PER_BLOCK] as RecordState)) next++;
       if (states === ALL_ACKNOWLEDGED.states) this.#totals[ACKNOWLEDGED]! -= next - this.#start;
       else this.#forget(this.#start, next, states);
       this.#start = next;
-      if (next === (index + 1) * BLOCK || next === this.#end) this.#remove(index);
+      if (next === (index + 1) * OFFSETS_PER_BLOCK || next === this.#end) this.#remove(index);
       if (next < blockEnd) return;
     }
   }
@@ -303,21 +308,21 @@ export class RecordStates {
   countRunsFrom(first: number): number {
     if (first <= this.#start) return this.countRuns();
     if (first >= this.#end) return 0;
-    let sum = runsIn(this.#block(first), first % BLOCK);
+    let sum = runsIn(this.#block(first), first % OFFSETS_PER_BLOCK);
     for (const index of this.#blocks.keys()) if (index > blockOf(first)) sum += this.#runsAddedBy(index);
     return sum;
   }
 
   /** The same for the block with this number. 0 if its records have never changed. */
   countRunsIn(index: number): number {
-    const block = this.#block(index * BLOCK);
+    const block = this.#block(index * OFFSETS_PER_BLOCK);
     return isUntouched(block) ? 0 : (block.runs ??= runsIn(block));
   }
 
   /** Neighboring blocks without a change are one run. So are acknowledged ones, which count for the block before them. */
   #runsAddedBy(index: number): number {
-    const block = this.#block(index * BLOCK);
-    const following = this.isBlockAcknowledged((index + 1) * BLOCK) ? 1 : 0;
+    const block = this.#block(index * OFFSETS_PER_BLOCK);
+    const following = this.isBlockAcknowledged((index + 1) * OFFSETS_PER_BLOCK) ? 1 : 0;
     if (isUntouched(block) && isUntouched(this.#blocks.get(index - 1))) return following;
     return following + (block.runs ??= runsIn(block));
   }
@@ -339,16 +344,16 @@ export class RecordStates {
   }
 
   #forget(from: number, to: number, states: Uint8Array): void {
-    for (let at = from; at < to; at++) this.#totals[states[at % BLOCK]!]! -= 1;
+    for (let at = from; at < to; at++) this.#totals[states[at % OFFSETS_PER_BLOCK]!]! -= 1;
   }
 
   #dropIfAcknowledged(index: number, { finished }: Block): void {
-    if (finished === BLOCK && !this.#withArchived.has(index)) this.#remove(index);
+    if (finished === OFFSETS_PER_BLOCK && !this.#withArchived.has(index)) this.#remove(index);
   }
 
   /** Records of the block before the start. They may look available. */
   #skipped(index: number): number {
-    return Math.max(0, this.#start - index * BLOCK);
+    return Math.max(0, this.#start - index * OFFSETS_PER_BLOCK);
   }
 
   #block(offset: number): Block {
@@ -356,7 +361,7 @@ export class RecordStates {
   }
 }
 
-export const blockOf = (offset: number): number => Math.floor(offset / BLOCK);
+export const blockOf = (offset: number): number => Math.floor(offset / OFFSETS_PER_BLOCK);
 
 const isUntouched = (block: Block | undefined): boolean =>
   block?.states === ALL_AVAILABLE && block.delivered === 0;
@@ -369,37 +374,37 @@ function fill(
   block: Block,
   from: number,
   size: number,
-  { state, count, hold }: Pick<Run, 'count' | 'hold' | 'state'>,
+  { state, count, hold }: Pick<StateRun, 'count' | 'hold' | 'state'>,
 ): void {
   block.runs = undefined;
   if (block.states[from] !== state) {
-    if (block.states === ALL_AVAILABLE) block.states = new Uint8Array(BLOCK);
+    if (block.states === ALL_AVAILABLE) block.states = new Uint8Array(OFFSETS_PER_BLOCK);
     block.states.fill(state, from, from + size);
   }
-  if (block.counts[from]! > 0 || block.holds[from]! > 0) block.delivered -= size;
+  if (block.counts[from]! > 0 || block.locks[from]! > 0) block.delivered -= size;
   if (count > 0 || hold > 0) block.delivered += size;
   if (block.delivered === 0) {
     block.counts = NO_COUNTS;
-    block.holds = NO_HOLDS;
+    block.locks = NO_HOLDS;
     return;
   }
   if (block.counts === NO_COUNTS) {
-    block.counts = new Uint16Array(BLOCK);
-    block.holds = new Uint32Array(BLOCK);
+    block.counts = new Uint16Array(OFFSETS_PER_BLOCK);
+    block.locks = new Uint32Array(OFFSETS_PER_BLOCK);
   }
   block.counts.fill(count, from, from + size);
-  block.holds.fill(hold, from, from + size);
+  block.locks.fill(hold, from, from + size);
 }
 
 /** Blocked records are stored as available ones, so they do not divide a run. */
-function runsIn({ states, counts, holds }: Block, from = 0): number {
+function runsIn({ states, counts, locks }: Block, from = 0): number {
   let runs = 1;
-  for (let at = from + 1; at < BLOCK; at++) {
+  for (let at = from + 1; at < OFFSETS_PER_BLOCK; at++) {
     const before = at - 1;
     const isSame =
       states[at]! % BLOCKED === states[before]! % BLOCKED &&
       counts[at] === counts[before] &&
-      holds[at] === holds[before];
+      locks[at] === locks[before];
     if (!isSame) runs++;
   }
   return runs;

@@ -1,18 +1,18 @@
 // The records of one partition for one share group: which ones can be delivered, who has locked them, and which are finished (KIP-932).
 //
-// Contract: the caller reads records from `nextOffset` and passes what it has read to `acquire`. Before it answers a request, it stores what
+// Contract: the caller reads records from `nextOffset` and passes what it has read to `acquireRecords`. Before it answers a request, it stores what
 // `takeChanges` returns. It calls `tick` at `nextDeadlineMs`. After each call, `nextOffset` may have changed.
 
 import { failure, type Failure, type ShardTime } from '@tidemark/core';
 import { checkAcknowledgements, type Acknowledgement, type AcknowledgeType } from './acknowledgement.ts';
-import { acquire, type AcquiredRange, type OffsetRange, type ReadRecords } from './acquisition.ts';
+import { AcquisitionLocks, type AcquisitionLock } from './acquisition-locks.ts';
+import { acquireRecords, type AcquiredRange, type OffsetRange, type ReadRecords } from './acquisition.ts';
 import { ChangedRecords } from './changed-records.ts';
 import { DeadLetters, type DeadLetter } from './dead-letters.ts';
-import { Holds, type Hold } from './holds.ts';
-import { Inspection, upTo, type InspectedRecords } from './inspection.ts';
 import { JobStates } from './job-states.ts';
 import { LastErrors } from './last-errors.ts';
 import { describeRecord, type RecordDescription } from './record-description.ts';
+import { RecordInspection, recordsBefore, type InspectedRecords } from './record-inspection.ts';
 import {
   ACKNOWLEDGED,
   ACQUIRED,
@@ -23,21 +23,21 @@ import {
   blockOf,
   DEAD,
   isFinished,
-  isOver,
+  isTerminal,
   RecordStates,
-  SUSPECT,
-  UNSTARTED,
+  LOCK_LOST_MARK,
+  UNSTARTED_MARK,
   WAITING,
-  type Run,
+  type StateRun,
 } from './record-states.ts';
 import type { SharePartitionSettings } from './share-partition-settings.ts';
-import { allBatches, type PagedState } from './state/paged-state.ts';
+import { allStateBatches, type PagedState } from './state/paged-state.ts';
 import {
   includesOffset,
-  type DeathCause,
+  type DeadLetterReason,
   type ShareStateChange,
   type StateBatch,
-  type StoredHold,
+  type StoredAcquisitionLock,
 } from './state/share-state.ts';
 
 /** Numbers of records. */
@@ -55,7 +55,7 @@ export interface SharePartitionStatus {
  * - `lost`: it may have crashed. Only deliveries that it has started count, and its records become suspects. An expired lock has the same effect.
  * - `closed`: it has given up its records, and all these deliveries count, as on Kafka.
  */
-export type Departure = 'lost' | 'closed';
+export type MemberLeaveReason = 'lost' | 'closed';
 
 /** The number of records at the start of the window that can change however large the stored state is, so that the window always moves on. */
 const FRONT_RECORDS = 1_024;
@@ -70,7 +70,7 @@ export class SharePartition {
   readonly #errors: LastErrors;
   #settings: SharePartitionSettings;
   readonly #states: RecordStates;
-  readonly #holds = new Holds();
+  readonly #locks = new AcquisitionLocks();
   readonly #changed: ChangedRecords;
   readonly #dead = new DeadLetters();
   /** Cancelled records that the window has not reached, in ascending order. Extending it to them would bypass all limits on reading ahead. */
@@ -78,17 +78,17 @@ export class SharePartition {
   /** Records before this offset were deleted from the log. */
   #deletedTo = 0;
   #deletedCount = 0;
-  readonly #inspection: Inspection;
+  readonly #inspection: RecordInspection;
 
   /** `state.startOffset` must be decided. */
   constructor(state: PagedState, settings: SharePartitionSettings, time: ShardTime) {
     this.#settings = settings;
     this.#states = new RecordStates(state.startOffset);
     this.#errors = new LastErrors(this.#states);
-    this.jobs = new JobStates(this.#states, this.#holds, this.#errors, this.#cancelled);
-    this.#inspection = new Inspection(this.#states, settings.inspection !== undefined);
-    this.#changed = new ChangedRecords(this.#states, this.#holds, this.#inspection);
-    for (const batch of allBatches(state)) this.#restore(batch, time);
+    this.jobs = new JobStates(this.#states, this.#locks, this.#errors, this.#cancelled);
+    this.#inspection = new RecordInspection(this.#states, settings.inspection !== undefined);
+    this.#changed = new ChangedRecords(this.#states, this.#locks, this.#inspection);
+    for (const batch of allStateBatches(state)) this.#restore(batch, time);
     this.#advance();
   }
 
@@ -148,7 +148,7 @@ export class SharePartition {
 
   /** When to call `tick`, in monotonic ms. */
   get nextDeadlineMs(): number {
-    return Math.min(this.#holds.nextDeadlineMs, this.#inspection.nextDeadlineMs);
+    return Math.min(this.#locks.nextDeadlineMs, this.#inspection.nextDeadlineMs);
   }
 
   /** Where to read the next records to deliver. Undefined while a limit is reached. */
@@ -196,7 +196,7 @@ export class SharePartition {
   }
 
   get #stateBytes(): number {
-    return this.#states.sizeBytes + this.#holds.sizeBytes + this.#dead.sizeBytes;
+    return this.#states.sizeBytes + this.#locks.sizeBytes + this.#dead.sizeBytes;
   }
 
   get #nextUnread(): number | undefined {
@@ -258,19 +258,19 @@ export class SharePartition {
   acquire(member: string, read: ReadRecords, time: ShardTime): readonly AcquiredRange[] {
     const { lockMs, deliveryLimit, maxLocks } = this.settings;
     this.#expire(time.nowMs);
-    const usable = upTo(Math.min(this.#inspection.endOffset, this.#changeableTo), read);
+    const usable = recordsBefore(Math.min(this.#inspection.endOffset, this.#changeableTo), read);
     this.#finishCancelled(usable.endOffset);
-    let hold: Hold | undefined;
-    const acquired = acquire(
+    let hold: AcquisitionLock | undefined;
+    const acquired = acquireRecords(
       this.#states,
       { deliveryLimit, maxLocks, maxRecords: this.#lockableCount },
       usable,
       {
         lock: (run) => {
-          hold ??= this.#holds.lock(member, time.nowMs + lockMs);
-          this.#hold(run, hold, run.count + 1, run.marks | UNSTARTED);
+          hold ??= this.#locks.lock(member, time.nowMs + lockMs);
+          this.#hold(run, hold, run.count + 1, run.marks | UNSTARTED_MARK);
         },
-        exhausted: (run) => this.#die(run, 'deliveries exhausted'),
+        exhausted: (run) => this.#deadLetter(run, 'deliveries exhausted'),
         absent: (first, last) => this.#skip(first, last),
       },
       this.#isStateFull ? undefined : this.#inspection.isWanted,
@@ -295,16 +295,16 @@ export class SharePartition {
     time: ShardTime,
   ): Failure | undefined {
     const sorted = [...acknowledgements].sort((one, other) => one.firstOffset - other.firstOffset);
-    const refused = checkAcknowledgements(sorted, {
+    const error = checkAcknowledgements(sorted, {
       states: this.#states,
       deletedTo: this.#deletedTo,
       canRenew: this.settings.canRenew,
-      isHeld: (run) => this.#holds.get(run.hold).member === member,
+      isHeld: (run) => this.#locks.get(run.hold).member === member,
     });
-    if (refused !== undefined) return refused;
-    let renewed: Hold | undefined;
-    const renew = (run: Run): void => {
-      renewed ??= this.#holds.lock(member, time.nowMs + this.settings.lockMs);
+    if (error !== undefined) return error;
+    let renewed: AcquisitionLock | undefined;
+    const renew = (run: StateRun): void => {
+      renewed ??= this.#locks.lock(member, time.nowMs + this.settings.lockMs);
       this.#hold(run, renewed, run.count, run.marks);
     };
     for (const acknowledgement of sorted) this.#apply(acknowledgement, time, renew);
@@ -318,20 +318,20 @@ export class SharePartition {
       this.#eachRun(firstOffset, lastOffset, (run) => {
         // The lock may have expired, and another request of the member may have received the records since.
         if (run.count !== deliveryCount) return;
-        if (run.state === ACQUIRED && this.#holds.get(run.hold).member === member) this.#release(run);
+        if (run.state === ACQUIRED && this.#locks.get(run.hold).member === member) this.#release(run);
       });
     }
   }
 
   /** The member has gone. Others can get its records at once. */
-  memberGone(member: string, departure: Departure): void {
-    for (const hold of this.#holds.ofMember(member)) this.#end(hold, departure);
+  memberGone(member: string, departure: MemberLeaveReason): void {
+    for (const hold of this.#locks.ofMember(member)) this.#end(hold, departure);
     this.#advance();
   }
 
   /** Ends expired locks and delays, and gives up expired records. */
   tick({ nowMs }: Pick<ShardTime, 'nowMs'>): void {
-    for (let hold = this.#holds.takeDue(nowMs); hold !== undefined; hold = this.#holds.takeDue(nowMs)) {
+    for (let hold = this.#locks.takeDue(nowMs); hold !== undefined; hold = this.#locks.takeDue(nowMs)) {
       this.#end(hold, 'lost');
     }
     this.#expire(nowMs);
@@ -360,12 +360,12 @@ export class SharePartition {
 
   /** The dead letters of these records are stored. */
   deadLettersStored(firstOffset: number, lastOffset: number): void {
-    this.#bury(firstOffset, lastOffset, () => undefined);
+    this.#markDead(firstOffset, lastOffset, () => undefined);
   }
 
   /** The group does not keep dead letters any more. */
   dropDeadLetters(firstOffset: number, lastOffset: number): void {
-    this.#bury(firstOffset, lastOffset, (run) => this.#dead.drop(run));
+    this.#markDead(firstOffset, lastOffset, (run) => this.#dead.drop(run));
   }
 
   /**
@@ -400,11 +400,11 @@ export class SharePartition {
   isFinished(offset: number): boolean {
     const { start, end } = this.#states;
     if (offset >= end) return includesOffset(this.#cancelled, offset);
-    return offset < start || isOver(this.#states.stateAt(offset));
+    return offset < start || isTerminal(this.#states.stateAt(offset));
   }
 
   describe(offset: number): RecordDescription {
-    return describeRecord(this.#states, this.#holds, offset);
+    return describeRecord(this.#states, this.#locks, offset);
   }
 
   /** Those of the records that are finished, in ascending order and without duplicates. */
@@ -483,7 +483,7 @@ export class SharePartition {
       count += 1;
       this.#states.extendTo(lastOffset + 1);
       this.#eachRun(firstOffset, lastOffset, (run) => {
-        if (run.state !== ACQUIRED && !isOver(run.state)) this.#finish(run, ACKNOWLEDGED);
+        if (run.state !== ACQUIRED && !isTerminal(run.state)) this.#finish(run, ACKNOWLEDGED);
       });
     }
     if (count > 0) this.#cancelled.splice(0, count);
@@ -493,11 +493,11 @@ export class SharePartition {
     this.#inspection.expire(
       nowMs,
       () => this.#changeableTo,
-      (run) => this.#die(run, 'expired'),
+      (run) => this.#deadLetter(run, 'expired'),
     );
   }
 
-  #bury(firstOffset: number, lastOffset: number, visit: (run: Run) => void): void {
+  #markDead(firstOffset: number, lastOffset: number, visit: (run: StateRun) => void): void {
     this.#eachRun(firstOffset, lastOffset, (run) => {
       if (run.state !== DEAD) return;
       visit(run);
@@ -507,8 +507,8 @@ export class SharePartition {
   }
 
   #restore(batch: StateBatch, time: ShardTime): void {
-    const { firstOffset, lastOffset, state, deliveryCount, hold, death } = batch;
-    const marks = (batch.marks ?? 0) & (SUSPECT | UNSTARTED);
+    const { firstOffset, lastOffset, state, deliveryCount, hold, deadLetterReason } = batch;
+    const marks = (batch.marks ?? 0) & (LOCK_LOST_MARK | UNSTARTED_MARK);
     const waitMs = leftMs(hold, time);
     if (state === 'acknowledged') {
       this.#states.extendTo(firstOffset);
@@ -518,32 +518,33 @@ export class SharePartition {
     this.#states.extendTo(lastOffset + 1);
     if (batch.acknowledgedPriority !== undefined) this.#inspection.joined.add(batch);
     this.#eachRun(firstOffset, lastOffset, (run) => {
-      if (death !== undefined) this.#die({ ...run, count: deliveryCount }, death);
+      if (deadLetterReason !== undefined)
+        this.#deadLetter({ ...run, count: deliveryCount }, deadLetterReason);
       else if (state === 'archived') this.#states.change(run, ARCHIVED, 0);
       else if (waitMs > 0 || hold?.member !== undefined) {
         const { member } = hold!;
         const deadlineMs = time.nowMs + waitMs;
         const held =
-          member === undefined ? this.#holds.retry(deadlineMs) : this.#holds.lock(member, deadlineMs);
+          member === undefined ? this.#locks.retry(deadlineMs) : this.#locks.lock(member, deadlineMs);
         this.#states.change(run, member === undefined ? WAITING : ACQUIRED, deliveryCount, held.id, marks);
-        this.#holds.add(held, run.first, run.last);
+        this.#locks.add(held, run.first, run.last);
       } else if (deliveryCount >= this.settings.deliveryLimit) {
         // The limit is lower than before.
-        this.#die({ ...run, count: deliveryCount }, 'deliveries exhausted');
-      } else this.#states.change(run, AVAILABLE, deliveryCount, 0, marks & SUSPECT);
+        this.#deadLetter({ ...run, count: deliveryCount }, 'deliveries exhausted');
+      } else this.#states.change(run, AVAILABLE, deliveryCount, 0, marks & LOCK_LOST_MARK);
     });
   }
 
   #apply(
     { firstOffset, lastOffset, types, retryDelayMs, reason }: Acknowledgement,
     time: ShardTime,
-    renew: (run: Run) => void,
+    renew: (run: StateRun) => void,
   ): void {
     const apply = (type: AcknowledgeType, first: number, last: number): void =>
       this.#eachRun(first, last, (run) => {
         if (type === 'accept') this.#finish(run, ACKNOWLEDGED);
         else if (type === 'gap') this.#finish(run, ARCHIVED);
-        else if (type === 'reject') this.#die(run, 'rejected', reason);
+        else if (type === 'reject') this.#deadLetter(run, 'rejected', reason);
         else if (type === 'renew') renew(run);
         else if (type === 'start') this.#start(run);
         else if (type === 'release') this.#release(run);
@@ -574,7 +575,7 @@ export class SharePartition {
   }
 
   /** Calls `visit` for the runs of a range, as far as it is in the window. It may change the run. */
-  #eachRun(first: number, last: number, visit: (run: Run) => void): void {
+  #eachRun(first: number, last: number, visit: (run: StateRun) => void): void {
     const end = Math.min(last + 1, this.#states.end);
     for (let at = Math.max(first, this.#states.start); at < end;) {
       const run = this.#states.runAt(at, end - 1);
@@ -584,53 +585,53 @@ export class SharePartition {
   }
 
   /** The deadline of a hold has passed, or its member has gone. */
-  #end({ id, member, ranges }: Hold, departure: Departure): void {
+  #end({ id, member, ranges }: AcquisitionLock, departure: MemberLeaveReason): void {
     for (let at = 0; at < ranges.length; at += 2) {
       this.#eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
         if (run.hold !== id || (run.state !== ACQUIRED && run.state !== WAITING)) return;
         // A member that closes must not use up the only attempt of records that it has not started.
         const isLost = run.state === ACQUIRED && (departure === 'lost' || this.settings.deliveryLimit === 1);
-        const count = isLost && (run.marks & UNSTARTED) !== 0 ? run.count - 1 : run.count;
+        const count = isLost && (run.marks & UNSTARTED_MARK) !== 0 ? run.count - 1 : run.count;
         if (run.state === ACQUIRED && count === run.count) this.#errors.set(run, member, LOCK_LOST);
-        if (count >= this.settings.deliveryLimit) this.#die(run, 'deliveries exhausted');
-        else this.#move(run, AVAILABLE, count, 0, isLost ? SUSPECT : run.marks & SUSPECT);
+        if (count >= this.settings.deliveryLimit) this.#deadLetter(run, 'deliveries exhausted');
+        else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_MARK : run.marks & LOCK_LOST_MARK);
         // Otherwise, the next leader would keep the lock.
         if (run.state === ACQUIRED) this.#changed.add(run);
       });
     }
   }
 
-  #fail(run: Run, delayMs: number, nowMs: number, reason: string | undefined): void {
-    this.#errors.set(run, this.#holds.get(run.hold).member, reason);
-    if (run.count >= this.settings.deliveryLimit) this.#die(run, 'deliveries exhausted', reason);
+  #fail(run: StateRun, delayMs: number, nowMs: number, reason: string | undefined): void {
+    this.#errors.set(run, this.#locks.get(run.hold).member, reason);
+    if (run.count >= this.settings.deliveryLimit) this.#deadLetter(run, 'deliveries exhausted', reason);
     else if (delayMs <= 0) {
       this.#move(run, AVAILABLE, run.count);
       this.#changed.add(run);
     } else {
-      const hold = this.#holds.retry(nowMs + delayMs);
+      const hold = this.#locks.retry(nowMs + delayMs);
       this.#move(run, WAITING, run.count, hold.id);
-      this.#holds.add(hold, run.first, run.last);
+      this.#locks.add(hold, run.first, run.last);
       this.#changed.add(run);
     }
   }
 
-  #release(run: Run): void {
-    this.#move(run, AVAILABLE, run.count - 1, 0, run.marks & SUSPECT);
+  #release(run: StateRun): void {
+    this.#move(run, AVAILABLE, run.count - 1, 0, run.marks & LOCK_LOST_MARK);
     this.#changed.add(run);
   }
 
-  #start(run: Run): void {
-    this.#states.change(run, ACQUIRED, run.count, run.hold, run.marks & SUSPECT);
+  #start(run: StateRun): void {
+    this.#states.change(run, ACQUIRED, run.count, run.hold, run.marks & LOCK_LOST_MARK);
     this.#changed.add(run);
   }
 
-  #hold(run: Run, hold: Hold, count: number, marks: number): void {
-    this.#holds.add(hold, run.first, run.last);
+  #hold(run: StateRun, hold: AcquisitionLock, count: number, marks: number): void {
+    this.#locks.add(hold, run.first, run.last);
     this.#move(run, ACQUIRED, count, hold.id, marks);
     this.#changed.add(run);
   }
 
-  #die(run: Run, cause: DeathCause, reason?: string): void {
+  #deadLetter(run: StateRun, cause: DeadLetterReason, reason?: string): void {
     if (this.settings.hasDeadLetters) {
       this.#move(run, DEAD, run.count, this.#dead.add(run, cause, reason));
       this.#changed.add(run);
@@ -640,15 +641,15 @@ export class SharePartition {
     }
   }
 
-  #finish(run: Run, state: typeof ACKNOWLEDGED | typeof ARCHIVED): void {
+  #finish(run: StateRun, state: typeof ACKNOWLEDGED | typeof ARCHIVED): void {
     this.#move(run, state, 0);
     this.#changed.add(run);
   }
 
-  #move(run: Run, state: Run['state'], count: number, hold = 0, marks = 0): void {
+  #move(run: StateRun, state: StateRun['state'], count: number, hold = 0, marks = 0): void {
     this.#states.change(run, state, count, hold, marks);
     if (run.state === ACQUIRED || run.state === WAITING) {
-      this.#holds.leave(run.hold, run.last + 1 - run.first);
+      this.#locks.leave(run.hold, run.last + 1 - run.first);
     }
     if (run.state === DEAD) this.#dead.finished(run, this.#states.total(DEAD));
     this.#inspection.changed(run, state);
@@ -656,7 +657,7 @@ export class SharePartition {
 }
 
 /** How long a new leader keeps a hold. It does not trust the clocks of two brokers to end a lock, which would give the record to a second member. */
-function leftMs(hold: StoredHold | undefined, { timestampMs }: ShardTime): number {
+function leftMs(hold: StoredAcquisitionLock | undefined, { timestampMs }: ShardTime): number {
   if (hold === undefined) return 0;
   return hold.member === undefined ? Math.min(hold.waitMs, hold.timestampMs - timestampMs) : hold.waitMs;
 }

@@ -12,8 +12,8 @@ import {
   type StateBatch,
 } from '@tidemark/queue';
 import { SeededPrng } from '../../raft/test/seeded-prng.ts';
+import { nameOf } from './fixture.ts';
 import { levelOf, ModelRules, START_MS } from './model-rules.ts';
-import { nameOf } from './scene.ts';
 
 interface ModelRecord {
   state: 'available' | 'locked' | 'waiting' | 'accepted' | 'archived' | 'dead';
@@ -205,7 +205,7 @@ export class ShareModel {
       if (record.expiresAtMs > this.#nowMs) continue;
       if (record.state !== 'available' && record.state !== 'waiting') continue;
       this.counts.expired += 1;
-      this.#die(record);
+      this.#deadLetter(record);
     }
   }
 
@@ -254,11 +254,11 @@ export class ShareModel {
     const { count } = record;
     if (type === 'accept') record.state = 'accepted';
     else if (type === 'gap') record.state = 'archived';
-    else if (type === 'reject') this.#die(record);
+    else if (type === 'reject') this.#deadLetter(record);
     else if (type === 'renew') record.untilMs = this.#nowMs + this.#settings.lockMs;
     else if (type === 'start') record.isStarted = true;
     else if (type === 'release') Object.assign(record, { state: 'available', count: count - 1 });
-    else if (count >= this.#settings.deliveryLimit) this.#die(record);
+    else if (count >= this.#settings.deliveryLimit) this.#deadLetter(record);
     else {
       const delayMs = this.#settings.retryDelayMs(count);
       record.state = delayMs === 0 ? 'available' : 'waiting';
@@ -266,14 +266,14 @@ export class ShareModel {
     }
   }
 
-  #die(record: ModelRecord): void {
+  #deadLetter(record: ModelRecord): void {
     this.counts.dead += 1;
     record.state = this.#settings.hasDeadLetters ? 'dead' : 'archived';
   }
 
   #unlock(record: ModelRecord): void {
     if (record.state === 'locked' && record.isStarted !== true) record.count -= 1;
-    if (record.state === 'locked' && record.count >= this.#settings.deliveryLimit) this.#die(record);
+    if (record.state === 'locked' && record.count >= this.#settings.deliveryLimit) this.#deadLetter(record);
     else record.state = 'available';
   }
 
@@ -388,11 +388,22 @@ export class ShareModel {
     const stored = new Map<number, string>();
     let end = startOffset;
     for (const batch of this.#stored.batches) {
-      const { firstOffset, lastOffset, state, deliveryCount, death, acknowledgedPriority = Infinity } = batch;
+      const {
+        firstOffset,
+        lastOffset,
+        state,
+        deliveryCount,
+        deadLetterReason,
+        acknowledgedPriority = Infinity,
+      } = batch;
       if (firstOffset < end) throw new Error(`the batch at ${firstOffset} overlaps the one before it`);
       end = lastOffset + 1;
       const text =
-        state === 'available' ? `available ${deliveryCount}` : death === undefined ? state : 'dead';
+        state === 'available'
+          ? `available ${deliveryCount}`
+          : deadLetterReason === undefined
+            ? state
+            : 'dead';
       for (let at = firstOffset; at <= lastOffset; at++) {
         stored.set(at, levelOf(at) >= acknowledgedPriority ? 'acknowledged' : text);
       }

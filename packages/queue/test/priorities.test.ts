@@ -10,7 +10,7 @@ import {
   type ShareState,
   type SharePartitionSettings,
 } from '@tidemark/queue';
-import { NEW, settings } from './scene.ts';
+import { NEW, settings } from './fixture.ts';
 
 const READ = 1_000;
 

@@ -1,183 +1,183 @@
 import { expect } from 'chai';
-import { SUSPECT } from '../src/record-states.ts';
-import { Scene } from './scene.ts';
+import { LOCK_LOST_MARK } from '../src/record-states.ts';
+import { Fixture } from './fixture.ts';
 
 describe('a share partition', () => {
   it('gives each batch to one member and finishes accepted records', () => {
-    const scene = new Scene();
-    expect(scene.fetch('a')).equal('0-9 #1');
-    expect(scene.fetch('b')).equal('10-19 #1');
-    expect(scene.say('b', 'accept', 10, 19)).equal('ok');
-    expect(scene.partition.startOffset).equal(0);
-    expect(scene.say('a', 'accept', 0, 9)).equal('ok');
-    expect(scene.partition.startOffset).equal(20);
+    const fixture = new Fixture();
+    expect(fixture.fetch('a')).equal('0-9 #1');
+    expect(fixture.fetch('b')).equal('10-19 #1');
+    expect(fixture.say('b', 'accept', 10, 19)).equal('ok');
+    expect(fixture.partition.startOffset).equal(0);
+    expect(fixture.say('a', 'accept', 0, 9)).equal('ok');
+    expect(fixture.partition.startOffset).equal(20);
   });
 
   it('delivers failed records again before new ones, with a higher count', () => {
-    const scene = new Scene();
-    scene.fetch('a');
-    expect(scene.say('a', 'fail', 3, 4)).equal('ok');
-    expect(scene.fetch('b')).equal('3-4 #2');
-    expect(scene.fetch('b')).equal('10-19 #1');
+    const fixture = new Fixture();
+    fixture.fetch('a');
+    expect(fixture.say('a', 'fail', 3, 4)).equal('ok');
+    expect(fixture.fetch('b')).equal('3-4 #2');
+    expect(fixture.fetch('b')).equal('10-19 #1');
   });
 
   it('does not count a delivery that the member releases', () => {
-    const scene = new Scene();
+    const fixture = new Fixture();
     for (let round = 0; round < 10; round++) {
-      expect(scene.fetch('a')).equal('0-9 #1');
-      expect(scene.say('a', 'release', 0, 9)).equal('ok');
+      expect(fixture.fetch('a')).equal('0-9 #1');
+      expect(fixture.say('a', 'release', 0, 9)).equal('ok');
     }
   });
 
   it('lets failed records wait without blocking others', () => {
-    const scene = new Scene({ retryDelayMs: (failures) => 1_000 * failures });
-    scene.fetch('a');
-    scene.say('a', 'fail', 0);
-    expect(scene.fetch('b')).equal('10-19 #1');
-    expect(scene.partition.nextDeadlineMs).equal(1_000);
-    scene.pass(999);
-    expect(scene.partition.status.waiting).equal(1);
-    scene.pass(1);
-    expect(scene.fetch('b')).equal('0-0 #2');
-    scene.say('b', 'fail', 0);
-    scene.pass(1_999);
-    expect(scene.partition.status.waiting).equal(1);
-    scene.pass(1);
-    expect(scene.fetch('b')).equal('0-0 #3');
+    const fixture = new Fixture({ retryDelayMs: (failures) => 1_000 * failures });
+    fixture.fetch('a');
+    fixture.say('a', 'fail', 0);
+    expect(fixture.fetch('b')).equal('10-19 #1');
+    expect(fixture.partition.nextDeadlineMs).equal(1_000);
+    fixture.pass(999);
+    expect(fixture.partition.status.waiting).equal(1);
+    fixture.pass(1);
+    expect(fixture.fetch('b')).equal('0-0 #2');
+    fixture.say('b', 'fail', 0);
+    fixture.pass(1_999);
+    expect(fixture.partition.status.waiting).equal(1);
+    fixture.pass(1);
+    expect(fixture.fetch('b')).equal('0-0 #3');
   });
 
   it('delivers the records of an expired lock to others, and tells the late member', () => {
-    const scene = new Scene();
-    scene.fetch('a');
-    scene.pass(29_999);
-    expect(scene.say('a', 'start', 0, 9)).equal('ok');
-    scene.pass(1);
-    expect(scene.say('a', 'accept', 0)).equal('INVALID_RECORD_STATE');
-    expect(scene.fetch('b', { reportsStarts: true })).equal('0-9 #2');
-    expect(scene.say('a', 'accept', 0)).equal('INVALID_RECORD_STATE');
-    expect(scene.say('b', 'accept', 0, 9)).equal('ok');
+    const fixture = new Fixture();
+    fixture.fetch('a');
+    fixture.pass(29_999);
+    expect(fixture.say('a', 'start', 0, 9)).equal('ok');
+    fixture.pass(1);
+    expect(fixture.say('a', 'accept', 0)).equal('INVALID_RECORD_STATE');
+    expect(fixture.fetch('b', { reportsStarts: true })).equal('0-9 #2');
+    expect(fixture.say('a', 'accept', 0)).equal('INVALID_RECORD_STATE');
+    expect(fixture.say('b', 'accept', 0, 9)).equal('ok');
     // Kafka reports no error for this one.
-    expect(scene.say('a', 'accept', 0)).equal('INVALID_RECORD_STATE');
+    expect(fixture.say('a', 'accept', 0)).equal('INVALID_RECORD_STATE');
   });
 
   it('extends the lock of renewed records only', () => {
-    const scene = new Scene();
-    scene.fetch('a');
-    scene.pass(20_000);
-    expect(scene.say('a', 'renew', 0, 4)).equal('ok');
-    scene.pass(10_000);
-    expect(scene.fetch('b', { reportsStarts: true })).equal('5-9 #1');
-    scene.pass(19_999);
-    expect(scene.say('a', 'accept', 0, 4)).equal('ok');
+    const fixture = new Fixture();
+    fixture.fetch('a');
+    fixture.pass(20_000);
+    expect(fixture.say('a', 'renew', 0, 4)).equal('ok');
+    fixture.pass(10_000);
+    expect(fixture.fetch('b', { reportsStarts: true })).equal('5-9 #1');
+    fixture.pass(19_999);
+    expect(fixture.say('a', 'accept', 0, 4)).equal('ok');
   });
 
   it('refuses to renew locks if the group does not allow it', () => {
-    const scene = new Scene({ canRenew: false });
-    scene.fetch('a');
-    expect(scene.say('a', 'renew', 0, 4)).equal('INVALID_RECORD_STATE');
-    expect(scene.say('a', 'accept', 0, 4)).equal('ok');
+    const fixture = new Fixture({ canRenew: false });
+    fixture.fetch('a');
+    expect(fixture.say('a', 'renew', 0, 4)).equal('INVALID_RECORD_STATE');
+    expect(fixture.say('a', 'accept', 0, 4)).equal('ok');
   });
 
   it('delivers the records of a member that has gone to others at once', () => {
-    const scene = new Scene();
-    scene.fetch('a');
-    scene.fetch('b');
-    scene.partition.memberGone('a', 'closed');
-    expect(scene.fetch('c')).equal('0-9 #2');
-    expect(scene.say('b', 'accept', 10, 19)).equal('ok');
+    const fixture = new Fixture();
+    fixture.fetch('a');
+    fixture.fetch('b');
+    fixture.partition.memberGone('a', 'closed');
+    expect(fixture.fetch('c')).equal('0-9 #2');
+    expect(fixture.say('b', 'accept', 10, 19)).equal('ok');
   });
 
   it('refuses acknowledgements of records that were not delivered, and applies none of a refused request', () => {
-    const scene = new Scene();
-    scene.fetch('a');
-    expect(scene.say('a', 'accept', 5, 10)).equal('INVALID_REQUEST');
-    expect(scene.say('a', 'accept', 5, 4)).equal('INVALID_REQUEST');
-    expect(scene.say('b', 'accept', 5)).equal('INVALID_RECORD_STATE');
+    const fixture = new Fixture();
+    fixture.fetch('a');
+    expect(fixture.say('a', 'accept', 5, 10)).equal('INVALID_REQUEST');
+    expect(fixture.say('a', 'accept', 5, 4)).equal('INVALID_REQUEST');
+    expect(fixture.say('b', 'accept', 5)).equal('INVALID_RECORD_STATE');
     const twice = [
       { firstOffset: 2, lastOffset: 4, types: ['accept' as const] },
       { firstOffset: 0, lastOffset: 2, types: ['accept' as const] },
     ];
-    expect(scene.partition.acknowledge('a', twice, scene.time)?.error).equal('INVALID_RECORD_STATE');
+    expect(fixture.partition.acknowledge('a', twice, fixture.time)?.error).equal('INVALID_RECORD_STATE');
     const wrongCount = [{ firstOffset: 0, lastOffset: 2, types: ['accept' as const, 'reject' as const] }];
-    expect(scene.partition.acknowledge('a', wrongCount, scene.time)?.error).equal('INVALID_REQUEST');
-    expect(scene.partition.status.locked).equal(10);
+    expect(fixture.partition.acknowledge('a', wrongCount, fixture.time)?.error).equal('INVALID_REQUEST');
+    expect(fixture.partition.status.locked).equal(10);
   });
 
   it('takes one type for each record', () => {
-    const scene = new Scene();
-    scene.fetch('a');
+    const fixture = new Fixture();
+    fixture.fetch('a');
     const types = ['accept', 'accept', 'fail', 'reject'] as const;
-    scene.partition.acknowledge('a', [{ firstOffset: 0, lastOffset: 3, types }], scene.time);
-    expect(scene.partition.status).deep.equal({ available: 1, locked: 6, waiting: 0, blocked: 0, dead: 0 });
-    expect(scene.partition.startOffset).equal(2);
+    fixture.partition.acknowledge('a', [{ firstOffset: 0, lastOffset: 3, types }], fixture.time);
+    expect(fixture.partition.status).deep.equal({ available: 1, locked: 6, waiting: 0, blocked: 0, dead: 0 });
+    expect(fixture.partition.startOffset).equal(2);
   });
 
   it('delivers a failing batch in smaller parts, so that one bad record does not exhaust the others', () => {
-    const scene = new Scene({ batchSize: 20, logEnd: 20 });
+    const fixture = new Fixture({ batchSize: 20, logEnd: 20 });
     const deliveries: string[] = [];
-    for (let fetched = scene.fetch('a'); fetched !== ''; fetched = scene.fetch('a')) {
+    for (let fetched = fixture.fetch('a'); fetched !== ''; fetched = fixture.fetch('a')) {
       deliveries.push(fetched);
       const [first, last] = fetched.split(' ')[0]!.split('-').map(Number) as [number, number];
       // The application fails at record 7, and its client returns the rest unhandled.
       for (let at = first; at <= last; at++) {
         const isReached = at < 7 || first > 7;
-        scene.say('a', deliveries.length > 3 && isReached ? 'accept' : 'fail', at);
+        fixture.say('a', deliveries.length > 3 && isReached ? 'accept' : 'fail', at);
       }
     }
     expect(deliveries.slice(0, 4)).deep.equal(['0-19 #1', '0-19 #2', '0-19 #3', '0-9 #4']);
     expect(deliveries).includes('7-7 #5');
-    expect(scene.partition.droppedCount).equal(1);
-    expect(scene.partition.startOffset).equal(20);
+    expect(fixture.partition.droppedCount).equal(1);
+    expect(fixture.partition.startOffset).equal(20);
   });
 
   it('keeps dead records until their dead letters are stored', () => {
-    const scene = new Scene({ hasDeadLetters: true, deliveryLimit: 2, batchSize: 2, logEnd: 2 });
-    scene.fetch('a');
-    scene.say('a', 'reject', 0);
-    scene.say('a', 'fail', 1);
-    expect(scene.fetch('a')).equal('1-1 #2');
-    scene.pass(30_000);
-    expect(scene.partition.takeDeadLetters()).deep.equal([
+    const fixture = new Fixture({ hasDeadLetters: true, deliveryLimit: 2, batchSize: 2, logEnd: 2 });
+    fixture.fetch('a');
+    fixture.say('a', 'reject', 0);
+    fixture.say('a', 'fail', 1);
+    expect(fixture.fetch('a')).equal('1-1 #2');
+    fixture.pass(30_000);
+    expect(fixture.partition.takeDeadLetters()).deep.equal([
       { firstOffset: 0, lastOffset: 0, cause: 'rejected', deliveryCount: 1, reason: undefined },
       { firstOffset: 1, lastOffset: 1, cause: 'deliveries exhausted', deliveryCount: 2, reason: undefined },
     ]);
-    expect(scene.fetch('a')).equal('');
-    expect(scene.partition.startOffset).equal(0);
-    scene.partition.deadLettersStored(0, 1);
-    expect(scene.partition.startOffset).equal(2);
-    expect(scene.partition.droppedCount).equal(0);
+    expect(fixture.fetch('a')).equal('');
+    expect(fixture.partition.startOffset).equal(0);
+    fixture.partition.deadLettersStored(0, 1);
+    expect(fixture.partition.startOffset).equal(2);
+    expect(fixture.partition.droppedCount).equal(0);
   });
 
   it('divides batches only if the client wants an exact number', () => {
-    const scene = new Scene();
-    expect(scene.fetch('a', { maxRecords: 3, batches: 3 })).equal('0-9 #1');
-    expect(scene.fetch('a', { maxRecords: 3, isExact: true })).equal('10-12 #1');
-    expect(scene.fetch('a', { maxRecords: 30, isExact: true })).equal('13-19 #1');
+    const fixture = new Fixture();
+    expect(fixture.fetch('a', { maxRecords: 3, batches: 3 })).equal('0-9 #1');
+    expect(fixture.fetch('a', { maxRecords: 3, isExact: true })).equal('10-12 #1');
+    expect(fixture.fetch('a', { maxRecords: 30, isExact: true })).equal('13-19 #1');
   });
 
   it('delivers nothing while the limit of locks is reached', () => {
-    const scene = new Scene({ maxLocks: 15 });
-    scene.fetch('a');
-    scene.fetch('a');
-    expect(scene.fetch('b')).equal('limit');
-    scene.say('a', 'accept', 0, 9);
-    expect(scene.fetch('b')).equal('20-29 #1');
+    const fixture = new Fixture({ maxLocks: 15 });
+    fixture.fetch('a');
+    fixture.fetch('a');
+    expect(fixture.fetch('b')).equal('limit');
+    fixture.say('a', 'accept', 0, 9);
+    expect(fixture.fetch('b')).equal('20-29 #1');
   });
 
   it('delivers only known records while the stored state is too large', () => {
-    const scene = new Scene({ maxStoredBatches: 3 });
-    scene.fetch('a');
-    scene.say('a', 'accept', 3);
-    scene.say('a', 'fail', 5);
-    expect(scene.fetch('a')).equal('5-5 #2');
-    expect(scene.fetch('a')).equal('limit');
-    scene.say('a', 'accept', 0, 2);
-    scene.say('a', 'accept', 4, 9);
-    expect(scene.fetch('a')).equal('10-19 #1');
+    const fixture = new Fixture({ maxStoredBatches: 3 });
+    fixture.fetch('a');
+    fixture.say('a', 'accept', 3);
+    fixture.say('a', 'fail', 5);
+    expect(fixture.fetch('a')).equal('5-5 #2');
+    expect(fixture.fetch('a')).equal('limit');
+    fixture.say('a', 'accept', 0, 2);
+    fixture.say('a', 'accept', 4, 9);
+    expect(fixture.fetch('a')).equal('10-19 #1');
   });
 
   it('skips offsets without records, also very many', () => {
-    const { partition, time } = new Scene();
+    const { partition, time } = new Fixture();
     const acquire = (firstOffset: number, endOffset: number, batches: [number, number][]): unknown =>
       partition.acquire(
         'a',
@@ -202,48 +202,48 @@ describe('a share partition', () => {
   });
 
   it('forgets records that were deleted from the log, and ignores their acknowledgements', () => {
-    const scene = new Scene();
-    scene.fetch('a');
-    scene.partition.logStartMoved(5);
-    expect(scene.partition.startOffset).equal(5);
-    expect(scene.say('a', 'accept', 0, 9)).equal('ok');
-    scene.partition.logStartMoved(1_000_000);
-    expect(scene.partition.nextOffset).equal(1_000_000);
-    expect(scene.partition.deletedCount).equal(1_000_000 - 5);
+    const fixture = new Fixture();
+    fixture.fetch('a');
+    fixture.partition.logStartMoved(5);
+    expect(fixture.partition.startOffset).equal(5);
+    expect(fixture.say('a', 'accept', 0, 9)).equal('ok');
+    fixture.partition.logStartMoved(1_000_000);
+    expect(fixture.partition.nextOffset).equal(1_000_000);
+    expect(fixture.partition.deletedCount).equal(1_000_000 - 5);
   });
 
   it('does not count records as missed that were deleted before the group began', () => {
-    const { partition } = new Scene();
+    const { partition } = new Fixture();
     partition.logStartMoved(50);
     expect(partition.deletedCount).equal(0);
   });
 
   it('takes back what a member has not received', () => {
-    const scene = new Scene();
-    scene.fetch('a');
-    scene.partition.takeBack('a', [{ firstOffset: 0, lastOffset: 9, deliveryCount: 1 }]);
-    expect(scene.fetch('b')).equal('0-9 #1');
-    scene.partition.takeBack('a', [{ firstOffset: 0, lastOffset: 9, deliveryCount: 1 }]);
-    expect(scene.partition.status.locked).equal(10);
+    const fixture = new Fixture();
+    fixture.fetch('a');
+    fixture.partition.takeBack('a', [{ firstOffset: 0, lastOffset: 9, deliveryCount: 1 }]);
+    expect(fixture.fetch('b')).equal('0-9 #1');
+    fixture.partition.takeBack('a', [{ firstOffset: 0, lastOffset: 9, deliveryCount: 1 }]);
+    expect(fixture.partition.status.locked).equal(10);
   });
 
   it('does not take back a later delivery to the same member', () => {
-    const scene = new Scene();
-    scene.fetch('a');
-    scene.say('a', 'start', 0, 9);
-    scene.partition.tick({ nowMs: scene.partition.nextDeadlineMs });
-    expect(scene.fetch('a', { reportsStarts: true })).equal('0-9 #2');
-    scene.partition.takeBack('a', [{ firstOffset: 0, lastOffset: 9, deliveryCount: 1 }]);
-    expect(scene.partition.status.locked).equal(10);
+    const fixture = new Fixture();
+    fixture.fetch('a');
+    fixture.say('a', 'start', 0, 9);
+    fixture.partition.tick({ nowMs: fixture.partition.nextDeadlineMs });
+    expect(fixture.fetch('a', { reportsStarts: true })).equal('0-9 #2');
+    fixture.partition.takeBack('a', [{ firstOffset: 0, lastOffset: 9, deliveryCount: 1 }]);
+    expect(fixture.partition.status.locked).equal(10);
   });
 
   it('stores deliveries and locks, so that another leader continues with them', () => {
-    const scene = new Scene({ retryDelayMs: () => 1_000 });
-    scene.fetch('a');
-    scene.say('a', 'start', 0, 9);
-    scene.say('a', 'accept', 2, 3);
-    scene.say('a', 'fail', 9);
-    const stored = scene.partition.takeChanges(scene.time);
+    const fixture = new Fixture({ retryDelayMs: () => 1_000 });
+    fixture.fetch('a');
+    fixture.say('a', 'start', 0, 9);
+    fixture.say('a', 'accept', 2, 3);
+    fixture.say('a', 'fail', 9);
+    const stored = fixture.partition.takeChanges(fixture.time);
     const hold = { timestampMs: 1_030_000, waitMs: 30_000, member: 'a' };
     expect(stored).deep.equal({
       startOffset: 0,
@@ -261,8 +261,8 @@ describe('a share partition', () => {
         },
       ],
     });
-    expect(scene.partition.takeChanges(scene.time)).equal(undefined);
-    const next = new Scene({ state: stored! });
+    expect(fixture.partition.takeChanges(fixture.time)).equal(undefined);
+    const next = new Fixture({ state: stored! });
     expect(next.fetch('b')).equal('10-19 #1');
     expect(next.say('a', 'accept', 0, 1)).equal('ok');
     next.pass(1_000);
@@ -274,21 +274,21 @@ describe('a share partition', () => {
   it('does not extend a retry delay if the clock of the next leader is behind', () => {
     const hold = { timestampMs: 90_000_000_000, waitMs: 1_000, member: undefined };
     const waiting = { firstOffset: 0, lastOffset: 0, state: 'available', deliveryCount: 1, hold } as const;
-    const scene = new Scene({ state: { startOffset: 0, batches: [waiting] } });
-    scene.pass(990);
-    expect(scene.fetch('a')).equal('1-9 #1');
-    scene.pass(10);
-    expect(scene.fetch('a')).equal('0-0 #2');
+    const fixture = new Fixture({ state: { startOffset: 0, batches: [waiting] } });
+    fixture.pass(990);
+    expect(fixture.fetch('a')).equal('1-9 #1');
+    fixture.pass(10);
+    expect(fixture.fetch('a')).equal('0-0 #2');
   });
 
   it('stores that a lock has expired, because the next leader would keep it', () => {
-    const scene = new Scene();
-    scene.fetch('a');
-    scene.partition.takeChanges(scene.time);
-    scene.pass(30_000);
-    const stored = scene.partition.takeChanges(scene.time);
+    const fixture = new Fixture();
+    fixture.fetch('a');
+    fixture.partition.takeChanges(fixture.time);
+    fixture.pass(30_000);
+    const stored = fixture.partition.takeChanges(fixture.time);
     expect(stored?.batches).deep.equal([
-      { firstOffset: 0, lastOffset: 9, state: 'available', deliveryCount: 0, marks: SUSPECT },
+      { firstOffset: 0, lastOffset: 9, state: 'available', deliveryCount: 0, marks: LOCK_LOST_MARK },
     ]);
   });
 });

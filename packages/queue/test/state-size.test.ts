@@ -1,6 +1,7 @@
 // The stored state must fit into one record of `__share_group_state`, however the records of a long window are finished.
 // See also priorities.test.ts.
 
+import { expect } from 'chai';
 import {
   mergeBatches,
   SharePartition,
@@ -8,8 +9,7 @@ import {
   type InspectedRecords,
   type StateBatch,
 } from '@tidemark/queue';
-import { expect } from 'chai';
-import { NEW, settings } from './scene.ts';
+import { NEW, settings } from './fixture.ts';
 
 const RECORDS = 12_000;
 /** `maxStoredBatches` is 1,000. Without a limit, each of these tests stores 6,000 batches or more. */

@@ -2,40 +2,40 @@
 
 import { expect } from 'chai';
 import { decodeShareStateRecord, encodeShareStateRecord, type SharePartitionId } from '@tidemark/queue';
-import { Scene } from './scene.ts';
+import { Fixture } from './fixture.ts';
 
 const REPORTS = { reportsStarts: true };
 
 describe('the records of a member that has crashed', () => {
   it('count only if it has reported their start, whether their locks expire or it leaves', () => {
     for (const crash of [
-      (scene: Scene) => scene.pass(30_000),
-      (scene: Scene) => scene.partition.memberGone('a', 'lost'),
+      (fixture: Fixture) => fixture.pass(30_000),
+      (fixture: Fixture) => fixture.partition.memberGone('a', 'lost'),
     ]) {
-      const scene = new Scene({ deliveryLimit: 2 });
+      const fixture = new Fixture({ deliveryLimit: 2 });
       for (const attempt of [1, 2]) {
-        expect(scene.fetch('a', REPORTS)).equal(attempt === 1 ? '0-9 #1' : '0-2 #1, 3-3 #2, 4-9 #1');
-        scene.say('a', 'start', 3);
-        scene.say('a', 'renew', 0, 9);
-        crash(scene);
+        expect(fixture.fetch('a', REPORTS)).equal(attempt === 1 ? '0-9 #1' : '0-2 #1, 3-3 #2, 4-9 #1');
+        fixture.say('a', 'start', 3);
+        fixture.say('a', 'renew', 0, 9);
+        crash(fixture);
       }
-      expect(scene.fetch('a', REPORTS)).equal('0-2 #1, 4-9 #1');
-      expect(scene.partition.droppedCount).equal(1);
+      expect(fixture.fetch('a', REPORTS)).equal('0-2 #1, 4-9 #1');
+      expect(fixture.partition.droppedCount).equal(1);
     }
   });
 
   it('keep their only attempt also if the member has closed its session', () => {
-    const scene = new Scene({ deliveryLimit: 1 });
-    expect(scene.fetch('a')).equal('0-9 #1');
-    scene.partition.memberGone('a', 'closed');
-    expect(scene.fetch('b')).equal('0-0 #1');
-    scene.partition.memberGone('b', 'closed');
-    expect([scene.fetch('c'), scene.partition.droppedCount]).deep.equal(['1-1 #1', 1]);
+    const fixture = new Fixture({ deliveryLimit: 1 });
+    expect(fixture.fetch('a')).equal('0-9 #1');
+    fixture.partition.memberGone('a', 'closed');
+    expect(fixture.fetch('b')).equal('0-0 #1');
+    fixture.partition.memberGone('b', 'closed');
+    expect([fixture.fetch('c'), fixture.partition.droppedCount]).deep.equal(['1-1 #1', 1]);
   });
 
   it('have to be confirmed before they start, and run alone from the third or last attempt on', () => {
     const rules = (deliveryLimit: number): unknown[] => {
-      const { partition, time } = new Scene({ deliveryLimit });
+      const { partition, time } = new Fixture({ deliveryLimit });
       const batches = [{ firstOffset: 0, lastOffset: 0 }];
       const read = {
         firstOffset: 0,
@@ -57,26 +57,26 @@ describe('the records of a member that has crashed', () => {
   });
 
   it('are delivered one by one to members that report no starts, so that only the cause runs out of attempts', () => {
-    const scene = new Scene({ deliveryLimit: 2, batchSize: 3, logEnd: 3 });
+    const fixture = new Fixture({ deliveryLimit: 2, batchSize: 3, logEnd: 3 });
     const deliveries = [];
-    for (let fetched = scene.fetch('a'); fetched !== ''; fetched = scene.fetch('a')) {
+    for (let fetched = fixture.fetch('a'); fetched !== ''; fetched = fixture.fetch('a')) {
       deliveries.push(fetched);
-      if (/^(0-2|1-1)/.test(fetched)) scene.partition.memberGone('a', 'lost');
-      else scene.say('a', 'accept', Number(fetched[0]));
-      expect(scene.fetch('a', { hasOthers: true })).equal('');
+      if (/^(0-2|1-1)/.test(fetched)) fixture.partition.memberGone('a', 'lost');
+      else fixture.say('a', 'accept', Number(fetched[0]));
+      expect(fixture.fetch('a', { hasOthers: true })).equal('');
     }
     expect(deliveries).deep.equal(['0-2 #1', '0-0 #1', '1-1 #1', '1-1 #2', '2-2 #1']);
-    expect(scene.partition.droppedCount).equal(1);
+    expect(fixture.partition.droppedCount).equal(1);
   });
 
   it('are the same for the next leader, also on their last attempt', () => {
-    const scene = new Scene({ deliveryLimit: 2 });
-    scene.fetch('a', REPORTS);
-    scene.say('a', 'fail', 0, 9);
-    scene.fetch('a', REPORTS);
-    scene.say('a', 'start', 0);
+    const fixture = new Fixture({ deliveryLimit: 2 });
+    fixture.fetch('a', REPORTS);
+    fixture.say('a', 'fail', 0, 9);
+    fixture.fetch('a', REPORTS);
+    fixture.say('a', 'start', 0);
     const id = { groupId: 'g', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 0 } as SharePartitionId;
-    const change = scene.partition.takeChanges(scene.time)!;
+    const change = fixture.partition.takeChanges(fixture.time)!;
     const { key, value } = encodeShareStateRecord({
       id,
       type: 'update',
@@ -84,7 +84,7 @@ describe('the records of a member that has crashed', () => {
     });
     const decoded = decodeShareStateRecord(key, value);
     if (!decoded.ok || decoded.record.type !== 'update') throw new Error('the update is not decoded');
-    const next = new Scene({ deliveryLimit: 2, state: decoded.record.value! });
+    const next = new Fixture({ deliveryLimit: 2, state: decoded.record.value! });
     next.pass(30_000);
     expect([next.partition.droppedCount, next.fetch('b')]).deep.equal([1, '1-1 #2']);
   });

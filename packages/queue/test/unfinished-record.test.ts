@@ -1,5 +1,6 @@
 // Any number of finished records can follow an unfinished one. They count neither against the indexes nor against the stored state.
 
+import { expect } from 'chai';
 import {
   mergeBatches,
   SharePartition,
@@ -7,8 +8,7 @@ import {
   type InspectedRecords,
   type ShareState,
 } from '@tidemark/queue';
-import { expect } from 'chai';
-import { NEW, settings } from './scene.ts';
+import { NEW, settings } from './fixture.ts';
 
 const RECORDS = 100_000;
 const READ = 1_000;

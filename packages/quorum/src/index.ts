@@ -1,5 +1,5 @@
-export * from './broker/producer-ids.ts';
-export { awaitBrokers } from './broker/broker-barrier.ts';
+export * from './broker/producer-id-manager.ts';
+export { waitForBrokersToApply } from './broker/broker-barrier.ts';
 export {
   decodeMetadataBatches,
   encodeMetadataBatch,
@@ -12,7 +12,7 @@ export * from './peer/peer-requests.ts';
 export * from './peer/peer-router.ts';
 export * from './broker/broker-lifecycle.ts';
 export type { BrokerIdentity, BrokerMetadata, Registration } from './broker/broker-registration.ts';
-export * from './controller/controller-duties.ts';
+export * from './controller/periodic-tasks.ts';
 export * from './controller/active-controller.ts';
 export * from './metadata-node.ts';
 export { upgradeMetadata, type UpgradingNode } from './metadata-upgrade.ts';
@@ -21,5 +21,5 @@ export * from './peer/peer-directory.ts';
 export { type ImageListener as MetadataImageListener } from './raft/metadata-state.ts';
 export * from './raft/recovery-plan.ts';
 export { serveBrokerBarriers } from './broker/broker-barrier.ts';
-export { requestKinds, readable } from './peer/leader-requests.ts';
+export { requestKinds, decodeOrReject } from './peer/leader-requests.ts';
 export { HardStateCopy } from './raft/hard-state-copy.ts';

@@ -32,7 +32,7 @@ export class MetadataCompaction {
   /** Called when `bytes` of metadata were applied. */
   applied(bytes: number): void {
     this.#bytes += bytes;
-    if (this.#bytes >= this.#options.everyBytes) this.#aside();
+    if (this.#bytes >= this.#options.everyBytes) this.#runInBackground();
   }
 
   /** Rejects when the image cannot be stored. */
@@ -55,12 +55,12 @@ export class MetadataCompaction {
     const { clock, everyMs } = this.#options;
     if (everyMs === 0) return;
     this.#timer = clock.setTimer(everyMs, () => {
-      this.#aside();
+      this.#runInBackground();
       this.#schedule();
     });
   }
 
-  #aside(): void {
+  #runInBackground(): void {
     this.run().catch((cause: unknown) => this.#options.onFatal(cause));
   }
 

@@ -1,7 +1,7 @@
 // One node's metadata replica and its client for the active controller. The rest of the node uses it in the same way on voters, observers
 // and the leader: commands go to the active controller, and reads are answered from the local image.
 
-import { duties, type ControllerCommand, type MetadataImage, type ResponseTo } from '@tidemark/controller';
+import { dueTasks, type ControllerCommand, type MetadataImage, type ResponseTo } from '@tidemark/controller';
 import {
   type BrokerId,
   failure,
@@ -22,25 +22,33 @@ import {
   type VoterChange,
   type VoterSet,
 } from '@tidemark/raft';
-import { AppliedBarriers } from './applied-barriers.ts';
+import { AppliedOffsetWaiters } from './applied-offset-waiters.ts';
 import { ActiveController } from './controller/active-controller.ts';
-import { ControllerDuties } from './controller/controller-duties.ts';
-import { ControllerRequests, type Forwarded, type ReadBarrier } from './controller/controller-requests.ts';
+import {
+  ControllerRequests,
+  type ForwardedResponse,
+  type ReadBarrier,
+} from './controller/controller-requests.ts';
+import { PeriodicTasks } from './controller/periodic-tasks.ts';
 import { QuorumChanges } from './controller/quorum-changes.ts';
 import { decodeMetadataBatches } from './metadata-batch.ts';
 import { MetadataCompaction } from './metadata-compaction.ts';
 import type { MetadataNodeOptions, QuorumStatus } from './metadata-node-options.ts';
 import { BrokerProbe } from './peer/broker-probe.ts';
 import { LeaderCaller, type CallOrigin } from './peer/leader-caller.ts';
-import { serveForwarded, serveLeaderRequests, type ForwardedHandler } from './peer/leader-requests.ts';
+import {
+  serveForwardedRequests,
+  serveLeaderRequests,
+  type ForwardedHandler,
+} from './peer/leader-requests.ts';
 import type { PeerDirectory } from './peer/peer-directory.ts';
 import { defaultPeerRequestLimits, PeerRequests } from './peer/peer-requests.ts';
 import { peerChannels, type PeerChannel, type PeerRouter } from './peer/peer-router.ts';
 import { Reachability } from './peer/reachability.ts';
-import { serveSupportedLevel } from './peer/supported-level.ts';
-import type { MetadataRoom } from './raft/metadata-room.ts';
+import { serveSupportedMetadataVersion } from './peer/supported-metadata-version.ts';
+import type { DiskSpaceGuard } from './raft/disk-space-guard.ts';
 import { MetadataState, type ImageListener } from './raft/metadata-state.ts';
-import { checkCluster, openParts, type NodeParts } from './raft/open-parts.ts';
+import { checkClusterId, openMetadataStorage, type MetadataStorage } from './raft/open-metadata-storage.ts';
 import type { OpenedReplica } from './raft/open-replica.ts';
 import { RaftQuorum } from './raft/raft-quorum.ts';
 import { SnapshotSender } from './raft/snapshot-sender.ts';
@@ -52,30 +60,30 @@ export class MetadataNode {
   readonly #directory: PeerDirectory;
   readonly #router: PeerRouter;
   readonly #requests: PeerRequests;
-  readonly #parts: Pick<NodeParts, 'fence' | 'formation'>;
+  readonly #parts: Pick<MetadataStorage, 'fence' | 'quorumBootstrap'>;
   readonly #quorum: RaftQuorum;
   readonly #state: MetadataState;
   readonly #snapshots: SnapshotSender;
   readonly #active: ActiveController;
-  readonly #duties: ControllerDuties;
+  readonly #periodicTasks: PeriodicTasks;
   readonly #brokerProbe: BrokerProbe;
   /** Tracks whether this node and other nodes can reach each other. */
   readonly reachability: Reachability;
   readonly #compaction: MetadataCompaction;
-  readonly #barriers: AppliedBarriers;
+  readonly #barriers: AppliedOffsetWaiters;
   readonly #leader: LeaderCaller;
   readonly #changes: QuorumChanges;
   readonly #toController: ControllerRequests;
   /** Undefined on a node without the controller role, which must not vote. */
   readonly #updater: VoterUpdater | undefined;
-  readonly #room: MetadataRoom;
+  readonly #diskSpace: DiskSpaceGuard;
   #isClosing = false;
-  #answerForwarded: ForwardedHandler | undefined;
+  #handleForwarded: ForwardedHandler | undefined;
   #hasFailed = false;
 
-  private constructor(options: MetadataNodeOptions, parts: NodeParts) {
-    const { store, room, opened, router } = parts;
-    this.#room = room;
+  private constructor(options: MetadataNodeOptions, parts: MetadataStorage) {
+    const { store, diskSpace, opened, router } = parts;
+    this.#diskSpace = diskSpace;
     this.self = options.self;
     this.#options = options;
     this.#directory = options.directory;
@@ -88,7 +96,7 @@ export class MetadataNode {
       raft: this.#raftOptions(opened),
       log: options.log,
       store,
-      room,
+      diskSpace,
       channel: parts.fence,
       clock,
       listener: {
@@ -126,23 +134,23 @@ export class MetadataNode {
       self: options.broker,
       onActive: (isActive) => this.#activated(isActive),
     });
-    this.#duties = this.#dutiesOf(onFatal);
+    this.#periodicTasks = this.#dueTasksOf(onFatal);
     this.#brokerProbe = brokerProbeOf(
       options,
       router.channel(peerChannels.brokerProbe),
       this.#active.sessions,
     );
     this.reachability = this.#reachabilityBy(router.channel(peerChannels.roundTrip));
-    this.#state.onImage((image) => checkCluster(options, image));
+    this.#state.onImage((image) => checkClusterId(options, image));
     this.#requests = new PeerRequests({
       requests: router.channel(peerChannels.request),
-      answers: router.channel(peerChannels.response),
+      responses: router.channel(peerChannels.response),
       clock,
       prng,
       limits: defaultPeerRequestLimits,
       onFatal,
     });
-    this.#barriers = new AppliedBarriers(clock, () => this.appliedOffset);
+    this.#barriers = new AppliedOffsetWaiters(clock, () => this.appliedOffset);
     this.#leader = new LeaderCaller({
       self: options.self.nodeId,
       leader: () => this.#quorum.leader?.nodeId,
@@ -188,13 +196,13 @@ export class MetadataNode {
   static async open(options: MetadataNodeOptions): Promise<MetadataNode> {
     /** Contains the node once it is constructed. */
     const opening: { node?: MetadataNode } = {};
-    const parts = await openParts(options, () => {
-      if (opening.node !== undefined) opening.node.#roomLost();
+    const parts = await openMetadataStorage(options, () => {
+      if (opening.node !== undefined) opening.node.#onDiskFull();
     });
     const node = new MetadataNode(options, parts);
     opening.node = node;
-    parts.formation.formed(() => node.#quorum.voters);
-    options.network.onRefused?.((peer) => node.#refused(peer));
+    parts.quorumBootstrap.formed(() => node.#quorum.voters);
+    options.network.onRefused?.((peer) => node.#onConnectionRefused(peer));
     parts.fence.start(node.#quorum);
     node.#quorum.start(parts.isFirstStart);
     return node;
@@ -327,29 +335,29 @@ export class MetadataNode {
   brokerWithdrew(broker: BrokerId, forMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     this.reachability.exclude(broker, nowMs + forMs);
-    if (this.isActive && this.sessions.end(broker, nowMs)) this.#duties.hurry();
+    if (this.isActive && this.sessions.end(broker, nowMs)) this.#periodicTasks.runSoon();
   }
 
   /** Registers the handler for client requests that other nodes forward to this one while it leads. Call once. */
-  serveForwarded(answer: ForwardedHandler): void {
-    this.#answerForwarded = answer;
-    serveForwarded(this.#requests, answer);
+  serveForwarded(respond: ForwardedHandler): void {
+    this.#handleForwarded = respond;
+    serveForwardedRequests(this.#requests, respond);
   }
 
   /**
    * Forwards a client request to the leader on any node (like Kafka's envelope, KIP-590). Only for reads, because it retries. Same errors
    * as `submit`, all safe to retry, and UNSUPPORTED_VERSION if the leader does not know the method.
    */
-  forward(method: string, request: Uint8Array, timeoutMs: number): Promise<Forwarded | Failure> {
-    return this.#toController.forward(method, request, timeoutMs, () => this.#answerHere(method, request));
+  forward(method: string, request: Uint8Array, timeoutMs: number): Promise<ForwardedResponse | Failure> {
+    return this.#toController.forward(method, request, timeoutMs, () => this.#handleLocally(method, request));
   }
 
   /** Answers a forwarded request if this node has become the leader in the meantime. */
-  async #answerHere(method: string, request: Uint8Array): Promise<Forwarded | Failure> {
-    const answer = this.#answerForwarded;
-    if (answer === undefined) return failure('NOT_CONTROLLER', 'This node is starting.');
+  async #handleLocally(method: string, request: Uint8Array): Promise<ForwardedResponse | Failure> {
+    const respond = this.#handleForwarded;
+    if (respond === undefined) return failure('NOT_CONTROLLER', 'This node is starting.');
     try {
-      return { ok: true, response: await answer(method, request) };
+      return { ok: true, response: await respond(method, request) };
     } catch (error) {
       if (error instanceof TidemarkError) return failure(error.error, error.message);
       throw error;
@@ -366,13 +374,13 @@ export class MetadataNode {
    * then because the log contains it. The caller closes the store, log and network.
    */
   async close(): Promise<void> {
-    this.#parts.formation.close();
+    this.#parts.quorumBootstrap.close();
     this.#updater?.close();
-    this.#duties.deactivate();
+    this.#periodicTasks.deactivate();
     this.#brokerProbe.end();
     this.reachability.end();
     this.#isClosing = true;
-    if (this.#room.isFull) this.#roomLost();
+    if (this.#diskSpace.isFull) this.#onDiskFull();
     // A leader without a majority resigns after a while and gives up pending commands, so this terminates.
     await this.#active.close();
     this.#requests.close();
@@ -380,7 +388,7 @@ export class MetadataNode {
     this.#changes.close();
     await this.#compaction.close();
     await this.#quorum.close();
-    this.#room.close();
+    this.#diskSpace.close();
     await this.#parts.fence.close();
     this.#barriers.close();
     await this.#snapshots.stop();
@@ -389,19 +397,19 @@ export class MetadataNode {
   }
 
   /** A closing replica does not wait for disk space, because data that is not on disk was not acknowledged. */
-  #roomLost(): void {
+  #onDiskFull(): void {
     if (!this.#isClosing) {
-      this.#quorum.roomLost();
+      this.#quorum.onDiskFull();
       return;
     }
     this.#quorum.leave();
-    this.#room.close();
+    this.#diskSpace.close();
   }
 
   /** Registers the handlers for requests of other nodes. */
   #serveOthers(): void {
     const active = this.#active;
-    serveSupportedLevel(this.#requests);
+    serveSupportedMetadataVersion(this.#requests);
     serveLeaderRequests(this.#requests, this.#options.clock, {
       get term() {
         return active.term;
@@ -451,10 +459,10 @@ export class MetadataNode {
     this.#options.onFatal(cause);
   }
 
-  #dutiesOf(onFatal: (cause: unknown) => void): ControllerDuties {
-    const { config, clock, prng, onDutyFailed } = this.#options;
-    return new ControllerDuties({
-      duties,
+  #dueTasksOf(onFatal: (cause: unknown) => void): PeriodicTasks {
+    const { config, clock, prng, onTaskFailed } = this.#options;
+    return new PeriodicTasks({
+      periodicTasks: dueTasks,
       config,
       sessions: this.#active.sessions,
       image: () => this.#active.pendingImage,
@@ -462,7 +470,7 @@ export class MetadataNode {
       submit: (command) => this.#active.submit(command),
       clock,
       prng,
-      onFailure: (command, cause) => onDutyFailed?.(command, cause),
+      onFailure: (command, cause) => onTaskFailed?.(command, cause),
       onFatal,
     });
   }
@@ -504,18 +512,18 @@ export class MetadataNode {
   }
 
   #activated(isActive: boolean): void {
-    const { clock, clusterId, onActive, onDutyFailed } = this.#options;
+    const { clock, clusterId, onActive, onTaskFailed } = this.#options;
     if (!isActive) {
-      this.#duties.deactivate();
+      this.#periodicTasks.deactivate();
       this.#brokerProbe.end();
     } else {
-      this.#duties.activate(clock.monotonicMs());
+      this.#periodicTasks.activate(clock.monotonicMs());
       this.#brokerProbe.begin();
       if (this.image.clusterId === '') {
         // A new cluster first commits its cluster id.
         const command = { type: 'registerCluster', clusterId } as const;
-        void this.#active.submit(command).then((answer) => {
-          if (isFailure(answer)) onDutyFailed?.(command, answer);
+        void this.#active.submit(command).then((response) => {
+          if (isFailure(response)) onTaskFailed?.(command, response);
         });
       }
     }
@@ -526,7 +534,7 @@ export class MetadataNode {
    * A peer refused a connection. The active controller applies this to the broker's session. Another voter only records it, because it may
    * become the next active controller after the current one is lost.
    */
-  #refused(peer: NodeId): void {
+  #onConnectionRefused(peer: NodeId): void {
     const { clock, onRefused } = this.#options;
     const nowMs = clock.monotonicMs();
     this.#quorum.peerRefused(peer);
@@ -535,18 +543,18 @@ export class MetadataNode {
       this.#active.refusals.add(broker, nowMs);
       return;
     }
-    if (!this.#active.sessions.refused(broker, nowMs)) return;
+    if (!this.#active.sessions.onConnectionRefused(broker, nowMs)) return;
     // A broker that shut down cleanly is already fenced.
     if (this.#active.pendingImage.broker(broker)?.fenced !== false) return;
     onRefused?.(broker);
-    this.#duties.hurry();
+    this.#periodicTasks.runSoon();
   }
 
   /** Called repeatedly until the image shows the broker as fenced. */
   #unreachable(broker: BrokerId): void {
     if (!this.#active.sessions.end(broker, this.#options.clock.monotonicMs())) return;
     this.#options.onUnreachable?.(broker);
-    this.#duties.hurry();
+    this.#periodicTasks.runSoon();
   }
 
   #committed(entries: readonly Entry[]): void {
@@ -572,7 +580,7 @@ export class MetadataNode {
 }
 
 /**
- * BrokerProbe twice per `broker.refused.timeout.ms`, at brokers whose heartbeat is late by half an interval. Disabled if the network does not
+ * BrokerProbe twice per `broker.onConnectionRefused.timeout.ms`, at brokers whose heartbeat is late by half an interval. Disabled if the network does not
  * report refused connections.
  */
 function brokerProbeOf(

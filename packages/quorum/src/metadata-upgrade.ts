@@ -6,7 +6,7 @@
 import { failure, isFailure, METADATA_VERSION, type Clock, type Failure, type NodeId } from '@tidemark/core';
 import type { MetadataNode } from './metadata-node.ts';
 import type { CallOrigin } from './peer/leader-caller.ts';
-import { highestLevelOf } from './peer/supported-level.ts';
+import { fetchSupportedMetadataVersion } from './peer/supported-metadata-version.ts';
 
 export type UpgradingNode = Pick<
   MetadataNode,
@@ -54,7 +54,10 @@ export async function upgradeMetadata(
   const reportMs = Math.min(REPORT_TIMEOUT_MS, leftMs() / 2);
   const checked = level > image.metadataVersion ? [...ids].sort((a, b) => a - b) : [];
   const nodes = await Promise.all(
-    checked.map(async (nodeId) => ({ nodeId, highestLevel: await highestLevelOf(node, nodeId, reportMs) })),
+    checked.map(async (nodeId) => ({
+      nodeId,
+      highestLevel: await fetchSupportedMetadataVersion(node, nodeId, reportMs),
+    })),
   );
   const command = { type: 'raiseMetadataVersion', level, brokers, validateOnly } as const;
   return obstacleTo(level, nodes) ?? node.submit(command, leftMs(), origin);

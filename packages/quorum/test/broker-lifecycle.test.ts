@@ -14,10 +14,10 @@ const OTHER = 2 as BrokerId;
 function world() {
   const clock = new SimClock();
   const controller = new FakeController(clock);
-  const told: string[] = [];
+  const reported: string[] = [];
   const fenced: string[] = [];
   const fatal: unknown[] = [];
-  const wishes = { fence: false };
+  const requested = { fence: false };
   /** Whether other nodes answer this one. */
   const others = { cutOffUntilMs: -Infinity, returned: (): void => undefined };
   const broker = (seed = 1, hostId?: string): BrokerLifecycle =>
@@ -39,7 +39,7 @@ function world() {
       sessionTimeoutMs: SESSION_MS,
       requestTimeoutMs: REQUEST_MS,
       retryBackoffMs: 20,
-      wantsFence: () => wishes.fence,
+      wantsFence: () => requested.fence,
       reachability: {
         get cutOffUntilMs() {
           return others.cutOffUntilMs;
@@ -49,11 +49,11 @@ function world() {
           return () => undefined;
         },
       },
-      onRetry: (cause, doing) => told.push(`${doing} ${cause.error}`),
+      onRetry: (cause, doing) => reported.push(`${doing} ${cause.error}`),
       onFenced: (cause) => fenced.push(cause.error),
       onFatal: (cause) => fatal.push(cause),
     });
-  return { clock, controller, broker, told, fenced, fatal, wishes, others };
+  return { clock, controller, broker, reported, fenced, fatal, requested, others };
 }
 
 /** A broker that is registered and started, and unfenced if requested. */
@@ -107,9 +107,9 @@ describe('broker registration', () => {
   });
 
   it('is retried as the same incarnation, with exponential backoff up to one second', async () => {
-    const { clock, controller, broker, told } = world();
+    const { clock, controller, broker, reported } = world();
     let left = 10;
-    controller.answerAfterMs = 0;
+    controller.respondAfterMs = 0;
     controller.register = (command) => (left-- > 0 ? failure('NOT_CONTROLLER') : controller.accept(command));
     await clock.settle(broker().register());
     const { submitted } = controller;
@@ -121,7 +121,7 @@ describe('broker registration', () => {
       expect(pauseMs, `pause ${index}`).to.be.within(expectedMs * 0.8, expectedMs * 1.2);
     }
     expect(pauses[9]).to.not.equal(pauses[8]);
-    expect(told).to.deep.equal(['register NOT_CONTROLLER']);
+    expect(reported).to.deep.equal(['register NOT_CONTROLLER']);
   });
 
   it('needs no response if the local image shows the registration', async () => {
@@ -148,13 +148,13 @@ describe('broker registration', () => {
   });
 
   it('waits until the session of the earlier incarnation has expired, and reports this (rule 9)', async () => {
-    const { clock, controller, broker, told } = world();
+    const { clock, controller, broker, reported } = world();
     controller.takeOver();
     controller.register = (command) =>
       clock.monotonicMs() < 17_000 ? failure('DUPLICATE_BROKER_REGISTRATION') : controller.accept(command);
     await clock.settle(broker().register());
     expect(clock.monotonicMs()).to.be.within(17_000, 18_300);
-    expect(told).to.deep.equal(Array(2).fill('register DUPLICATE_BROKER_REGISTRATION'));
+    expect(reported).to.deep.equal(Array(2).fill('register DUPLICATE_BROKER_REGISTRATION'));
   });
 
   it('keeps waiting if controller failovers restart the earlier session', async () => {
@@ -177,10 +177,10 @@ describe('broker registration', () => {
 
   for (const error of ['INCONSISTENT_CLUSTER_ID', 'UNSUPPORTED_VERSION', 'INVALID_REQUEST'] as const) {
     it(`fails at once with ${error}`, async () => {
-      const { clock, controller, broker, told } = world();
+      const { clock, controller, broker, reported } = world();
       controller.register = () => failure(error);
       expect(await clock.settle(rejection(broker().register()))).to.equal(error);
-      expect([controller.submitted.length, told, clock.pending]).to.deep.equal([1, [], 0]);
+      expect([controller.submitted.length, reported, clock.pending]).to.deep.equal([1, [], 0]);
     });
   }
 
@@ -216,10 +216,10 @@ describe('broker registration', () => {
     const { clock, controller, broker } = world();
     controller.register = (command) => {
       controller.imageAfterMs = 1e9;
-      const answer = controller.accept(command);
+      const response = controller.accept(command);
       controller.imageAfterMs = 50;
       controller.takeOver();
-      return answer;
+      return response;
     };
     const outcome = await clock.settle(rejection(broker().register()));
     expect(outcome).to.equal('STALE_BROKER_EPOCH');
@@ -234,12 +234,12 @@ describe('broker registration', () => {
       const lifecycle = broker();
       const outcome = rejection(lifecycle.register());
       await clock.advance(stage === 'asking' ? 1 : 10);
-      const asked = controller.submitted.length;
+      const requested = controller.submitted.length;
       lifecycle.close();
       lifecycle.close();
       expect(await outcome).to.equal('NETWORK_EXCEPTION');
       await clock.advance(10_000);
-      expect([controller.submitted.length, controller.listenerCount]).to.deep.equal([asked, 0]);
+      expect([controller.submitted.length, controller.listenerCount]).to.deep.equal([requested, 0]);
     });
   }
 });
@@ -272,7 +272,7 @@ describe('broker heartbeats', () => {
 
   it('are repeated soon if the broker became ready during one', async () => {
     const { clock, controller, broker } = await running('started');
-    controller.answerAfterMs = 10;
+    controller.respondAfterMs = 10;
     await clock.advance(5);
     broker.ready();
     await clock.settle(broker.unfenced());
@@ -321,7 +321,7 @@ describe('broker heartbeats', () => {
   });
 
   it('are retried soon after a failure, and the last contact is when the last successful one was sent', async () => {
-    const { clock, controller, broker, told } = await running();
+    const { clock, controller, broker, reported } = await running();
     const contactMs = controller.heartbeatsMs.at(-1)!;
     expect(broker.lastContactMs).to.equal(contactMs);
     controller.heartbeat = () => 'lost';
@@ -329,41 +329,41 @@ describe('broker heartbeats', () => {
     expect(broker.isIsolated).to.equal(false);
     await clock.advance(1);
     expect([broker.isIsolated, broker.lastContactMs]).to.deep.equal([true, contactMs]);
-    expect(told).to.deep.equal(['heartbeat REQUEST_TIMED_OUT']);
+    expect(reported).to.deep.equal(['heartbeat REQUEST_TIMED_OUT']);
     expect(controller.heartbeatsMs.length).to.be.at.least(5);
     controller.heartbeat = (command) => controller.serve(command);
-    controller.answerAfterMs = 100;
+    controller.respondAfterMs = 100;
     await clock.advance(4000);
     expect(broker.isIsolated).to.equal(false);
     expect(controller.heartbeatsMs).to.include(broker.lastContactMs);
   });
 
   it('isolate the broker while the controller has fenced it and the local image does not show this', async () => {
-    const { clock, controller, broker, wishes } = await running();
+    const { clock, controller, broker, requested } = await running();
     // The local image does not change, as on a full disk, where metadata writes wait.
     controller.heartbeat = (command) => ({
       ...(controller.serve(command) as object),
       fenced: command.wantFence,
     });
-    wishes.fence = true;
-    broker.wishesChanged();
+    requested.fence = true;
+    broker.onWantsFenceChanged();
     await clock.advance(HEARTBEAT_MS);
     expect(broker.isIsolated).to.equal(true);
-    wishes.fence = false;
-    broker.wishesChanged();
+    requested.fence = false;
+    broker.onWantsFenceChanged();
     await clock.advance(HEARTBEAT_MS);
     expect(broker.isIsolated).to.equal(false);
   });
 
   it('are sent at once when the broker wants to be fenced, and when it no longer does', async () => {
-    const { clock, controller, broker, wishes } = await running();
-    const tell = async (fence: boolean): Promise<void> => {
-      wishes.fence = fence;
-      broker.wishesChanged();
+    const { clock, controller, broker, requested } = await running();
+    const notify = async (fence: boolean): Promise<void> => {
+      requested.fence = fence;
+      broker.onWantsFenceChanged();
       await clock.advance(20);
     };
     const atMs = clock.monotonicMs();
-    await tell(true);
+    await notify(true);
     expect(controller.heartbeatsMs.at(-1)).to.be.within(atMs, atMs + 10);
     expect(controller.lastHeartbeat.wantFence).to.equal(true);
     controller.commit({
@@ -374,7 +374,7 @@ describe('broker heartbeats', () => {
     });
     await clock.advance(SESSION_MS);
     expect(controller.image.broker(SELF)?.fenced).to.equal(true);
-    await tell(false);
+    await notify(false);
     expect(controller.lastHeartbeat.wantFence).to.equal(false);
     await clock.advance(20);
     expect(controller.image.broker(SELF)?.fenced).to.equal(false);
@@ -447,36 +447,36 @@ describe('broker heartbeats', () => {
 describe('broker shutdown', () => {
   it('waits until the controller allows it, and asks often (rule 13)', async () => {
     const { clock, controller, broker } = await running();
-    const askedMs = clock.monotonicMs();
+    const requestedMs = clock.monotonicMs();
     controller.heartbeat = (command) => {
-      const answer = controller.serve(command);
-      const mayEnd = command.wantShutDown && clock.monotonicMs() >= askedMs + 1000;
-      return { ...(answer as object), shouldShutDown: mayEnd };
+      const response = controller.serve(command);
+      const mayEnd = command.wantShutDown && clock.monotonicMs() >= requestedMs + 1000;
+      return { ...(response as object), shouldShutDown: mayEnd };
     };
     const [done, again] = [broker.shutDown(30_000), broker.shutDown(1)];
     await clock.advance(0);
     expect(controller.lastHeartbeat.wantShutDown, 'reported at once').to.equal(true);
     expect(await clock.settle(done)).to.equal(true);
     expect(await again).to.equal(true);
-    expect(clock.monotonicMs() - askedMs).to.be.within(1000, 1300);
+    expect(clock.monotonicMs() - requestedMs).to.be.within(1000, 1300);
     expect([clock.pending, controller.listenerCount]).to.deep.equal([0, 0]);
   });
 
   it('continues without permission after the timeout, even if no controller responds', async () => {
     const { clock, controller, broker } = await running();
-    const askedMs = clock.monotonicMs();
+    const requestedMs = clock.monotonicMs();
     controller.heartbeat = () => 'lost';
     expect(await clock.settle(broker.shutDown(2000))).to.equal(false);
-    expect(clock.monotonicMs() - askedMs).to.equal(2000);
+    expect(clock.monotonicMs() - requestedMs).to.equal(2000);
     await clock.runUntilIdle(10);
   });
 
   it('continues without permission if no controller responds for a third of the session timeout', async () => {
     const { clock, controller, broker } = await running();
-    const askedMs = clock.monotonicMs();
+    const requestedMs = clock.monotonicMs();
     controller.heartbeat = () => 'lost';
     expect(await clock.settle(broker.shutDown(30_000))).to.equal(false);
-    expect(clock.monotonicMs() - askedMs).to.be.within(3000, 5000);
+    expect(clock.monotonicMs() - requestedMs).to.be.within(3000, 5000);
     await clock.runUntilIdle(10);
   });
 

@@ -17,7 +17,7 @@ export const SELF = 1 as BrokerId;
 export const CLUSTER_ID = 'cluster';
 
 /** `lost`: the response never arrives and the caller times out. */
-type Answer = object | Failure | 'lost';
+type Response = object | Failure | 'lost';
 
 export class FakeController implements BrokerMetadata {
   term = 1;
@@ -25,10 +25,10 @@ export class FakeController implements BrokerMetadata {
   readonly clock: SimClock;
   readonly submitted: { readonly atMs: number; readonly command: ControllerCommand }[] = [];
   /** Delay from the decision until the response, and until this node's image shows it, in ms. */
-  answerAfterMs = 5;
+  respondAfterMs = 5;
   imageAfterMs = 5;
-  register: (command: RegisterBrokerCommand) => Answer = (command) => this.accept(command);
-  heartbeat: (command: HeartbeatCommand) => Answer = (command) => this.serve(command);
+  register: (command: RegisterBrokerCommand) => Response = (command) => this.accept(command);
+  heartbeat: (command: HeartbeatCommand) => Response = (command) => this.serve(command);
   readonly #listeners = new Set<(image: MetadataImage, previous: MetadataImage) => void>();
   #committed = MetadataImage.empty();
 
@@ -49,14 +49,14 @@ export class FakeController implements BrokerMetadata {
 
   submit<C extends ControllerCommand>(command: C, timeoutMs: number): Promise<ResponseTo<C> | Failure> {
     this.submitted.push({ atMs: this.clock.monotonicMs(), command });
-    const answer =
+    const response =
       command.type === 'registerBroker'
         ? this.register(command)
         : command.type === 'heartbeat'
           ? this.heartbeat(command)
           : failure('INVALID_REQUEST');
     const [given, afterMs] =
-      answer === 'lost' ? [failure('REQUEST_TIMED_OUT'), timeoutMs] : [answer, this.answerAfterMs];
+      response === 'lost' ? [failure('REQUEST_TIMED_OUT'), timeoutMs] : [response, this.respondAfterMs];
     return new Promise((resolve) => {
       this.clock.after(afterMs, () => resolve(given as ResponseTo<C> | Failure));
     });
@@ -108,7 +108,7 @@ export class FakeController implements BrokerMetadata {
   }
 
   /** The controller's default response to a heartbeat. */
-  serve({ brokerId, brokerEpoch, wantFence, wantShutDown, appliedOffset }: HeartbeatCommand): Answer {
+  serve({ brokerId, brokerEpoch, wantFence, wantShutDown, appliedOffset }: HeartbeatCommand): Response {
     const broker = this.#committed.broker(brokerId);
     if (broker === undefined) return failure('BROKER_ID_NOT_REGISTERED');
     if (broker.epoch !== brokerEpoch) return failure('STALE_BROKER_EPOCH');

@@ -47,11 +47,11 @@ describe('a controller command', () => {
       const [follower] = await group.followers();
       for (const id of [1, 2, 3]) if (id !== follower) group.network.block(id as NodeId, follower as NodeId);
       await group.until(() => group.node(follower!).quorum.leader === undefined);
-      const origin = { isOver: false };
-      const answer = group.node(follower!).submit(command, TIMEOUT_MS, origin);
-      origin.isOver = true;
+      const origin = { isClosed: false };
+      const response = group.node(follower!).submit(command, TIMEOUT_MS, origin);
+      origin.isClosed = true;
       group.network.heal();
-      expect(outcome(await group.clock.settle(answer))).to.equal('NOT_CONTROLLER');
+      expect(outcome(await group.clock.settle(response))).to.equal('NOT_CONTROLLER');
       await group.leader();
       expect((await group.clock.settle(group.node(follower!).readBarrier(TIMEOUT_MS))).ok).to.equal(true);
       expect(group.topics(follower!)).to.deep.equal(['old']);
@@ -65,8 +65,8 @@ describe('a controller command', () => {
     const [follower] = await group.followers();
     // The leader receives the command but cannot replicate its decision.
     for (const id of [1, 2, 3]) if (id !== leader) group.network.block(leader as NodeId, id as NodeId);
-    const answer = await group.submit(follower!, deletion('gone'));
-    expect(outcome(answer)).to.equal('REQUEST_TIMED_OUT');
+    const response = await group.submit(follower!, deletion('gone'));
+    expect(outcome(response)).to.equal('REQUEST_TIMED_OUT');
     group.network.heal();
     await group.leader();
     await group.same();
@@ -81,8 +81,8 @@ describe('a controller command', () => {
     await group.createTopic(1, 'gone');
     const leader = await leaderOf(group);
     for (const id of [1, 2, 3]) if (id !== leader) group.network.block(leader as NodeId, id as NodeId);
-    const answer = await group.submit(leader, deletion('gone'));
-    expect(outcome(answer)).to.equal('REQUEST_TIMED_OUT');
+    const response = await group.submit(leader, deletion('gone'));
+    expect(outcome(response)).to.equal('REQUEST_TIMED_OUT');
     expect(group.node(leader).isActive).to.equal(false);
   });
 
@@ -94,9 +94,9 @@ describe('a controller command', () => {
       group.network.faults = { dropOneIn: 0, duplicateOneIn: 1, reorderOneIn: 3 };
       const before = (await leaderImage(group)).nextProducerId;
       const command = { type: 'allocateProducerIds', brokerId: 1 as BrokerId, brokerEpoch } as const;
-      const answers = [];
-      for (let at = 0; at < 5; at++) answers.push(await group.submit(follower!, command));
-      const firsts = answers.map((answer) => ('error' in answer ? -1 : answer.firstProducerId));
+      const responses = [];
+      for (let at = 0; at < 5; at++) responses.push(await group.submit(follower!, command));
+      const firsts = responses.map((response) => ('error' in response ? -1 : response.firstProducerId));
       expect(new Set(firsts).size, `seed ${seed}`).to.equal(5);
       expect((await leaderImage(group)).nextProducerId - before, `seed ${seed}`).to.equal(5_000);
       group.network.faults = { dropOneIn: 3, duplicateOneIn: 3, reorderOneIn: 3 };
@@ -129,8 +129,8 @@ describe('a controller command', () => {
     ];
     const atMs = group.clock.monotonicMs();
     await group.clock.settle(group.stop(follower!));
-    for (const answer of await group.clock.settle(Promise.all(waiting))) {
-      expect(outcome(answer)).to.be.oneOf(['REQUEST_TIMED_OUT', 'NOT_CONTROLLER', 'NETWORK_EXCEPTION']);
+    for (const response of await group.clock.settle(Promise.all(waiting))) {
+      expect(outcome(response)).to.be.oneOf(['REQUEST_TIMED_OUT', 'NOT_CONTROLLER', 'NETWORK_EXCEPTION']);
     }
     expect(group.clock.monotonicMs() - atMs).to.be.lessThan(1_000);
   });
@@ -166,8 +166,8 @@ describe('a leader that closes', () => {
     await group.clock.settle(group.stop(leader));
     const [made, ...others] = await group.clock.settle(Promise.all(waiting));
     expect(outcome(made!)).to.equal('REQUEST_TIMED_OUT');
-    for (const answer of others) {
-      expect(outcome(answer)).to.be.oneOf(['REQUEST_TIMED_OUT', 'NOT_CONTROLLER', 'INVALID_REQUEST']);
+    for (const response of others) {
+      expect(outcome(response)).to.be.oneOf(['REQUEST_TIMED_OUT', 'NOT_CONTROLLER', 'INVALID_REQUEST']);
     }
   });
 });
@@ -187,13 +187,13 @@ describe('a paused leader', () => {
     // Submitted while the old leader is paused, so it runs before it can learn of the new leader.
     const taken = paused.submitHere(creation('old'));
     const decided = paused.submit(creation('mine'), 3_000);
-    const read = paused.readBarrier(3_000).then((answer) => ({ answer, topics: group.topics(leader) }));
+    const read = paused.readBarrier(3_000).then((response) => ({ response, topics: group.topics(leader) }));
     group.resume(leader);
     expect(outcome(await group.clock.settle(taken)), 'the topic is gone').to.not.equal(
       'TOPIC_ALREADY_EXISTS',
     );
-    const { answer, topics } = await group.clock.settle(read);
-    if (answer.ok) expect(topics).to.include('new').and.to.not.include.members(['old']);
+    const { response, topics } = await group.clock.settle(read);
+    if (response.ok) expect(topics).to.include('new').and.to.not.include.members(['old']);
     const made = outcome(await group.clock.settle(decided));
     await group.leader();
     await group.same();
@@ -281,12 +281,12 @@ describe('a change of the quorum whose client has given up', () => {
       const node = group.node(follower);
       for (const id of [1, 2, 3]) if (id !== follower) group.network.block(id as NodeId, follower);
       await group.until(() => node.quorum.leader === undefined);
-      const origin = { isOver: false };
+      const origin = { isClosed: false };
       const response =
         kind === 'removal'
           ? node.changeVoters({ type: 'remove', replica: group.key(follower) }, TIMEOUT_MS, origin)
           : node.transferLeadership(follower, TIMEOUT_MS, origin);
-      origin.isOver = true;
+      origin.isClosed = true;
       group.network.heal();
       expect(outcome(await group.clock.settle(response))).to.equal('NOT_CONTROLLER');
       expect((await group.leader()).quorum.voters).to.have.length(3);
@@ -300,9 +300,9 @@ describe('a change of the quorum whose client has given up', () => {
     group.network.block(7 as NodeId, leader.self.nodeId);
     await group.clock.settle(group.start(7));
     const voter = { ...group.key(7), endpoint: { host: 'node-7', port: 9291 } };
-    const origin = { isOver: false };
+    const origin = { isClosed: false };
     const response = leader.changeVoters({ type: 'add', voter }, TIMEOUT_MS, origin);
-    origin.isOver = true;
+    origin.isClosed = true;
     group.network.heal();
     expect(outcome(await group.clock.settle(response))).to.equal('REPLICA_NOT_AVAILABLE');
     expect(leader.quorum.voters).to.have.length(3);

@@ -5,7 +5,7 @@ import type { Failure } from '@tidemark/core';
 import { expect } from 'chai';
 import { QuorumGroup } from './quorum-group.ts';
 
-const errorOf = (answer: object): string | undefined => (answer as Partial<Failure>).error;
+const errorOf = (response: object): string | undefined => (response as Partial<Failure>).error;
 
 /** Fills the given disks. A log file can still use the rest of its last page, so a few small records fit. */
 function fill(group: QuorumGroup, id: number, where: 'log' | 'store' | 'both'): void {
@@ -62,11 +62,11 @@ describe('a quorum with a full disk', () => {
     fill(group, full!, 'both');
     await group.clock.settle(group.stop(down!));
     const leader = (await group.leader()).self.nodeId;
-    const answers: (string | undefined)[] = [];
+    const responses: (string | undefined)[] = [];
     for (let at = 0; at < 30; at++)
-      answers.push(errorOf(await group.createTopic(leader, `t${at}-${'x'.repeat(200)}`)));
-    const acknowledged = answers.filter((error) => error === undefined).length;
-    expect(answers.at(-1), 'no majority has space').to.not.equal(undefined);
+      responses.push(errorOf(await group.createTopic(leader, `t${at}-${'x'.repeat(200)}`)));
+    const acknowledged = responses.filter((error) => error === undefined).length;
+    expect(responses.at(-1), 'no majority has space').to.not.equal(undefined);
     group.crash(leader, 'all');
     group.crash(full!, 'nothing');
     for (const id of [full!, down!]) {
@@ -83,10 +83,10 @@ describe('a quorum with a full disk', () => {
     const group = await QuorumGroup.withBroker({ voters: 1 });
     await group.createTopic(1, 'before');
     fill(group, 1, 'both');
-    const answers: (string | undefined)[] = [];
+    const responses: (string | undefined)[] = [];
     for (let at = 0; at < 40; at++)
-      answers.push(errorOf(await group.createTopic(1, `t${at}-${'x'.repeat(200)}`)));
-    expect(answers.at(-1)).to.equal('KAFKA_STORAGE_ERROR');
+      responses.push(errorOf(await group.createTopic(1, `t${at}-${'x'.repeat(200)}`)));
+    expect(responses.at(-1)).to.equal('KAFKA_STORAGE_ERROR');
     expect(group.topics(1)).to.include('before');
     free(group, 1);
     await group.clock.advance(2_000);

@@ -42,8 +42,8 @@ describe('the active controller', () => {
       if (step.operation === 'sync' && phase === 'after' && inMetadataLog(step.path)) syncs += 1;
     });
     const names = Array.from({ length: 50 }, (_, at) => `topic-${at}`);
-    const answers = [...names, 'topic-7', 'topic.x', 'topic_x'].map((name) => submit(group, name));
-    const outcomes = await group.clock.settle(Promise.all(answers));
+    const responses = [...names, 'topic-7', 'topic.x', 'topic_x'].map((name) => submit(group, name));
+    const outcomes = await group.clock.settle(Promise.all(responses));
     expect(outcomes.slice(0, 50)).to.deep.equal(names.map(() => 'ok'));
     expect(outcomes.slice(50)).to.deep.equal(['TOPIC_ALREADY_EXISTS', 'ok', 'INVALID_TOPIC_EXCEPTION']);
     expect(group.topics(1)).to.have.length(51);
@@ -52,12 +52,12 @@ describe('the active controller', () => {
 
   it('responds under constant load, even with a slow disk', async () => {
     const group = await alone({ syncMs: 60 });
-    let answered = 0;
+    let responded = 0;
     for (let at = 0; at < 200; at++) {
-      void submit(group, `topic-${at}`).then(() => (answered += 1));
+      void submit(group, `topic-${at}`).then(() => (responded += 1));
       await group.clock.advance(5);
     }
-    expect(answered, 'during the load').to.be.greaterThan(100);
+    expect(responded, 'during the load').to.be.greaterThan(100);
   });
 
   it('notifies its listeners of every change in order before it responds', async () => {
@@ -93,7 +93,7 @@ describe('the active controller', () => {
     expect(group.clock.monotonicMs(), 'no disk operation').to.equal(atMs);
     const order: string[] = [];
     const made = submit(group, 'a').then(() => order.push('created'));
-    const again = submit(group, 'a').then((answer) => order.push(answer));
+    const again = submit(group, 'a').then((response) => order.push(response));
     await group.clock.settle(Promise.all([made, again]));
     expect(order).to.deep.equal(['created', 'TOPIC_ALREADY_EXISTS']);
   });
@@ -170,9 +170,9 @@ describe('the active controller', () => {
     group.node(1).onImage(() => {
       throw new Error('a bug');
     });
-    const answers = [submit(group, 'a'), submit(group, 'b')];
+    const responses = [submit(group, 'a'), submit(group, 'b')];
     const atMs = group.clock.monotonicMs();
-    const settled = await group.clock.settle(Promise.all(answers));
+    const settled = await group.clock.settle(Promise.all(responses));
     expect(group.clock.monotonicMs() - atMs, 'at once').to.be.lessThan(1_000);
     expect(group.fatal.map(String)).to.deep.equal(['Error: a bug']);
     expect(settled).to.deep.equal(['REQUEST_TIMED_OUT', 'REQUEST_TIMED_OUT']);
@@ -254,22 +254,22 @@ describe('the metadata of a single node', () => {
     // The image is not durable yet, and the start of the log is deleted.
     await group.clock.settle(group.log(1).deleteRecordsBefore(group.log(1).nextOffset));
     group.crash(1, 'nothing');
-    const refused = await group.clock.settle(group.start(1)).then(
+    const rejected = await group.clock.settle(group.start(1)).then(
       () => undefined,
       (cause: unknown) => cause,
     );
-    expect(refused).to.be.instanceOf(TidemarkError).with.property('error', 'KAFKA_STORAGE_ERROR');
-    expect(String(refused)).to.contain('the records in between are lost');
+    expect(rejected).to.be.instanceOf(TidemarkError).with.property('error', 'KAFKA_STORAGE_ERROR');
+    expect(String(rejected)).to.contain('the records in between are lost');
   });
 
   it('is rejected if it belongs to another cluster', async () => {
     const group = await alone();
     await group.clock.settle(group.stop(1));
-    const refused = await group.clock.settle(group.start(1, { clusterId: 'other' })).then(
+    const rejected = await group.clock.settle(group.start(1, { clusterId: 'other' })).then(
       () => undefined,
       (cause: unknown) => cause,
     );
-    expect(refused).to.be.instanceOf(TidemarkError).with.property('error', 'INCONSISTENT_CLUSTER_ID');
+    expect(rejected).to.be.instanceOf(TidemarkError).with.property('error', 'INCONSISTENT_CLUSTER_ID');
   });
 });
 
@@ -309,9 +309,9 @@ describe('a disk failure', () => {
       if (where === 'log') group.disk(1).inject(fault);
       else group.store(1).inject(fault);
       const atMs = group.clock.monotonicMs();
-      const answers = ['a', 'a', 'b'].map((name) => submit(group, name));
+      const responses = ['a', 'a', 'b'].map((name) => submit(group, name));
       const read = group.node(1).readBarrier(TIMEOUT_MS);
-      const [first, second, third] = await group.clock.settle(Promise.all(answers));
+      const [first, second, third] = await group.clock.settle(Promise.all(responses));
       await group.clock.settle(read);
       expect(group.clock.monotonicMs() - atMs, 'at once').to.be.lessThan(1_000);
       await group.clock.advance(1_000);

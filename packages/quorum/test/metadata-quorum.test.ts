@@ -8,7 +8,7 @@ import { BatchBuilder, readBatchHeader } from '@tidemark/record';
 import { SimKeyValueStore } from '@tidemark/simulation';
 import { QuorumGroup, TIMEOUT_MS } from './quorum-group.ts';
 
-const errorOf = (answer: object): string | undefined => (answer as Partial<Failure>).error;
+const errorOf = (response: object): string | undefined => (response as Partial<Failure>).error;
 describe('the metadata quorum', () => {
   it('forms once all voters are running, elects a leader and executes commands from every node', async () => {
     const group = await QuorumGroup.withBroker({ voters: 3 });
@@ -47,8 +47,8 @@ describe('the metadata quorum', () => {
     await group.clock.settle(group.stop(2));
     await group.clock.settle(group.stop(3));
     await group.clock.advance(5_000);
-    const refused = await group.createTopic(1, 'nobody');
-    expect(errorOf(refused)).to.be.oneOf(['NOT_CONTROLLER', 'REQUEST_TIMED_OUT']);
+    const rejected = await group.createTopic(1, 'nobody');
+    expect(errorOf(rejected)).to.be.oneOf(['NOT_CONTROLLER', 'REQUEST_TIMED_OUT']);
     const read = await group.clock.settle(group.node(1).readBarrier(TIMEOUT_MS));
     expect(read.ok).to.equal(false);
   });
@@ -143,11 +143,11 @@ describe('the metadata quorum', () => {
     await group.until(() => group.node(4).quorum.role === 'follower');
     await group.clock.settle(group.stop(4));
     group.replaceDisks(4, group.disk(4), new SimKeyValueStore({ clock: group.clock }));
-    const refused = await group.clock.settle(group.start(4, { isController: true })).then(
+    const rejected = await group.clock.settle(group.start(4, { isController: true })).then(
       (node) => node.quorum,
       (cause: unknown) => cause,
     );
-    expect(refused, 'it could vote twice in one term').to.include({ error: 'KAFKA_STORAGE_ERROR' });
+    expect(rejected, 'it could vote twice in one term').to.include({ error: 'KAFKA_STORAGE_ERROR' });
   });
 
   it('rejects a voter that kept its vote but lost its log; an observer receives the log again', async () => {
@@ -195,7 +195,7 @@ describe('the metadata quorum', () => {
   });
 
   it('continues while partitions use up the pending bytes of the log folder', async () => {
-    const group = await QuorumGroup.withBroker({ voters: 1, maxFolderPendingBytes: 4_096 });
+    const group = await QuorumGroup.withBroker({ voters: 1, maxLogDirPendingBytes: 4_096 });
     const data = await group.clock.settle(
       group.folder(1).openPartition('t-0', topicIdFromBytes(new Uint8Array(16).fill(5)), defaultLogConfig),
     );

@@ -6,14 +6,14 @@ import {
   peerChannels,
   PeerRequests,
   PeerRouter,
-  type PeerAnswer,
+  type PeerResponse,
   type PeerRequestLimits,
 } from '@tidemark/quorum';
 import { SimClock, SimNetwork, SimPrng } from '@tidemark/simulation';
 import {
-  decodeAnswerFrame,
+  decodeResponseFrame,
   decodeRequestFrame,
-  encodeAnswerFrame,
+  encodeResponseFrame,
   encodeRequestFrame,
 } from '../src/peer/peer-request-frames.ts';
 import { PeerRequestWindow, REORDER_WINDOW } from '../src/peer/peer-request-window.ts';
@@ -22,7 +22,8 @@ const [A, B] = [1 as NodeId, 2 as NodeId];
 const ECHO = 1;
 
 const bytesOf = (...values: number[]): Uint8Array => new Uint8Array(values);
-const outcome = (answer: PeerAnswer): string => (answer.ok ? `ok ${answer.body.join(' ')}` : answer.error);
+const outcome = (response: PeerResponse): string =>
+  response.ok ? `ok ${response.body.join(' ')}` : response.error;
 
 /** A Network that records sent messages and delivers only those chosen by the test. */
 class Wire implements Network {
@@ -61,7 +62,7 @@ function requestsOver(network: Network, clock: SimClock, seed: number, limits = 
   const router = new PeerRouter(network);
   return new PeerRequests({
     requests: router.channel(peerChannels.request),
-    answers: router.channel(peerChannels.response),
+    responses: router.channel(peerChannels.response),
     clock,
     prng: new SimPrng(seed),
     limits,
@@ -99,8 +100,8 @@ describe('PeerRequests', () => {
   it('returns the error of a rejected handler', async () => {
     const { clock, a, b } = cluster();
     b.serve(ECHO, () => Promise.reject(new TidemarkError('NOT_CONTROLLER', 'ask node 3')));
-    const answer = await clock.settle(a.call(B, ECHO, bytesOf(1), 1000));
-    expect(answer).to.deep.equal(failure('NOT_CONTROLLER', 'ask node 3'));
+    const response = await clock.settle(a.call(B, ECHO, bytesOf(1), 1000));
+    expect(response).to.deep.equal(failure('NOT_CONTROLLER', 'ask node 3'));
   });
 
   it('reports a bug in a handler to the process', async () => {
@@ -109,7 +110,7 @@ describe('PeerRequests', () => {
     const router = new PeerRouter(wireB);
     const b = new PeerRequests({
       requests: router.channel(peerChannels.request),
-      answers: router.channel(peerChannels.response),
+      responses: router.channel(peerChannels.response),
       clock,
       prng: new SimPrng(3),
       limits: defaultPeerRequestLimits,
@@ -132,8 +133,8 @@ describe('PeerRequests', () => {
 
   it('times out exactly at the deadline and ignores a later response', async () => {
     const { clock, a, b } = cluster();
-    let answer: ((body: Uint8Array) => void) | undefined;
-    b.serve(ECHO, () => new Promise((resolve) => (answer = resolve)));
+    let respond: ((body: Uint8Array) => void) | undefined;
+    b.serve(ECHO, () => new Promise((resolve) => (respond = resolve)));
     const calls: string[] = [];
     void a.call(B, ECHO, bytesOf(), 500).then((result) => calls.push(outcome(result)));
     await clock.advance(499.9);
@@ -141,7 +142,7 @@ describe('PeerRequests', () => {
     await clock.advance(0.1);
     expect(calls).to.deep.equal(['REQUEST_TIMED_OUT']);
     expect(a.waitingCalls).to.equal(0);
-    answer!(bytesOf(1));
+    respond!(bytesOf(1));
     await clock.runUntilIdle();
     expect([calls.length, a.ignored, b.servedRequests]).to.deep.equal([1, 1, 0]);
   });
@@ -149,16 +150,16 @@ describe('PeerRequests', () => {
   it('executes a request once, even if the network repeats it', async () => {
     const { clock, wireA, wireB, a, b } = byHand();
     let executed = 0;
-    let answer: ((body: Uint8Array) => void) | undefined;
+    let respond: ((body: Uint8Array) => void) | undefined;
     b.serve(ECHO, () => {
       executed += 1;
-      return new Promise((resolve) => (answer = resolve));
+      return new Promise((resolve) => (respond = resolve));
     });
     const call = a.call(B, ECHO, bytesOf(1), 1000);
     const request = wireA.sent[0]!.payload;
     wireB.deliver(A, request);
     wireB.deliver(A, request);
-    answer!(bytesOf(5));
+    respond!(bytesOf(5));
     await clock.advance(1);
     wireB.deliver(A, request);
     await clock.advance(100_000);
@@ -171,10 +172,10 @@ describe('PeerRequests', () => {
   it('does not execute a repeated request that it has rejected before', async () => {
     const { clock, wireA, wireB, a, b } = byHand({ ...defaultPeerRequestLimits, maxServed: 1 });
     const executed: number[] = [];
-    let answer: ((body: Uint8Array) => void) | undefined;
+    let respond: ((body: Uint8Array) => void) | undefined;
     b.serve(ECHO, (_from, body) => {
       executed.push(body[0]!);
-      return new Promise((resolve) => (answer = resolve));
+      return new Promise((resolve) => (respond = resolve));
     });
     void a.call(B, ECHO, bytesOf(1), 1000);
     const second = a.call(B, ECHO, bytesOf(2), 1000);
@@ -182,7 +183,7 @@ describe('PeerRequests', () => {
     wireB.deliver(A, wireA.sent[1]!.payload);
     wireA.deliver(B, wireB.sent[0]!.payload);
     expect(outcome(await second)).to.equal('THROTTLING_QUOTA_EXCEEDED');
-    answer!(bytesOf());
+    respond!(bytesOf());
     await clock.advance(1);
     wireB.deliver(A, wireA.sent[1]!.payload);
     expect(executed).to.deep.equal([1]);
@@ -304,27 +305,27 @@ describe('PeerRequests', () => {
         await new Promise<void>((resolve) => void clock.setTimer(prng.below(30), resolve));
         return body;
       });
-      const answers: string[] = [];
+      const responses: string[] = [];
       const startedMs: number[] = [];
       for (let value = 0; value < 400; value++) {
         startedMs[value] = clock.monotonicMs();
         const sent = bytesOf(value % 256, value >> 8);
-        void a.call(B, ECHO, sent, 40).then((answer) => {
-          answers[value] = outcome(answer);
+        void a.call(B, ECHO, sent, 40).then((response) => {
+          responses[value] = outcome(response);
           const tookMs = clock.monotonicMs() - startedMs[value]!;
           expect(tookMs).to.be.at.most(40 + 1e-6);
-          if (answer.ok) expect([...answer.body]).to.deep.equal([...sent]);
-          else expect([answer.error, Math.round(tookMs)]).to.deep.equal(['REQUEST_TIMED_OUT', 40]);
+          if (response.ok) expect([...response.body]).to.deep.equal([...sent]);
+          else expect([response.error, Math.round(tookMs)]).to.deep.equal(['REQUEST_TIMED_OUT', 40]);
         });
         await clock.advance(prng.below(5));
       }
       await clock.runUntilIdle();
-      expect(answers.length).to.equal(400);
+      expect(responses.length).to.equal(400);
       expect(Math.max(...executed.values()), 'executions of one request').to.equal(1);
-      const succeeded = answers.filter((answer) => answer.startsWith('ok')).length;
+      const succeeded = responses.filter((response) => response.startsWith('ok')).length;
       expect(succeeded).to.be.within(150, 399);
-      for (const [value, answer] of answers.entries()) {
-        if (answer.startsWith('ok')) expect(executed.get(value)).to.equal(1);
+      for (const [value, response] of responses.entries()) {
+        if (response.startsWith('ok')) expect(executed.get(value)).to.equal(1);
       }
       expect([a.waitingCalls, b.servedRequests, clock.pending]).to.deep.equal([0, 0, 0]);
       expect(b.ignored, 'the network repeated messages').to.be.above(50);
@@ -385,15 +386,17 @@ describe('peer request frames', () => {
         expect(decodeRequestFrame(encodeRequestFrame(frame).subarray(1))).to.deep.equal(frame);
       }),
     );
-    const answer = fc.oneof(
-      body.map((bytes): PeerAnswer => ({ ok: true, body: bytes })),
-      fc.string({ unit: 'grapheme' }).map((message): PeerAnswer => failure('UNKNOWN_SERVER_ERROR', message)),
-      fc.string().map((message): PeerAnswer => failure('NOT_CONTROLLER', message)),
+    const response = fc.oneof(
+      body.map((bytes): PeerResponse => ({ ok: true, body: bytes })),
+      fc
+        .string({ unit: 'grapheme' })
+        .map((message): PeerResponse => failure('UNKNOWN_SERVER_ERROR', message)),
+      fc.string().map((message): PeerResponse => failure('NOT_CONTROLLER', message)),
     );
     fc.assert(
-      fc.property(count, count, answer, (incarnation, sequence, given) => {
-        const frame = { incarnation, sequence, answer: given };
-        expect(decodeAnswerFrame(encodeAnswerFrame(frame).subarray(1))).to.deep.equal(frame);
+      fc.property(count, count, response, (incarnation, sequence, given) => {
+        const frame = { incarnation, sequence, response: given };
+        expect(decodeResponseFrame(encodeResponseFrame(frame).subarray(1))).to.deep.equal(frame);
       }),
     );
   });
@@ -402,7 +405,7 @@ describe('peer request frames', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
         decodeRequestFrame(bytes);
-        decodeAnswerFrame(bytes);
+        decodeResponseFrame(bytes);
       }),
     );
   });

@@ -9,7 +9,7 @@ import {
   type ResponseTo,
 } from '@tidemark/controller';
 import { topicIdFromBytes, type BrokerId, type Failure, type Network, type NodeId } from '@tidemark/core';
-import { LogFolder, type PartitionLog } from '@tidemark/log';
+import { LogManager, type PartitionLog } from '@tidemark/log';
 import { METADATA_LOG_NAME, MetadataNode, metadataLogConfig, PeerDirectory } from '@tidemark/quorum';
 import { defaultRaftLimits, type ReplicaKey } from '@tidemark/raft';
 import {
@@ -44,7 +44,7 @@ export interface GroupOptions {
   readonly maxUncommittedBytes?: number;
   readonly maxCachedBytes?: number;
   /** Limit of unwritten bytes in a node's log folder. */
-  readonly maxFolderPendingBytes?: number;
+  readonly maxLogDirPendingBytes?: number;
   readonly snapshotEveryBytes?: number;
   readonly saveAfterMs?: number;
   /** Duration of a read from a store iterator in ms. Default: 0. */
@@ -66,7 +66,7 @@ interface Process {
   readonly clock: NodeSimClock;
   readonly network: Network;
   readonly store: WatchedStore;
-  folder: LogFolder | undefined;
+  logManager: LogManager | undefined;
   log: PartitionLog | undefined;
   node: MetadataNode | undefined;
 }
@@ -121,8 +121,8 @@ export class QuorumGroup {
     return this.#process(id).log!;
   }
 
-  folder(id: number): LogFolder {
-    return this.#process(id).folder!;
+  folder(id: number): LogManager {
+    return this.#process(id).logManager!;
   }
 
   disk(id: number): SimDisk {
@@ -167,10 +167,17 @@ export class QuorumGroup {
         ? Promise.resolve()
         : new Promise((resolve) => clock.setTimer(readMs, () => resolve())),
     );
-    const process: Process = { clock, network, store, folder: undefined, log: undefined, node: undefined };
+    const process: Process = {
+      clock,
+      network,
+      store,
+      logManager: undefined,
+      log: undefined,
+      node: undefined,
+    };
     machine.process = process;
     const keptBytes = this.#options.keptLogBytes ?? -1;
-    const folder = await LogFolder.open({
+    const logManager = await LogManager.open({
       disk: machine.disk,
       clock,
       prng,
@@ -178,16 +185,16 @@ export class QuorumGroup {
       directory: '.',
       tailBytes: 1024 * 1024,
       onOffline: (cause) => this.fatal.push(cause),
-      maxFolderPendingBytes: this.#options.maxFolderPendingBytes,
+      maxLogDirPendingBytes: this.#options.maxLogDirPendingBytes,
     });
-    process.folder = folder;
-    const isLogNew = !folder.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
+    process.logManager = logManager;
+    const isLogNew = !logManager.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
     const logConfig = {
       ...metadataLogConfig,
       retentionBytes: keptBytes,
       segmentBytes: this.#options.segmentBytes ?? (keptBytes < 0 ? metadataLogConfig.segmentBytes : 4096),
     };
-    const log = await openMetadataLog(folder, logConfig, this.#nodeOptions(id, as).isController, {
+    const log = await openMetadataLog(logManager, logConfig, this.#nodeOptions(id, as).isController, {
       warn: () => undefined,
     });
     process.log = log;
@@ -210,9 +217,9 @@ export class QuorumGroup {
   }
 
   async stop(id: number): Promise<void> {
-    const { node, folder, network } = this.#process(id);
+    const { node, logManager, network } = this.#process(id);
     await node?.close();
-    await folder?.close();
+    await logManager?.close();
     await network.close();
     this.#machine(id).process = undefined;
   }
@@ -295,9 +302,9 @@ export class QuorumGroup {
 
   /** Throws if the command fails. */
   async must<C extends ControllerCommand>(id: number, command: C): Promise<ResponseTo<C>> {
-    const answer = await this.submit(id, command);
-    if ('error' in answer) throw new Error(`${answer.error}: ${answer.message}`);
-    return answer;
+    const response = await this.submit(id, command);
+    if ('error' in response) throw new Error(`${response.error}: ${response.message}`);
+    return response;
   }
 
   createTopic(id: number, name: string) {
@@ -400,8 +407,8 @@ export const topicNames = (image: MetadataImage): string[] =>
   [...image.topics()].map(({ name }) => name).sort();
 
 /** 'ok', or the error of the command or of its first topic. */
-export function outcome(answer: object): string {
-  if ('error' in answer) return String(answer.error);
-  if ('topics' in answer) return outcome((answer.topics as readonly object[])[0]!);
+export function outcome(response: object): string {
+  if ('error' in response) return String(response.error);
+  if ('topics' in response) return outcome((response.topics as readonly object[])[0]!);
   return 'ok';
 }

@@ -1,7 +1,7 @@
 // Recovery of a quorum that has lost its majority, and the return of nodes of the old quorum.
 
 import { expect } from 'chai';
-import { imageInvariants } from '@tidemark/controller';
+import { checkImageInvariants } from '@tidemark/controller';
 import { topicIdFromBytes } from '@tidemark/core';
 import {
   planRecovery,
@@ -62,7 +62,7 @@ describe('the recovery of a quorum', () => {
     }
     const plan = await recover(group, own, [broker]);
     expect([plan.source.replica.nodeId, plan.lostVoters, plan.unseenBrokers]).to.deep.equal([4, [2, 3], [2]]);
-    expect(imageInvariants(plan.image, broker.image)).to.deep.equal([]);
+    expect(checkImageInvariants(plan.image, broker.image)).to.deep.equal([]);
     const epochs = ({ image }: Pick<MetadataCopy, 'image'>) =>
       image.topicByName('late')!.partitions[0]!.leaderEpoch;
     expect(epochs(plan) - epochs(broker)).to.be.at.least(100_000);

@@ -34,7 +34,7 @@ async function compactAll(group: QuorumGroup): Promise<void> {
 }
 
 /** Waits until the leader has read `count` pieces. */
-async function piecesRead(group: QuorumGroup, count: number): Promise<number> {
+async function chunksRead(group: QuorumGroup, count: number): Promise<number> {
   const leader = (await group.leader()).self.nodeId;
   const store = group.watchedStore(leader);
   const before = store.reads;
@@ -73,9 +73,9 @@ describe('a snapshot', () => {
 
   it('is sent from the beginning after its receiver has restarted', async () => {
     const { group, laggard } = await withLaggard();
-    for (const pieces of [2, 5, 9]) {
+    for (const chunks of [2, 5, 9]) {
       await group.clock.settle(group.start(laggard));
-      await piecesRead(group, pieces);
+      await chunksRead(group, chunks);
       group.crash(laggard, 'nothing');
     }
     await group.clock.settle(group.start(laggard));
@@ -85,7 +85,7 @@ describe('a snapshot', () => {
   it('is sent from the beginning by a new leader, and released by the old one', async () => {
     const { group, laggard } = await withLaggard();
     await group.clock.settle(group.start(laggard));
-    const leader = await piecesRead(group, 4);
+    const leader = await chunksRead(group, 4);
     const other = 6 - leader - laggard;
     expect(group.watchedStore(leader).openIterators).to.equal(1);
     const handed = group.node(leader).transferLeadership(other as NodeId, 5_000);
@@ -98,7 +98,7 @@ describe('a snapshot', () => {
   it('is released when its receiver has gone', async () => {
     const { group, laggard } = await withLaggard();
     await group.clock.settle(group.start(laggard));
-    await piecesRead(group, 4);
+    await chunksRead(group, 4);
     group.kill(laggard);
     await group.clock.advance(1_000);
     expect(openIterators(group)).to.equal(1);
@@ -113,7 +113,7 @@ describe('a snapshot', () => {
     const { group, laggard } = await withLaggard({ readMs: 40 });
     await group.clock.settle(group.start(laggard));
     for (let turn = 0; turn < 3; turn++) {
-      const leader = await piecesRead(group, 2);
+      const leader = await chunksRead(group, 2);
       const other = (6 - leader - laggard) as NodeId;
       await group.clock.settle(group.node(leader).transferLeadership(other, 5_000));
     }
@@ -242,11 +242,11 @@ describe('opening a replica', () => {
     expect(old).to.not.equal(group.disk(laggard));
     // The log after the snapshot was installed, with the store from before.
     group.replaceDisks(laggard, group.disk(laggard), oldStore);
-    const refused = await group.clock.settle(group.start(laggard)).then(
+    const rejected = await group.clock.settle(group.start(laggard)).then(
       () => undefined,
       (cause: unknown) => cause,
     );
-    expect(refused).to.be.instanceOf(TidemarkError).with.property('error', 'KAFKA_STORAGE_ERROR');
-    expect(String(refused)).to.contain('the records in between are lost');
+    expect(rejected).to.be.instanceOf(TidemarkError).with.property('error', 'KAFKA_STORAGE_ERROR');
+    expect(String(rejected)).to.contain('the records in between are lost');
   });
 });

@@ -53,7 +53,7 @@ class Node {
   }
 }
 
-function story(...names: string[]) {
+function scenario(...names: string[]) {
   const node = new Node();
   const command = { type: 'createTopics', topics: names.map(newTopic), validateOnly: false } as const;
   const creation = new TopicCreation(command, node, new SimPrng(1));
@@ -64,13 +64,13 @@ function story(...names: string[]) {
 
 describe('a CreateTopics request whose response is lost', () => {
   it('is repeated if a later controller has been active and the topics were not created', async () => {
-    const { node, creation } = story('a');
+    const { node, creation } = scenario('a');
     node.term = 6;
     expect(await creation.find(1000)).to.equal('repeat');
   });
 
   it('is not repeated while the controller that received it may still be active', async () => {
-    const { node, creation } = story('a');
+    const { node, creation } = scenario('a');
     expect(await creation.find(1000)).to.equal(undefined);
     node.term = 6;
     creation.sent();
@@ -81,7 +81,7 @@ describe('a CreateTopics request whose response is lost', () => {
   });
 
   it('returns the created topics, even if they have been deleted since', async () => {
-    const { node, creation, ids } = story('a');
+    const { node, creation, ids } = scenario('a');
     node.create(ids[0]!, 'a');
     node.apply({ type: 'removeTopic', topicId: ids[0]! });
     node.term = 6;
@@ -90,7 +90,7 @@ describe('a CreateTopics request whose response is lost', () => {
   });
 
   it('has an unknown outcome if only some of its topics were created', async () => {
-    const { node, creation, ids } = story('a', 'b');
+    const { node, creation, ids } = scenario('a', 'b');
     node.create(ids[1]!, 'b');
     node.term = 6;
     expect(await creation.find(1000)).to.equal(undefined);

@@ -11,7 +11,7 @@ export interface ElectionsContext {
   /** A majority has voted for this replica. */
   won(nowMs: number): void;
   /** No known voter answered the previous campaign. */
-  foundNobody(): void;
+  onNoVoterReachable(): void;
   /** `to` campaigns although there is a leader. */
   hint(to: VoteRequest['from']): void;
 }
@@ -30,11 +30,11 @@ export class Elections {
   /** Starts a pre-vote. The term rises only if a majority grants it. */
   campaign(nowMs: number): void {
     const state = this.#state;
-    const isUnanswered = state.role === 'prospective' && this.#votes.size <= 1;
+    const isAwaitingResponse = state.role === 'prospective' && this.#votes.size <= 1;
     state.changeRole('prospective', undefined);
-    this.#ask(true, false, nowMs);
+    this.#requestVotes(true, false, nowMs);
     // All voters it knows may have been replaced while it was down.
-    if (isUnanswered) this.#context.foundNobody();
+    if (isAwaitingResponse) this.#context.onNoVoterReachable();
   }
 
   onVote(message: VoteRequest, nowMs: number): void {
@@ -73,10 +73,10 @@ export class Elections {
     const state = this.#state;
     if (!state.isElectable || state.isLeading || !isSameReplica(from, state.leader)) return;
     state.becomeCandidate();
-    this.#ask(false, true, nowMs);
+    this.#requestVotes(false, true, nowMs);
   }
 
-  #ask(pre: boolean, transfer: boolean, nowMs: number): void {
+  #requestVotes(pre: boolean, transfer: boolean, nowMs: number): void {
     const state = this.#state;
     state.electionMs = state.drawRetry(nowMs);
     this.#votes.clear();
@@ -102,7 +102,7 @@ export class Elections {
     if (yes < majorityOf(voters.length)) return false;
     if (state.role === 'prospective') {
       state.becomeCandidate();
-      this.#ask(false, false, nowMs);
+      this.#requestVotes(false, false, nowMs);
     } else this.#context.won(nowMs);
     return true;
   }

@@ -27,7 +27,7 @@ export interface LogPosition {
   readonly term: Term;
 }
 
-export const ORIGIN: LogPosition = { endOffset: 0 as Offset, term: 0 as Term };
+export const EMPTY_LOG_POSITION: LogPosition = { endOffset: 0 as Offset, term: 0 as Term };
 
 /** Whether a voter whose log ends at `b` may vote for a candidate whose log ends at `a` (Raft, 5.4.1). */
 export function isUpToDate(a: LogPosition, b: LogPosition): boolean {

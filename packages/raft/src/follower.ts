@@ -29,7 +29,7 @@ export class Follower {
     if (isCommitted) for (const position of [previous, ...entries]) this.#checkCommitted(position);
     if (!isCommitted && log.termAt(previous.endOffset) !== previous.term) {
       const conflict = log.endOfTerm(previous.term);
-      outbox.messages.push(this.#answer(message, undefined, { previous, conflict }));
+      outbox.messages.push(this.#respond(message, undefined, { previous, conflict }));
       return;
     }
     this.#take(isCommitted ? entries.filter(({ endOffset }) => endOffset > log.commitOffset) : entries);
@@ -37,13 +37,13 @@ export class Follower {
     const matchOffset = Math.max(sentUpTo, isCommitted ? log.commitOffset : 0) as Offset;
     this.#state.commitTo(Math.min(commitOffset, matchOffset) as Offset);
     if (matchOffset <= log.stableOffset) {
-      outbox.messages.push(this.#answer(message, matchOffset));
+      outbox.messages.push(this.#respond(message, matchOffset));
       return;
     }
-    this.#acknowledgeWhenWritten(this.#answer(message, matchOffset));
+    this.#acknowledgeWhenWritten(this.#respond(message, matchOffset));
     // Answer heartbeats while the disk is slow, so that the leader does not consider this follower dead.
     if (entries.length === 0) {
-      outbox.messages.push(this.#answer(message, log.stableOffset));
+      outbox.messages.push(this.#respond(message, log.stableOffset));
     }
   }
 
@@ -57,20 +57,20 @@ export class Follower {
     });
   }
 
-  #answer(
+  #respond(
     { from: to, round }: AppendRequest,
     matchOffset: Offset | undefined,
-    refused?: AppendResponse['refused'],
+    rejection?: AppendResponse['rejection'],
   ): AppendResponse {
     const { self, term } = this.#state;
-    return { type: 'appendResponse', from: self, to, term, round, matchOffset, refused };
+    return { type: 'appendResponse', from: self, to, term, round, matchOffset, rejection };
   }
 
   onSnapshot(message: SnapshotRequest, nowMs: number): void {
     this.#follow(message.from, nowMs);
     const { snapshot, voters, round } = message;
     const { log, outbox } = this.#state;
-    const answer = {
+    const response = {
       ...this.#state.envelope(message.from),
       type: 'snapshotResponse',
       snapshot,
@@ -82,34 +82,34 @@ export class Follower {
       this.#state.commitTo(snapshot.endOffset);
       const isOnDisk = snapshot.endOffset <= log.stableOffset;
       const messages = isOnDisk ? outbox.messages : outbox.messagesAfterPersist;
-      messages.push({ ...answer, nextPosition: undefined });
+      messages.push({ ...response, nextPosition: undefined });
       return;
     }
-    const { nextPosition, pieces } = this.#receiver.receive(message);
-    if (pieces === undefined) {
-      outbox.messages.push({ ...answer, nextPosition });
+    const { nextPosition, chunks } = this.#receiver.receive(message);
+    if (chunks === undefined) {
+      outbox.messages.push({ ...response, nextPosition });
       return;
     }
     log.restart({ endOffset: snapshot.endOffset, term: snapshot.term });
     this.#state.voters.restarted(voters, snapshot.endOffset);
-    this.#writes.replaced({ snapshot, voters, pieces });
-    outbox.messagesAfterPersist.push({ ...answer, nextPosition: undefined });
+    this.#writes.replaced({ snapshot, voters, chunks });
+    outbox.messagesAfterPersist.push({ ...response, nextPosition: undefined });
     this.#state.options.observer?.snapshotInstalled?.(snapshot, voters);
     this.#state.votersChanged();
   }
 
   /** An acknowledgement covers earlier ones, so one per write is enough. */
-  #acknowledgeWhenWritten(answer: AppendResponse): void {
+  #acknowledgeWhenWritten(response: AppendResponse): void {
     const { messagesAfterPersist } = this.#state.outbox;
     const last = messagesAfterPersist.at(-1);
     const isCovered =
       last?.type === 'appendResponse' &&
-      last.term === answer.term &&
-      isSameReplica(last.to, answer.to) &&
-      last.round <= answer.round &&
-      (last.matchOffset ?? 0) <= (answer.matchOffset ?? 0);
+      last.term === response.term &&
+      isSameReplica(last.to, response.to) &&
+      last.round <= response.round &&
+      (last.matchOffset ?? 0) <= (response.matchOffset ?? 0);
     if (isCovered) messagesAfterPersist.pop();
-    messagesAfterPersist.push(answer);
+    messagesAfterPersist.push(response);
   }
 
   #follow(leader: ReplicaKey, nowMs: number): void {
@@ -123,10 +123,10 @@ export class Follower {
     const { log } = this.#state;
     const firstNew = entries.findIndex(({ endOffset, term }) => log.termAt(endOffset) !== term);
     if (firstNew < 0) return;
-    const news = entries.slice(firstNew);
-    const from = news[0]!.baseOffset;
+    const newEntries = entries.slice(firstNew);
+    const from = newEntries[0]!.baseOffset;
     if (from < log.endOffset) this.#truncate(from);
-    this.#state.append(news);
+    this.#state.append(newEntries);
   }
 
   #truncate(from: Offset): void {

@@ -1,11 +1,11 @@
 export * from './entry.ts';
-export { type ReplicaStatus, type SnapshotPiece } from './leadership.ts';
+export { type ReplicaStatus, type SnapshotChunk } from './leadership.ts';
 export * from './message.ts';
 export * from './message-codec.ts';
 export * from './observer.ts';
 export * from './options.ts';
 export { type ProgressState } from './progress.ts';
-export { Raft, type Proposed as RaftProposed, type RaftStatus } from './raft.ts';
+export { Raft, type AcceptedProposal as RaftProposed, type RaftStatus } from './raft.ts';
 export { type RaftLogState, type TermStart } from './raft-log.ts';
 export {
   type ConfirmedRead,

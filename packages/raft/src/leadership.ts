@@ -37,7 +37,7 @@ export interface LeadershipContext {
 }
 
 /** A piece of a snapshot, as read by the driver. */
-export interface SnapshotPiece {
+export interface SnapshotChunk {
   readonly snapshot: SnapshotId;
   readonly voters: VoterSet;
   readonly position: number;
@@ -61,7 +61,7 @@ const PREFERENCE_TIMES = 10;
 interface Transfer {
   readonly to: ReplicaKey;
   readonly untilMs: number;
-  isAsked: boolean;
+  isRequested: boolean;
 }
 
 export class Leadership {
@@ -138,7 +138,7 @@ export class Leadership {
   tick(nowMs: number): void {
     const { timing } = this.#context;
     if (!this.#hasMajority(nowMs)) {
-      this.#askFurthest();
+      this.#requestFromFurthest();
       this.#context.resign(nowMs);
       return;
     }
@@ -153,7 +153,7 @@ export class Leadership {
   }
 
   /** Why a proposal is rejected; undefined when it is accepted. */
-  refusal(payloadBytes: number): Failure | undefined {
+  rejection(payloadBytes: number): Failure | undefined {
     const { log, limits } = this.#context;
     if (this.#transfer !== undefined) {
       return failure(
@@ -175,7 +175,7 @@ export class Leadership {
    * Why the voters cannot change now; undefined when they can. Only one change at a time, judged by the commit offset (Raft thesis 4.1,
    * KAFKA-20740).
    */
-  voterChangeRefusal(votersEndOffset: Offset): Failure | undefined {
+  voterChangeRejection(votersEndOffset: Offset): Failure | undefined {
     if (!this.isServing) {
       return failure('NOT_CONTROLLER', 'The leader has not committed an entry of its term yet. Retry.');
     }
@@ -202,7 +202,7 @@ export class Leadership {
   }
 
   readIndex(id: number): void {
-    this.#reads.ask(id);
+    this.#reads.request(id);
   }
 
   failReads(cause: Failure): void {
@@ -213,13 +213,13 @@ export class Leadership {
   transferTo(to: NodeId | undefined, nowMs: number): Failure | undefined {
     const best = this.#furthest(nowMs, to);
     if (best === undefined) {
-      const whom = to === undefined ? 'No other voter can' : `Node ${to} cannot`;
-      return failure('INVALID_REQUEST', `${whom} take over: it must be a voter that responds.`);
+      const target = to === undefined ? 'No other voter can' : `Node ${to} cannot`;
+      return failure('INVALID_REQUEST', `${target} take over: it must be a voter that responds.`);
     }
     this.#transfer = {
       to: best.key,
       untilMs: nowMs + this.#context.timing.electionTimeoutMs,
-      isAsked: false,
+      isRequested: false,
     };
     return undefined;
   }
@@ -240,9 +240,9 @@ export class Leadership {
     const progress = this.#heard(message, nowMs);
     if (progress === undefined) return;
     progress.confirmedRound = Math.max(progress.confirmedRound, message.round);
-    const { matchOffset, refused } = message;
+    const { matchOffset, rejection } = message;
     if (matchOffset !== undefined) this.#accepted(progress, matchOffset);
-    else if (refused !== undefined) this.#refused(progress, refused.previous, refused.conflict);
+    else if (rejection !== undefined) this.#onRejected(progress, rejection.previous, rejection.conflict);
     this.#confirmReads();
   }
 
@@ -296,24 +296,24 @@ export class Leadership {
     else progress.isProbeSent = true;
   }
 
-  /** `piece` is undefined when the snapshot can no longer be read. The transfer then starts again with the newest one. */
-  snapshotPiece(to: ReplicaKey, piece: SnapshotPiece | undefined, nowMs: number): void {
+  /** `chunk` is undefined when the snapshot can no longer be read. The transfer then starts again with the newest one. */
+  snapshotChunk(to: ReplicaKey, chunk: SnapshotChunk | undefined, nowMs: number): void {
     const { self, term, outbox } = this.#context;
     const progress = this.#progress.get(replicaName(to));
     const snapshot = progress?.snapshot;
     if (progress === undefined || snapshot?.isReading !== true) return;
     snapshot.isReading = false;
-    if (piece === undefined) {
+    if (chunk === undefined) {
       // Wait for the next heartbeat: the newest snapshot may be the unreadable one.
       progress.beginSnapshot();
       progress.isProbeSent = true;
       return;
     }
-    if (piece.position !== snapshot.position) return;
-    snapshot.id = piece.snapshot;
+    if (chunk.position !== snapshot.position) return;
+    snapshot.id = chunk.snapshot;
     // Each piece has its own round, which distinguishes its answer from an answer to an earlier piece.
-    snapshot.sent = { atMs: nowMs, round: ++this.#round, bytes: piece.bytes.length };
-    outbox.messages.push({ type: 'snapshot', from: self, to, term, round: this.#round, ...piece });
+    snapshot.sent = { atMs: nowMs, round: ++this.#round, bytes: chunk.bytes.length };
+    outbox.messages.push({ type: 'snapshot', from: self, to, term, round: this.#round, ...chunk });
   }
 
   /** Commits up to the largest offset that a majority has on disk, if its entry is of this term (Raft, 5.4.2). */
@@ -361,7 +361,7 @@ export class Leadership {
    * Asks the voter with the longest log to campaign, although it does not answer. It may still receive this leader's messages and would
    * otherwise wait for another election timeout.
    */
-  #askFurthest(): void {
+  #requestFromFurthest(): void {
     const { self, voters, term, outbox } = this.#context;
     const [next] = voters
       .filter((voter) => !isSameReplica(voter, self))
@@ -384,7 +384,7 @@ export class Leadership {
     this.advanceCommit();
   }
 
-  #refused(progress: Progress, previous: LogPosition, conflict: LogPosition): void {
+  #onRejected(progress: Progress, previous: LogPosition, conflict: LogPosition): void {
     if (progress.state === 'snapshot') return;
     if (previous.endOffset <= progress.matchOffset) {
       // The follower has confirmed this position. Either the response is late, or the follower has lost its log since, for example because
@@ -405,7 +405,7 @@ export class Leadership {
     const { log, limits } = this.#context;
     while (!progress.isReading && !progress.isProbeSent) {
       if (progress.state === 'snapshot') {
-        this.#requestPiece(progress, nowMs);
+        this.#requestChunk(progress, nowMs);
         return;
       }
       const { nextOffset } = progress;
@@ -414,11 +414,11 @@ export class Leadership {
         continue;
       }
       if (nextOffset >= this.#released) {
-        const isNews = progress.sentCommitOffset < log.commitOffset || progress.state === 'probing';
-        if (isNews) this.#sendEntries(progress, []);
+        const isNew = progress.sentCommitOffset < log.commitOffset || progress.state === 'probing';
+        if (isNew) this.#sendEntries(progress, []);
         return;
       }
-      if (!progress.hasRoom(limits.maxInFlightBytes, limits.maxInFlightMessages)) return;
+      if (!progress.hasSpace(limits.maxInFlightBytes, limits.maxInFlightMessages)) return;
       const entries = log.slice(nextOffset, this.#released, limits.maxMessageBytes);
       if (entries === 'onDisk') {
         progress.isReading = true;
@@ -473,7 +473,7 @@ export class Leadership {
     });
   }
 
-  #requestPiece({ key: to, snapshot, lastContactMs }: Progress, nowMs: number): void {
+  #requestChunk({ key: to, snapshot, lastContactMs }: Progress, nowMs: number): void {
     if (snapshot === undefined || snapshot.isReading) return;
     const { timing, limits, outbox } = this.#context;
     const { sent } = snapshot;
@@ -573,10 +573,10 @@ export class Leadership {
   #continueTransfer(): void {
     const { self, term, log, outbox } = this.#context;
     const transfer = this.#transfer;
-    if (transfer === undefined || transfer.isAsked) return;
+    if (transfer === undefined || transfer.isRequested) return;
     const progress = this.#progress.get(replicaName(transfer.to));
     if (progress?.matchOffset !== log.endOffset) return;
-    transfer.isAsked = true;
+    transfer.isRequested = true;
     outbox.messages.push({ type: 'timeoutNow', from: self, to: transfer.to, term });
   }
 }

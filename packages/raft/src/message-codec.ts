@@ -112,8 +112,8 @@ const schemas: { readonly [T in TypeOf]: { readonly code: number; readonly field
       fields: struct<Fields<'appendResponse'>>({
         round: count,
         matchOffset: optional(offsetCodec),
-        refused: optional(
-          struct<NonNullable<AppendResponse['refused']>>({ previous: position, conflict: position }),
+        rejection: optional(
+          struct<NonNullable<AppendResponse['rejection']>>({ previous: position, conflict: position }),
         ),
       }),
     },
@@ -174,7 +174,7 @@ export function encodeMessage(message: RaftMessage, prefixBytes = 0): Uint8Array
 
 /** The reader omits undefined fields, but the types require the properties to exist. */
 const ABSENT: { readonly [T in TypeOf]?: readonly string[] } = {
-  appendResponse: ['matchOffset', 'refused'],
+  appendResponse: ['matchOffset', 'rejection'],
   snapshotResponse: ['nextPosition'],
   leaderHint: ['leader'],
 };

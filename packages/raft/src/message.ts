@@ -42,7 +42,7 @@ export interface AppendResponse extends Envelope {
   /** The follower's log matches the leader's up to here and is on disk. Undefined when the request was refused. */
   readonly matchOffset: Offset | undefined;
   /** When refused: `previous` of the request, and the end of the largest term in the follower's log that does not exceed its term. */
-  readonly refused: { readonly previous: LogPosition; readonly conflict: LogPosition } | undefined;
+  readonly rejection: { readonly previous: LogPosition; readonly conflict: LogPosition } | undefined;
 }
 
 /** Identifies a snapshot, which covers everything below `endOffset`. */

@@ -53,7 +53,7 @@ export class Progress {
   }
 
   /** Whether the window has room for another message. */
-  hasRoom(maxBytes: number, maxMessages: number): boolean {
+  hasSpace(maxBytes: number, maxMessages: number): boolean {
     return this.#inFlight.length < maxMessages && this.#inFlightBytes < maxBytes;
   }
 

@@ -23,7 +23,7 @@ export class QuorumReads {
     return this.#waiting.length > 0 && this.#underWay.length === 0;
   }
 
-  ask(id: number): void {
+  request(id: number): void {
     if (this.#waiting.length + this.#underWay.length >= this.#maxPending) {
       const cause = failure(
         'THROTTLING_QUOTA_EXCEEDED',

@@ -6,7 +6,7 @@
 
 import { invariant, type Offset, type Term } from '@tidemark/core';
 import { EntryCache } from './entry-cache.ts';
-import { ORIGIN, type Entry, type LogPosition } from './entry.ts';
+import { EMPTY_LOG_POSITION, type Entry, type LogPosition } from './entry.ts';
 
 /** The offset at which a term begins. */
 export interface TermStart {
@@ -41,7 +41,7 @@ export class RaftLog {
 
   constructor({ base, logStartOffset, termStarts, entries }: RaftLogState) {
     this.#logStartOffset = logStartOffset;
-    this.#floor = logStartOffset === base.endOffset ? base : logStartOffset === 0 ? ORIGIN : base;
+    this.#floor = logStartOffset === base.endOffset ? base : logStartOffset === 0 ? EMPTY_LOG_POSITION : base;
     this.#termStarts = [...termStarts];
     this.#commitOffset = base.endOffset;
     this.#end = base;
@@ -82,7 +82,7 @@ export class RaftLog {
 
   /** The term of the entry that ends at `endOffset`. Undefined if the entry was removed or does not exist yet. */
   termAt(endOffset: Offset): Term | undefined {
-    if (endOffset === 0) return ORIGIN.term;
+    if (endOffset === 0) return EMPTY_LOG_POSITION.term;
     if (endOffset === this.#floor.endOffset) return this.#floor.term;
     if (endOffset > this.#end.endOffset || endOffset <= this.#logStartOffset) return undefined;
     return this.#termStarts.findLast(({ startOffset }) => startOffset < endOffset)?.term;
@@ -91,7 +91,7 @@ export class RaftLog {
   /** The largest term in this log that is at most `term`, and where its entries end. Falls back to the floor. */
   endOfTerm(term: Term): LogPosition {
     const at = this.#termStarts.findLastIndex((start) => start.term <= term);
-    if (at < 0) return this.#floor.term <= term ? this.#floor : ORIGIN;
+    if (at < 0) return this.#floor.term <= term ? this.#floor : EMPTY_LOG_POSITION;
     const next = this.#termStarts[at + 1];
     const endOffset = next === undefined ? this.#end.endOffset : next.startOffset;
     return { term: this.#termStarts[at]!.term, endOffset };

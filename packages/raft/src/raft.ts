@@ -10,18 +10,18 @@ import { DiskWrites } from './disk-writes.ts';
 import { Elections } from './elections.ts';
 import type { Entry, EntryKind, LogPosition } from './entry.ts';
 import { Follower } from './follower.ts';
-import { LeaderSearch, NO_DIRECTORY } from './leader-search.ts';
-import { Leadership, type LeadershipContext, type ReplicaStatus, type SnapshotPiece } from './leadership.ts';
+import { LeaderDiscovery, NO_DIRECTORY } from './leader-discovery.ts';
+import { Leadership, type LeadershipContext, type ReplicaStatus, type SnapshotChunk } from './leadership.ts';
 import type { AppendRequest, JoinRequest, RaftMessage, SnapshotRequest } from './message.ts';
 import type { Role } from './observer.ts';
 import type { RaftOptions } from './options.ts';
 import type { Ready } from './ready.ts';
+import { ReplicaState, type LastLeaderContact } from './replica-state.ts';
 import { isSameReplica, type ReplicaKey, type VoterSet } from './replica.ts';
-import { ReplicaState, type HeardLeader } from './replica-state.ts';
-import { changedVoters, majoritiesOverlap, type VoterChange, type VoterUpdate } from './voter-change.ts';
+import { applyVoterChange, majoritiesOverlap, type VoterChange, type VoterUpdate } from './voter-change.ts';
 import { encodeVoters } from './voters-codec.ts';
 
-export interface Proposed {
+export interface AcceptedProposal {
   readonly ok: true;
   readonly baseOffset: Offset;
   readonly term: Term;
@@ -46,9 +46,9 @@ export class Raft {
   readonly #writes: DiskWrites;
   readonly #elections: Elections;
   readonly #follower: Follower;
-  readonly #search: LeaderSearch;
+  readonly #search: LeaderDiscovery;
   #leadership: Leadership | undefined;
-  #predecessor: HeardLeader | undefined;
+  #predecessor: LastLeaderContact | undefined;
   /** Committed entries below this offset were handed to the driver. */
   #deliveredOffset: Offset;
   /** The time passed to the latest call. */
@@ -60,10 +60,10 @@ export class Raft {
     this.#state = state;
     this.#writes = new DiskWrites(state.log);
     this.#follower = new Follower(state, this.#writes);
-    this.#search = new LeaderSearch(state);
+    this.#search = new LeaderDiscovery(state);
     this.#elections = new Elections(state, {
       won: (wonAtMs) => this.#becomeLeader(wonAtMs),
-      foundNobody: () => this.#search.ask(),
+      onNoVoterReachable: () => this.#search.request(),
       hint: (to) => this.#search.hint(to),
     });
     this.#deliveredOffset = state.log.commitOffset;
@@ -85,7 +85,7 @@ export class Raft {
    * While this replica leads: the previous leader and when this replica last heard it. Undefined if this replica did not hear it, or if
    * another leader may have committed entries since.
    */
-  get predecessor(): HeardLeader | undefined {
+  get predecessor(): LastLeaderContact | undefined {
     return this.#leadership === undefined ? undefined : this.#predecessor;
   }
 
@@ -157,7 +157,7 @@ export class Raft {
   /**
    * `peer` refuses connections, so its process has ended. If it was the leader, an election starts without waiting for the full timeout.
    */
-  refused(peer: NodeId, nowMs: number): void {
+  onConnectionRefused(peer: NodeId, nowMs: number): void {
     if (this.#state.leader?.nodeId === peer) this.#state.leaderGone(nowMs);
   }
 
@@ -174,24 +174,24 @@ export class Raft {
   }
 
   /** Appends `payload`, which covers `count` offsets. Fails with NOT_CONTROLLER or THROTTLING_QUOTA_EXCEEDED if nothing was proposed. */
-  propose(payload: Uint8Array, count: number, nowMs: number): Proposed | Failure {
+  propose(payload: Uint8Array, count: number, nowMs: number): AcceptedProposal | Failure {
     this.#nowMs = nowMs;
     const leadership = this.#leadership;
     if (leadership === undefined) return this.#notLeader();
     invariant(Number.isSafeInteger(count) && count > 0, 'an entry is at least one offset wide', { count });
-    const refusal = leadership.refusal(payload.length);
-    if (refusal !== undefined) return refusal;
+    const error = leadership.rejection(payload.length);
+    if (error !== undefined) return error;
     return this.#append(leadership, 'data', payload, count, nowMs);
   }
 
   /** Adds, removes or updates one voter. A new voter must already follow closely. The failure gives the reason; some are retriable. */
-  proposeVoters(change: VoterChange | VoterUpdate, nowMs: number): Proposed | Failure {
+  proposeVoters(change: VoterChange | VoterUpdate, nowMs: number): AcceptedProposal | Failure {
     const leadership = this.#leadership;
     if (leadership === undefined) return this.#notLeader();
     const { voters } = this.#state;
-    const refusal = leadership.refusal(0) ?? leadership.voterChangeRefusal(voters.endOffset);
-    if (refusal !== undefined) return refusal;
-    const next = changedVoters(voters.current, change, {
+    const error = leadership.rejection(0) ?? leadership.voterChangeRejection(voters.endOffset);
+    if (error !== undefined) return error;
+    const next = applyVoterChange(voters.current, change, {
       isCaughtUp: (replica) => leadership.isCaughtUp(replica, nowMs),
       isResponding: (replica) => leadership.isResponding(replica, nowMs),
     });
@@ -230,9 +230,9 @@ export class Raft {
   }
 
   /** The answer to a `SnapshotRead`. Pass undefined if that snapshot no longer exists. */
-  snapshotPiece(to: ReplicaKey, piece: SnapshotPiece | undefined, nowMs: number): void {
+  snapshotChunk(to: ReplicaKey, chunk: SnapshotChunk | undefined, nowMs: number): void {
     this.#state.isDirty = true;
-    this.#leadership?.snapshotPiece(to, piece, nowMs);
+    this.#leadership?.snapshotChunk(to, chunk, nowMs);
   }
 
   /** The log on disk now starts at `offset`. Everything below must be in a snapshot on this disk. */
@@ -296,7 +296,7 @@ export class Raft {
       this.#leadership?.releasedOffset ?? log.endOffset,
     );
     const committed = this.#committed();
-    const said = outbox.take();
+    const reported = outbox.take();
     // Listed field by field: this runs for every message, and spreading the objects would dominate its cost.
     const ready: Ready = {
       hardState,
@@ -305,12 +305,12 @@ export class Raft {
       entries,
       position,
       committed,
-      messages: said.messages,
-      messagesAfterPersist: said.messagesAfterPersist,
-      reads: said.reads,
-      snapshotReads: said.snapshotReads,
-      confirmedReads: said.confirmedReads,
-      failedReads: said.failedReads,
+      messages: reported.messages,
+      messagesAfterPersist: reported.messagesAfterPersist,
+      reads: reported.reads,
+      snapshotReads: reported.snapshotReads,
+      confirmedReads: reported.confirmedReads,
+      failedReads: reported.failedReads,
     };
     this.#writes.taken(ready);
     return ready;
@@ -362,18 +362,18 @@ export class Raft {
       return true;
     }
     if (term === state.term) return true;
-    if (type === 'append' || type === 'snapshot') this.#sayTerm(message);
+    if (type === 'append' || type === 'snapshot') this.#sendCurrentTerm(message);
     return type === 'vote' || type === 'join' || type === 'leaderHint';
   }
 
   /** Tells an outdated leader the current term, so that it resigns. */
-  #sayTerm({ from, round }: AppendRequest | SnapshotRequest): void {
+  #sendCurrentTerm({ from, round }: AppendRequest | SnapshotRequest): void {
     this.#state.outbox.messages.push({
       ...this.#state.envelope(from),
       type: 'appendResponse',
       round,
       matchOffset: undefined,
-      refused: undefined,
+      rejection: undefined,
     });
   }
 
@@ -433,7 +433,7 @@ export class Raft {
     payload: Uint8Array,
     count: number,
     nowMs: number,
-  ): Proposed {
+  ): AcceptedProposal {
     const entry = this.#entry(kind, payload, count);
     const hasVoters = this.#state.append([entry]);
     leadership.appended(nowMs);

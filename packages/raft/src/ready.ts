@@ -30,7 +30,7 @@ export interface HardState {
 export interface InstallSnapshot {
   readonly snapshot: SnapshotId;
   readonly voters: VoterSet;
-  readonly pieces: readonly Uint8Array[];
+  readonly chunks: readonly Uint8Array[];
 }
 
 /** Requests entries from disk for a lagging replica. Answer with `Raft.entriesRead`. */
@@ -42,7 +42,7 @@ export interface EntryRead {
   readonly maxBytes: number;
 }
 
-/** Requests a piece of a snapshot for a replica whose next entries were deleted. Answer with `Raft.snapshotPiece`. */
+/** Requests a piece of a snapshot for a replica whose next entries were deleted. Answer with `Raft.snapshotChunk`. */
 export interface SnapshotRead {
   readonly to: ReplicaKey;
   /** The snapshot being sent. Undefined: start with the newest one. */

@@ -13,7 +13,7 @@ import { VoterHistory } from './voter-history.ts';
 /** A leader that refuses connections is considered gone after this many heartbeat intervals without a message. */
 const GONE_AFTER_HEARTBEATS = 1.5;
 
-export interface HeardLeader {
+export interface LastLeaderContact {
   readonly leader: ReplicaKey;
   readonly term: Term;
   /** When it last sent a message as leader of `term`. */
@@ -39,13 +39,13 @@ export class ReplicaState {
   /** When the leader was last heard. Votes are refused for an election timeout after that. */
   #leaderContactMs = -Infinity;
   /** The last other replica known to have led, whether or not it still leads. */
-  heardLeader: HeardLeader | undefined;
+  heardLeader: LastLeaderContact | undefined;
   /** The leader's address refuses connections, and the leader has sent nothing since. */
   #isLeaderGone = false;
   /** The latest hard state handed out in a `Ready`. */
   #hardState: HardState;
   /** The term last reported to the observer. */
-  #toldTerm = -1;
+  #reportedTerm = -1;
 
   constructor(options: RaftOptions, nowMs: number) {
     this.options = options;
@@ -103,10 +103,10 @@ export class ReplicaState {
   hasLeaderContact(nowMs: number): boolean {
     if (this.isLeading) return true;
     const { electionTimeoutMs, heartbeatIntervalMs } = this.options.timing;
-    const patienceMs = this.#isLeaderGone
+    const timeoutMs = this.#isLeaderGone
       ? Math.min(electionTimeoutMs, GONE_AFTER_HEARTBEATS * heartbeatIntervalMs)
       : electionTimeoutMs;
-    return this.#leader !== undefined && nowMs - this.#leaderContactMs < patienceMs;
+    return this.#leader !== undefined && nowMs - this.#leaderContactMs < timeoutMs;
   }
 
   /**
@@ -142,10 +142,10 @@ export class ReplicaState {
   changeRole(role: Role, leader: ReplicaKey | undefined): void {
     const isSameLeader = this.#leader === leader || isSameReplica(this.#leader, leader);
     if (!isSameLeader) this.#isLeaderGone = false;
-    const isSame = this.#role === role && this.#toldTerm === this.#term && isSameLeader;
+    const isSame = this.#role === role && this.#reportedTerm === this.#term && isSameLeader;
     this.#role = role;
     this.#leader = leader;
-    this.#toldTerm = this.#term;
+    this.#reportedTerm = this.#term;
     if (!isSame) this.options.observer?.roleChanged?.(role, this.#term, leader);
   }
 

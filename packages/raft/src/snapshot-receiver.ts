@@ -4,11 +4,11 @@
 import type { Term } from '@tidemark/core';
 import type { SnapshotId, SnapshotRequest } from './message.ts';
 
-export interface Received {
+export interface SnapshotReceiveResult {
   /** Where the next piece must begin, in bytes. Undefined when the snapshot is complete. */
   readonly nextPosition: number | undefined;
   /** All pieces, once the snapshot is complete. */
-  readonly pieces: readonly Uint8Array[] | undefined;
+  readonly chunks: readonly Uint8Array[] | undefined;
 }
 
 /** Pieces from different leaders are not combined, because each may split the same snapshot differently. */
@@ -21,34 +21,34 @@ export class SnapshotReceiver {
   #stream: Stream | undefined;
   /** Round of the last accepted piece. Later pieces have higher rounds. */
   #round = 0;
-  #pieces: Uint8Array[] = [];
+  #chunks: Uint8Array[] = [];
   #bytes = 0;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
-  receive({ snapshot, term, position, bytes, isLast, round }: SnapshotRequest): Received {
+  receive({ snapshot, term, position, bytes, isLast, round }: SnapshotRequest): SnapshotReceiveResult {
     const isSame =
       this.#stream?.leaderTerm === term &&
       this.#stream.endOffset === snapshot.endOffset &&
       this.#stream.term === snapshot.term;
     if (!isSame) this.#begin({ ...snapshot, leaderTerm: term });
-    else if (round <= this.#round) return { nextPosition: this.#bytes, pieces: undefined };
+    else if (round <= this.#round) return { nextPosition: this.#bytes, chunks: undefined };
     else if (position === 0) this.#begin(this.#stream);
     this.#round = round;
-    if (position !== this.#bytes) return { nextPosition: this.#bytes, pieces: undefined };
+    if (position !== this.#bytes) return { nextPosition: this.#bytes, chunks: undefined };
     if (this.#bytes + bytes.length > this.#maxBytes) {
       this.reset();
-      return { nextPosition: 0, pieces: undefined };
+      return { nextPosition: 0, chunks: undefined };
     }
     // The bytes may be a view into a message.
-    this.#pieces.push(bytes.slice());
+    this.#chunks.push(bytes.slice());
     this.#bytes += bytes.length;
-    if (!isLast) return { nextPosition: this.#bytes, pieces: undefined };
-    const pieces = this.#pieces;
+    if (!isLast) return { nextPosition: this.#bytes, chunks: undefined };
+    const chunks = this.#chunks;
     this.reset();
-    return { nextPosition: undefined, pieces };
+    return { nextPosition: undefined, chunks };
   }
 
   /** Size of the incomplete snapshot. */
@@ -68,7 +68,7 @@ export class SnapshotReceiver {
 
   #begin(stream: Stream | undefined): void {
     this.#stream = stream;
-    this.#pieces = [];
+    this.#chunks = [];
     this.#bytes = 0;
   }
 }

@@ -41,7 +41,7 @@ export interface ReplicaHealth {
   isResponding(replica: ReplicaKey): boolean;
 }
 
-export function changedVoters(
+export function applyVoterChange(
   voters: VoterSet,
   change: VoterChange | VoterUpdate,
   health: ReplicaHealth,

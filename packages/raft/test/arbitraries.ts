@@ -36,10 +36,10 @@ export const voters: fc.Arbitrary<VoterSet> = fc
   })
   .map((list) => list.sort((a, b) => a.nodeId - b.nodeId));
 
-type Piece = Pick<Entry, 'kind' | 'payload'> & { readonly width: number; readonly termRise: number };
+type Chunk = Pick<Entry, 'kind' | 'payload'> & { readonly width: number; readonly termRise: number };
 
 const termRise = fc.nat({ max: 3 });
-const piece: fc.Arbitrary<Piece> = fc.oneof(
+const chunk: fc.Arbitrary<Chunk> = fc.oneof(
   fc.record({
     kind: fc.constant('data' as const),
     payload: bytes,
@@ -65,13 +65,13 @@ const run = fc
   .record({
     endOffset: offset,
     term: number(MAX_TERM - 100),
-    pieces: fc.array(piece, { maxLength: 8 }),
+    chunks: fc.array(chunk, { maxLength: 8 }),
     termRise,
   })
-  .map(({ endOffset, term: first, pieces, termRise: rise }) => {
+  .map(({ endOffset, term: first, chunks, termRise: rise }) => {
     let end: LogPosition = { endOffset, term: first as Term };
     const previous = end;
-    const entries = pieces.map((one): Entry => {
+    const entries = chunks.map((one): Entry => {
       const next = {
         term: (end.term + one.termRise) as Term,
         endOffset: (end.endOffset + one.width) as Offset,
@@ -109,7 +109,7 @@ export const message: fc.Arbitrary<RaftMessage> = fc.oneof(
     type: type('appendResponse'),
     round,
     matchOffset: orNothing(offset),
-    refused: orNothing(fc.record({ previous: position, conflict: position })),
+    rejection: orNothing(fc.record({ previous: position, conflict: position })),
   }),
   fc.record({
     ...addressed,

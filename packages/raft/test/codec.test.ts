@@ -15,7 +15,7 @@ function decoded(bytes: Uint8Array): RaftMessage | undefined {
   return undefined;
 }
 
-const refusal = (broken: RaftMessage): string => {
+const errorOf = (broken: RaftMessage): string => {
   const result = decodeMessage(encodeMessage(broken));
   return result.ok ? 'taken' : result.error;
 };
@@ -105,19 +105,19 @@ describe('encoded Raft messages', () => {
   });
 
   it('are rejected if no leader could have sent their entries', () => {
-    expect(refusal(append(1, 3, [4, 2], entry(2, 4), entry(3, 5)))).equals('taken');
-    expect(refusal(append(1, 3, [4, 2], entry(2, 5))), 'a gap').equals('CORRUPT_MESSAGE');
-    expect(refusal(append(1, 3, [4, 2], entry(1, 4))), 'decreasing terms').equals('CORRUPT_MESSAGE');
-    expect(refusal(append(1, 3, [4, 2], entry(4, 4))), "a term above the leader's").equals('CORRUPT_MESSAGE');
-    expect(refusal(append(1, 3, [4, 2], entry(2, 4), entry(2, 6))), 'a gap inside').equals('CORRUPT_MESSAGE');
-    expect(refusal(append(1, 3, [4, 2], { ...votersEntry(2, 4, [1]), payload: new Uint8Array(3) }))).equals(
+    expect(errorOf(append(1, 3, [4, 2], entry(2, 4), entry(3, 5)))).equals('taken');
+    expect(errorOf(append(1, 3, [4, 2], entry(2, 5))), 'a gap').equals('CORRUPT_MESSAGE');
+    expect(errorOf(append(1, 3, [4, 2], entry(1, 4))), 'decreasing terms').equals('CORRUPT_MESSAGE');
+    expect(errorOf(append(1, 3, [4, 2], entry(4, 4))), "a term above the leader's").equals('CORRUPT_MESSAGE');
+    expect(errorOf(append(1, 3, [4, 2], entry(2, 4), entry(2, 6))), 'a gap inside').equals('CORRUPT_MESSAGE');
+    expect(errorOf(append(1, 3, [4, 2], { ...votersEntry(2, 4, [1]), payload: new Uint8Array(3) }))).equals(
       'CORRUPT_MESSAGE',
     );
-    expect(refusal(append(1, 3, [4, 2], entry(2, 4, '', 2, 'leaderChange')))).equals('CORRUPT_MESSAGE');
+    expect(errorOf(append(1, 3, [4, 2], entry(2, 4, '', 2, 'leaderChange')))).equals('CORRUPT_MESSAGE');
     const huge = { ...entry(2, 4), endOffset: (2 ** 53) as Offset };
-    expect(refusal(append(1, 3, [4, 2], huge))).equals('CORRUPT_MESSAGE');
-    expect(refusal({ ...append(1, 3, [4, 2]), term: (2 ** 31) as Term })).equals('CORRUPT_MESSAGE');
-    expect(refusal({ ...append(1, 3, [4, 2]), previous: position(2 ** 53, 1) })).equals('CORRUPT_MESSAGE');
+    expect(errorOf(append(1, 3, [4, 2], huge))).equals('CORRUPT_MESSAGE');
+    expect(errorOf({ ...append(1, 3, [4, 2]), term: (2 ** 31) as Term })).equals('CORRUPT_MESSAGE');
+    expect(errorOf({ ...append(1, 3, [4, 2]), previous: position(2 ** 53, 1) })).equals('CORRUPT_MESSAGE');
   });
 });
 
@@ -131,12 +131,12 @@ describe('encoded voter sets', () => {
   });
 
   it('are rejected with too many, duplicate or unsorted voters', () => {
-    const isRefused = (nodes: readonly number[]): boolean =>
+    const isRejected = (nodes: readonly number[]): boolean =>
       !decodeVoters(encodeVoters(nodes.map((node) => voterOf(node)))).ok;
-    expect(isRefused([1, 2, 3, 4, 5, 6, 7, 8, 9])).equals(false);
-    expect(isRefused([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])).equals(true);
-    expect(isRefused([1, 2, 2])).equals(true);
-    expect(isRefused([2, 1])).equals(true);
+    expect(isRejected([1, 2, 3, 4, 5, 6, 7, 8, 9])).equals(false);
+    expect(isRejected([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])).equals(true);
+    expect(isRejected([1, 2, 2])).equals(true);
+    expect(isRejected([2, 1])).equals(true);
   });
 
   it('never cause an exception if they are random bytes', () => {

@@ -71,7 +71,7 @@ describe('deadlines', () => {
       }
       live(group, prng, group.nowMs + 10_000, 0);
       expect(group.disagreement()).equals(undefined);
-      for (const { asked } of group.members.values()) expect(asked.size).equals(0);
+      for (const { requested } of group.members.values()) expect(requested.size).equals(0);
     });
   }
 

@@ -34,9 +34,9 @@ export function imageBytes(image: Image): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(image).padEnd(100, ' '));
 }
 
-export function imageFrom(pieces: readonly Uint8Array[]): Image {
+export function imageFrom(chunks: readonly Uint8Array[]): Image {
   const decoder = new TextDecoder();
-  const text = pieces.map((piece) => decoder.decode(piece, { stream: true })).join('');
+  const text = chunks.map((chunk) => decoder.decode(chunk, { stream: true })).join('');
   return JSON.parse(text) as Image;
 }
 
@@ -79,8 +79,8 @@ export class FakeDisk {
         this.hardState = step.hardState;
         return;
       case 'install': {
-        const { snapshot, voters, pieces } = step.install;
-        const image = imageFrom(pieces);
+        const { snapshot, voters, chunks } = step.install;
+        const image = imageFrom(chunks);
         invariant(image.endOffset === snapshot.endOffset && image.term === snapshot.term, 'a whole snapshot');
         this.image = image;
         this.imageVoters = voters;

@@ -54,7 +54,7 @@ export const append = (
 });
 
 /** A snapshot piece from replica 1 in term 2. */
-export const pieceOf = (
+export const chunkOf = (
   endOffset: number,
   term: number,
   at: number,

@@ -223,8 +223,8 @@ export class RandomRun {
     group.run(1000);
     invariant(leader.readsConfirmed > before, 'liveness: a read is confirmed');
     invariant(group.disagreement() === undefined, `liveness at the end: ${String(group.disagreement())}`);
-    for (const { node, asked } of group.members.values()) {
-      invariant(asked.size === 0, 'liveness: every read is answered', { node });
+    for (const { node, requested } of group.members.values()) {
+      invariant(requested.size === 0, 'liveness: every read is answered', { node });
     }
   }
 }

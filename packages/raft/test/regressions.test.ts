@@ -3,7 +3,7 @@ import type { NodeId, Offset, Term } from '@tidemark/core';
 import type { EntryRead, RaftMessage } from '@tidemark/raft';
 import { entry, logOf, position, votersEntry } from './entries.ts';
 import { FakeDisk } from './fake-disk.ts';
-import { append, joinOf, loneReplica, matchOffsets, pieceOf } from './lone-replica.ts';
+import { append, joinOf, loneReplica, matchOffsets, chunkOf } from './lone-replica.ts';
 import { ReplicaGroup, replicaOf, type GroupOptions } from './replica-group.ts';
 import { SeededPrng } from './seeded-prng.ts';
 
@@ -123,12 +123,12 @@ describe('a snapshot transfer', () => {
     group.tick(1);
     group.deliver(to(2).at(-1)!);
     for (const message of to(1)) group.deliver(message);
-    const [piece] = group.soupOf('snapshot');
+    const [chunk] = group.soupOf('snapshot');
     group.deliver(first);
     group.deliver(second);
     const late = group.soupOf('appendResponse').at(-1)!;
     expect(late.matchOffset).equals(4);
-    group.deliver(piece!);
+    group.deliver(chunk!);
     for (const message of group.soupOf('snapshotResponse')) group.deliver(message);
     group.deliver(late);
     expect(group.raft(1).commitOffset).equals(4);
@@ -137,11 +137,11 @@ describe('a snapshot transfer', () => {
 
   it('is acknowledged only after the snapshot is on disk', () => {
     const raft = loneReplica([1, 2, 3]);
-    const piece = pieceOf(1, 2, 0, 'whole', true);
-    raft.step(piece, 0);
-    raft.step({ ...piece, round: 2 }, 0);
+    const chunk = chunkOf(1, 2, 0, 'whole', true);
+    raft.step(chunk, 0);
+    raft.step({ ...chunk, round: 2 }, 0);
     const ready = raft.takeReady(0);
-    expect(ready.install?.snapshot).deep.equals(piece.snapshot);
+    expect(ready.install?.snapshot).deep.equals(chunk.snapshot);
     expect(ready.messages).deep.equals([]);
     expect(ready.messagesAfterPersist.map(({ type }) => type)).deep.equals([
       'snapshotResponse',
@@ -306,7 +306,7 @@ describe('a follower whose entries are read from a slow disk', () => {
     const raft = group.raft(1);
     raft.step(joinOf(3, raft.term, 1), group.nowMs);
     const [read] = raft.takeReady(group.nowMs).snapshotReads;
-    raft.snapshotPiece(read!.to, undefined, group.nowMs);
+    raft.snapshotChunk(read!.to, undefined, group.nowMs);
     expect(raft.takeReady(group.nowMs).snapshotReads).deep.equals([]);
     raft.tick(group.nowMs + 250);
     expect(raft.takeReady(group.nowMs + 250).snapshotReads).lengthOf(1);
@@ -358,19 +358,19 @@ describe('an election', () => {
     group.elect(1);
     group.raft(1).transferLeadership(2 as NodeId, group.nowMs);
     group.pump(1);
-    let refusals = 0;
+    let rejections = 0;
     group.onEvent = (event) => {
       if (
         event.type === 'sent' &&
         event.message.type === 'appendResponse' &&
-        event.message.refused !== undefined
+        event.message.rejection !== undefined
       ) {
-        refusals++;
+        rejections++;
       }
     };
     group.settle();
     expect(group.raft(2).isServing).equals(true);
-    expect(refusals).equals(0);
+    expect(rejections).equals(0);
   });
 });
 

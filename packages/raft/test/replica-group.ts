@@ -18,7 +18,7 @@ import {
   type Ready,
   type ReplicaKey,
   type Role,
-  type SnapshotPiece,
+  type SnapshotChunk,
   type SnapshotRead,
   type Voter,
   type VoterSet,
@@ -104,7 +104,7 @@ type DiskRead =
 interface SnapshotSending {
   readonly image: Image;
   readonly voters: VoterSet;
-  piece: SnapshotPiece | undefined;
+  chunk: SnapshotChunk | undefined;
 }
 
 /** One node. Its disk survives crashes. `raft` is undefined while the node is down. */
@@ -120,7 +120,7 @@ export class Member {
   reads: DiskRead[] = [];
   sending = new Map<string, SnapshotSending>();
   /** By read id: the highest committed offset in the group when the read was requested. */
-  asked = new Map<number, Offset>();
+  requested = new Map<number, Offset>();
   readsConfirmed = 0;
   readsFailed = 0;
   diskCount = 0;
@@ -243,7 +243,7 @@ export class ReplicaGroup {
     member.writing = [];
     member.reads = [];
     member.sending.clear();
-    member.asked.clear();
+    member.requested.clear();
   }
 
   /** Restarts the node with an empty disk and a new directory id. */
@@ -272,7 +272,7 @@ export class ReplicaGroup {
   read(node: number): number {
     const id = this.#nextRead++;
     const member = this.member(node);
-    member.asked.set(id, this.checker.committedEnd.endOffset);
+    member.requested.set(id, this.checker.committedEnd.endOffset);
     member.up.readIndex(id);
     this.pump(node);
     return id;
@@ -433,7 +433,7 @@ export class ReplicaGroup {
       this.checker.readFromDisk(member.key, entries);
       member.raft.entriesRead(to, from, entries);
     } else {
-      member.raft.snapshotPiece(next.read.to, this.#piece(member, next.read), this.nowMs);
+      member.raft.snapshotChunk(next.read.to, this.#chunk(member, next.read), this.nowMs);
     }
     this.pump(node);
     return true;
@@ -471,13 +471,13 @@ export class ReplicaGroup {
     if (this.options.cheat === 'acknowledges early') this.#send(member, ready.messagesAfterPersist);
     for (const { id, offset: confirmed } of ready.confirmedReads) {
       const offset = this.options.cheat === 'mixes up reads' ? ((confirmed - 1) as Offset) : confirmed;
-      this.checker.readConfirmed(member.key, offset, member.asked.get(id) ?? (Infinity as Offset));
-      member.asked.delete(id);
+      this.checker.readConfirmed(member.key, offset, member.requested.get(id) ?? (Infinity as Offset));
+      member.requested.delete(id);
       member.readsConfirmed++;
       this.#trace({ type: 'read', node: member.node, id, outcome: `confirmed at ${offset}` });
     }
     for (const { id, cause } of ready.failedReads) {
-      invariant(member.asked.delete(id), 'a read is answered once', { id });
+      invariant(member.requested.delete(id), 'a read is answered once', { id });
       member.readsFailed++;
       this.#trace({ type: 'read', node: member.node, id, outcome: cause.error });
     }
@@ -506,7 +506,7 @@ export class ReplicaGroup {
   }
 
   /** Like a driver that streams its image, this can only return the next piece or repeat the last one. */
-  #piece(member: Member, { to, snapshot, position, maxBytes }: SnapshotRead): SnapshotPiece | undefined {
+  #chunk(member: Member, { to, snapshot, position, maxBytes }: SnapshotRead): SnapshotChunk | undefined {
     const name = replicaName(to);
     const known = member.sending.get(name);
     const isKnown =
@@ -517,22 +517,22 @@ export class ReplicaGroup {
     const { image } = member;
     const sending = isKnown
       ? known
-      : { image, voters: member.up.votersAsOf(image.endOffset), piece: undefined };
+      : { image, voters: member.up.votersAsOf(image.endOffset), chunk: undefined };
     member.sending.set(name, sending);
-    const { piece } = sending;
-    if (piece?.position === position) return piece;
-    const expected = piece === undefined ? 0 : piece.position + piece.bytes.length;
-    if (position !== expected || piece?.isLast === true) return undefined;
+    const { chunk } = sending;
+    if (chunk?.position === position) return chunk;
+    const expected = chunk === undefined ? 0 : chunk.position + chunk.bytes.length;
+    if (position !== expected || chunk?.isLast === true) return undefined;
     const all = imageBytes(sending.image);
     const bytes = all.subarray(position, position + maxBytes);
-    sending.piece = {
+    sending.chunk = {
       snapshot: { endOffset: sending.image.endOffset, term: sending.image.term },
       voters: sending.voters,
       position,
       bytes,
       isLast: position + bytes.length === all.length,
     };
-    return sending.piece;
+    return sending.chunk;
   }
 
   #observer(member: Member): NonNullable<ConstructorParameters<typeof Raft>[0]['observer']> {

@@ -202,7 +202,7 @@ export class SafetyChecker {
     this.#applied.set(entry.baseOffset, text);
   }
 
-  readConfirmed(self: ReplicaKey, offset: Offset, committedWhenAsked: Offset): void {
-    check(offset >= committedWhenAsked, 'linearizable reads', { self, offset, committedWhenAsked });
+  readConfirmed(self: ReplicaKey, offset: Offset, committedWhenRequested: Offset): void {
+    check(offset >= committedWhenRequested, 'linearizable reads', { self, offset, committedWhenRequested });
   }
 }

@@ -1,6 +1,6 @@
 // The random number generator of these tests: mulberry32, which gives the same sequence for a seed on every machine.
 
-import { drawBelow, type Prng } from '@tidemark/core';
+import { randomBelow, type Prng } from '@tidemark/core';
 
 export class SeededPrng implements Prng {
   #state: number;
@@ -17,7 +17,7 @@ export class SeededPrng implements Prng {
   }
 
   below(bound: number): number {
-    return drawBelow(bound, () => this.uint32());
+    return randomBelow(bound, () => this.uint32());
   }
 
   bytes(length: number): Uint8Array {

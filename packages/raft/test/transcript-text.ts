@@ -33,10 +33,10 @@ function bodyText(message: RaftMessage): string {
       return ` term ${term}, commit ${commitOffset}${round > 0 ? `, round ${round}` : ''}, after ${at(previous)}${what}`;
     }
     case 'appendResponse': {
-      const { term, matchOffset, refused, round } = message;
+      const { term, matchOffset, rejection, round } = message;
       const inRound = round > 0 ? `, round ${round}` : '';
-      if (refused !== undefined) {
-        return ` term ${term}${inRound}, refuses ${at(refused.previous)}, has ${at(refused.conflict)}`;
+      if (rejection !== undefined) {
+        return ` term ${term}${inRound}, refuses ${at(rejection.previous)}, has ${at(rejection.conflict)}`;
       }
       return ` term ${term}${inRound}, ${matchOffset === undefined ? 'nothing else' : `match ${matchOffset}`}`;
     }

@@ -135,7 +135,7 @@ export class Transcript {
     },
     tick: (_, node) => this.#here.tick(node),
     refused: ([, , by], peer) => {
-      this.#here.raft(Number(by)).refused(peer as NodeId, this.#here.nowMs);
+      this.#here.raft(Number(by)).onConnectionRefused(peer as NodeId, this.#here.nowMs);
     },
     after: (_, durationMs) => {
       this.#here.nowMs += durationMs;
@@ -257,14 +257,14 @@ export class Transcript {
   /** Calls `what` for each message in flight on a link, optionally of one type. */
   #some(link: string, type: string | undefined, what: (message: RaftMessage) => void): void {
     const [from, to] = link.split('>');
-    const meant = this.#here.soup.filter(
+    const matching = this.#here.soup.filter(
       (message) =>
         (from === '*' || message.from.nodeId === Number(from)) &&
         (to === '*' || message.to.nodeId === Number(to)) &&
         (type === undefined || message.type === type),
     );
-    if (meant.length === 0) this.#say('there is nothing of that kind');
-    for (const message of meant) what(message);
+    if (matching.length === 0) this.#say('there is nothing of that kind');
+    for (const message of matching) what(message);
   }
 
   #status(): void {

@@ -3,7 +3,7 @@
 import { isFailure, type NodeId } from '@tidemark/core';
 import { isSameReplica, VACANT_DIRECTORY, type Voter, type VoterSet } from '@tidemark/raft';
 import { expect } from 'chai';
-import { changedVoters, majoritiesOverlap } from '../src/voter-change.ts';
+import { applyVoterChange, majoritiesOverlap } from '../src/voter-change.ts';
 import { voterOf } from './replica-group.ts';
 
 const [one, two, old, fresh] = [voterOf(1), voterOf(2), voterOf(3), voterOf(3, 1)];
@@ -13,7 +13,7 @@ const vacant = { ...fresh, directoryId: VACANT_DIRECTORY };
 function update(voters: VoterSet, voter: Voter, running: readonly Voter[]): VoterSet | string {
   const runs = (replica: Pick<Voter, 'nodeId' | 'directoryId'>) =>
     running.some((each) => isSameReplica(each, replica));
-  const next = changedVoters(voters, { type: 'update', voter }, { isCaughtUp: runs, isResponding: runs });
+  const next = applyVoterChange(voters, { type: 'update', voter }, { isCaughtUp: runs, isResponding: runs });
   return isFailure(next) ? next.message : next;
 }
 

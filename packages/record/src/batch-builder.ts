@@ -22,7 +22,7 @@ import {
   TRANSACTIONAL_BIT,
 } from './batch-header.ts';
 import { compressionCode, type Codecs, type CompressionType } from './compression-type.ts';
-import { headersBytes, viewOf, writeHeaders, type RecordHeader } from './record-header.ts';
+import { headersBytes, byteView, writeHeaders, type RecordHeader } from './record-header.ts';
 import { varintBytes, varlongBytes, writeVarint, writeVarlong } from './varint.ts';
 
 /** The batch length field is an int32, so this is the upper bound for all limits. */
@@ -144,7 +144,7 @@ export class BatchBuilder {
     writeInt32(target, batchField.baseSequence, options.baseSequence ?? -1);
     writeInt32(target, batchField.recordCount, this.#count);
     writeInt32(target, batchField.crc, computeBatchCrc(target, 0));
-    return viewOf(target, 0, size);
+    return byteView(target, 0, size);
   }
 
   /** Removes all records and keeps the memory. Views returned by `build` become invalid. */
@@ -159,20 +159,20 @@ export class BatchBuilder {
   #compress(compression: Exclude<CompressionType, 'none'>, codecs: Codecs | undefined): Uint8Array {
     invariant(codecs !== undefined, 'compression needs codecs', { compression });
     const packed = codecs[compression].compress(
-      viewOf(this.#bytes, BATCH_HEADER_BYTES, this.#size - BATCH_HEADER_BYTES),
+      byteView(this.#bytes, BATCH_HEADER_BYTES, this.#size - BATCH_HEADER_BYTES),
     );
     const size = BATCH_HEADER_BYTES + packed.length;
     if (this.#packed === undefined || this.#packed.length < size) {
       this.#packed = new Uint8Array(Math.max(size, this.#bytes.length));
     }
     this.#packed.set(packed, BATCH_HEADER_BYTES);
-    return viewOf(this.#packed, 0, size);
+    return byteView(this.#packed, 0, size);
   }
 
   #grow(needed: number): void {
     invariant(needed <= MAX_BATCH_BYTES, 'a batch has less than 2^31 bytes', { needed });
     const larger = new Uint8Array(Math.min(MAX_BATCH_BYTES, Math.max(needed, this.#bytes.length * 2)));
-    larger.set(viewOf(this.#bytes, 0, this.#size));
+    larger.set(byteView(this.#bytes, 0, this.#size));
     this.#bytes = larger;
   }
 }

@@ -18,7 +18,7 @@ import {
 } from './batch-header.ts';
 import { compressionFromCode, type Codecs } from './compression-type.ts';
 import { RecordFrame } from './record-frame.ts';
-import { viewOf } from './record-header.ts';
+import { byteView } from './record-header.ts';
 import { decompressStored } from './stored-batch.ts';
 import { varintBytes, varlongBytes, writeVarint, writeVarlong } from './varint.ts';
 
@@ -117,7 +117,7 @@ export function withoutHeaders(
     for (let next = frame.headersAt; next < end;) {
       const headerAt = next;
       const keyLength = frame.varint(bytes, next, end);
-      const key = decodeUtf8(viewOf(bytes, frame.position, keyLength));
+      const key = decodeUtf8(byteView(bytes, frame.position, keyLength));
       const valueLength = frame.varint(bytes, frame.position + keyLength, end);
       next = frame.position + Math.max(0, valueLength);
       if (!isRemoved(key)) kept.push(bytes.subarray(headerAt, next));
@@ -138,7 +138,7 @@ export function withoutHeaders(
   });
   if (fault !== undefined || plain === undefined) return fault ?? batch;
   const { compression } = header;
-  const records = viewOf(plain, 0, to);
+  const records = byteView(plain, 0, to);
   return withHeader(
     batch,
     compression === 'none' ? records : rules.codecs![compression].compress(records),
@@ -147,7 +147,7 @@ export function withoutHeaders(
 }
 
 /** The batch without records. It preserves the producer's sequence number and the log end offset (like Kafka's writeEmptyHeader). */
-export function emptiedBatch(batch: Uint8Array): Uint8Array {
+export function toEmptyBatch(batch: Uint8Array): Uint8Array {
   const { attributes, maxTimestamp } = readBatchHeader(batch);
   const kept = attributes & ~COMPRESSION_MASK & ~DELETE_HORIZON_BIT;
   return withHeader(batch, new Uint8Array(0), {
@@ -164,7 +164,7 @@ function withHeader(
   fields: Pick<BatchHeader, 'attributes' | 'baseTimestamp' | 'maxTimestamp' | 'recordCount'>,
 ): Uint8Array {
   const bytes = new Uint8Array(BATCH_HEADER_BYTES + records.length);
-  bytes.set(viewOf(batch, 0, BATCH_HEADER_BYTES));
+  bytes.set(byteView(batch, 0, BATCH_HEADER_BYTES));
   bytes.set(records, BATCH_HEADER_BYTES);
   writeInt32(bytes, batchField.batchLength, bytes.length - BATCH_OVERHEAD_BYTES);
   writeInt16(bytes, batchField.attributes, fields.attributes);
@@ -182,7 +182,7 @@ function copied(records: Uint8Array, kept: readonly number[]): Uint8Array {
   let to = 0;
   for (let index = 0; index < kept.length; index += 2) {
     const length = kept[index + 1]! - kept[index]!;
-    bytes.set(viewOf(records, kept[index]!, length), to);
+    bytes.set(byteView(records, kept[index]!, length), to);
     to += length;
   }
   return bytes;
@@ -210,10 +210,10 @@ function shifted(records: Uint8Array, kept: readonly number[], shift: number): U
     to = writeVarint(bytes, to, body);
     bytes[to++] = records[attributesAt]!;
     to = writeVarlong(bytes, to, delta);
-    bytes.set(viewOf(records, restAt, rest), to);
+    bytes.set(byteView(records, restAt, rest), to);
     to += rest;
   }
-  return viewOf(bytes, 0, to);
+  return byteView(bytes, 0, to);
 }
 
 class Walk {
@@ -225,29 +225,29 @@ class Walk {
   constructor(batch: Uint8Array, rules: Pick<CompactionRules, 'codecs' | 'inflated'>) {
     this.header = readBatchHeader(batch);
     this.#rules = rules;
-    this.records = viewOf(batch, BATCH_HEADER_BYTES, this.header.sizeBytes - BATCH_HEADER_BYTES);
+    this.records = byteView(batch, BATCH_HEADER_BYTES, this.header.sizeBytes - BATCH_HEADER_BYTES);
   }
 
   run(visit: (record: CompactedRecord, at: number, end: number) => void): Failure | undefined {
     const { header, frame } = this;
     const compression = compressionFromCode(header.attributes & COMPRESSION_MASK);
-    if (compression === undefined) return this.#refuse('its compression is unknown');
+    if (compression === undefined) return this.#reject('its compression is unknown');
     const given = this.#rules.inflated;
     if (given !== undefined) {
-      this.records = viewOf(given, 0, given.length);
+      this.records = byteView(given, 0, given.length);
     } else if (compression !== 'none' && header.recordCount > 0) {
       const codec = this.#rules.codecs?.[compression];
-      if (codec === undefined) return this.#refuse(`there is no codec for ${compression}`);
+      if (codec === undefined) return this.#reject(`there is no codec for ${compression}`);
       const inflated = decompressStored(codec, this.records);
-      if (!inflated.ok) return this.#refuse(inflated.message);
-      this.records = viewOf(inflated.bytes, 0, inflated.bytes.length);
+      if (!inflated.ok) return this.#reject(inflated.message);
+      this.records = byteView(inflated.bytes, 0, inflated.bytes.length);
     }
     const { records } = this;
     const record = { bytes: records, offset: 0, keyAt: 0, keyLength: -1, isTombstone: false };
     let at = 0;
     for (let left = header.recordCount; left > 0; left--) {
       const end = frame.read(records, at, records.length);
-      if (end < 0) return this.#refuse(frame.fault);
+      if (end < 0) return this.#reject(frame.fault);
       record.offset = header.baseOffset + frame.offsetDelta;
       record.keyAt = frame.keyAt;
       record.keyLength = frame.keyLength;
@@ -257,10 +257,10 @@ class Walk {
     }
     return at === records.length
       ? undefined
-      : this.#refuse(`${records.length - at} bytes follow its records`);
+      : this.#reject(`${records.length - at} bytes follow its records`);
   }
 
-  #refuse(fault: string): Failure {
+  #reject(fault: string): Failure {
     const { baseOffset } = this.header;
     return failure('CORRUPT_MESSAGE', `The batch at offset ${baseOffset} cannot be compacted: ${fault}.`);
   }

@@ -1,7 +1,7 @@
 // Validates the header fields of a batch whose CRC is correct. The rules are Kafka's (org.apache.kafka.storage.internals.log.LogValidator,
 // ProducerAppendInfo), with additions for fields that Kafka does not check.
 
-import type { BatchFault, ValidationRules } from './validation-rules.ts';
+import type { BatchValidationError, ValidationRules } from './validation-rules.ts';
 import {
   BATCH_HEADER_BYTES,
   COMPRESSION_MASK,
@@ -17,18 +17,21 @@ import { MIN_RECORD_BYTES } from './record-frame.ts';
 const KNOWN_BITS =
   COMPRESSION_MASK | LOG_APPEND_TIME_BIT | TRANSACTIONAL_BIT | CONTROL_BIT | DELETE_HORIZON_BIT;
 
-const invalid = (text: string): BatchFault => ({ error: 'INVALID_RECORD', text });
-const untimely = (text: string): BatchFault => ({ error: 'INVALID_TIMESTAMP', text });
+const invalid = (text: string): BatchValidationError => ({ error: 'INVALID_RECORD', text });
+const untimely = (text: string): BatchValidationError => ({ error: 'INVALID_TIMESTAMP', text });
 
-export function headerFault(batch: BatchHeader, rules: ValidationRules): BatchFault | undefined {
+export function validateBatchHeader(
+  batch: BatchHeader,
+  rules: ValidationRules,
+): BatchValidationError | undefined {
   const fromClient = rules.origin !== 'replica';
   const fromBroker = rules.acceptControlBatches ?? !fromClient;
   return (
     attributesFault(batch, fromClient, fromBroker) ??
     (fromClient ? clientCountFault(batch) : replicaCountFault(batch)) ??
     spaceFault(batch) ??
-    timestampFault(batch.baseTimestamp, rules) ??
-    timestampFault(batch.maxTimestamp, rules) ??
+    validateTimestamp(batch.baseTimestamp, rules) ??
+    validateTimestamp(batch.maxTimestamp, rules) ??
     producerFault(batch, fromBroker)
   );
 }
@@ -37,7 +40,7 @@ function attributesFault(
   batch: BatchHeader,
   fromClient: boolean,
   controlAccepted: boolean,
-): BatchFault | undefined {
+): BatchValidationError | undefined {
   const unknown = batch.attributes & ~KNOWN_BITS;
   if (unknown !== 0) {
     const bits = `0x${(unknown & 0xffff).toString(16)}`;
@@ -61,7 +64,7 @@ function attributesFault(
   return undefined;
 }
 
-function clientCountFault(batch: BatchHeader): BatchFault | undefined {
+function clientCountFault(batch: BatchHeader): BatchValidationError | undefined {
   const { recordCount, lastOffsetDelta } = batch;
   if (recordCount < 1) {
     return invalid(`has a record count of ${recordCount}. It must be at least 1.`);
@@ -74,7 +77,7 @@ function clientCountFault(batch: BatchHeader): BatchFault | undefined {
   return undefined;
 }
 
-function replicaCountFault(batch: BatchHeader): BatchFault | undefined {
+function replicaCountFault(batch: BatchHeader): BatchValidationError | undefined {
   const { recordCount, lastOffsetDelta, baseOffset, lastOffset } = batch;
   if (baseOffset < 0 || lastOffsetDelta < 0 || !Number.isSafeInteger(lastOffset)) {
     return invalid(
@@ -91,7 +94,7 @@ function replicaCountFault(batch: BatchHeader): BatchFault | undefined {
 }
 
 /** Runs before the records are read, so that a batch of 100 bytes with a count of two billion is rejected cheaply. */
-function spaceFault(batch: BatchHeader): BatchFault | undefined {
+function spaceFault(batch: BatchHeader): BatchValidationError | undefined {
   if (batch.compression !== 'none') return undefined;
   const bytes = batch.sizeBytes - BATCH_HEADER_BYTES;
   if (batch.recordCount * MIN_RECORD_BYTES <= bytes) return undefined;
@@ -104,7 +107,10 @@ function spaceFault(batch: BatchHeader): BatchFault | undefined {
 const MIN_TIMESTAMP = -(2 ** 52);
 
 /** Checks that a timestamp can be stored. The limits of the topic apply to the records, not to the header. */
-export function timestampFault(timestamp: number, rules: ValidationRules): BatchFault | undefined {
+export function validateTimestamp(
+  timestamp: number,
+  rules: ValidationRules,
+): BatchValidationError | undefined {
   if (timestamp < MIN_TIMESTAMP || !Number.isSafeInteger(timestamp)) {
     return untimely(
       `has timestamp ${timestamp}. Timestamps are milliseconds from -2^52 to 2^53 - 1, or -1 for none.`,
@@ -121,7 +127,7 @@ export function timestampFault(timestamp: number, rules: ValidationRules): Batch
  * Producer id, epoch and base sequence must all be set or all be unset. Without a producer id, an epoch and sequence of 0 are accepted like
  * -1, because some clients send them.
  */
-function producerFault(batch: BatchHeader, fromBroker: boolean): BatchFault | undefined {
+function producerFault(batch: BatchHeader, fromBroker: boolean): BatchValidationError | undefined {
   const { producerId, producerEpoch, baseSequence } = batch;
   const values = `producer id ${producerId}, epoch ${producerEpoch}, base sequence ${baseSequence}`;
   if (producerId < -1 || !Number.isSafeInteger(producerId)) {

@@ -2,9 +2,9 @@
 
 import type { Failure } from '@tidemark/core';
 import { forEachRecord, type CompactedRecord } from './batch-compaction.ts';
-import type { Codecs } from './compression-type.ts';
 import { batchBaseOffset } from './batch-header.ts';
-import { GrowingBytes } from './growing-bytes.ts';
+import type { Codecs } from './compression-type.ts';
+import { GrowableBuffer } from './growable-buffer.ts';
 import { RecordFrame } from './record-frame.ts';
 
 export interface BatchKeys {
@@ -18,7 +18,7 @@ export interface BatchKeys {
 /** Fails like `forEachRecord`. */
 export function batchKeys(batch: Uint8Array, codecs: Codecs): BatchKeys | Failure {
   const baseOffset = batchBaseOffset(batch);
-  const keys = new GrowingBytes();
+  const keys = new GrowableBuffer();
   let recordCount = 0;
   const fault = forEachRecord(batch, { codecs }, ({ bytes, offset, keyAt, keyLength, isTombstone }) => {
     keys.varint(offset - baseOffset);

@@ -3,43 +3,43 @@
 
 import { encodeUtf8, failure, type Failure } from '@tidemark/core';
 import { BATCH_HEADER_BYTES } from './batch-header.ts';
-import { timestampFault } from './batch-header-rules.ts';
-import type { BatchFault, ValidatedBatch, ValidationRules } from './validation-rules.ts';
-import { borrowInflated } from './compression-type.ts';
+import { validateTimestamp } from './batch-header-rules.ts';
+import type { BatchValidationError, ValidatedBatch, ValidationRules } from './validation-rules.ts';
+import { decompressBorrowed } from './compression-type.ts';
 import { JOB_ID_HEADER } from './job-headers.ts';
 import { MIN_RECORD_BYTES, RecordFrame } from './record-frame.ts';
-import { hasHeaderWith, readHeaders, viewOf } from './record-header.ts';
+import { hasHeaderWithPrefix, readHeaders, byteView } from './record-header.ts';
 
 const JOB_ID_KEY = encodeUtf8(JOB_ID_HEADER);
 /** Readers build all headers of a record at once. One takes 2 bytes before compression, but over 100 as objects. */
 const MAX_HEADERS = 100_000;
 
-const invalid = (text: string): BatchFault => ({ error: 'INVALID_RECORD', text });
+const invalid = (text: string): BatchValidationError => ({ error: 'INVALID_RECORD', text });
 
 /** `records`: the decompressed records, if the caller has them. */
-export function recordsFault(
+export function validateRecords(
   bytes: Uint8Array,
   batch: ValidatedBatch,
   rules: ValidationRules,
   records?: Uint8Array,
-): BatchFault | undefined {
+): BatchValidationError | undefined {
   if (rules.inspectRecords === false) return undefined;
   const start = batch.at + BATCH_HEADER_BYTES;
   const end = batch.at + batch.sizeBytes;
   if (batch.compression === 'none') return walkFault(bytes, start, end, batch, rules);
 
   const codec = rules.codecs[batch.compression];
-  const packed = viewOf(bytes, start, end - start);
+  const packed = byteView(bytes, start, end - start);
   const inflated =
     records === undefined
-      ? borrowInflated(codec, packed, rules.maxInflatedBytes)
+      ? decompressBorrowed(codec, packed, rules.maxInflatedBytes)
       : { ok: true as const, bytes: records };
   if (!inflated.ok) return compressionFault(inflated, batch);
   // Kafka's clients would fail to read the log at this batch.
-  const refusal = rules.origin === 'replica' ? undefined : codec.kafkaRefusal?.(packed);
-  if (refusal !== undefined)
-    return invalid(`(${batch.compression}) could not be read by Kafka's clients: ${refusal}`);
-  const plain = viewOf(inflated.bytes, 0, inflated.bytes.length);
+  const error = rules.origin === 'replica' ? undefined : codec.kafkaRefusal?.(packed);
+  if (error !== undefined)
+    return invalid(`(${batch.compression}) could not be read by Kafka's clients: ${error}`);
+  const plain = byteView(inflated.bytes, 0, inflated.bytes.length);
   batch.inflatedBytes = plain.length;
   if (batch.recordCount * MIN_RECORD_BYTES > plain.length) {
     return invalid(
@@ -55,7 +55,7 @@ function walkFault(
   end: number,
   batch: ValidatedBatch,
   rules: ValidationRules,
-): BatchFault | undefined {
+): BatchValidationError | undefined {
   const frame = new RecordFrame();
   const dense = rules.origin !== 'replica';
   const { recordCount, lastOffsetDelta, baseTimestamp } = batch;
@@ -82,10 +82,10 @@ function walkFault(
       );
     }
     if (frame.headerCount > 0 && markedHeader !== undefined && batch.hasMarkedHeader !== true) {
-      batch.hasMarkedHeader = hasHeaderWith(bytes, frame, markedHeader);
+      batch.hasMarkedHeader = hasHeaderWithPrefix(bytes, frame, markedHeader);
     }
-    if (frame.headerCount > 0 && dense) batch.hasJobId ||= hasHeaderWith(bytes, frame, JOB_ID_KEY);
-    if (headerRule !== undefined && hasHeaderWith(bytes, frame, headerRule.keyPrefix)) {
+    if (frame.headerCount > 0 && dense) batch.hasJobId ||= hasHeaderWithPrefix(bytes, frame, JOB_ID_KEY);
+    if (headerRule !== undefined && hasHeaderWithPrefix(bytes, frame, headerRule.keyPrefix)) {
       for (const header of readHeaders(bytes, frame)) {
         const fault = headerRule.check(header);
         if (fault !== undefined) return fault;
@@ -112,7 +112,9 @@ function walkFault(
   if (recordCount === 0) return undefined;
   const [smallest, largest] = [baseTimestamp + minDelta, baseTimestamp + maxDelta];
   const fault =
-    timestampFault(smallest, rules) ?? timestampFault(largest, rules) ?? maximumFault(batch, largest, rules);
+    validateTimestamp(smallest, rules) ??
+    validateTimestamp(largest, rules) ??
+    maximumFault(batch, largest, rules);
   if (fault !== undefined || rules.origin === 'replica') return fault;
   const text = outOfLimits(baseTimestamp + minTimedDelta, largest, rules);
   if (text === undefined) return undefined;
@@ -127,7 +129,7 @@ function maximumFault(
   batch: ValidatedBatch,
   largest: number,
   { origin }: ValidationRules,
-): BatchFault | undefined {
+): BatchValidationError | undefined {
   if (batch.timestampType !== 'CreateTime') return undefined;
   if (origin !== 'replica') batch.maxTimestamp = Math.max(-1, largest);
   if (Math.max(-1, batch.maxTimestamp) === Math.max(-1, largest)) return undefined;
@@ -148,7 +150,7 @@ function outOfLimits(smallest: number, largest: number, rules: ValidationRules):
 /** Limits the size of the response. */
 const MAX_INVALID_RECORDS = 1_000;
 
-/** See `BatchFault.records`. Reads the batch a second time, so that valid batches do not pay for it. */
+/** See `BatchValidationError.records`. Reads the batch a second time, so that valid batches do not pay for it. */
 function invalidRecords(
   bytes: Uint8Array,
   start: number,
@@ -172,7 +174,7 @@ function invalidRecords(
   return indexes;
 }
 
-function compressionFault(inflated: Failure, batch: ValidatedBatch): BatchFault {
+function compressionFault(inflated: Failure, batch: ValidatedBatch): BatchValidationError {
   const { error, message } = failure(inflated.error, inflated.message);
   return {
     error,

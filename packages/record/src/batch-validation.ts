@@ -13,13 +13,13 @@ import {
   computeBatchCrc,
   readBatchHeader,
 } from './batch-header.ts';
-import { headerFault } from './batch-header-rules.ts';
-import { recordsFault } from './batch-records-rules.ts';
-import { viewOf } from './record-header.ts';
-import type { BatchFault, ValidatedBatch, ValidationRules } from './validation-rules.ts';
+import { validateBatchHeader } from './batch-header-rules.ts';
+import { validateRecords } from './batch-records-rules.ts';
+import { byteView } from './record-header.ts';
+import type { BatchValidationError, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 
 export interface RejectedBatches extends Failure {
-  /** See `BatchFault.records`. Only if the first batch is the invalid one. */
+  /** See `BatchValidationError.records`. Only if the first batch is the invalid one. */
   readonly invalidRecords?: readonly number[];
 }
 
@@ -55,7 +55,7 @@ export class BatchValidation {
 
   constructor(input: Uint8Array, rules: ValidationRules) {
     // Use a plain Uint8Array for subclasses such as Buffer, too, which keeps the hot loops monomorphic.
-    this.#bytes = viewOf(input, 0, input.length);
+    this.#bytes = byteView(input, 0, input.length);
     this.#rules = rules;
     if (input.length === 0)
       this.#result = failure('INVALID_RECORD', 'The request contains no batch. Send at least one.');
@@ -81,30 +81,30 @@ export class BatchValidation {
     let fault = framingFault(this.#bytes, at, rules);
     if (fault === undefined) {
       const batch = headerAt(this.#bytes, at);
-      fault = headerFault(batch, rules);
+      fault = validateBatchHeader(batch, rules);
       if (fault === undefined) return batch;
     }
-    this.#result = refuse(at, fault);
+    this.#result = reject(at, fault);
     return undefined;
   }
 
   /** `inflated`: the decompressed records, if the caller has them. */
   checkRecords(batch: ValidatedBatch, inflated?: Uint8Array): void {
-    this.finish(batch, recordsFault(this.#bytes, batch, this.#rules, inflated));
+    this.finish(batch, validateRecords(this.#bytes, batch, this.#rules, inflated));
   }
 
   /** Takes the outcome for the records of the current batch. */
-  finish(batch: ValidatedBatch, fault: BatchFault | undefined): void {
+  finish(batch: ValidatedBatch, fault: BatchValidationError | undefined): void {
     this.#batches.push(batch);
     this.#at += batch.sizeBytes;
     this.#inflatedBytes += batch.inflatedBytes ?? 0;
     fault ??= this.#totalFault();
-    if (fault !== undefined) this.#result = refuse(batch.at, fault);
+    if (fault !== undefined) this.#result = reject(batch.at, fault);
     else if (this.#at === this.#bytes.length) this.#result = { ok: true, batches: this.#batches };
   }
 
   /** Limits the work for one partition of a request. Job IDs and scheduled records are processed on the event loop. */
-  #totalFault(): BatchFault | undefined {
+  #totalFault(): BatchValidationError | undefined {
     const { maxInflatedBytes, origin } = this.#rules;
     if (this.#inflatedBytes <= maxInflatedBytes || origin === 'replica') return undefined;
     const text = `and those before it decompress to ${this.#inflatedBytes} bytes, more than max.inflated.batch.bytes = ${maxInflatedBytes}. Send fewer batches in a request.`;
@@ -122,7 +122,11 @@ function headerAt(bytes: Uint8Array, at: number): ValidatedBatch {
 }
 
 /** Checks size, format and CRC, in this order, because each check makes the next one safe. */
-function framingFault(bytes: Uint8Array, at: number, rules: ValidationRules): BatchFault | undefined {
+function framingFault(
+  bytes: Uint8Array,
+  at: number,
+  rules: ValidationRules,
+): BatchValidationError | undefined {
   const left = bytes.length - at;
   // Messages in the old formats can be shorter than the header of a batch. Their magic is at the same position.
   const magic = left > batchField.magic ? batchMagic(bytes, at) : BATCH_MAGIC;
@@ -166,7 +170,7 @@ function hex(crc: number): string {
   return crc.toString(16).padStart(8, '0');
 }
 
-function refuse(at: number, { error, text, records }: BatchFault): RejectedBatches {
+function reject(at: number, { error, text, records }: BatchValidationError): RejectedBatches {
   const failed = failure(error, `The batch at byte ${at} ${text}`);
   return at === 0 && records !== undefined ? { ...failed, invalidRecords: records } : failed;
 }

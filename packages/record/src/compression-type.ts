@@ -38,7 +38,7 @@ export interface CompressionCodec {
 }
 
 /** Decompresses in the cheapest way. The result is valid only until the codec decompresses again. */
-export function borrowInflated(codec: CompressionCodec, bytes: Uint8Array, maxBytes: number): Inflated {
+export function decompressBorrowed(codec: CompressionCodec, bytes: Uint8Array, maxBytes: number): Inflated {
   const borrowed = codec.decompressBorrowed?.(bytes, maxBytes);
   return borrowed === undefined ? codec.decompress(bytes, maxBytes) : { ok: true, bytes: borrowed };
 }

@@ -20,7 +20,7 @@ import {
   type BatchHeader,
 } from './batch-header.ts';
 import { RecordFrame } from './record-frame.ts';
-import { viewOf } from './record-header.ts';
+import { byteView } from './record-header.ts';
 
 export type ControlRecordType = 'abort' | 'commit';
 
@@ -104,7 +104,7 @@ export function batchEndTxnMarker(bytes: Uint8Array, at = 0): EndTxnMarker | und
   if (frame.read(bytes, at + BATCH_HEADER_BYTES, at + batchSizeBytes(bytes, at)) < 0) return undefined;
   if (frame.keyLength < 0 || frame.valueLength < 0) return undefined;
   return decodeEndTxnMarker(
-    viewOf(bytes, frame.keyAt, frame.keyLength),
-    viewOf(bytes, frame.valueAt, frame.valueLength),
+    byteView(bytes, frame.keyAt, frame.keyLength),
+    byteView(bytes, frame.valueAt, frame.valueLength),
   );
 }

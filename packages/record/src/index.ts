@@ -32,7 +32,7 @@ export {
 export {
   batchHasDeleteHorizon,
   compactBatch,
-  emptiedBatch,
+  toEmptyBatch,
   forEachRecord,
   withoutHeaders,
   type CompactedBatch,
@@ -55,7 +55,7 @@ export {
   type ValidatedBatches,
 } from './batch-validation.ts';
 export {
-  borrowInflated,
+  decompressBorrowed,
   compressionCode,
   compressionFromCode,
   compressionTypes,
@@ -86,7 +86,7 @@ export { murmur2 } from './murmur2.ts';
 export { RecordCursor, type RecordCursorOptions } from './record-cursor.ts';
 export { MIN_RECORD_BYTES } from './record-frame.ts';
 export type { HeaderVisitor, RecordHeader } from './record-header.ts';
-export type { RecordTerm } from './record-term.ts';
+export type { SearchTerm } from './search-term.ts';
 export {
   decodeXerial,
   encodeXerial,
@@ -94,6 +94,11 @@ export {
   XERIAL_BLOCK_BYTES,
   type SnappyBlockCodec,
 } from './xerial.ts';
-export type { BatchFault, HeaderRule, ValidatedBatch, ValidationRules } from './validation-rules.ts';
+export type {
+  BatchValidationError,
+  HeaderRule,
+  ValidatedBatch,
+  ValidationRules,
+} from './validation-rules.ts';
 export * from './schedule-headers.ts';
 export * from './job-headers.ts';

@@ -31,7 +31,7 @@ export function jobHeaders(headers: readonly RecordHeader[]): JobHeaders | undef
 }
 
 /** Why `id` is not a job ID, as the end of a sentence. Undefined if it is valid. */
-export function jobIdFault(id: string): string | undefined {
+export function validateJobId(id: string): string | undefined {
   // A character has at most 3 bytes for each of its code units.
   const sizeBytes = 3 * id.length <= MAX_JOB_ID_BYTES ? id.length : encodeUtf8(id).length;
   if (sizeBytes === 0) return `is empty, but must have 1 to ${MAX_JOB_ID_BYTES} bytes`;

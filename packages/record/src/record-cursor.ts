@@ -34,7 +34,13 @@ import {
 } from './batch-header.ts';
 import { compressionFromCode, type Codecs } from './compression-type.ts';
 import { RecordFrame } from './record-frame.ts';
-import { readHeaders, viewOf, visitHeaders, type HeaderVisitor, type RecordHeader } from './record-header.ts';
+import {
+  readHeaders,
+  byteView,
+  visitHeaders,
+  type HeaderVisitor,
+  type RecordHeader,
+} from './record-header.ts';
 import { decompressStored } from './stored-batch.ts';
 
 export interface RecordCursorOptions {
@@ -83,7 +89,7 @@ export class RecordCursor {
   /** Starts to read `bytes`, which must begin with a batch. Skips records below `fromOffset` and those of aborted transactions in `filter`. */
   load(bytes: Uint8Array, fromOffset: Offset | number = 0, filter?: AbortedFilter): void {
     // Use a plain Uint8Array for subclasses such as Buffer, too, which keeps the hot loops monomorphic.
-    this.#source = viewOf(bytes, 0, bytes.length);
+    this.#source = byteView(bytes, 0, bytes.length);
     this.#sourceAt = 0;
     this.#fromOffset = fromOffset;
     this.#filter = filter;
@@ -158,12 +164,12 @@ export class RecordCursor {
 
   key(): Uint8Array | null {
     const { keyAt, keyLength } = this.#frame;
-    return keyLength < 0 ? null : viewOf(this.#records, keyAt, keyLength);
+    return keyLength < 0 ? null : byteView(this.#records, keyAt, keyLength);
   }
 
   value(): Uint8Array | null {
     const { valueAt, valueLength } = this.#frame;
-    return valueLength < 0 ? null : viewOf(this.#records, valueAt, valueLength);
+    return valueLength < 0 ? null : byteView(this.#records, valueAt, valueLength);
   }
 
   headers(): RecordHeader[] {
@@ -252,12 +258,12 @@ export class RecordCursor {
       this.#at = at + BATCH_HEADER_BYTES;
       this.#end = at + size;
     } else {
-      const packed = viewOf(source, at + BATCH_HEADER_BYTES, size - BATCH_HEADER_BYTES);
+      const packed = byteView(source, at + BATCH_HEADER_BYTES, size - BATCH_HEADER_BYTES);
       const [codec, maxBytes] = [this.#codecs[compression], this.#maxInflatedBytes];
       const inflated =
         maxBytes === undefined ? decompressStored(codec, packed) : codec.decompress(packed, maxBytes);
       if (!inflated.ok) return this.#stop(inflated.error, inflated.message);
-      this.#records = viewOf(inflated.bytes, 0, inflated.bytes.length);
+      this.#records = byteView(inflated.bytes, 0, inflated.bytes.length);
       this.#at = 0;
       this.#end = inflated.bytes.length;
     }

@@ -33,9 +33,9 @@ export class RecordFrame {
   read(bytes: Uint8Array, at: number, end: number): number {
     const length = this.varint(bytes, at, end);
     let next = this.#next;
-    if (next > end) return this.#refuse('its length is truncated');
+    if (next > end) return this.#reject('its length is truncated');
     if (length < MIN_RECORD_BYTES - 1 || length > end - next) {
-      return this.#refuse(`its length says ${length} bytes, and ${end - next} are left in the batch`);
+      return this.#reject(`its length says ${length} bytes, and ${end - next} are left in the batch`);
     }
     const recordEnd = next + length;
     this.timestampDelta = this.#varlong(bytes, next + 1, recordEnd);
@@ -49,13 +49,13 @@ export class RecordFrame {
     this.headerCount = this.varint(bytes, next, recordEnd);
     this.headersAt = next = this.#next;
     if (next > recordEnd || this.keyLength < -1 || this.valueLength < -1) {
-      return this.#refuse(
+      return this.#reject(
         `its key (${this.keyLength} bytes) and value (${this.valueLength}) do not fit into its ${length} bytes`,
       );
     }
     if (this.headerCount !== 0) next = this.#skipHeaders(bytes, next, recordEnd);
     if (next === recordEnd) return recordEnd;
-    return this.#refuse(`its ${this.headerCount} headers do not end where its ${length} bytes do`);
+    return this.#reject(`its ${this.headerCount} headers do not end where its ${length} bytes do`);
   }
 
   /** Reads a varint (int32) at `at`. Sets `position` to the byte after it, or past `end` if it is truncated or too long. */
@@ -158,7 +158,7 @@ export class RecordFrame {
     return next;
   }
 
-  #refuse(fault: string): number {
+  #reject(fault: string): number {
     this.fault = fault;
     return -1;
   }

@@ -67,7 +67,7 @@ export function visitHeaders<T>(
 }
 
 /** Whether a header of the record that `frame` has just read from `bytes` has a key that begins with `prefix`. */
-export function hasHeaderWith(bytes: Uint8Array, frame: RecordFrame, prefix: Uint8Array): boolean {
+export function hasHeaderWithPrefix(bytes: Uint8Array, frame: RecordFrame, prefix: Uint8Array): boolean {
   const end = bytes.length;
   const { length } = prefix;
   let next = frame.headersAt;
@@ -97,12 +97,12 @@ export function readHeaders(bytes: Uint8Array, frame: RecordFrame): RecordHeader
 
 const addHeader: HeaderVisitor<RecordHeader[]> = (headers, bytes, keyAt, keyLength, valueAt, valueLength) => {
   headers.push({
-    key: decodeUtf8(viewOf(bytes, keyAt, keyLength)),
-    value: valueLength < 0 ? null : viewOf(bytes, valueAt, valueLength),
+    key: decodeUtf8(byteView(bytes, keyAt, keyLength)),
+    value: valueLength < 0 ? null : byteView(bytes, valueAt, valueLength),
   });
 };
 
 /** Returns a plain Uint8Array, also for subclasses such as Buffer, whose `subarray` is slower. */
-export function viewOf(bytes: Uint8Array, at: number, length: number): Uint8Array {
+export function byteView(bytes: Uint8Array, at: number, length: number): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + at, length);
 }

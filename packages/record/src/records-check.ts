@@ -1,12 +1,12 @@
 // Validates the records of one batch on another thread. A `HeaderRule` needs the state of the broker, so its headers are only collected there.
 
 import { decodeUtf8, encodeUtf8 } from '@tidemark/core';
-import { recordsFault } from './batch-records-rules.ts';
+import { validateRecords } from './batch-records-rules.ts';
 import type { Codecs } from './compression-type.ts';
-import { GrowingBytes } from './growing-bytes.ts';
+import { GrowableBuffer } from './growable-buffer.ts';
 import { RecordFrame } from './record-frame.ts';
-import { viewOf, type RecordHeader } from './record-header.ts';
-import type { BatchFault, ValidatedBatch, ValidationRules } from './validation-rules.ts';
+import { byteView, type RecordHeader } from './record-header.ts';
+import type { BatchValidationError, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 
 export interface RecordsCheck {
   /** Has passed `BatchValidation.next`. */
@@ -20,7 +20,7 @@ export interface CheckedRecords {
   readonly ok: true;
   /** With the fields that validation sets. */
   readonly header: ValidatedBatch;
-  readonly fault: BatchFault | undefined;
+  readonly fault: BatchValidationError | undefined;
   /** The headers that the caller must still check, see `uncheckedHeaders`. They precede `fault` in the batch. */
   readonly bytes: Uint8Array;
 }
@@ -30,7 +30,7 @@ export function checkRecords(
   { header, rules, keyPrefix }: RecordsCheck,
   codecs: Codecs,
 ): CheckedRecords {
-  const headers = new GrowingBytes();
+  const headers = new GrowableBuffer();
   const check = ({ key, value }: RecordHeader): undefined => {
     const encoded = encodeUtf8(key);
     headers.field(encoded, 0, encoded.length);
@@ -38,7 +38,7 @@ export function checkRecords(
     else headers.field(value, 0, value.length);
   };
   const checked = { ...header, at: 0 };
-  const fault = recordsFault(batch, checked, {
+  const fault = validateRecords(batch, checked, {
     ...rules,
     codecs,
     headerRule: keyPrefix && { keyPrefix, check },
@@ -50,9 +50,9 @@ export function* uncheckedHeaders({ bytes }: CheckedRecords): Generator<RecordHe
   const frame = new RecordFrame();
   for (let at = 0; at < bytes.length;) {
     const keyLength = frame.varint(bytes, at, bytes.length);
-    const key = decodeUtf8(viewOf(bytes, frame.position, keyLength));
+    const key = decodeUtf8(byteView(bytes, frame.position, keyLength));
     const valueLength = frame.varint(bytes, frame.position + keyLength, bytes.length);
     at = frame.position + Math.max(0, valueLength);
-    yield { key, value: valueLength < 0 ? null : viewOf(bytes, frame.position, valueLength) };
+    yield { key, value: valueLength < 0 ? null : byteView(bytes, frame.position, valueLength) };
   }
 }

@@ -38,7 +38,7 @@ export interface ValidationRules {
 export interface HeaderRule {
   /** Only the headers of records that have a key with this beginning are decoded and checked. */
   readonly keyPrefix: Uint8Array;
-  readonly check: (header: RecordHeader) => BatchFault | undefined;
+  readonly check: (header: RecordHeader) => BatchValidationError | undefined;
 }
 
 /** A valid batch and its position in the input. */
@@ -58,7 +58,7 @@ export type ValidatedBatch = Omit<BatchHeader, 'maxTimestamp'> & {
 };
 
 /** `text` completes the sentence "The batch at byte 0 ...". */
-export interface BatchFault {
+export interface BatchValidationError {
   readonly error: ErrorName;
   readonly text: string;
   /** The indexes of the first records that lack a required key or have a timestamp outside of the limits (KIP-467). */

@@ -4,7 +4,7 @@
 
 import { failure, type Failure, readInt32, writeInt32 } from '@tidemark/core';
 import type { Inflated } from './compression-type.ts';
-import { viewOf } from './record-header.ts';
+import { byteView } from './record-header.ts';
 
 const MAGIC = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00] as const;
 const HEADER_BYTES = 16;
@@ -25,7 +25,7 @@ export function encodeXerial(bytes: Uint8Array, codec: SnappyBlockCodec): Uint8A
   const blocks: Uint8Array[] = [];
   let size = HEADER_BYTES;
   for (let at = 0; at < bytes.length; at += XERIAL_BLOCK_BYTES) {
-    const block = codec.compress(viewOf(bytes, at, Math.min(XERIAL_BLOCK_BYTES, bytes.length - at)));
+    const block = codec.compress(byteView(bytes, at, Math.min(XERIAL_BLOCK_BYTES, bytes.length - at)));
     blocks.push(block);
     size += 4 + block.length;
   }
@@ -55,7 +55,7 @@ export function decodeXerial(bytes: Uint8Array, codec: SnappyBlockCodec, maxByte
   for (let at = HEADER_BYTES; at < bytes.length;) {
     const length = readInt32(bytes, at);
     const size = snappyBlockSize(bytes, at + 4, at + 4 + length);
-    const block = decodeBlock(viewOf(bytes, at + 4, length), codec, size);
+    const block = decodeBlock(byteView(bytes, at + 4, length), codec, size);
     if (!block.ok) return block;
     inflated.set(block.bytes, filled);
     filled += size;

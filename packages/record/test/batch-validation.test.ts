@@ -22,30 +22,30 @@ import {
 
 const rules: ValidationRules = { maxBatchBytes: 1 << 20, maxInflatedBytes: 1 << 20, codecs: noCodecs };
 
-/** Codecs that return `answer` and record the limits they were given. */
-function answering(answer: Uint8Array | ErrorName): { codecs: Codecs; bounds: number[] } {
+/** Codecs that return `response` and record the limits they were given. */
+function responding(response: Uint8Array | ErrorName): { codecs: Codecs; bounds: number[] } {
   const bounds: number[] = [];
   const codec = {
     compress: (bytes: Uint8Array) => bytes,
     decompress(_bytes: Uint8Array, maxBytes: number) {
       bounds.push(maxBytes);
-      return answer instanceof Uint8Array
-        ? { ok: true as const, bytes: answer }
-        : failure(answer, 'Because.');
+      return response instanceof Uint8Array
+        ? { ok: true as const, bytes: response }
+        : failure(response, 'Because.');
     },
   };
   return { codecs: { gzip: codec, snappy: codec, lz4: codec, zstd: codec }, bounds };
 }
 
-function refused(
+function rejected(
   bytes: Uint8Array,
   error: ErrorName,
   text: string | RegExp,
   with_: Partial<ValidationRules> = {},
 ): void {
-  const answer = validateBatches(bytes, { ...rules, ...with_ });
-  expect(answer.ok ? 'accepted' : answer.error, String(text)).to.equal(error);
-  expect(answer.ok ? '' : answer.message).to.match(text instanceof RegExp ? text : new RegExp(text));
+  const response = validateBatches(bytes, { ...rules, ...with_ });
+  expect(response.ok ? 'accepted' : response.error, String(text)).to.equal(error);
+  expect(response.ok ? '' : response.message).to.match(text instanceof RegExp ? text : new RegExp(text));
 }
 
 function accepted(bytes: Uint8Array, with_: Partial<ValidationRules> = {}): void {
@@ -58,15 +58,15 @@ const second = [12, 0, 0, 2, 1, 1, 0]; // the same with offset delta 1
 describe('Validating incoming batches', () => {
   it('returns the header and position of each batch', () => {
     const first = plainBatch(3, { producerId: 7, producerEpoch: 0, baseSequence: 40 });
-    const answer = validateBatches(concat(first, plainBatch(1)), rules);
-    if (!answer.ok) throw new Error(answer.message);
+    const response = validateBatches(concat(first, plainBatch(1)), rules);
+    if (!response.ok) throw new Error(response.message);
     expect(
-      answer.batches.map(({ at, recordCount, sizeBytes }) => [at, recordCount, sizeBytes]),
+      response.batches.map(({ at, recordCount, sizeBytes }) => [at, recordCount, sizeBytes]),
     ).to.deep.equal([
       [0, 3, first.length],
       [first.length, 1, plainBatch(1).length],
     ]);
-    expect(answer.batches[0]).to.include({
+    expect(response.batches[0]).to.include({
       producerId: 7,
       producerEpoch: 0,
       baseSequence: 40,
@@ -80,7 +80,7 @@ describe('Validating incoming batches', () => {
   });
 
   it('requires at least one batch', () => {
-    refused(new Uint8Array(0), 'INVALID_RECORD', 'no batch');
+    rejected(new Uint8Array(0), 'INVALID_RECORD', 'no batch');
   });
 
   describe('a batch', () => {
@@ -88,17 +88,17 @@ describe('Validating incoming batches', () => {
 
     it('must not be truncated anywhere', () => {
       for (let length = 1; length < batch.length; length++) {
-        refused(batch.subarray(0, length), 'CORRUPT_MESSAGE', length < 61 ? 'truncated' : /are left/);
+        rejected(batch.subarray(0, length), 'CORRUPT_MESSAGE', length < 61 ? 'truncated' : /are left/);
       }
     });
 
     it('must not be followed by bytes that are not a batch', () => {
-      refused(
+      rejected(
         concat(batch, new Uint8Array(1)),
         'CORRUPT_MESSAGE',
         `byte ${batch.length} is truncated: 1 bytes`,
       );
-      refused(
+      rejected(
         concat(batch, new Uint8Array(100)),
         'INVALID_RECORD',
         `byte ${batch.length} has the old message format 0`,
@@ -106,19 +106,19 @@ describe('Validating incoming batches', () => {
     });
 
     it('has a length between the header size and the available bytes', () => {
-      refused(patched(batch, { batchLength: 48, crc: 0 }), 'CORRUPT_MESSAGE', 'declares a size of 60 bytes');
-      refused(patched(batch, { batchLength: -1, crc: 0 }), 'CORRUPT_MESSAGE', 'declares a size of 11 bytes');
-      refused(patched(batch, { batchLength: batch.length, crc: 0 }), 'CORRUPT_MESSAGE', 'are left');
+      rejected(patched(batch, { batchLength: 48, crc: 0 }), 'CORRUPT_MESSAGE', 'declares a size of 60 bytes');
+      rejected(patched(batch, { batchLength: -1, crc: 0 }), 'CORRUPT_MESSAGE', 'declares a size of 11 bytes');
+      rejected(patched(batch, { batchLength: batch.length, crc: 0 }), 'CORRUPT_MESSAGE', 'are left');
     });
 
     it('has magic 2; older formats are named in the error', () => {
-      refused(patched(batch, { magic: 1 }), 'INVALID_RECORD', 'old message format 1');
-      refused(patched(batch, { magic: 3 }), 'CORRUPT_MESSAGE', 'magic 3');
+      rejected(patched(batch, { magic: 1 }), 'INVALID_RECORD', 'old message format 1');
+      rejected(patched(batch, { magic: 3 }), 'CORRUPT_MESSAGE', 'magic 3');
     });
 
     it('is limited to max.message.bytes, including the header', () => {
       accepted(batch, { maxBatchBytes: batch.length });
-      refused(
+      rejected(
         batch,
         'MESSAGE_TOO_LARGE',
         `has ${batch.length} bytes, more than max.message.bytes = ${batch.length - 1}`,
@@ -126,19 +126,23 @@ describe('Validating incoming batches', () => {
           maxBatchBytes: batch.length - 1,
         },
       );
-      refused(patched(batch, { batchLength: 2 ** 31 - 13, crc: 0 }), 'MESSAGE_TOO_LARGE', '2147483647 bytes');
+      rejected(
+        patched(batch, { batchLength: 2 ** 31 - 13, crc: 0 }),
+        'MESSAGE_TOO_LARGE',
+        '2147483647 bytes',
+      );
     });
 
     it('is rejected if there are too many batches', () => {
       accepted(concat(batch, batch), { maxBatches: 2 });
-      refused(concat(batch, batch), 'RECORD_LIST_TOO_LARGE', 'More than 1 batches', { maxBatches: 1 });
+      rejected(concat(batch, batch), 'RECORD_LIST_TOO_LARGE', 'More than 1 batches', { maxBatches: 1 });
     });
 
     it('has a CRC that detects any flipped bit after it', () => {
       for (let at = 21; at < batch.length; at++) {
         const flipped = Uint8Array.from(batch);
         flipped[at] = flipped[at]! ^ (1 << (at & 7));
-        refused(
+        rejected(
           flipped,
           'CORRUPT_MESSAGE',
           'has CRC [0-9a-f]{8} in its header, but its data has CRC [0-9a-f]{8}',
@@ -158,32 +162,35 @@ describe('Validating incoming batches', () => {
     const batch = plainBatch(1);
 
     it('must not contain unknown bits', () => {
-      refused(patched(batch, { attributes: 0x80 }), 'INVALID_RECORD', 'attribute bits 0x80');
-      refused(patched(batch, { attributes: -0x8000 }), 'INVALID_RECORD', 'attribute bits 0x8000');
-      refused(patched(batch, { attributes: 0x80 }), 'INVALID_RECORD', 'attribute bits', {
+      rejected(patched(batch, { attributes: 0x80 }), 'INVALID_RECORD', 'attribute bits 0x80');
+      rejected(patched(batch, { attributes: -0x8000 }), 'INVALID_RECORD', 'attribute bits 0x8000');
+      rejected(patched(batch, { attributes: 0x80 }), 'INVALID_RECORD', 'attribute bits', {
         origin: 'replica',
       });
     });
 
     it('must name a known compression type', () => {
       for (const code of [5, 6, 7]) {
-        refused(patched(batch, { attributes: code }), 'UNSUPPORTED_COMPRESSION_TYPE', `code ${code}`);
+        rejected(patched(batch, { attributes: code }), 'UNSUPPORTED_COMPRESSION_TYPE', `code ${code}`);
       }
     });
 
     it("must not contain LogAppendTime or a delete horizon in a client's batch", () => {
-      refused(patched(batch, { attributes: 0x08 }), 'INVALID_TIMESTAMP', 'LogAppendTime');
-      refused(patched(batch, { attributes: 0x40 }), 'INVALID_RECORD', 'delete horizon');
+      rejected(patched(batch, { attributes: 0x08 }), 'INVALID_TIMESTAMP', 'LogAppendTime');
+      rejected(patched(batch, { attributes: 0x40 }), 'INVALID_RECORD', 'delete horizon');
       accepted(patched(batch, { attributes: 0x08 }), { origin: 'replica' });
       accepted(patched(batch, { attributes: 0x40 }), { origin: 'replica' });
     });
 
     it('may mark a control batch only if a coordinator or a leader sends it', () => {
       const control = patched(batch, { attributes: 0x30, producerId: 1, producerEpoch: 0 });
-      refused(control, 'INVALID_RECORD', 'control batch');
+      rejected(control, 'INVALID_RECORD', 'control batch');
       accepted(control, { acceptControlBatches: true });
       accepted(control, { origin: 'replica' });
-      refused(control, 'INVALID_RECORD', 'control batch', { origin: 'replica', acceptControlBatches: false });
+      rejected(control, 'INVALID_RECORD', 'control batch', {
+        origin: 'replica',
+        acceptControlBatches: false,
+      });
     });
   });
 
@@ -191,35 +198,39 @@ describe('Validating incoming batches', () => {
     const batch = plainBatch(2);
 
     it('are at least 1 and match the last offset delta', () => {
-      refused(patched(batch, { recordCount: 0, lastOffsetDelta: -1 }), 'INVALID_RECORD', 'record count of 0');
-      refused(
+      rejected(
+        patched(batch, { recordCount: 0, lastOffsetDelta: -1 }),
+        'INVALID_RECORD',
+        'record count of 0',
+      );
+      rejected(
         patched(batch, { recordCount: -1, lastOffsetDelta: -2 }),
         'INVALID_RECORD',
         'record count of -1',
       );
-      refused(
+      rejected(
         patched(batch, { recordCount: 3 }),
         'INVALID_RECORD',
         'has 3 records and a last offset delta of 1',
       );
-      refused(patched(batch, { lastOffsetDelta: 5 }), 'INVALID_RECORD', 'last offset delta of 5');
+      rejected(patched(batch, { lastOffsetDelta: 5 }), 'INVALID_RECORD', 'last offset delta of 5');
     });
 
     it('must fit into the batch size, which is checked before the records are read', () => {
       const count = 2 ** 31 - 1;
       const lying = patched(batch, { recordCount: count, lastOffsetDelta: count - 1 });
-      refused(lying, 'INVALID_RECORD', `record count of ${count} in`);
-      refused(lying, 'INVALID_RECORD', `record count of ${count} in`, { inspectRecords: false });
+      rejected(lying, 'INVALID_RECORD', `record count of ${count} in`);
+      rejected(lying, 'INVALID_RECORD', `record count of ${count} in`, { inspectRecords: false });
     });
 
     it('match the actual number of records', () => {
       accepted(batchAround([...one, ...second], 2));
-      refused(
+      rejected(
         batchAround([...one, ...second], 1),
         'INVALID_RECORD',
         '7 bytes after the last of its 1 records',
       );
-      refused(
+      rejected(
         batchAround([...one, ...second, 0, 0, 0, 0, 0, 0, 0], 3),
         'INVALID_RECORD',
         'invalid record 2 of 3',
@@ -231,11 +242,11 @@ describe('Validating incoming batches', () => {
       accepted(patched(batch, { lastOffsetDelta: 8 }), replica);
       accepted(patched(batch.subarray(0, 61), { batchLength: 49, recordCount: 0 }), replica);
       accepted(batchAround(second, 1), { ...replica, inspectRecords: false });
-      refused(patched(batch, { lastOffsetDelta: 0 }), 'INVALID_RECORD', '2 records in 1 offsets', replica);
-      refused(patched(batch, { recordCount: -1 }), 'INVALID_RECORD', 'has -1 records', replica);
-      refused(patched(batch, { baseOffset: -1 }), 'INVALID_RECORD', 'base offset -1', replica);
-      refused(patched(batch, { baseOffset: 2n ** 53n }), 'INVALID_RECORD', 'base offset', replica);
-      refused(
+      rejected(patched(batch, { lastOffsetDelta: 0 }), 'INVALID_RECORD', '2 records in 1 offsets', replica);
+      rejected(patched(batch, { recordCount: -1 }), 'INVALID_RECORD', 'has -1 records', replica);
+      rejected(patched(batch, { baseOffset: -1 }), 'INVALID_RECORD', 'base offset -1', replica);
+      rejected(patched(batch, { baseOffset: 2n ** 53n }), 'INVALID_RECORD', 'base offset', replica);
+      rejected(
         batchAround([...second, ...second], 2),
         'INVALID_RECORD',
         'offset delta 1 in record 1',
@@ -246,9 +257,9 @@ describe('Validating incoming batches', () => {
 
   describe('records', () => {
     it('have the offset deltas 0, 1, 2 ...', () => {
-      refused(batchAround([...one, ...one], 2), 'INVALID_RECORD', 'offset delta 0 in record 1');
-      refused(batchAround(second, 1), 'INVALID_RECORD', 'offset delta 1 in record 0');
-      refused(batchAround([12, 0, 0, 1, 1, 1, 0], 1), 'INVALID_RECORD', 'offset delta -1 in record 0');
+      rejected(batchAround([...one, ...one], 2), 'INVALID_RECORD', 'offset delta 0 in record 1');
+      rejected(batchAround(second, 1), 'INVALID_RECORD', 'offset delta 1 in record 0');
+      rejected(batchAround([12, 0, 0, 1, 1, 1, 0], 1), 'INVALID_RECORD', 'offset delta -1 in record 0');
     });
 
     it('must have consistent lengths, otherwise a consumer could not skip them', () => {
@@ -274,7 +285,7 @@ describe('Validating incoming batches', () => {
         ['timestamp delta never ends', [24, 0, ...Array<number>(11).fill(0x80)]],
       ];
       for (const [what, record] of broken) {
-        refused(batchAround(record, 1), 'INVALID_RECORD', 'invalid record 0 of 1');
+        rejected(batchAround(record, 1), 'INVALID_RECORD', 'invalid record 0 of 1');
         expect(readAll(batchAround(record, 1)).cursor.failure, what).to.include({ error: 'CORRUPT_MESSAGE' });
       }
     });
@@ -295,13 +306,13 @@ describe('Validating incoming batches', () => {
     it('are -1 or milliseconds up to 2^53 - 1', () => {
       accepted(times(-1, -1));
       accepted(times(0, Number.MAX_SAFE_INTEGER));
-      refused(patched(times(5), { baseTimestamp: -2 }), 'INVALID_TIMESTAMP', 'timestamp -2');
-      refused(patched(times(5), { maxTimestamp: 2n ** 62n }), 'INVALID_TIMESTAMP', 'timestamp 46116');
+      rejected(patched(times(5), { baseTimestamp: -2 }), 'INVALID_TIMESTAMP', 'timestamp -2');
+      rejected(patched(times(5), { maxTimestamp: 2n ** 62n }), 'INVALID_TIMESTAMP', 'timestamp 46116');
       const huge = patched(times(0, 1), {
         baseTimestamp: Number.MAX_SAFE_INTEGER,
         maxTimestamp: Number.MAX_SAFE_INTEGER,
       });
-      refused(huge, 'INVALID_TIMESTAMP', 'Timestamps are milliseconds');
+      rejected(huge, 'INVALID_TIMESTAMP', 'Timestamps are milliseconds');
     });
 
     it('can be before 1970 if the cluster allows it, and then count as none in the header', () => {
@@ -310,11 +321,11 @@ describe('Validating incoming batches', () => {
       const valid = validateBatches(old, { ...rules, ...allowed });
       expect(valid.ok && valid.batches[0]!.maxTimestamp).to.equal(-1);
       accepted(old, { origin: 'replica' });
-      refused(old, 'INVALID_TIMESTAMP', 'a record with timestamp -25', {
+      rejected(old, 'INVALID_TIMESTAMP', 'a record with timestamp -25', {
         ...allowed,
         earliestTimestampMs: -24,
       });
-      refused(
+      rejected(
         patched(times(5), { baseTimestamp: -(2 ** 52) - 1 }),
         'INVALID_TIMESTAMP',
         'Timestamps are milliseconds',
@@ -326,16 +337,16 @@ describe('Validating incoming batches', () => {
       accepted(times(T0, T0 + 9, T0 - 9));
       // kafkajs writes the timestamp of the last record.
       for (const maxTimestamp of [T0 - 1, T0 + 1]) {
-        const answer = validateBatches(patched(times(T0, T0 + 2, T0 - 1), { maxTimestamp }), rules);
-        expect(answer.ok && answer.batches[0]!.maxTimestamp).to.equal(T0 + 2);
+        const response = validateBatches(patched(times(T0, T0 + 2, T0 - 1), { maxTimestamp }), rules);
+        expect(response.ok && response.batches[0]!.maxTimestamp).to.equal(T0 + 2);
       }
-      refused(patched(times(T0, T0 + 2), { maxTimestamp: T0 }), 'INVALID_TIMESTAMP', 'after.max.ms', {
+      rejected(patched(times(T0, T0 + 2), { maxTimestamp: T0 }), 'INVALID_TIMESTAMP', 'after.max.ms', {
         latestTimestampMs: T0 + 1,
       });
     });
 
     it("must have their maximum in a leader's header", () => {
-      refused(
+      rejected(
         patched(times(T0, T0 + 2), { maxTimestamp: T0 + 1 }),
         'INVALID_TIMESTAMP',
         'largest timestamp of its records',
@@ -344,7 +355,7 @@ describe('Validating incoming batches', () => {
     });
 
     it('must not be below -1 in any record', () => {
-      refused(
+      rejected(
         patched(times(10, 5), { baseTimestamp: 2, maxTimestamp: 2 }),
         'INVALID_TIMESTAMP',
         'timestamp -3. Timestamps before 1970 need metadata.version 2',
@@ -354,10 +365,10 @@ describe('Validating incoming batches', () => {
     it("must be within the limits of the topic in a client's batch", () => {
       const batch = times(T0, T0 + 50, T0 - 50);
       accepted(batch, { earliestTimestampMs: T0 - 50, latestTimestampMs: T0 + 50 });
-      refused(batch, 'INVALID_TIMESTAMP', 'message.timestamp.before.max.ms', {
+      rejected(batch, 'INVALID_TIMESTAMP', 'message.timestamp.before.max.ms', {
         earliestTimestampMs: T0 - 49,
       });
-      refused(batch, 'INVALID_TIMESTAMP', 'message.timestamp.after.max.ms', { latestTimestampMs: T0 + 49 });
+      rejected(batch, 'INVALID_TIMESTAMP', 'message.timestamp.after.max.ms', { latestTimestampMs: T0 + 49 });
       accepted(batch, { origin: 'replica', earliestTimestampMs: T0, latestTimestampMs: T0 });
     });
 
@@ -365,8 +376,8 @@ describe('Validating incoming batches', () => {
       const bounds = { earliestTimestampMs: T0 - 50, latestTimestampMs: T0 + 50 };
       accepted(times(-1, -1), bounds);
       accepted(times(-1, T0, -1), bounds);
-      refused(times(-1, T0 - 51), 'INVALID_TIMESTAMP', `a record with timestamp ${T0 - 51}`, bounds);
-      refused(times(T0, -1, 0), 'INVALID_TIMESTAMP', 'a record with timestamp 0', bounds);
+      rejected(times(-1, T0 - 51), 'INVALID_TIMESTAMP', `a record with timestamp ${T0 - 51}`, bounds);
+      rejected(times(T0, -1, 0), 'INVALID_TIMESTAMP', 'a record with timestamp 0', bounds);
     });
   });
 
@@ -384,16 +395,16 @@ describe('Validating incoming batches', () => {
         [-2, 0],
         [0, -2],
       ] as const) {
-        refused(
+        rejected(
           producer(5, epoch, sequence),
           'INVALID_RECORD',
           `producer id 5, epoch ${epoch}, base sequence ${sequence}`,
         );
       }
-      refused(producer(-1, 3, -1), 'INVALID_RECORD', 'Set all three, or all to -1');
-      refused(producer(-1, -1, 3), 'INVALID_RECORD', 'Set all three, or all to -1');
-      refused(producer(-2, -1, -1), 'INVALID_RECORD', 'producer id -2');
-      refused(producer(2n ** 60n, 0, 0), 'INVALID_RECORD', 'producer id 11529');
+      rejected(producer(-1, 3, -1), 'INVALID_RECORD', 'Set all three, or all to -1');
+      rejected(producer(-1, -1, 3), 'INVALID_RECORD', 'Set all three, or all to -1');
+      rejected(producer(-2, -1, -1), 'INVALID_RECORD', 'producer id -2');
+      rejected(producer(2n ** 60n, 0, 0), 'INVALID_RECORD', 'producer id 11529');
     });
 
     it('may have epoch and sequence 0 without an id, as some clients send them', () => {
@@ -401,7 +412,7 @@ describe('Validating incoming batches', () => {
     });
 
     it('include an id if the batch is transactional', () => {
-      refused(
+      rejected(
         patched(plainBatch(1), { attributes: 0x10 }),
         'INVALID_RECORD',
         'transactional without a producer id',
@@ -419,28 +430,28 @@ describe('Validating incoming batches', () => {
     const plain = Uint8Array.from([...one, ...second]);
 
     it('is limited in size, and the decompressed records are checked', () => {
-      const { codecs, bounds } = answering(plain);
+      const { codecs, bounds } = responding(plain);
       accepted(compressed, { codecs, maxInflatedBytes: 12345 });
       expect(bounds).to.deep.equal([12345]);
-      refused(compressed, 'INVALID_RECORD', 'invalid record 1', {
-        codecs: answering(plain.with(7, 14)).codecs,
+      rejected(compressed, 'INVALID_RECORD', 'invalid record 1', {
+        codecs: responding(plain.with(7, 14)).codecs,
       });
-      refused(compressed, 'INVALID_RECORD', '1 bytes after the last', {
-        codecs: answering(concat(plain, new Uint8Array(1))).codecs,
+      rejected(compressed, 'INVALID_RECORD', '1 bytes after the last', {
+        codecs: responding(concat(plain, new Uint8Array(1))).codecs,
       });
     });
 
     it('cannot hide an impossible record count', () => {
       const lying = patched(compressed, { recordCount: 3, lastOffsetDelta: 2 });
-      refused(lying, 'INVALID_RECORD', 'record count of 3 in 14 uncompressed bytes', {
-        codecs: answering(plain).codecs,
+      rejected(lying, 'INVALID_RECORD', 'record count of 3 in 14 uncompressed bytes', {
+        codecs: responding(plain).codecs,
       });
     });
 
     it("fails with the codec's error for corrupt or too large data", () => {
       for (const error of ['CORRUPT_MESSAGE', 'MESSAGE_TOO_LARGE'] as const) {
-        refused(compressed, error, /zstd, 68 bytes\) cannot be decompressed. Because\./, {
-          codecs: answering(error).codecs,
+        rejected(compressed, error, /zstd, 68 bytes\) cannot be decompressed. Because\./, {
+          codecs: responding(error).codecs,
         });
       }
     });
@@ -453,7 +464,7 @@ describe('Validating incoming batches', () => {
   it('rejects all batches because of one, and reports its position', () => {
     const batches = [plainBatch(1), plainBatch(1), plainBatch(1)];
     batches[1]![65] = 0xff;
-    refused(concat(...batches), 'CORRUPT_MESSAGE', `byte ${batches[0]!.length} `);
+    rejected(concat(...batches), 'CORRUPT_MESSAGE', `byte ${batches[0]!.length} `);
   });
 
   it('does not modify its input', () => {
@@ -483,17 +494,17 @@ describe('Keys of a compacted topic', () => {
 
   it('are required in every record', () => {
     accepted(batchWith(bytesOf('a'), bytesOf('')), keys);
-    refused(batchWith(bytesOf('a'), null), 'INVALID_RECORD', 'no key in record 1 of 2', keys);
+    rejected(batchWith(bytesOf('a'), null), 'INVALID_RECORD', 'no key in record 1 of 2', keys);
     accepted(batchWith(bytesOf('a'), null));
   });
 
   it('are also required in compressed batches', () => {
-    const withKey = answering(batchWith(bytesOf('a')).slice(61));
-    const without = answering(batchWith(null).slice(61));
+    const withKey = responding(batchWith(bytesOf('a')).slice(61));
+    const without = responding(batchWith(null).slice(61));
     builder.reset();
     builder.append(T0, null, bytesOf('v'));
     const packed = builder.build({ compression: 'gzip', codecs: without.codecs }).slice();
-    refused(packed, 'INVALID_RECORD', 'no key in record 0 of 1', { ...keys, codecs: without.codecs });
+    rejected(packed, 'INVALID_RECORD', 'no key in record 0 of 1', { ...keys, codecs: without.codecs });
     accepted(packed, { ...keys, codecs: withKey.codecs });
   });
 });
@@ -511,7 +522,7 @@ describe('the headers of a record', () => {
       return builder.build();
     };
     accepted(withHeaders(100_000));
-    refused(withHeaders(100_001), 'INVALID_RECORD', '100001 headers in record 0, above the limit of 100000');
+    rejected(withHeaders(100_001), 'INVALID_RECORD', '100001 headers in record 0, above the limit of 100000');
     const stored = withHeaders(100_001);
     rewriteBatch(stored, 0, 0 as Offset, 0 as LeaderEpoch);
     accepted(stored, { origin: 'replica' });
@@ -520,12 +531,12 @@ describe('the headers of a record', () => {
 
 describe('the compressed batches for one partition', () => {
   it('share the limit for their decompressed size', () => {
-    const { codecs } = answering(Uint8Array.from(one));
+    const { codecs } = responding(Uint8Array.from(one));
     const builder = new BatchBuilder({ capacityBytes: 128 });
     builder.append(T0, null, null, []);
     const batch = builder.build({ compression: 'lz4', codecs });
     const limit = { codecs, maxInflatedBytes: 2 * one.length };
     accepted(Buffer.concat([batch, batch]), limit);
-    refused(Buffer.concat([batch, batch, batch]), 'MESSAGE_TOO_LARGE', 'decompress to 21 bytes', limit);
+    rejected(Buffer.concat([batch, batch, batch]), 'MESSAGE_TOO_LARGE', 'decompress to 21 bytes', limit);
   });
 });

@@ -107,19 +107,19 @@ describe('Damaged batches', () => {
       const bytes = damaged(sources[random(sources.length)]!, random);
       const origin = random(2) === 0 ? 'client' : 'replica';
       const maxInflatedBytes = random(8) === 0 ? 100 : limits.maxInflatedBytes;
-      const answer = validateBatches(bytes, { ...limits, maxInflatedBytes, origin });
-      const outcome = answer.ok ? 'accepted' : answer.error;
+      const response = validateBatches(bytes, { ...limits, maxInflatedBytes, origin });
+      const outcome = response.ok ? 'accepted' : response.error;
       seen.set(outcome, (seen.get(outcome) ?? 0) + 1);
-      if (answer.ok) {
+      if (response.ok) {
         const records = count(strict, bytes);
         if (strict.failure !== undefined)
           throw new Error(`round ${round}: accepted, but ${strict.failure.message}`);
-        const expected = answer.batches.reduce((sum, batch) => sum + batch.recordCount, 0);
-        if (origin === 'client' || answer.batches.every((batch) => batch.baseOffset >= 0)) {
+        const expected = response.batches.reduce((sum, batch) => sum + batch.recordCount, 0);
+        if (origin === 'client' || response.batches.every((batch) => batch.baseOffset >= 0)) {
           expect(records, `round ${round}`).to.equal(expected);
         }
-      } else if (!documented.has(answer.error)) {
-        throw new Error(`round ${round}: ${answer.error} ${answer.message}`);
+      } else if (!documented.has(response.error)) {
+        throw new Error(`round ${round}: ${response.error} ${response.message}`);
       } else if (round % 3 === 0) {
         // A record takes at least seven bytes, and no batch here decompresses beyond the limit.
         expect(count(lenient, bytes)).to.be.below((bytes.length / 61 + 1) * limits.maxInflatedBytes);

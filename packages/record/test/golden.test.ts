@@ -73,11 +73,11 @@ describe('Batches of other clients', () => {
       const { bytes, batches } = load(name);
 
       it('are valid and have the headers that Kafka reads', () => {
-        const answer = validateBatches(bytes, { ...limits, origin: 'replica' });
-        if (!answer.ok) throw new Error(answer.message);
-        expect(answer.batches).to.have.length(batches.length);
+        const response = validateBatches(bytes, { ...limits, origin: 'replica' });
+        if (!response.ok) throw new Error(response.message);
+        expect(response.batches).to.have.length(batches.length);
         batches.forEach(({ records: _, ...header }, index) => {
-          expect(answer.batches[index]).to.include(header);
+          expect(response.batches[index]).to.include(header);
         });
       });
 
@@ -87,9 +87,9 @@ describe('Batches of other clients', () => {
 
       it('are valid if a client sends them, except those that only a broker writes', () => {
         for (const batch of batches) {
-          const answer = validateBatches(bytes.subarray(batch.at, batch.at + batch.sizeBytes), limits);
+          const response = validateBatches(bytes.subarray(batch.at, batch.at + batch.sizeBytes), limits);
           const isFromClient = !batch.isControl && batch.timestampType === 'CreateTime';
-          expect(answer.ok, answer.ok ? 'accepted' : answer.message).to.equal(isFromClient);
+          expect(response.ok, response.ok ? 'accepted' : response.message).to.equal(isFromClient);
         }
       });
 
@@ -102,8 +102,8 @@ describe('Batches of other clients', () => {
               expect(Buffer.from(rebuilt).equals(original)).to.equal(true);
             }
             expect(readGolden(rebuilt)).to.deep.equal(batch.records);
-            const answer = validateBatches(rebuilt, { ...limits, origin: 'replica' });
-            expect(answer.ok && answer.batches[0]).to.include({
+            const response = validateBatches(rebuilt, { ...limits, origin: 'replica' });
+            expect(response.ok && response.batches[0]).to.include({
               compression,
               maxTimestamp: batch.maxTimestamp,
             });

@@ -5,8 +5,8 @@ import { expect } from 'chai';
 const NOW_MS = 1_700_000_000_000;
 
 function requested(...headers: readonly (readonly [string, string])[]): unknown {
-  const asked = headers.map(([key, value]) => ({ key, value: encodeUtf8(value) }));
-  const result = requestedDelivery(asked, NOW_MS);
+  const sent = headers.map(([key, value]) => ({ key, value: encodeUtf8(value) }));
+  const result = requestedDelivery(sent, NOW_MS);
   return result.ok ? result : `${result.error}: ${result.message}`;
 }
 
@@ -33,7 +33,7 @@ describe('the headers of a scheduled record', () => {
   });
 
   it('are refused with a reason if they are not valid', () => {
-    const refused: readonly (readonly [readonly (readonly [string, string])[], string])[] = [
+    const rejected: readonly (readonly [readonly (readonly [string, string])[], string])[] = [
       [[['tidemark.delay.ms', '1.5']], 'is "1.5", but must be a whole number'],
       [[['tidemark.delay.ms', '-1']], 'must be a whole number'],
       [[['tidemark.delay.ms', '']], 'must be a whole number'],
@@ -49,6 +49,6 @@ describe('the headers of a scheduled record', () => {
         'set only one',
       ],
     ];
-    for (const [headers, why] of refused) expect(requested(...headers)).to.contain(why);
+    for (const [headers, why] of rejected) expect(requested(...headers)).to.contain(why);
   });
 });

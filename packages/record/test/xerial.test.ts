@@ -80,8 +80,8 @@ describe('Xerial framing of Snappy', () => {
   it('adds up the declared sizes before it decompresses a block', () => {
     const counting = new LiteralSnappy();
     const blocks = [codec.compress(new Uint8Array(600)), codec.compress(new Uint8Array(600))];
-    const answer = decodeXerial(framed(...blocks), counting, 1199);
-    expect(answer).to.include({ ok: false, error: 'MESSAGE_TOO_LARGE' });
+    const response = decodeXerial(framed(...blocks), counting, 1199);
+    expect(response).to.include({ ok: false, error: 'MESSAGE_TOO_LARGE' });
     expect(counting.inflated).to.deep.equal([]);
     expect(decodeXerial(framed(...blocks), counting, 1200).ok).to.equal(true);
     expect(decodeXerial(blocks[0]!, counting, 599)).to.include({ error: 'MESSAGE_TOO_LARGE' });

@@ -17,10 +17,10 @@ import {
 } from '@tidemark/core';
 import {
   ACCEPT_LOSS_FILE,
-  saysDataLost,
-  saysDiskFull,
-  saysRefused,
-  type LogFolder,
+  isDataLossError,
+  isCausedByFullDisk,
+  isCausedByOpenFailure,
+  type LogManager,
   type PartitionLog,
 } from '@tidemark/log';
 import type { Codecs } from '@tidemark/record';
@@ -31,14 +31,14 @@ import type { PartitionAddress } from './requests.ts';
 import type { TopicSettings } from './topic-settings.ts';
 
 /** A log that failed to open. */
-export interface Unopened {
+export interface LogOpenFailure {
   readonly topic: TopicName;
   readonly topicId: TopicId;
   readonly partition: PartitionIndex;
   readonly failure: Failure;
 }
 
-export type RetryWhen = 'roomy' | 'later';
+export type ReopenCondition = 'space-available' | 'later';
 
 /** Placeholder for a partition whose log is being opened. */
 class Opening {
@@ -62,11 +62,11 @@ export interface HostedPartitionsOptions {
   readonly context: ReplicaContext;
   readonly leaderships: LeadershipListener;
   readonly codecs: Codecs;
-  readonly folder: LogFolder;
+  readonly logManager: LogManager;
   readonly image: MetadataImage;
   /** The settings of a topic under the given image. */
   readonly settings: (image: MetadataImage, topic: TopicName) => TopicSettings;
-  /** See `FirstSequences.formerProducersEnd`. */
+  /** See `FirstSequenceValidator.formerProducersEnd`. */
   readonly formerProducersEnd: (topic: TopicName) => ProducerId;
   /** Called when a log could not be opened, reconfigured or deleted. */
   readonly onError: (cause: unknown, partition: string) => void;
@@ -79,7 +79,7 @@ export class HostedPartitions {
   readonly #topics = new Map<TopicId, HostedTopic>();
   readonly #steps = new Map<string, Promise<void>>();
   /** Failures that are retried: when the disk has room, or periodically if the operating system rejected the operation. */
-  readonly #openable = new Map<Failure, RetryWhen>();
+  readonly #openable = new Map<Failure, ReopenCondition>();
   /** The failures of logs that have lost records. */
   readonly #damaged = new WeakSet<Failure>();
   #image: MetadataImage;
@@ -108,7 +108,7 @@ export class HostedPartitions {
   }
 
   /** All partitions that failed to open, with the reason. */
-  *unopened(): IterableIterator<Unopened> {
+  *unopened(): IterableIterator<LogOpenFailure> {
     for (const { name, id, partitions } of this.#topics.values()) {
       for (const [index, hosted] of partitions) {
         const why = hosted instanceof Opening ? hosted.failure : hosted;
@@ -119,7 +119,7 @@ export class HostedPartitions {
   }
 
   /** Retries failed opens: `roomy` for those that failed because the disk was full, `later` for those that an operator can repair. */
-  openAgain(when: RetryWhen): void {
+  openAgain(when: ReopenCondition): void {
     if (this.#closed) return;
     for (const { topicId, partition, failure: why } of [...this.unopened()]) {
       if (this.#openable.get(why) !== when) continue;
@@ -220,26 +220,26 @@ export class HostedPartitions {
     const opening = new Opening(previous);
     topic.partitions.set(image.partition, opening);
     opening.done = this.#step(name, () => this.#openLog(topic, image, opening)).catch((cause: unknown) => {
-      const retry = saysDiskFull(cause)
-        ? 'roomy'
-        : saysRefused(cause) || saysDataLost(cause)
+      const retry = isCausedByFullDisk(cause)
+        ? 'space-available'
+        : isCausedByOpenFailure(cause) || isDataLossError(cause)
           ? 'later'
           : undefined;
-      const said = (cause instanceof TidemarkError ? cause.message : String(cause)).replace(/\.$/, '');
-      const why = saysDataLost(cause)
+      const reported = (cause instanceof TidemarkError ? cause.message : String(cause)).replace(/\.$/, '');
+      const why = isDataLossError(cause)
         ? `${cause.detail} It is copied again when another replica leads. If there is none, restore the files, or create the file ${name}/${ACCEPT_LOSS_FILE} to continue without the lost records`
-        : retry === 'roomy'
+        : retry === 'space-available'
           ? 'the disk is full; the broker tries again when there is free space'
           : retry === 'later'
-            ? `${said}. Fix the cause; the broker then tries again automatically`
-            : `${said}. Fix the cause and restart the broker`;
+            ? `${reported}. Fix the cause; the broker then tries again automatically`
+            : `${reported}. Fix the cause and restart the broker`;
       const failed = failure('KAFKA_STORAGE_ERROR', `the log of ${name} could not be opened: ${why}`);
       if (failed.message !== previous?.message)
-        this.#options.onError(saysDataLost(cause) ? TidemarkError.from(failed) : cause, name);
+        this.#options.onError(isDataLossError(cause) ? TidemarkError.from(failed) : cause, name);
       // The partition was moved away in the meantime. It may also have returned and be opening again.
       if (topic.partitions.get(image.partition) !== opening) return;
       topic.partitions.set(image.partition, failed);
-      if (saysDataLost(cause)) this.#damaged.add(failed);
+      if (isDataLossError(cause)) this.#damaged.add(failed);
       if (retry !== undefined) this.#openable.set(failed, retry);
     });
   }
@@ -251,7 +251,7 @@ export class HostedPartitions {
       this.#topics.get(topic.id) === topic &&
       topic.partitions.get(image.partition) === opening;
     if (!isWanted()) return;
-    const { folder, context, codecs, leaderships } = this.#options;
+    const { logManager, context, codecs, leaderships } = this.#options;
     const name = partitionName(topic.name, image.partition);
     const log = await this.#openOrReplace(topic, image.partition);
     await log.inheritProducers(this.#options.formerProducersEnd(topic.name));
@@ -259,7 +259,7 @@ export class HostedPartitions {
     const { settings } = topic;
     // The settings may have changed while the log was being opened.
     if (log.config !== settings.log) log.updateConfig(settings.log);
-    const savedHighWatermark = folder.savedHighWatermark(name);
+    const savedHighWatermark = logManager.savedHighWatermark(name);
     const current = this.#partitionImage(topic.id, image.partition) ?? image;
     const partition = new Partition({
       context,
@@ -277,22 +277,22 @@ export class HostedPartitions {
   }
 
   async #openOrReplace(topic: HostedTopic, index: PartitionIndex): Promise<PartitionLog> {
-    const { folder } = this.#options;
+    const { logManager } = this.#options;
     const name = partitionName(topic.name, index);
     // The directory is that of an earlier topic, which could not be removed because the disk was full, or it was copied here.
-    const isOccupied = (folder.topicIdOf(name) ?? topic.id) !== topic.id;
-    if (isOccupied && !(await folder.deletePartition(name))) await folder.setAside(name);
+    const isOccupied = (logManager.topicIdOf(name) ?? topic.id) !== topic.id;
+    if (isOccupied && !(await logManager.deletePartition(name))) await logManager.setAside(name);
     try {
-      return await folder.openPartition(name, topic.id, topic.settings.log);
+      return await logManager.openPartition(name, topic.id, topic.settings.log);
     } catch (cause) {
-      if (!saysDataLost(cause) || !(await this.#discard(topic, index, cause.detail))) throw cause;
+      if (!isDataLossError(cause) || !(await this.#discard(topic, index, cause.detail))) throw cause;
     }
-    return folder.openPartition(name, topic.id, topic.settings.log);
+    return logManager.openPartition(name, topic.id, topic.settings.log);
   }
 
   /** Sets a closed log aside, so that the replica starts empty. Resolves with false, and does nothing, if the cluster counts on its records. */
   async #discard(topic: HostedTopic, index: PartitionIndex, reason: string): Promise<boolean> {
-    const { folder, onError } = this.#options;
+    const { logManager, onError } = this.#options;
     const name = partitionName(topic.name, index);
     const image = this.#partitionImage(topic.id, index);
     if (image === undefined || !this.#isReplaceable(image)) return false;
@@ -300,8 +300,8 @@ export class HostedPartitions {
       new TidemarkError('CORRUPT_MESSAGE', `${reason} It is copied again from broker ${image.leader}.`),
       name,
     );
-    await folder.setAside(name);
-    await folder.deletePartition(name);
+    await logManager.setAside(name);
+    await logManager.deletePartition(name);
     return true;
   }
 
@@ -332,7 +332,7 @@ export class HostedPartitions {
 
   #deleteFolder(name: string): void {
     this.#step(name, async () => {
-      await this.#options.folder.deletePartition(name);
+      await this.#options.logManager.deletePartition(name);
     }).catch((cause: unknown) => {
       this.#options.onError(cause, name);
     });

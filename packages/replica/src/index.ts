@@ -1,5 +1,5 @@
 export * from './fetch/fetch-purgatory.ts';
-export { sizeOf } from './fetch/fetch.ts';
+export { fetchSizeBytes } from './fetch/fetch.ts';
 export * from './fetch/fetch-session.ts';
 export * from './produce/internal-producer.ts';
 export * from './partition.ts';
@@ -23,17 +23,22 @@ export {
   leaderOf,
   RETRIABLE_AT_COORDINATOR,
 } from './calls/broker-calls.ts';
-export { batchesIn, readPartition } from './fetch/partition-read.ts';
-export { deliverableBatches, type ReadBatch, type LogRead, bytesOf } from './fetch/read-batches.ts';
+export { fetchedBatches, readPartition } from './fetch/partition-read.ts';
+export {
+  deliverableBatches,
+  type ReadBatch,
+  type LogRead,
+  acquiredBatchBytes,
+} from './fetch/read-batches.ts';
 export { AppendTimes, type AppendedRange } from './produce/append-times.ts';
 export {
-  CLAIM_LOST,
-  type Claim,
-  type ClaimRequest,
+  JOB_ID_CLAIM_LOST,
+  type JobIdClaim,
+  type JobIdClaimRequest,
   type JobIdClaims,
   JobAdmission,
 } from './produce/job-admission.ts';
-export { type JobTransaction, type StoredJob, jobsIn } from './produce/job-batches.ts';
-export { committedWithin, type ProducedSchedules } from './produce/produce.ts';
+export { type JobTransaction, type StoredJob, readJobsInBatch } from './produce/job-batches.ts';
+export { waitForCommit, type ScheduledRecordSink } from './produce/produce.ts';
 export { LeadingReplica } from './replication/leading-replica.ts';
-export { Pace } from './search/pace.ts';
+export { CpuThrottle } from './search/cpu-throttle.ts';

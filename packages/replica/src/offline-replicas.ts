@@ -10,14 +10,14 @@ import type {
   ReportOfflineReplicasCommand,
 } from '@tidemark/controller';
 import { isFailure, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
-import type { Unopened } from './hosted-partitions.ts';
+import type { LogOpenFailure } from './hosted-partitions.ts';
 import type { Partition } from './partition.ts';
 
 export interface OfflineReplicasOptions {
   readonly self: BrokerId;
   readonly brokerEpoch: BrokerEpoch;
   readonly image: () => MetadataImage;
-  readonly offline: () => Iterable<Unopened>;
+  readonly offline: () => Iterable<LogOpenFailure>;
   readonly open: () => Iterable<Partition>;
   readonly requestTimeoutMs: number;
   readonly submit: (
@@ -36,10 +36,10 @@ const MAX_CAUSE_CHARACTERS = 600;
 
 export class OfflineReplicas {
   readonly #options: OfflineReplicasOptions;
-  #isAsking = false;
+  #isRequesting = false;
   /** The last report that the controller acknowledged. */
-  #told = '';
-  #callsSinceTold = 0;
+  #reported = '';
+  #callsSinceReported = 0;
 
   constructor(options: OfflineReplicasOptions) {
     this.#options = options;
@@ -48,28 +48,28 @@ export class OfflineReplicas {
   /** Called every `REPORT_OFFLINE_MS`. A failed report is sent again on the next call. */
   report(): void {
     const { self, brokerEpoch, submit, requestTimeoutMs, onError } = this.#options;
-    this.#callsSinceTold += 1;
-    if (this.#isAsking) return;
+    this.#callsSinceReported += 1;
+    if (this.#isRequesting) return;
     const { partitions, isDue } = this.#offline();
     const damaged = this.#damaged();
     const isRepairDue = damaged.some(({ source }) => source !== null);
     const text = [...partitions, ...damaged]
       .map(({ topicId, partition, cause }) => `${topicId}-${partition} ${cause}`)
       .join();
-    const isRepeated = text !== '' && this.#callsSinceTold >= REPEAT_AFTER_CALLS;
-    if (!isDue && !isRepairDue && !isRepeated && text === this.#told) return;
-    this.#isAsking = true;
+    const isRepeated = text !== '' && this.#callsSinceReported >= REPEAT_AFTER_CALLS;
+    if (!isDue && !isRepairDue && !isRepeated && text === this.#reported) return;
+    this.#isRequesting = true;
     const type = 'reportOfflineReplicas';
     const command = { type, brokerId: self, brokerEpoch, partitions } as const;
     submit(damaged.length === 0 ? command : { ...command, damaged }, requestTimeoutMs)
-      .then((answer) => {
-        if (isFailure(answer)) return;
-        this.#told = text;
-        this.#callsSinceTold = 0;
+      .then((response) => {
+        if (isFailure(response)) return;
+        this.#reported = text;
+        this.#callsSinceReported = 0;
       })
       .catch((cause: unknown) => onError(cause, 'reporting replicas that are not open'))
       .finally(() => {
-        this.#isAsking = false;
+        this.#isRequesting = false;
       });
   }
 

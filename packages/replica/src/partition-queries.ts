@@ -49,8 +49,8 @@ export async function listOffset(
 ): Promise<ListOffsetsOutcome> {
   const nothing = { offset: -1, timestampMs: -1, leaderEpoch: -1 };
   if (isFailure(partition)) return { ...request.address, ...nothing, failure: partition };
-  const refused = partition.checkLeader(request.currentLeaderEpoch);
-  if (refused !== undefined) return { ...named(partition), ...nothing, failure: refused };
+  const error = partition.checkLeader(request.currentLeaderEpoch);
+  if (error !== undefined) return { ...named(partition), ...nothing, failure: error };
   const { query } = request;
   // An isolated leader does not know what others have committed since. An outdated end offset would look like data loss.
   const isolation = query.kind === 'start' ? undefined : partition.isolation;
@@ -92,8 +92,8 @@ export async function listOffset(
 export function endOfEpoch(partition: Partition | Failure, request: EpochEndPartition): EpochEndOutcome {
   const nothing = { leaderEpoch: -1, endOffset: -1 };
   if (isFailure(partition)) return { ...request.address, ...nothing, failure: partition };
-  const refused = partition.checkLeader(request.currentLeaderEpoch);
-  if (refused !== undefined) return { ...named(partition), ...nothing, failure: refused };
+  const error = partition.checkLeader(request.currentLeaderEpoch);
+  if (error !== undefined) return { ...named(partition), ...nothing, failure: error };
   const end = partition.log.endOffsetForEpoch(request.leaderEpoch);
   return end === undefined
     ? { ...named(partition), ...nothing }
@@ -114,8 +114,8 @@ export async function deleteRecords(
   }: { readonly clock: Clock; readonly timeoutMs: number; readonly floors: RetentionFloors },
 ): Promise<DeleteRecordsOutcome> {
   if (isFailure(partition)) return { ...request.address, logStartOffset: -1, failure: partition };
-  const refused = partition.checkLeader(undefined) ?? partition.isolation;
-  if (refused !== undefined) return { ...named(partition), logStartOffset: -1, failure: refused };
+  const error = partition.checkLeader(undefined) ?? partition.isolation;
+  if (error !== undefined) return { ...named(partition), logStartOffset: -1, failure: error };
   if (isInternalTopic(partition.topic)) {
     const message = `records of ${partition.topic} can only be removed by compaction`;
     return { ...named(partition), logStartOffset: -1, failure: failure('INVALID_TOPIC_EXCEPTION', message) };

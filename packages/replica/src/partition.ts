@@ -28,8 +28,8 @@ import {
 import type { AppendResult, PartitionLog } from '@tidemark/log';
 import { buildEndTxnBatch, readBatchHeader, type Codecs, type ValidatedBatch } from '@tidemark/record';
 import type { LeaderSettings } from '@tidemark/replication';
-import type { PartitionWatcher, Watchable } from './fetch/fetch-purgatory.ts';
-import { StableBytes } from './fetch/stable-bytes.ts';
+import type { PartitionWatcher, WatchablePartition } from './fetch/fetch-purgatory.ts';
+import { StableBytesCounter } from './fetch/stable-bytes-counter.ts';
 import { CommitWaiters } from './produce/commit-waiters.ts';
 import type { TransactionMarker } from './produce/transactions.ts';
 import { FollowingReplica } from './replication/following-replica.ts';
@@ -39,7 +39,7 @@ import { ReplicaRepair } from './replication/replica-repair.ts';
 import type { AcksLevel, LeaderHint, ReplicaDescription } from './requests.ts';
 import type { TopicSettings } from './topic-settings.ts';
 
-export type Appended = Exclude<AppendResult, Failure>;
+export type SuccessfulAppend = Exclude<AppendResult, Failure>;
 
 /** Notified when this broker starts and stops leading a partition. */
 export interface LeadershipListener {
@@ -60,14 +60,16 @@ export interface PartitionOptions {
   readonly savedHighWatermark: Offset | undefined;
 }
 
-export class Partition implements Watchable {
+export class Partition implements WatchablePartition {
   readonly topic: TopicName;
   readonly topicId: TopicId;
   readonly index: PartitionIndex;
   readonly log: PartitionLog;
   readonly repair: ReplicaRepair;
   /** Called in the turn of each append as the leader, except for repeated batches. `bytes` have their offsets. */
-  onAppend: ((bytes: Uint8Array, batches: readonly ValidatedBatch[], appended: Appended) => void) | undefined;
+  onAppend:
+    | ((bytes: Uint8Array, batches: readonly ValidatedBatch[], appended: SuccessfulAppend) => void)
+    | undefined;
   readonly #context: ReplicaContext;
   readonly #leaderships: LeadershipListener;
   readonly #codecs: Codecs;
@@ -81,8 +83,8 @@ export class Partition implements Watchable {
   #closedBy: Failure | undefined;
   /** Bytes of batches that became readable since the partition was opened. Never decreases. */
   #readableBytes = 0;
-  readonly #stable = new StableBytes();
-  #disturbances = 0;
+  readonly #stable = new StableBytesCounter();
+  #invalidations = 0;
 
   constructor(options: PartitionOptions) {
     const { context, topic, image, log, settings, savedHighWatermark } = options;
@@ -129,9 +131,9 @@ export class Partition implements Watchable {
     return this.#stable.total;
   }
 
-  /** Number of `disturbed` events so far. */
-  get disturbances(): number {
-    return this.#disturbances;
+  /** Number of `onInvalidated` events so far. */
+  get invalidations(): number {
+    return this.#invalidations;
   }
 
   get leaderEpoch(): LeaderEpoch {
@@ -204,8 +206,8 @@ export class Partition implements Watchable {
 
   /** Why records cannot be appended with these acks. The caller must have checked leadership in the same turn. */
   checkAppend(acks: AcksLevel): Failure | undefined {
-    const refused = this.leading?.checkAppend(acks);
-    return refused === undefined ? undefined : this.#withName(refused);
+    const error = this.leading?.checkAppend(acks);
+    return error === undefined ? undefined : this.#withName(error);
   }
 
   /**
@@ -216,7 +218,7 @@ export class Partition implements Watchable {
     bytes: Uint8Array,
     batches: readonly ValidatedBatch[],
     { mayExceedSegment }: { readonly mayExceedSegment?: boolean } = {},
-  ): Appended | Failure {
+  ): SuccessfulAppend | Failure {
     invariant(this.isLeader, 'only the leader appends', { topic: this.topic, partition: this.index });
     const appended = this.log.append(bytes, batches, {
       leaderEpoch: this.#image.leaderEpoch,
@@ -225,7 +227,7 @@ export class Partition implements Watchable {
       mayExceedSegment,
     });
     if (appended.ok && !appended.duplicate) {
-      this.#waiters.appended(endOf(appended.lastOffset), bytes.length, appended.written);
+      this.#waiters.appended(offsetAfter(appended.lastOffset), bytes.length, appended.written);
       this.onAppend?.(bytes, batches, appended);
     }
     return appended;
@@ -235,9 +237,9 @@ export class Partition implements Watchable {
    * Appends the marker that ends a transaction. The caller must have checked leadership in the same turn. Errors: those of `append`,
    * INVALID_PRODUCER_EPOCH and TRANSACTION_COORDINATOR_FENCED.
    */
-  appendMarker({ committed, transactionVersion, ...marker }: TransactionMarker): Appended | Failure {
-    const refused = this.log.producers.checkMarker({ ...marker, isStrict: transactionVersion === 2 });
-    if (refused !== undefined) return this.#withName(refused);
+  appendMarker({ committed, transactionVersion, ...marker }: TransactionMarker): SuccessfulAppend | Failure {
+    const error = this.log.producers.checkMarker({ ...marker, isStrict: transactionVersion === 2 });
+    if (error !== undefined) return this.#withName(error);
     const type = committed ? 'commit' : 'abort';
     const bytes = buildEndTxnBatch({ ...marker, type, timestampMs: this.#context.clock.wallMs() });
     return this.append(bytes, [{ at: 0, ...readBatchHeader(bytes) }]);
@@ -280,7 +282,7 @@ export class Partition implements Watchable {
     this.#leaveRole(failure('FENCED_LEADER_EPOCH', `leader epoch ${before.leaderEpoch} has ended`));
     this.#waiters.fail(gone);
     this.#change();
-    this.#disturb();
+    this.#invalidate();
   }
 
   #observeIsr(before: readonly BrokerId[], now: readonly BrokerId[]): void {
@@ -298,7 +300,7 @@ export class Partition implements Watchable {
   /** Called when the log start offset advanced. Wakes readers below it and tells followers to delete the same records. */
   logStartMoved(): void {
     this.#role?.logStartMoved();
-    this.#disturb();
+    this.#invalidate();
   }
 
   /** Stops serving because the topic is deleted or the node is closing. All waiting requests fail with `why`. */
@@ -307,7 +309,7 @@ export class Partition implements Watchable {
     this.#closedBy = why;
     this.#leaveRole(why);
     this.#waiters.fail(why);
-    this.#disturb();
+    this.#invalidate();
   }
 
   describe(): ReplicaDescription {
@@ -320,7 +322,7 @@ export class Partition implements Watchable {
       inSync: this.inSyncReplicas.includes(this.#context.self),
       leaderEpoch: this.leaderEpoch,
       leaderEpochs: log.leaderEpochs,
-      standing: this.#standing(),
+      roleState: this.#roleState(),
       logStartOffset: log.logStartOffset,
       highWatermark: this.highWatermark,
       lastStableOffset: this.lastStableOffset,
@@ -334,7 +336,7 @@ export class Partition implements Watchable {
     };
   }
 
-  #standing(): ReplicaDescription['standing'] {
+  #roleState(): ReplicaDescription['roleState'] {
     const role = this.#role;
     switch (role?.role) {
       case undefined:
@@ -345,10 +347,10 @@ export class Partition implements Watchable {
           epochStartOffset: role.epochStartOffset,
           isIsolated: role.isIsolated,
           followers: role.followers(),
-          refusal: this.checkAppend('all'),
+          rejection: this.checkAppend('all'),
         };
       case 'follower':
-        return { role: 'follower', leader: role.leader, state: role.state, refusal: role.refusal };
+        return { role: 'follower', leader: role.leader, state: role.state, rejection: role.rejection };
     }
   }
 
@@ -410,7 +412,7 @@ export class Partition implements Watchable {
         settings: this.#leaderSettings,
         isThrottled: () => isThrottledReplica(this.#settings.leaderThrottled, index, self),
         onHighWatermark: (from) => this.#highWatermarkMoved(role, from),
-        onShortfall: (why) => this.#fellShort(this.#withName(why)),
+        onShortfall: (why) => this.#onUnderMinIsr(this.#withName(why)),
         onIsolation: () => this.#isolationChanged(role),
       });
       this.#role = role;
@@ -419,7 +421,7 @@ export class Partition implements Watchable {
       this.#leaderships.began(this, role);
     } else {
       const onLogStart = (): void => {
-        this.#disturb();
+        this.#invalidate();
         // The replica may have got another role during the deletion. The new leader must learn of it, too.
         if (this.#role !== role) this.#role?.logStartMoved();
       };
@@ -451,11 +453,11 @@ export class Partition implements Watchable {
     this.#readableBytes += bytes;
     const stable = this.#stable.advance(this.lastStableOffset, role.highWatermark, bytes);
     // Appends of earlier leaders are not counted in bytes, so wake all watchers.
-    if (from < role.epochStartOffset) this.#disturb();
+    if (from < role.epochStartOffset) this.#invalidate();
     else {
       for (const watcher of [...this.#watchers]) {
-        watcher.progressed(bytes);
-        if (stable !== undefined) watcher.stabilized?.(stable);
+        watcher.onHighWatermark(bytes);
+        if (stable !== undefined) watcher.onLastStableOffset?.(stable);
       }
     }
   }
@@ -463,13 +465,13 @@ export class Partition implements Watchable {
   #isolationChanged(role: LeadingReplica): void {
     const { isolation } = this;
     if (this.#role !== role || isolation === undefined) return;
-    this.#fellShort(isolation);
-    this.#disturb();
+    this.#onUnderMinIsr(isolation);
+    this.#invalidate();
   }
 
-  #fellShort(why: Failure): void {
-    this.#waiters.refuse(why);
-    for (const watcher of [...this.#watchers]) watcher.fellShort?.(why);
+  #onUnderMinIsr(why: Failure): void {
+    this.#waiters.reject(why);
+    for (const watcher of [...this.#watchers]) watcher.onUnderMinIsr?.(why);
   }
 
   /** The ISR may have shrunk below the minimum between append and commit. The outcome is then unknown (KIP-966 §minISR). */
@@ -482,10 +484,10 @@ export class Partition implements Watchable {
     return { ...failed, message: `${partitionName(this.topic, this.index)}: ${failed.message}` };
   }
 
-  #disturb(): void {
-    this.#disturbances += 1;
-    for (const watcher of [...this.#watchers]) watcher.disturbed();
+  #invalidate(): void {
+    this.#invalidations += 1;
+    for (const watcher of [...this.#watchers]) watcher.onInvalidated();
   }
 }
 
-export const endOf = (lastOffset: Offset): Offset => (lastOffset + 1) as Offset;
+export const offsetAfter = (lastOffset: Offset): Offset => (lastOffset + 1) as Offset;

@@ -8,10 +8,10 @@ import type {
   ResponseTo,
 } from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, Clock, Failure, TopicName } from '@tidemark/core';
-import type { BatchWorker, LogFolder } from '@tidemark/log';
+import type { BatchWorker, LogManager } from '@tidemark/log';
 import type { PeerRequests, PeerChannel } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
-import type { ReadBarrier } from './fetch/beyond-end.ts';
+import type { ReadBarrier } from './fetch/offset-out-of-range-check.ts';
 import type { ReplicaObserver } from './replica-observer.ts';
 import type { ReplicationSettings } from './replication/replication-settings.ts';
 import type { TopicSettings } from './topic-settings.ts';
@@ -68,7 +68,7 @@ export interface ReplicaManagerOptions {
   /** Whether the controller has not answered for a whole session timeout. Other brokers may lead by now. */
   readonly isIsolated: () => boolean;
   readonly readBarrier: ReadBarrier;
-  readonly folder: LogFolder;
+  readonly logManager: LogManager;
   readonly metadata: MetadataSource;
   readonly codecs: Codecs;
   /** Without it, all batches are validated during the call of `produce`. */

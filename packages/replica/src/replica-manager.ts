@@ -15,23 +15,28 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
-import { saysDiskFull } from '@tidemark/log';
+import { isCausedByFullDisk } from '@tidemark/log';
 import { METADATA_TOPIC } from '@tidemark/quorum';
 import { readBatchHeader } from '@tidemark/record';
 import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
-import { FetchPath, type Fetching } from './fetch/fetch.ts';
-import { HostedPartitions, type Unopened } from './hosted-partitions.ts';
+import { FetchPath, type PendingFetch } from './fetch/fetch.ts';
+import { HostedPartitions, type LogOpenFailure } from './hosted-partitions.ts';
 import { IsolationMonitor } from './isolation-monitor.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
 import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
 import type { Partition, LeadershipListener } from './partition.ts';
-import { FirstSequences } from './produce/first-sequences.ts';
+import { FirstSequenceValidator } from './produce/first-sequence-validator.ts';
 import type { JobAdmission } from './produce/job-admission.ts';
-import { committedWithin, ProducePath, type ProducedSchedules, type Production } from './produce/produce.ts';
-import { TransactionJoins } from './produce/transaction-joins.ts';
+import {
+  waitForCommit,
+  ProducePath,
+  type ScheduledRecordSink,
+  type PendingProduce,
+} from './produce/produce.ts';
+import { TransactionVerifications } from './produce/transaction-verifications.ts';
 import type {
-  TransactionGate,
+  TransactionVerifier,
   TransactionMarker,
   TransactionPartition,
   TransactionPartitions,
@@ -39,9 +44,9 @@ import type {
 import { ValidationQueue } from './produce/validation-queue.ts';
 import type { ReplicaManagerOptions } from './replica-manager-options.ts';
 import { IsrProposals } from './replication/isr-proposals.ts';
-import { Leaderships } from './replication/leaderships.ts';
+import { LeadershipNotifier } from './replication/leadership-notifier.ts';
 import type { ReplicaContext } from './replication/replica-context.ts';
-import { ReplicaExchange } from './replication/replica-exchange.ts';
+import { ReplicaFetchSessions } from './replication/replica-fetch-sessions.ts';
 import { ReplicaTicker } from './replication/replica-ticker.ts';
 import { ReplicaVerifier } from './replication/replica-verifier.ts';
 import { ReplicationQuota } from './replication/replication-quota.ts';
@@ -73,13 +78,13 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #hosted: HostedPartitions;
   readonly #proposals: IsrProposals;
   readonly #ticker: ReplicaTicker;
-  readonly #leaderships = new Leaderships();
-  readonly #exchange: ReplicaExchange;
+  readonly #leaderships = new LeadershipNotifier();
+  readonly #exchange: ReplicaFetchSessions;
   readonly #quotas = { leader: new ReplicationQuota(), follower: new ReplicationQuota() };
   readonly #purgatory: FetchPurgatory;
   readonly #offline: OfflineReplicas;
-  readonly #joins: TransactionJoins;
-  readonly #firstSequences: FirstSequences;
+  readonly #joins: TransactionVerifications;
+  readonly #firstSequences: FirstSequenceValidator;
   readonly #produce: ProducePath;
   readonly #fetch: FetchPath;
   readonly #tasks: PeriodicTask[] = [];
@@ -106,10 +111,10 @@ export class ReplicaManager implements TransactionPartitions {
     });
     const tickMs = Math.min(MAX_TICK_MS, Math.max(MIN_TICK_MS, Math.floor(lagTimeMaxMs / TICKS_IN_LAG_TIME)));
     this.#ticker = new ReplicaTicker(clock, tickMs);
-    this.#exchange = new ReplicaExchange({
+    this.#exchange = new ReplicaFetchSessions({
       brokerEpoch,
       clock,
-      buffers: options.folder.buffers,
+      buffers: options.logManager.buffers,
       channel: options.peers,
       quota: this.#quotas.leader,
       settings: replication,
@@ -147,14 +152,14 @@ export class ReplicaManager implements TransactionPartitions {
       context,
       leaderships: this.#leaderships,
       codecs: options.codecs,
-      folder: options.folder,
+      logManager: options.logManager,
       image: options.metadata.image,
       settings: options.settings,
       formerProducersEnd: (topic) => this.#firstSequences.formerProducersEnd(topic),
       onError: (cause, partition) => options.onError(cause, `partition ${partition}`),
     });
     this.#isolation.onChange(() => {
-      for (const { leading } of this.#hosted.all()) leading?.lookIsolated();
+      for (const { leading } of this.#hosted.all()) leading?.checkIsolation();
     });
     this.#offline = new OfflineReplicas({
       self,
@@ -175,8 +180,8 @@ export class ReplicaManager implements TransactionPartitions {
     );
     this.responseBudget = new ByteBudget(limits.maxResponseBytes, limits.maxQueuedForMemory);
     this.#purgatory = new FetchPurgatory(clock, limits.maxWaitingFetches);
-    this.#joins = new TransactionJoins();
-    this.#firstSequences = new FirstSequences(clock, () => this.image);
+    this.#joins = new TransactionVerifications();
+    this.#firstSequences = new FirstSequenceValidator(clock, () => this.image);
     this.#leaderships.follow({
       began: ({ log }) => log.producers.boundForgotten(this.image.nextProducerId),
       ended: () => undefined,
@@ -205,7 +210,7 @@ export class ReplicaManager implements TransactionPartitions {
   async start(): Promise<void> {
     const { clock, intervals, metadata, onError } = this.#options;
     await this.#removeStrays();
-    if (this.#isOver()) return;
+    if (this.#isEnded()) return;
     this.#unfollow = metadata.onImage((image, previous) => {
       const { self } = this.#options;
       const isSame = (broker: BrokerId | ''): boolean =>
@@ -217,7 +222,7 @@ export class ReplicaManager implements TransactionPartitions {
     this.#setQuotas(metadata.image);
     this.#hosted.apply(metadata.image);
     await this.#hosted.settled();
-    if (this.#isOver()) return;
+    if (this.#isEnded()) return;
     const every = (intervalMs: number | (() => number), doing: string, run: () => Promise<void>): void => {
       this.#tasks.push(new PeriodicTask(clock, intervalMs, run, (cause) => onError(cause, doing)));
     };
@@ -228,7 +233,7 @@ export class ReplicaManager implements TransactionPartitions {
         this.#clean(),
       );
     }
-    every(intervals.checkpointMs, 'checkpoint', () => this.#options.folder.checkpoint());
+    every(intervals.checkpointMs, 'checkpoint', () => this.#options.logManager.checkpoint());
     every(intervals.highWatermarkMs, 'high watermark checkpoint', () => this.#saveHighWatermarks());
     every(REPORT_OFFLINE_MS, 'checking for replicas that are damaged or not open', () => {
       for (const { repair } of this.#hosted.all()) repair.check();
@@ -250,7 +255,7 @@ export class ReplicaManager implements TransactionPartitions {
     return this.#hosted.image;
   }
 
-  produce(request: ProduceRequest): Production {
+  produce(request: ProduceRequest): PendingProduce {
     return this.#produce.produce(request);
   }
 
@@ -261,12 +266,12 @@ export class ReplicaManager implements TransactionPartitions {
     return valid.ok ? undefined : valid;
   }
 
-  useTransactionGate(gate: TransactionGate): void {
-    this.#joins.gate = gate;
+  useTransactionVerifier(verifier: TransactionVerifier): void {
+    this.#joins.verifier = verifier;
   }
 
   /** From now on, records with a schedule are hidden. */
-  useSchedules(schedules: ProducedSchedules): void {
+  useSchedules(schedules: ScheduledRecordSink): void {
     this.#produce.schedules = schedules;
   }
 
@@ -281,12 +286,12 @@ export class ReplicaManager implements TransactionPartitions {
   ): Promise<Failure | undefined> {
     const partition = this.#hosted.find({ topic, topicId, partition: index });
     if (isFailure(partition)) return Promise.resolve(partition);
-    const refused = partition.checkLeader(undefined) ?? partition.checkAppend('all');
-    if (refused !== undefined) return Promise.resolve(refused);
+    const error = partition.checkLeader(undefined) ?? partition.checkAppend('all');
+    if (error !== undefined) return Promise.resolve(error);
     this.#joins.ending(partition, marker);
     const appended = partition.appendMarker(marker);
     if (!appended.ok) return Promise.resolve(appended);
-    return committedWithin(partition, appended, { clock: this.#options.clock, timeoutMs });
+    return waitForCommit(partition, appended, { clock: this.#options.clock, timeoutMs });
   }
 
   /** Appends a batch of an `InternalProducer`, which has validated it. */
@@ -297,15 +302,15 @@ export class ReplicaManager implements TransactionPartitions {
   ): Promise<Failure | undefined> {
     const partition = this.#hosted.find(address);
     if (isFailure(partition)) return Promise.resolve(partition);
-    const refused = partition.checkLeader(undefined) ?? partition.checkAppend('all');
-    if (refused !== undefined) return Promise.resolve(refused);
+    const error = partition.checkLeader(undefined) ?? partition.checkAppend('all');
+    if (error !== undefined) return Promise.resolve(error);
     const batch = { at: 0, ...readBatchHeader(bytes) };
     const appended = partition.append(bytes, [batch], { mayExceedSegment: true });
     if (!appended.ok) return Promise.resolve(appended);
-    return committedWithin(partition, appended, { clock: this.#options.clock, timeoutMs });
+    return waitForCommit(partition, appended, { clock: this.#options.clock, timeoutMs });
   }
 
-  fetch(request: FetchRequest): Fetching {
+  fetch(request: FetchRequest): PendingFetch {
     return this.#fetch.fetch(request);
   }
 
@@ -381,13 +386,13 @@ export class ReplicaManager implements TransactionPartitions {
   }
 
   /** Local replicas that failed to open, with the reason. */
-  unopenedReplicas(topics?: ReadonlySet<string>): readonly Unopened[] {
+  unopenedReplicas(topics?: ReadonlySet<string>): readonly LogOpenFailure[] {
     return [...this.#hosted.unopened()].filter(({ topic }) => topics === undefined || topics.has(topic));
   }
 
   /** Called when a full disk has room again. Retries logs that could not be opened because of it. */
-  roomFound(): void {
-    this.#hosted.openAgain('roomy');
+  onDiskSpaceAvailable(): void {
+    this.#hosted.openAgain('space-available');
   }
 
   /** Calls the listener when leaderships begin and end. Call this before `start` to get all events. Returns an unsubscribe function. */
@@ -402,7 +407,7 @@ export class ReplicaManager implements TransactionPartitions {
 
   /** Memory used by logs in bytes: tail caches and appends that are not written yet. */
   get logMemory(): { readonly tailBytes: number; readonly pendingBytes: number } {
-    const { tailBytes, pendingBytes } = this.#options.folder;
+    const { tailBytes, pendingBytes } = this.#options.logManager;
     return { tailBytes, pendingBytes };
   }
 
@@ -429,7 +434,7 @@ export class ReplicaManager implements TransactionPartitions {
    */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#options.folder.stopCleaning();
+    this.#options.logManager.stopCleaning();
     this.#unfollow();
     this.drain();
     this.#hosted.close(failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down'));
@@ -442,7 +447,7 @@ export class ReplicaManager implements TransactionPartitions {
   }
 
   /** A method, so that the flag is read again after every await. */
-  #isOver(): boolean {
+  #isEnded(): boolean {
     return this.#isClosed;
   }
 
@@ -481,7 +486,7 @@ export class ReplicaManager implements TransactionPartitions {
 
   /** Cleans until no log is left to clean. Logs whose cleaning was stopped or failed wait for the next run. */
   async #clean(): Promise<void> {
-    const { clock, folder } = this.#options;
+    const { clock, logManager } = this.#options;
     this.#refreshFloors();
     for (const partition of [...this.#hosted.all()]) {
       const updating = this.floors.update(partition, 'compaction');
@@ -494,31 +499,31 @@ export class ReplicaManager implements TransactionPartitions {
     for (let type: string | undefined = 'cleaned'; type === 'cleaned';) {
       const known = removableEnds();
       // Logs that are not hosted here, i.e. the metadata log and partitions being removed, get offset 0 and are not cleaned.
-      const report = await folder.cleanNext(clock.wallMs(), (name) => known.get(name) ?? (0 as Offset));
+      const report = await logManager.cleanNext(clock.wallMs(), (name) => known.get(name) ?? (0 as Offset));
       type = report?.type;
     }
   }
 
   async #saveHighWatermarks(): Promise<void> {
-    const { folder } = this.#options;
+    const { logManager } = this.#options;
     const moved = new Map<string, Offset>();
     for (const { log, highWatermark } of this.#hosted.all()) {
-      if (folder.savedHighWatermark(log.name) !== highWatermark) moved.set(log.name, highWatermark);
+      if (logManager.savedHighWatermark(log.name) !== highWatermark) moved.set(log.name, highWatermark);
     }
-    if (moved.size > 0) await folder.saveHighWatermarks(moved);
+    if (moved.size > 0) await logManager.saveHighWatermarks(moved);
   }
 
   /** Removes directories of partitions that were deleted or moved while this broker was down. Other directories are reported and kept. */
   async #removeStrays(): Promise<void> {
-    const { folder, onError } = this.#options;
+    const { logManager, onError } = this.#options;
     // The metadata log is in the same folder but belongs to the controller.
-    const partitions = [...folder.listPartitions(), ...folder.listMissingPartitions()].filter(
+    const partitions = [...logManager.listPartitions(), ...logManager.listMissingPartitions()].filter(
       ({ topic }) => topic !== METADATA_TOPIC,
     );
     for (const stray of this.#hosted.strays(partitions)) {
-      if (this.#isOver()) return;
+      if (this.#isEnded()) return;
       try {
-        const [what, doing] = (await folder.deletePartition(stray))
+        const [what, doing] = (await logManager.deletePartition(stray))
           ? [`${stray} does not belong to any topic`, 'removing a stray partition']
           : [
               `the directory ${stray} is not a partition of this broker and is left alone`,
@@ -527,7 +532,7 @@ export class ReplicaManager implements TransactionPartitions {
         onError(new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', what), doing);
       } catch (cause) {
         // A remaining directory is harmless and the next start retries. A broker with a full disk must still serve reads.
-        if (!saysDiskFull(cause)) throw cause;
+        if (!isCausedByFullDisk(cause)) throw cause;
         onError(cause, `removing the stray partition ${stray}`);
       }
     }

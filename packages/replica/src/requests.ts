@@ -63,7 +63,7 @@ export interface ProduceRequest {
   readonly charge?: ((bytes: number) => void) | undefined;
   /** Counts validation that happens after the call against the producer's `request_percentage`. */
   readonly chargeTime?: ((workedMs: number) => void) | undefined;
-  /** See `TransactionJoin`. Default: false. */
+  /** See `TransactionVerificationRequest`. Default: false. */
   readonly supportsJoin?: boolean | undefined;
   /** Checks record headers that depend on the producer's permissions. */
   readonly headerRule?: HeaderRule | undefined;
@@ -127,7 +127,7 @@ export interface FetchOutcome extends PartitionAddress {
   readonly nextOffset: Offset;
 }
 
-export interface FetchAnswer {
+export interface ReplicaFetchResult {
   readonly outcomes: readonly FetchOutcome[];
   /** If above 0, the client must wait this long before its next fetch, in ms. Set when too many fetches are waiting. */
   readonly throttleMs: number;
@@ -136,8 +136,8 @@ export interface FetchAnswer {
 /** A timestamp in ms since the Unix epoch, or a special position. */
 export type OffsetQuery =
   | { readonly kind: 'timestamp'; readonly timestampMs: TimestampMs }
-  | { readonly kind: OffsetEnd };
-export type OffsetEnd = 'start' | 'end' | 'max-timestamp';
+  | { readonly kind: SpecialOffset };
+export type SpecialOffset = 'start' | 'end' | 'max-timestamp';
 
 export interface ListOffsetsPartition {
   readonly address: PartitionAddress;
@@ -198,7 +198,7 @@ export interface LeaderDescription {
   readonly isIsolated: boolean;
   readonly followers: readonly FollowerDescription[];
   /** Why acks=all would currently be rejected. */
-  readonly refusal: Failure | undefined;
+  readonly rejection: Failure | undefined;
 }
 
 export interface FollowingDescription {
@@ -206,11 +206,11 @@ export interface FollowingDescription {
   readonly leader: BrokerId | -1;
   readonly state: 'idle' | 'fetching' | 'truncating' | 'waiting';
   /** Why the follower waits, as reported by the leader or the log. */
-  readonly refusal: Failure | undefined;
+  readonly rejection: Failure | undefined;
 }
 
 /** The partition is between two roles and waits until its log is quiet. */
-export interface ChangingDescription {
+export interface RoleTransitionDescription {
   readonly role: 'changing';
 }
 
@@ -223,7 +223,7 @@ export interface ReplicaDescription {
   readonly leaderEpoch: LeaderEpoch;
   /** Leader epochs in the log with their start offsets, oldest first. */
   readonly leaderEpochs: readonly { readonly epoch: number; readonly startOffset: number }[];
-  readonly standing: LeaderDescription | FollowingDescription | ChangingDescription;
+  readonly roleState: LeaderDescription | FollowingDescription | RoleTransitionDescription;
   readonly logStartOffset: Offset;
   readonly highWatermark: Offset;
   readonly lastStableOffset: Offset;

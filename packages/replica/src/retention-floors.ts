@@ -22,7 +22,7 @@ import type { Partition } from './partition.ts';
 import type { PartitionAddress } from './requests.ts';
 
 /** How records are removed. */
-export type Removal = 'retention' | 'compaction' | 'deleteRecords';
+export type RecordRemovalKind = 'retention' | 'compaction' | 'deleteRecords';
 
 export interface RetentionHolder {
   /** What the records are kept for, in error messages. For example: "scheduled records that are not in __schedules yet". */
@@ -31,9 +31,9 @@ export interface RetentionHolder {
    * The first offset from `from` on that the holder may need in this replica; Infinity if there is none. Called on leaders and followers, for
    * all partitions. Followers get a `from` that their leader has reported for compaction. A holder whose result can fall again must not rely on it.
    */
-  neededFrom(partition: Partition, from: Offset, removal: Removal): number;
+  neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number;
   /** Called on the leader before retention or compaction, which waits for it. */
-  update?(partition: Partition, removal: Removal): Promise<void> | undefined;
+  update?(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined;
 }
 
 export interface RetentionFloor {
@@ -99,7 +99,7 @@ export class RetentionFloors {
   }
 
   /** Undefined if nothing is held. */
-  of(partition: Partition, removal: Removal): RetentionFloor | undefined {
+  of(partition: Partition, removal: RecordRemovalKind): RetentionFloor | undefined {
     const reported = this.#reported.get(partition);
     const released = reported?.leaderEpoch === partition.leaderEpoch ? reported.offset : 0;
     const from = Math.max(partition.log.logStartOffset, released) as Offset;
@@ -112,12 +112,12 @@ export class RetentionFloors {
   }
 
   /** Records below this offset are committed and not held, so that they may be removed. */
-  removableEnd(partition: Partition, removal: Removal): Offset {
+  removableEnd(partition: Partition, removal: RecordRemovalKind): Offset {
     return Math.min(partition.highWatermark, this.of(partition, removal)?.offset ?? Infinity) as Offset;
   }
 
   /** Lets the holders find out what they need. Undefined if there is nothing to wait for. */
-  update(partition: Partition, removal: Removal): Promise<unknown> | undefined {
+  update(partition: Partition, removal: RecordRemovalKind): Promise<unknown> | undefined {
     if (!partition.isLeader) return undefined;
     const updates = this.#holders.flatMap((holder) => holder.update?.(partition, removal) ?? []);
     return updates.length === 0 ? undefined : Promise.all(updates);

@@ -13,7 +13,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
-import { defaultLogConfig, LogFolder, type ReadResult } from '@tidemark/log';
+import { defaultLogConfig, LogManager, type ReadResult } from '@tidemark/log';
 import { BatchBuilder, validateBatches, type Codecs } from '@tidemark/record';
 import { SimClock, SimDisk } from '@tidemark/simulation';
 import type { FollowerFetchSession } from '../src/replication/follower-fetch-session.ts';
@@ -70,15 +70,15 @@ describe('a push stream without available memory', () => {
     await node.produce('t', batch('a'));
     const { responseBudget } = node.replicas;
     const all = 16 * 1024 * 1024;
-    expect(responseBudget.tryTake(all)).to.equal(true);
-    const waiting = Array.from({ length: 10 }, () => responseBudget.take(1));
+    expect(responseBudget.tryAcquire(all)).to.equal(true);
+    const waiting = Array.from({ length: 10 }, () => responseBudget.acquire(1));
     const session = node.replicas.openFetchSession();
     session.grant(1_000_000);
     session.add({ ...from('t'), positionId: 7 });
     const pushed = session.next();
     await node.clock.advance(1_000);
-    responseBudget.giveBack(all);
-    for (const taken of await Promise.all(waiting)) if (taken) responseBudget.giveBack(1);
+    responseBudget.release(all);
+    for (const taken of await Promise.all(waiting)) if (taken) responseBudget.release(1);
     expect(await node.clock.settle(pushed)).to.containSubset([
       { positionId: 7, sizeBytes: batch('a').length },
     ]);
@@ -145,13 +145,13 @@ describe('a follower that cannot record its truncation because the disk is full'
   it('retries after a backoff and truncates once there is space', async () => {
     const clock = new SimClock();
     const disk = new SimDisk();
-    const folder = await LogFolder.open({
+    const logManager = await LogManager.open({
       disk,
       clock,
       directory: 'data',
       onOffline: (cause) => expect.fail(String(cause)),
     });
-    const log = await folder.openPartition('t-0', TOPIC_ID, defaultLogConfig);
+    const log = await logManager.openPartition('t-0', TOPIC_ID, defaultLogConfig);
     for (const leaderEpoch of [1, 1, 2, 2] as LeaderEpoch[]) {
       const builder = new BatchBuilder({ capacityBytes: 64 });
       builder.append(1, null, new Uint8Array(4));
@@ -165,8 +165,8 @@ describe('a follower that cannot record its truncation because the disk is full'
       log.append(bytes, valid.batches, { leaderEpoch, origin: 'leader' });
     }
     await log.flush();
-    await folder.checkpoint();
-    const asked: {
+    await logManager.checkpoint();
+    const requested: {
       position: {
         fetchOffset: Offset;
         leaderEpoch: LeaderEpoch;
@@ -175,7 +175,7 @@ describe('a follower that cannot record its truncation because the disk is full'
       };
     }[] = [];
     const end = {
-      subscribe: (_: unknown, wanted: (typeof asked)[number]) => asked.push(wanted),
+      subscribe: (_: unknown, wanted: (typeof requested)[number]) => requested.push(wanted),
       unsubscribe: () => undefined,
       acknowledged: () => undefined,
     } as unknown as FollowerFetchSession;
@@ -202,16 +202,16 @@ describe('a follower that cannot record its truncation because the disk is full'
     const diverging = { type: 'diverging', epoch: 1 as LeaderEpoch, endOffset: 2 as Offset } as const;
     disk.inject({ error: 'ENOSPC', operation: 'write' });
     for (let turn = 1; turn <= 2; turn++) {
-      expect(asked).to.have.length(turn);
-      replica.answered(asked.at(-1)!.position, diverging);
+      expect(requested).to.have.length(turn);
+      replica.onResponse(requested.at(-1)!.position, diverging);
       await log.quiet();
       for (let tick = 0; tick < 50; tick++) await Promise.resolve();
       await clock.advance(100);
     }
-    expect(asked.at(-1)!.position.fetchOffset).to.equal(2);
+    expect(requested.at(-1)!.position.fetchOffset).to.equal(2);
     expect(log.nextOffset).to.equal(2);
     replica.end();
-    await folder.close();
+    await logManager.close();
   });
 });
 
@@ -220,10 +220,10 @@ describe('a follower that subscribes again during a read', () => {
     const clock = new SimClock();
     const reads: ((result: ReadResult) => void)[] = [];
     const ends = new Set<unknown>();
-    const standing = { logEndOffset: 5 as Offset, logStartOffset: 0 as Offset, highWatermark: 0 as Offset };
+    const offsets = { logEndOffset: 5 as Offset, logStartOffset: 0 as Offset, highWatermark: 0 as Offset };
     const replica = {
-      standing,
-      followerAsked: () => ({ type: 'accepted' }),
+      offsets,
+      onFollowerFetch: () => ({ type: 'accepted' }),
       servedBy: (end: unknown) => ends.add(end),
       notServedBy: (end: unknown) => ends.delete(end),
       read: () => new Promise<ReadResult>((resolve) => reads.push(resolve)),
@@ -237,7 +237,7 @@ describe('a follower that subscribes again during a read', () => {
       find: () => replica,
       quota: new ReplicationQuota(),
     });
-    const ask = (slot: number): void => {
+    const send = (slot: number): void => {
       const position = {
         fetchOffset: 0 as Offset,
         lastFetchedEpoch: -1,
@@ -257,9 +257,9 @@ describe('a follower that subscribes again during a read', () => {
         logStarts: [],
       });
     };
-    ask(0);
+    send(0);
     await clock.advance(1);
-    ask(1);
+    send(1);
     await clock.advance(1);
     expect(reads).to.have.length(2);
     reads[0]!(failure('KAFKA_STORAGE_ERROR'));

@@ -315,7 +315,7 @@ describe('a replica with a damaged batch', () => {
     await clock.settle(cluster.broker(1).offsetsTopic.ensure(1_000));
     await clock.advance(1_000);
     for (let offset = 1; offset <= 10; offset++) {
-      const { answer } = groups().ask<'commitOffsets'>({
+      const { response } = groups().send<'commitOffsets'>({
         type: 'commitOffsets',
         groupId,
         memberId: NO_MEMBER_ID,
@@ -332,7 +332,7 @@ describe('a replica with a damaged batch', () => {
           },
         ],
       });
-      expect(await clock.settle(answer)).to.include({ ok: true });
+      expect(await clock.settle(response)).to.include({ ok: true });
     }
     const damaged = image().leader;
     const log = () => cluster.broker(damaged).replicas.partition(topic, partition)!.log;

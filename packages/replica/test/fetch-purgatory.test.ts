@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { FetchPurgatory, type PartitionWatcher, type Watchable } from '@tidemark/replica';
+import { FetchPurgatory, type PartitionWatcher, type WatchablePartition } from '@tidemark/replica';
 import { ManualClock, settled } from '../../async/test/manual-clock.ts';
 
-class FakePartition implements Watchable {
+class FakePartition implements WatchablePartition {
   readonly watchers = new Set<PartitionWatcher>();
 
   watch(watcher: PartitionWatcher): void {
@@ -14,11 +14,11 @@ class FakePartition implements Watchable {
   }
 
   progress(bytes: number): void {
-    for (const watcher of [...this.watchers]) watcher.progressed(bytes);
+    for (const watcher of [...this.watchers]) watcher.onHighWatermark(bytes);
   }
 
-  disturb(): void {
-    for (const watcher of [...this.watchers]) watcher.disturbed();
+  invalidate(): void {
+    for (const watcher of [...this.watchers]) watcher.onInvalidated();
   }
 }
 
@@ -41,7 +41,7 @@ describe('the fetch purgatory', () => {
     expect(seen.reason).to.equal(undefined);
     b.progress(40);
     await settled();
-    expect(seen.reason).to.equal('progressed');
+    expect(seen.reason).to.equal('data-available');
     expect(purgatory.waitingCount).to.equal(0);
     expect(a.watchers.size + b.watchers.size).to.equal(0);
     expect(clock.timerCount).to.equal(0);
@@ -62,7 +62,7 @@ describe('the fetch purgatory', () => {
     const purgatory = new FetchPurgatory(new ManualClock(), 10);
     const partition = new FakePartition();
     const disturbed = outcome(purgatory.wait([partition], 1, 500));
-    partition.disturb();
+    partition.invalidate();
     const waiting = purgatory.wait([partition], 1, 500);
     const cancelled = outcome(waiting);
     waiting.cancel();
@@ -71,7 +71,7 @@ describe('the fetch purgatory', () => {
     purgatory.close();
     await settled();
     expect([disturbed.reason, cancelled.reason, closed.reason]).to.deep.equal([
-      'disturbed',
+      'invalidated',
       'cancelled',
       'cancelled',
     ]);

@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import { sizeOfDeliveries } from '@tidemark/coordinators';
 import { isFailure, type IsolationLevel, type PartitionIndex } from '@tidemark/core';
-import { sizeOf, type FetchOutcome, type FetchPartition } from '@tidemark/replica';
+import { fetchSizeBytes, type FetchOutcome, type FetchPartition } from '@tidemark/replica';
 import { ShareNode } from '../../coordinators/test/share-node.ts';
 import { at, batch, from, ReplicaNode } from './replica-node.ts';
 
@@ -31,9 +31,9 @@ describe('a reader with a backlog', () => {
     limits: { maxBytes: number; minBytes?: number; isolationLevel?: IsolationLevel },
   ): Promise<readonly FetchOutcome[]> {
     const request = { partitions, maxWaitMs: 10_000, minBytes: 1, ...limits };
-    const response = await node.clock.settle(node.replicas.fetch(request).answer);
+    const response = await node.clock.settle(node.replicas.fetch(request).response);
     if (isFailure(response)) throw new Error(response.message);
-    node.replicas.responseBudget.giveBack(sizeOf(response.outcomes));
+    node.replicas.responseBudget.release(fetchSizeBytes(response.outcomes));
     return response.outcomes;
   }
 
@@ -63,7 +63,7 @@ describe('a reader with a backlog', () => {
       }
       for (let count = 0; count < 6; count++) {
         for (const { partition, sizeBytes } of (await node.clock.settle(session.next()))!) {
-          node.replicas.responseBudget.giveBack(sizeBytes);
+          node.replicas.responseBudget.release(sizeBytes);
           bytes[partition]! += sizeBytes;
         }
       }
@@ -202,8 +202,8 @@ describe('share groups with a backlog', () => {
       });
       const limits = { maxWaitMs: 0, maxRecords: 1, maxBytes: 100_000, isExact: true };
       const request = { ...limits, partitions, member: 'x', endsFormerLocks: false, withMarkers: false };
-      const results = await node.clock.settle(node.shares.fetch(request).answer);
-      node.replicas.responseBudget.giveBack(sizeOfDeliveries(results));
+      const results = await node.clock.settle(node.shares.fetch(request).response);
+      node.replicas.responseBudget.release(sizeOfDeliveries(results));
       served[groupId].push(results.findIndex((result) => !isFailure(result) && result.sizeBytes > 0));
     }
     await node.close();

@@ -10,7 +10,7 @@ import {
   type Offset,
   type PartitionIndex,
 } from '@tidemark/core';
-import type { FollowerMessage, SlotAnswer } from '@tidemark/replication';
+import type { FollowerMessage, SlotResponse } from '@tidemark/replication';
 import { ManualClock } from '../../async/test/manual-clock.ts';
 import { FollowerFetchSession } from '../src/replication/follower-fetch-session.ts';
 import type { FollowingReplica } from '../src/replication/following-replica.ts';
@@ -22,14 +22,14 @@ const settings = { windowBytes: WINDOW_BYTES, keepAliveMs: 500 } as ReplicationS
 /** A replica, which the session only compares by identity. Records what the leader sends for it. */
 class Received {
   readonly bytes: number[] = [];
-  received(_asked: unknown, answer: SlotAnswer): void {
-    if (answer.type === 'batches') this.bytes.push(answer.sizeBytes);
+  received(_requested: unknown, response: SlotResponse): void {
+    if (response.type === 'batches') this.bytes.push(response.sizeBytes);
   }
-  answered(): void {}
-  askAgain(): void {}
+  onResponse(): void {}
+  requestAgain(): void {}
 }
 
-function scene() {
+function fixture() {
   const clock = new ManualClock();
   const sent: FollowerMessage[] = [];
   const delays: number[] = [];
@@ -67,7 +67,7 @@ function scene() {
   };
   const batches = (bytes: number, slot = 1): void => {
     const { session } = sent[0]!;
-    const answer = {
+    const response = {
       type: 'batches',
       baseOffset: 0 as Offset,
       highWatermark: 0 as Offset,
@@ -75,14 +75,14 @@ function scene() {
       parts: [new Uint8Array(bytes)],
       sizeBytes: bytes,
     } as const;
-    end.receive({ type: 'leader', session, sequence: sequence++, answers: [{ slot, answer }] });
+    end.receive({ type: 'leader', session, sequence: sequence++, responses: [{ slot, response }] });
   };
   return { clock, end, sent, delays, replica, batches };
 }
 
 describe("the follower's side of a fetch session", () => {
   it('acknowledges at once and sets no timer for a small amount of credit', async () => {
-    const { clock, end, sent, delays, replica, batches } = scene();
+    const { clock, end, sent, delays, replica, batches } = fixture();
     const one = replica(0);
     await clock.advance(0);
     await clock.advance(100);
@@ -99,7 +99,7 @@ describe("the follower's side of a fetch session", () => {
   });
 
   it('combines the acknowledgements of a turn', async () => {
-    const { clock, end, sent, replica } = scene();
+    const { clock, end, sent, replica } = fixture();
     const one = replica(0);
     const other = replica(1);
     await clock.advance(0);
@@ -114,7 +114,7 @@ describe("the follower's side of a fetch session", () => {
   });
 
   it('returns credit as soon as a quarter of the window is free', async () => {
-    const { clock, end, sent, replica, batches } = scene();
+    const { clock, end, sent, replica, batches } = fixture();
     replica(0);
     await clock.advance(0);
     await clock.advance(100);
@@ -129,7 +129,7 @@ describe("the follower's side of a fetch session", () => {
   });
 
   it('sends keep-alives when it is idle, and reopens the session if the leader is silent', async () => {
-    const { clock, sent, replica } = scene();
+    const { clock, sent, replica } = fixture();
     replica(0);
     await clock.advance(0);
     await clock.advance(1600);

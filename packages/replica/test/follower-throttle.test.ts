@@ -1,12 +1,12 @@
 // A follower that exceeds its replication quota pauses as long as the rate requires, and continues early if the limit is removed.
 
 import { expect } from 'chai';
-import { at, FollowingScene } from './following-scene.ts';
+import { at, FollowingFixture } from './following-fixture.ts';
 
 async function pausing() {
-  const { scene, leader, log, replica } = await FollowingScene.begun();
+  const { scene, leader, log, replica } = await FollowingFixture.begun();
   scene.quota.setRate(1, scene.clock.monotonicMs());
-  await scene.answer(replica, leader);
+  await scene.respond(replica, leader);
   expect(log.nextOffset).to.equal(10);
   const close = (): Promise<void> => {
     replica.end();
@@ -20,9 +20,9 @@ describe('a follower above its replication quota', () => {
     const { scene, close, pauseMs } = await pausing();
     expect(pauseMs).to.be.above(60_000);
     await scene.clock.advance(pauseMs - 1000);
-    expect(scene.asked).to.have.length(1);
+    expect(scene.requested).to.have.length(1);
     await scene.clock.advance(1000);
-    expect(scene.asked.at(-1)?.position.fetchOffset).to.equal(at(10));
+    expect(scene.requested.at(-1)?.position.fetchOffset).to.equal(at(10));
     await close();
   });
 
@@ -34,7 +34,7 @@ describe('a follower above its replication quota', () => {
       const { scene, close } = await pausing();
       scene.quota.setRate(bytesPerSecond, scene.clock.monotonicMs());
       await scene.clock.advance(1000);
-      expect(scene.asked.at(-1)?.position.fetchOffset).to.equal(at(10));
+      expect(scene.requested.at(-1)?.position.fetchOffset).to.equal(at(10));
       await close();
     });
   }

@@ -22,22 +22,22 @@ const settings = {
 } as ReplicationSettings;
 
 /** One led partition, one follower, and a manually advanced clock. */
-function scene() {
+function fixture() {
   let nowMs = 0;
   let endOffset = 0;
   const timers = new Set<{ readonly atMs: number; readonly callback: () => void }>();
   const sentBatches: number[] = [];
   const quota = new ReplicationQuota();
-  const standing = () => ({
+  const offsets = () => ({
     logEndOffset: endOffset as Offset,
     highWatermark: 0 as Offset,
     logStartOffset: 0 as Offset,
   });
   const replica = {
-    get standing() {
-      return standing();
+    get offsets() {
+      return offsets();
     },
-    followerAsked: () => ({ type: 'accepted' }),
+    onFollowerFetch: () => ({ type: 'accepted' }),
     followerAcknowledged: () => undefined,
     isThrottledFor: () => true,
     servedBy: () => undefined,
@@ -62,7 +62,7 @@ function scene() {
     },
     send: (message) => {
       if (message.type !== 'leader') throw new Error("not a leader's message");
-      const batches = message.answers.filter(({ answer }) => answer.type === 'batches');
+      const batches = message.responses.filter(({ response }) => response.type === 'batches');
       if (batches.length > 0) sentBatches.push(nowMs);
       return true;
     },
@@ -116,7 +116,7 @@ function scene() {
     },
     append: async (): Promise<void> => {
       endOffset += 1;
-      end.advanced(replica, standing());
+      end.advanced(replica, offsets());
       await pass(nowMs);
     },
     pass,
@@ -125,7 +125,7 @@ function scene() {
 
 describe("the leader's side of a fetch session", () => {
   it('sends held batches after the hold time, even without an acknowledgement', async () => {
-    const leader = scene();
+    const leader = fixture();
     await leader.subscribe();
     await leader.pass(600);
     await leader.append();
@@ -138,7 +138,7 @@ describe("the leader's side of a fetch session", () => {
   });
 
   it('continues within a second after a throttle is raised', async () => {
-    const leader = scene();
+    const leader = fixture();
     await leader.subscribe();
     leader.setRate(0.001);
     await leader.append();
@@ -152,7 +152,7 @@ describe("the leader's side of a fetch session", () => {
   });
 
   it('sets no timer while no batches are held', async () => {
-    const leader = scene();
+    const leader = fixture();
     await leader.subscribe();
     await leader.pass(600);
     await leader.append();

@@ -46,9 +46,11 @@ describe('a replica whose log cannot be opened', () => {
     expect(node.errors.join()).to.contain('belongs to the topic with id');
     await node.clock.advance(1_000);
     const own = { type: 'reportOfflineReplicas', brokerId: SELF, brokerEpoch: 1 };
-    const [told, ...others] = reports(node);
-    expect(told).to.containSubset({ ...own, partitions: [{ topicId, partition }] });
-    expect(told).to.have.nested.property('partitions[0].cause').that.contains('belongs to the topic with id');
+    const [reported, ...others] = reports(node);
+    expect(reported).to.containSubset({ ...own, partitions: [{ topicId, partition }] });
+    expect(reported)
+      .to.have.nested.property('partitions[0].cause')
+      .that.contains('belongs to the topic with id');
     expect(others).to.deep.equal([]);
     await node.clock.advance(1_000);
     expect(reports(node), 'the report was rejected').to.have.length(1);
@@ -91,9 +93,9 @@ describe('a replica whose log cannot be opened', () => {
       await node.createTopic('t', { replicas: [1, 2] });
       expect([...node.replicas.unopenedReplicas()]).to.have.length(1);
       await node.clock.advance(1_000);
-      const [told] = reports(node);
-      expect(told).to.have.nested.property('partitions[0].cause').that.contains(cause);
-      node.replicas.roomFound();
+      const [reported] = reports(node);
+      expect(reported).to.have.nested.property('partitions[0].cause').that.contains(cause);
+      node.replicas.onDiskSpaceAvailable();
       await node.clock.advance(12_000);
       expect([...node.replicas.unopenedReplicas()]).to.deep.equal([]);
       expect(reports(node).at(-1)).to.deep.include({ partitions: [] });

@@ -12,8 +12,8 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import { replaceFile } from '@tidemark/log';
-import { ProducerIds, type ProducerIdBlock } from '@tidemark/quorum';
-import { batchBaseOffset, emptiedBatch } from '@tidemark/record';
+import { ProducerIdManager, type ProducerIdBlock } from '@tidemark/quorum';
+import { batchBaseOffset, toEmptyBatch } from '@tidemark/record';
 import type { ProduceOutcome } from '@tidemark/replica';
 import { at, batch, from, ReplicaNode } from './replica-node.ts';
 
@@ -155,8 +155,8 @@ describe('a leader whose controller session has expired (rule 10)', () => {
     await committed();
     await lose();
     for (const acks of ['all', 'leader', 'none'] as const) {
-      const { failure: refused } = await node.produce('t', batch('b'), acks);
-      expect(refused?.error, acks).to.equal('NOT_LEADER_OR_FOLLOWER');
+      const { failure: error } = await node.produce('t', batch('b'), acks);
+      expect(error?.error, acks).to.equal('NOT_LEADER_OR_FOLLOWER');
     }
     expect(node.replicas.describeReplicas()[0]?.logEndOffset).to.equal(1);
     const deletion = { address: at('t'), beforeOffset: undefined };
@@ -182,9 +182,9 @@ describe('a leader whose controller session has expired (rule 10)', () => {
     await node.clock.advance(5_000);
     expect([atEnd.outcome, pushed.outcome]).to.deep.equal([undefined, undefined]);
     await lose();
-    const told = { failure: { error: 'NOT_LEADER_OR_FOLLOWER' } };
-    expect(atEnd.outcome?.outcomes).to.containSubset([told]);
-    expect(pushed.outcome).to.containSubset([{ ...told, positionId: 7 }]);
+    const reported = { failure: { error: 'NOT_LEADER_OR_FOLLOWER' } };
+    expect(atEnd.outcome?.outcomes).to.containSubset([reported]);
+    expect(pushed.outcome).to.containSubset([{ ...reported, positionId: 7 }]);
     const { outcomes } = await node.clock.settle(node.poll([from('t', 0)], 60_000));
     expect(outcomes[0]?.failure).to.equal(undefined);
     expect(outcomes[0]?.nextOffset).to.equal(1);
@@ -193,11 +193,11 @@ describe('a leader whose controller session has expired (rule 10)', () => {
 
   it('redirects clients that ask for an offset above its log, because the next leader may have it', async () => {
     await committed();
-    const asked = async (): Promise<unknown> =>
+    const sendRequest = async (): Promise<unknown> =>
       (await node.clock.settle(node.poll([from('t', 5)], 60_000))).outcomes[0]?.failure?.error;
-    expect(await asked()).to.equal('OFFSET_OUT_OF_RANGE');
+    expect(await sendRequest()).to.equal('OFFSET_OUT_OF_RANGE');
     await lose();
-    expect(await asked()).to.equal('NOT_LEADER_OR_FOLLOWER');
+    expect(await sendRequest()).to.equal('NOT_LEADER_OR_FOLLOWER');
   });
 
   it('does not report an offset above its log as invalid while it does not know of the next leader yet', async () => {
@@ -219,14 +219,17 @@ describe('a leader whose controller session has expired (rule 10)', () => {
 
   it('returns the log start offset, but not the end offset, which may be outdated', async () => {
     await committed();
-    const asked = async (kind: 'start' | 'end'): Promise<unknown> => {
+    const sendRequest = async (kind: 'start' | 'end'): Promise<unknown> => {
       const one = { address: at('t'), currentLeaderEpoch: undefined, query: { kind } } as const;
-      const [told] = await node.clock.settle(node.replicas.listOffsets([one]));
-      return told?.failure?.error ?? told?.offset;
+      const [reported] = await node.clock.settle(node.replicas.listOffsets([one]));
+      return reported?.failure?.error ?? reported?.offset;
     };
-    expect([await asked('start'), await asked('end')]).to.deep.equal([0, 1]);
+    expect([await sendRequest('start'), await sendRequest('end')]).to.deep.equal([0, 1]);
     await lose();
-    expect([await asked('start'), await asked('end')]).to.deep.equal([0, 'NOT_LEADER_OR_FOLLOWER']);
+    expect([await sendRequest('start'), await sendRequest('end')]).to.deep.equal([
+      0,
+      'NOT_LEADER_OR_FOLLOWER',
+    ]);
   });
 
   it('continues if it reaches the controller again and is still the leader', async () => {
@@ -277,9 +280,9 @@ describe('the end offset of a partition', () => {
     node.change(change(topicId, { leader: 1, isr: [1] }));
     await node.clock.advance(200);
     node.isIsolated = false;
-    const asked = { address: at('t'), currentLeaderEpoch: undefined, query: { kind: 'end' } } as const;
-    const [answer] = await node.clock.settle(node.replicas.listOffsets([asked]));
-    expect(answer).to.deep.include({ offset: 2 });
+    const requested = { address: at('t'), currentLeaderEpoch: undefined, query: { kind: 'end' } } as const;
+    const [response] = await node.clock.settle(node.replicas.listOffsets([requested]));
+    expect(response).to.deep.include({ offset: 2 });
   });
 });
 
@@ -291,8 +294,8 @@ describe('deleting records on a new leader', () => {
     node.change(change(topicId, { leader: 1 }));
     const deleted = async (beforeOffset?: number): Promise<unknown> => {
       const deletion = { address: at('t'), beforeOffset: beforeOffset as Offset | undefined };
-      const [answer] = await node.clock.settle(node.replicas.deleteRecords([deletion], 1_000));
-      return answer?.failure?.error ?? answer?.logStartOffset;
+      const [response] = await node.clock.settle(node.replicas.deleteRecords([deletion], 1_000));
+      return response?.failure?.error ?? response?.logStartOffset;
     };
     expect([await deleted(), await deleted(2), await deleted(3)]).to.deep.equal([
       'OFFSET_NOT_AVAILABLE',
@@ -327,9 +330,9 @@ describe('reading below the high watermark', () => {
   it('wakes a long poll for the next append after one failed on a full disk', async () => {
     await node.createTopic('t');
     node.disk.inject({ operation: 'write', path: (path) => path.endsWith('.log'), error: 'ENOSPC' });
-    const refused = await node.produce('t', batch('a', 'b', 'c'));
-    expect(refused.failure).to.deep.include({ error: 'KAFKA_STORAGE_ERROR' });
-    expect(refused.failure?.message).to.match(/^t-0 was not written\. The disk is full/);
+    const rejected = await node.produce('t', batch('a', 'b', 'c'));
+    expect(rejected.failure).to.deep.include({ error: 'KAFKA_STORAGE_ERROR' });
+    expect(rejected.failure?.message).to.match(/^t-0 was not written\. The disk is full/);
     const waiting = watched(node.poll([from('t')], 60_000));
     await node.produce('t', batch('d'));
     await node.clock.advance(0);
@@ -369,7 +372,7 @@ describe('reading below the high watermark', () => {
     const read = log.read.bind(log);
     log.read = async (offset, options) => {
       const found = await read(offset, { ...options, maxBytes: 1 });
-      return found.ok && offset !== 2 ? { ...found, parts: found.parts.map(emptiedBatch) } : found;
+      return found.ok && offset !== 2 ? { ...found, parts: found.parts.map(toEmptyBatch) } : found;
     };
     const fetched = async (offset: number): Promise<readonly [number, number]> => {
       const { outcomes } = await node.clock.settle(node.poll([from('t', offset)], 0));
@@ -382,13 +385,13 @@ describe('reading below the high watermark', () => {
   it('reserves no memory for bytes that it does not send', async () => {
     await node.createTopic('t');
     await node.produce('t', batch('a'));
-    const { answer } = node.replicas.fetch({
+    const { response } = node.replicas.fetch({
       maxWaitMs: 0,
       minBytes: 1,
       maxBytes: 1024,
       partitions: [from('t')],
     });
-    const fetched = await node.clock.settle(answer);
+    const fetched = await node.clock.settle(response);
     if (!('outcomes' in fetched)) throw new Error(fetched.message);
     expect(node.replicas.responseBudget.usedBytes).to.equal(fetched.outcomes[0]?.sizeBytes);
   });
@@ -510,8 +513,8 @@ describe('a push stream', () => {
     const session = node.replicas.openFetchSession();
     for (let partition = 0; partition < 11; partition++)
       session.add({ ...from('wide', 0, partition), positionId: 1 });
-    const refused = await session.next();
-    expect(refused?.map((each) => each.failure?.error)).to.deep.equal(['INVALID_REQUEST']);
+    const rejected = await session.next();
+    expect(rejected?.map((each) => each.failure?.error)).to.deep.equal(['INVALID_REQUEST']);
     expect(session.partitionCount).to.equal(10);
     session.close();
     expect(session.partitionCount).to.equal(0);
@@ -562,22 +565,22 @@ describe('the partitions of a node', () => {
 
 describe('producer ids', () => {
   it('are unique, and one request for a block serves all waiting callers', async () => {
-    let asked = 0;
-    const ids = new ProducerIds(() => {
-      asked += 1;
-      return Promise.resolve({ firstProducerId: asked * 100, length: 3 });
+    let requested = 0;
+    const ids = new ProducerIdManager(() => {
+      requested += 1;
+      return Promise.resolve({ firstProducerId: requested * 100, length: 3 });
     });
     const given = await Promise.all(Array.from({ length: 7 }, () => ids.next()));
     expect(new Set(given).size).to.equal(7);
-    expect(asked).to.equal(3);
+    expect(requested).to.equal(3);
   });
 
   it("fail with the controller's error and are requested again the next time", async () => {
-    const answers: (ProducerIdBlock | Failure)[] = [
+    const responses: (ProducerIdBlock | Failure)[] = [
       failure('NOT_CONTROLLER'),
       { firstProducerId: 7, length: 1 },
     ];
-    const ids = new ProducerIds(() => Promise.resolve(answers.shift()!));
+    const ids = new ProducerIdManager(() => Promise.resolve(responses.shift()!));
     expect(await ids.next()).to.deep.include({ error: 'NOT_CONTROLLER' });
     expect(await ids.next()).to.equal(7);
   });

@@ -24,14 +24,14 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
-import { LogFolder } from '@tidemark/log';
+import { LogManager } from '@tidemark/log';
 import { PeerRouter, peerChannels } from '@tidemark/quorum';
 import { BatchBuilder, type Codecs } from '@tidemark/record';
 import {
   ReplicaManager,
   topicSettings,
   type AcksLevel,
-  type FetchAnswer,
+  type ReplicaFetchResult,
   type FetchPartition,
   type PartitionAddress,
   type ProduceOutcome,
@@ -110,7 +110,7 @@ export class ReplicaNode {
   catchUp = (): Failure | undefined => undefined;
   image = MetadataImage.empty();
   readonly #listeners = new Set<(image: MetadataImage, previous: MetadataImage) => void>();
-  #folder: LogFolder | undefined;
+  #logManager: LogManager | undefined;
   #replicas: ReplicaManager | undefined;
 
   constructor(place?: NodePlace) {
@@ -143,14 +143,14 @@ export class ReplicaNode {
       const onOffline = (cause: unknown): void => {
         if (!this.isDead) throw cause;
       };
-      const folder = await LogFolder.open({
+      const logManager = await LogManager.open({
         disk,
         clock,
         directory: 'data',
         onOffline,
         onDiskFull: () => (this.diskFullCount += 1),
       });
-      this.#folder = folder;
+      this.#logManager = logManager;
       this.#replicas = new ReplicaManager({
         self,
         brokerEpoch: 1 as BrokerEpoch,
@@ -169,7 +169,7 @@ export class ReplicaNode {
         },
         isIsolated: () => this.isIsolated,
         readBarrier: () => Promise.resolve(this.catchUp() ?? { ok: true }),
-        folder,
+        logManager,
         metadata: this,
         codecs,
         settings: (image, topic) =>
@@ -187,7 +187,7 @@ export class ReplicaNode {
   }
 
   async close(): Promise<void> {
-    await this.clock.settle(this.replicas.close().then(() => this.#folder!.close()));
+    await this.clock.settle(this.replicas.close().then(() => this.#logManager!.close()));
     await this.#joined?.close();
   }
 
@@ -272,12 +272,12 @@ export class ReplicaNode {
     maxWaitMs: number,
     minBytes = 1,
     isolationLevel?: IsolationLevel,
-  ): Promise<FetchAnswer> {
+  ): Promise<ReplicaFetchResult> {
     const request = { maxWaitMs, minBytes, maxBytes: MIB, partitions, isolationLevel };
-    const { answer } = this.replicas.fetch(request);
-    const fetched = await answer;
+    const { response } = this.replicas.fetch(request);
+    const fetched = await response;
     if (!('outcomes' in fetched)) throw new Error(fetched.message);
-    this.replicas.responseBudget.giveBack(fetched.outcomes.reduce((sum, each) => sum + each.sizeBytes, 0));
+    this.replicas.responseBudget.release(fetched.outcomes.reduce((sum, each) => sum + each.sizeBytes, 0));
     return fetched;
   }
 }

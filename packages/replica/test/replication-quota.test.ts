@@ -14,7 +14,7 @@ describe('a replication quota (KIP-73)', () => {
         continue;
       }
       const bytes = 1 + ((taken * 7919) % 300_000);
-      quota.take(bytes, nowMs);
+      quota.charge(bytes, nowMs);
       taken += bytes;
       nowMs += 1;
     }
@@ -25,17 +25,17 @@ describe('a replication quota (KIP-73)', () => {
     const quota = new ReplicationQuota();
     quota.setRate(1_000, 0);
     expect(quota.waitMs(60_000)).to.equal(0);
-    quota.take(1_100, 60_000);
+    quota.charge(1_100, 60_000);
     expect(quota.waitMs(60_000), '100 ms were saved').to.equal(1_000);
     expect(quota.waitMs(61_000)).to.equal(0);
   });
 
   it('has no limit before a rate is set and after it is removed', () => {
     const quota = new ReplicationQuota();
-    quota.take(1e12, 0);
+    quota.charge(1e12, 0);
     expect(quota.waitMs(0)).to.equal(0);
     quota.setRate(10, 0);
-    quota.take(1e6, 0);
+    quota.charge(1e6, 0);
     expect(quota.waitMs(0)).to.equal(100_000_000);
     quota.setRate(Infinity, 0);
     expect(quota.waitMs(0)).to.equal(0);

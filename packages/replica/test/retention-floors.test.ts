@@ -2,7 +2,7 @@
 
 import { expect } from 'chai';
 import type { BrokerId, NodeId, Offset } from '@tidemark/core';
-import type { PeerAnswer, PeerRequestHandler } from '@tidemark/quorum';
+import type { PeerResponse, PeerRequestHandler } from '@tidemark/quorum';
 import type { CallContext } from '../src/calls/index.ts';
 import { ReplicaCluster } from './replica-cluster.ts';
 import { at } from './replica-node.ts';
@@ -29,7 +29,7 @@ describe('the retention floor', () => {
       floors.add({ name: 'unfinished work', neededFrom: ({ isLeader }, from) => (isLeader ? needed : from) });
       const requests: CallContext['requests'] = {
         serve: (_kind, handler) => void handlers.set(id, handler),
-        call: async (to, _kind, body): Promise<PeerAnswer> => {
+        call: async (to, _kind, body): Promise<PeerResponse> => {
           requestCount += 1;
           return { ok: true, body: await handlers.get(to)!(id as NodeId, body, { deadlineMs: 0 }) };
         },

@@ -48,7 +48,7 @@ describe('a search with indexes', () => {
       isr: [1],
       configs: { 'segment.bytes': String(MIB) },
     });
-    node.replicas.useTransactionGate({ join: () => Promise.resolve(undefined) });
+    node.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
     const partition = node.replicas.findPartition(at('t'));
     if (isFailure(partition)) throw new Error(partition.message);
     ({ log } = partition);
@@ -111,7 +111,7 @@ describe('a search with indexes', () => {
         }),
       );
       if (isFailure(page)) return { ...found, error: page.error };
-      node.replicas.responseBudget.giveBack(page.foundBytes);
+      node.replicas.responseBudget.release(page.foundBytes);
       found.offsets.push(...page.records.map(({ offset }) => offset));
       found.searchedBytes += page.searchedBytes;
       found.skippedBytes += page.skippedBytes;
@@ -188,8 +188,8 @@ describe('a search with indexes', () => {
     expect(await find("JMSXGroupID = 'x'", 'read_uncommitted', range)).include({ searchedBytes: 0 });
     const partition = 0 as PartitionIndex;
     node.change({ type: 'partitionChange', topicId, partition, leader: 2 as BrokerId });
-    const refused = await find("JMSXGroupID = 'x'", 'read_uncommitted', range);
-    expect(refused.error).equal('NOT_LEADER_OR_FOLLOWER');
+    const rejected = await find("JMSXGroupID = 'x'", 'read_uncommitted', range);
+    expect(rejected.error).equal('NOT_LEADER_OR_FOLLOWER');
   });
 
   it(`have the same result as without, for random records and conditions (SEED=${seed})`, async () => {

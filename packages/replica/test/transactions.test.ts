@@ -9,7 +9,7 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import { BatchBuilder } from '@tidemark/record';
-import type { ProduceOutcome, TransactionJoin, TransactionMarker } from '@tidemark/replica';
+import type { ProduceOutcome, TransactionVerificationRequest, TransactionMarker } from '@tidemark/replica';
 import { at, batch, from, ReplicaNode } from './replica-node.ts';
 
 interface Stamp {
@@ -28,16 +28,16 @@ function written(value: string, stamp: Stamp = {}): Uint8Array {
 
 /** Confirms joins only when the test says so. */
 class Coordinator {
-  readonly joins: TransactionJoin[] = [];
-  readonly #answers: ((failed: Failure | undefined) => void)[] = [];
+  readonly joins: TransactionVerificationRequest[] = [];
+  readonly #responses: ((failed: Failure | undefined) => void)[] = [];
 
-  join(request: TransactionJoin): Promise<Failure | undefined> {
+  join(request: TransactionVerificationRequest): Promise<Failure | undefined> {
     this.joins.push(request);
-    return new Promise((resolve) => this.#answers.push(resolve));
+    return new Promise((resolve) => this.#responses.push(resolve));
   }
 
-  answer(failed?: Failure): void {
-    this.#answers.shift()!(failed);
+  respond(failed?: Failure): void {
+    this.#responses.shift()!(failed);
   }
 }
 
@@ -52,7 +52,7 @@ describe('a partition in a transaction (KIP-890)', () => {
     node = await ReplicaNode.start();
     topicId = await node.createTopic('t');
     coordinator = new Coordinator();
-    node.replicas.useTransactionGate(coordinator);
+    node.replicas.useTransactionVerifier(coordinator);
   });
   afterEach(() => node.close());
 
@@ -83,7 +83,7 @@ describe('a partition in a transaction (KIP-890)', () => {
   /** Writes the first batch of a transaction. */
   const begin = async (value: string, stamp?: Stamp): Promise<void> => {
     const producing = node.beginTransactional('t', written(value, stamp));
-    coordinator.answer();
+    coordinator.respond();
     await node.clock.settle(producing);
   };
 
@@ -101,7 +101,7 @@ describe('a partition in a transaction (KIP-890)', () => {
         partition: { topic: 't', topicId, partition: 0 },
       },
     ]);
-    coordinator.answer();
+    coordinator.respond();
     expect((await node.clock.settle(Promise.all([first, second]))).map(outcomeOf)).to.deep.equal([1, 2]);
     const third = node.beginTransactional('t', written('c', { sequence: 2 }), { transactionalId: 'any' });
     expect(outcomeOf(await node.clock.settle(third)), 'it has joined').to.equal(3);
@@ -112,11 +112,11 @@ describe('a partition in a transaction (KIP-890)', () => {
     const sent = [0, 1].map((sequence) =>
       node.beginTransactional('t', written('a', { sequence }), { supportsJoin: false }),
     );
-    coordinator.answer(failure('TRANSACTION_ABORTABLE'));
+    coordinator.respond(failure('TRANSACTION_ABORTABLE'));
     const outcomes = (await node.clock.settle(Promise.all(sent))).map(outcomeOf);
     expect(outcomes).to.deep.equal(['TRANSACTION_ABORTABLE', 'TRANSACTION_ABORTABLE']);
     const late = node.beginTransactional('t', written('b', { sequence: 1 }), { supportsJoin: false });
-    coordinator.answer();
+    coordinator.respond();
     expect(outcomeOf(await node.clock.settle(late)), 'its predecessor is missing').to.equal(
       'OUT_OF_ORDER_SEQUENCE_NUMBER',
     );
@@ -128,7 +128,7 @@ describe('a partition in a transaction (KIP-890)', () => {
     expect(
       await mark({ producerEpoch: 0 as ProducerEpoch, transactionVersion: 0, committed: false }),
     ).to.equal(undefined);
-    coordinator.answer();
+    coordinator.respond();
     expect(outcomeOf(await node.clock.settle(late))).to.equal('INVALID_TXN_STATE');
     expect(await endOffset('read_committed'), 'nothing is left open').to.equal(1);
   });
@@ -179,17 +179,17 @@ describe('a partition in a transaction (KIP-890)', () => {
       offset: number,
       minBytes = 1,
     ): Promise<{ count: number; aborted: readonly object[] }> => {
-      const answer = await node.poll([from('t', offset)], 500, minBytes, 'read_committed');
-      const [outcome] = answer.outcomes;
+      const response = await node.poll([from('t', offset)], 500, minBytes, 'read_committed');
+      const [outcome] = response.outcomes;
       return { count: outcome!.nextOffset - offset, aborted: outcome!.aborted };
     };
     expect((await node.clock.settle(read(0))).count).to.equal(1);
     const waiting = read(1);
-    let isAnswered = false;
-    void waiting.then(() => (isAnswered = true));
+    let hasResponse = false;
+    void waiting.then(() => (hasResponse = true));
     await node.produce('t', batch('more'));
     await node.clock.advance(100);
-    expect(isAnswered, 'data behind an open transaction does not wake the reader').to.equal(false);
+    expect(hasResponse, 'data behind an open transaction does not wake the reader').to.equal(false);
     await mark({ committed: false });
     expect(await waiting).to.deep.equal({
       count: 4,

@@ -23,7 +23,7 @@ export interface FetchPosition {
 }
 
 /** A follower's request to continue from its position. */
-export interface FetchAsk extends FetchPosition {
+export interface FollowerFetchRequest extends FetchPosition {
   readonly broker: BrokerId;
   readonly brokerEpoch: BrokerEpoch;
   /** The follower's current leader epoch. */
@@ -34,7 +34,7 @@ export interface FetchAsk extends FetchPosition {
   readonly logStartOffset: Offset;
 }
 
-export interface Diverging {
+export interface DivergingEpoch {
   readonly type: 'diverging';
   /** The leader's largest epoch that is not above the follower's last one. */
   readonly epoch: LeaderEpoch;
@@ -42,11 +42,11 @@ export interface Diverging {
   readonly endOffset: Offset;
 }
 
-export interface OutOfRange {
+export interface FetchOutOfRange {
   readonly type: 'outOfRange';
   readonly logStartOffset: Offset;
   readonly logEndOffset: Offset;
-  /** The state of producers at `logStartOffset`, encoded by the log. `decidePosition` does not set it. */
+  /** The state of producers at `logStartOffset`, encoded by the log. `validateFetchPosition` does not set it. */
   readonly producers?: Uint8Array | undefined;
 }
 
@@ -54,17 +54,17 @@ export interface OutOfRange {
  * Errors: FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, STALE_BROKER_EPOCH, NOT_LEADER_OR_FOLLOWER (the broker has no replica of this
  * partition).
  */
-export interface Refused {
-  readonly type: 'refused';
+export interface FetchRejected {
+  readonly type: 'rejected';
   readonly failure: Failure;
 }
 
 /** The follower may have missed a tombstone or a transaction marker that compaction has removed. It must delete its log. */
-export interface CopyAgain {
+export interface FullResyncRequired {
   readonly type: 'copyAgain';
 }
 
-export type FetchDecision = { readonly type: 'accepted' } | Diverging | OutOfRange | Refused;
+export type FetchDecision = { readonly type: 'accepted' } | DivergingEpoch | FetchOutOfRange | FetchRejected;
 
 const ACCEPTED: FetchDecision = { type: 'accepted' };
 
@@ -82,7 +82,7 @@ export function checkLeaderEpoch(claimed: LeaderEpoch, own: LeaderEpoch): Failur
 }
 
 /** Decides whether the follower can continue from its position. */
-export function decidePosition(
+export function validateFetchPosition(
   { fetchOffset, lastFetchedEpoch }: FetchPosition,
   log: LeaderLog,
 ): FetchDecision {
@@ -96,7 +96,7 @@ export function decidePosition(
   if (known === undefined) {
     // A follower in the current epoch cannot have batches of a later one. If it does, do not truncate its log based on a guess.
     const message = `The follower has batches of leader epoch ${lastFetchedEpoch}, which this leader does not know.`;
-    return { type: 'refused', failure: failure('UNKNOWN_LEADER_EPOCH', message) };
+    return { type: 'rejected', failure: failure('UNKNOWN_LEADER_EPOCH', message) };
   }
   const { epoch, endOffset } = known;
   if (epoch < lastFetchedEpoch || endOffset < fetchOffset) return { type: 'diverging', epoch, endOffset };

@@ -55,7 +55,7 @@ export class FollowerProgress {
   }
 
   /** Called when the leader has accepted the follower's position. */
-  asked(
+  onFetch(
     brokerEpoch: BrokerEpoch,
     fetchOffset: number,
     acknowledged: number,

@@ -6,14 +6,14 @@
 // one read of the leader wait here to be appended.
 
 import { invariant, type BrokerEpoch, type Offset } from '@tidemark/core';
-import type { AskedPosition } from './partition-follower.ts';
+import type { RequestedPosition } from './partition-follower.ts';
 import {
   MAX_MESSAGE_ENTRIES,
   type FollowerMessage,
   type LeaderMessage,
   type ResetMessage,
   type SessionId,
-  type SlotAnswer,
+  type SlotResponse,
   type Subscription,
 } from './session-message.ts';
 
@@ -30,26 +30,26 @@ export interface FollowerSessionOptions {
 }
 
 /** The position from which to follow a partition. */
-export interface WantedSubscription extends Omit<Subscription, 'slot' | keyof AskedPosition> {
-  readonly position: AskedPosition;
+export interface SubscriptionRequest extends Omit<Subscription, 'slot' | keyof RequestedPosition> {
+  readonly position: RequestedPosition;
 }
 
 /** A response of the leader with the position that it belongs to. */
-export interface PartitionAnswer<P> {
+export interface PartitionResponse<P> {
   readonly partition: P;
-  readonly asked: AskedPosition;
-  readonly answer: SlotAnswer;
+  readonly requested: RequestedPosition;
+  readonly response: SlotResponse;
 }
 
-export interface FollowerReceived<P> {
-  readonly answers: readonly PartitionAnswer<P>[];
+export interface FollowerReceiveResult<P> {
+  readonly responses: readonly PartitionResponse<P>[];
   /** Partitions to subscribe again from their current positions, because a new session has started. */
   readonly lost: readonly P[];
 }
 
 interface Slot<P> {
   readonly partition: P;
-  readonly asked: AskedPosition;
+  readonly requested: RequestedPosition;
   readonly subscription: Subscription;
   isSent: boolean;
   /** The latest offsets, sent or not. */
@@ -77,7 +77,7 @@ export class FollowerSession<P> {
   #receivedBytes = 0;
   /** Batch bytes received in any session that are not consumed yet. */
   #waitingBytes = 0;
-  #toldCredit = 0;
+  #reportedCredit = 0;
   #lastSentMs = -Infinity;
   #lastHeardMs: number;
 
@@ -91,7 +91,7 @@ export class FollowerSession<P> {
   }
 
   /** Follows the partition from this position and replaces its previous subscription. */
-  subscribe(partition: P, { position, ...where }: WantedSubscription): void {
+  subscribe(partition: P, { position, ...where }: SubscriptionRequest): void {
     this.unsubscribe(partition);
     const { fetchOffset, lastFetchedEpoch, leaderEpoch } = position;
     const subscription = { ...where, leaderEpoch, fetchOffset, lastFetchedEpoch, slot: this.#nextSlot++ };
@@ -100,7 +100,7 @@ export class FollowerSession<P> {
       acknowledged,
       fetchOffset,
     });
-    const slot = { partition, asked: position, subscription, isSent: false, acknowledged, logStart };
+    const slot = { partition, requested: position, subscription, isSent: false, acknowledged, logStart };
     this.#slots.set(subscription.slot, slot);
     this.#byPartition.set(partition, slot);
     this.#fresh.add(slot);
@@ -138,26 +138,26 @@ export class FollowerSession<P> {
     this.#waitingBytes -= bytes;
   }
 
-  receive(message: LeaderMessage | ResetMessage, nowMs: number): FollowerReceived<P> {
+  receive(message: LeaderMessage | ResetMessage, nowMs: number): FollowerReceiveResult<P> {
     const { session } = message;
     const isMine = session.brokerEpoch === this.#options.brokerEpoch && session.number === this.#number;
-    if (!isMine) return { answers: [], lost: [] };
-    if (message.type === 'reset') return { answers: [], lost: this.#restart(nowMs) };
-    if (message.sequence < this.#expected) return { answers: [], lost: [] };
-    if (message.sequence > this.#expected) return { answers: [], lost: this.#restart(nowMs) };
+    if (!isMine) return { responses: [], lost: [] };
+    if (message.type === 'reset') return { responses: [], lost: this.#restart(nowMs) };
+    if (message.sequence < this.#expected) return { responses: [], lost: [] };
+    if (message.sequence > this.#expected) return { responses: [], lost: this.#restart(nowMs) };
     this.#expected += 1;
     this.#lastHeardMs = nowMs;
-    const answers: PartitionAnswer<P>[] = [];
-    for (const { slot: number, answer } of message.answers) {
+    const responses: PartitionResponse<P>[] = [];
+    for (const { slot: number, response } of message.responses) {
       const slot = this.#slots.get(number);
-      if (answer.type === 'batches') this.#receivedBytes += answer.sizeBytes;
+      if (response.type === 'batches') this.#receivedBytes += response.sizeBytes;
       if (slot === undefined) continue;
-      if (answer.type === 'batches') this.#waitingBytes += answer.sizeBytes;
-      else if (answer.type !== 'progress') this.#drop(slot);
-      const { partition, asked } = slot;
-      answers.push({ partition, asked, answer });
+      if (response.type === 'batches') this.#waitingBytes += response.sizeBytes;
+      else if (response.type !== 'progress') this.#drop(slot);
+      const { partition, requested } = slot;
+      responses.push({ partition, requested, response });
     }
-    return { answers, lost: [] };
+    return { responses, lost: [] };
   }
 
   /** Opens a new session if the leader was silent for too long. Returns the partitions to subscribe again. */
@@ -173,10 +173,10 @@ export class FollowerSession<P> {
 
   /** Whether `takeMessage` would return a message. */
   hasMessage(nowMs: number): boolean {
-    const untold = this.#fresh.size + this.#acknowledged.size + this.#logStarts.size + this.#gone.length;
-    if (untold > 0) return true;
+    const unreported = this.#fresh.size + this.#acknowledged.size + this.#logStarts.size + this.#gone.length;
+    if (unreported > 0) return true;
     const { windowBytes, keepAliveMs } = this.#options;
-    if (this.#credit() - this.#toldCredit >= windowBytes * CREDIT_SLACK) return true;
+    if (this.#credit() - this.#reportedCredit >= windowBytes * CREDIT_SLACK) return true;
     return nowMs - this.#lastSentMs >= keepAliveMs;
   }
 
@@ -185,7 +185,7 @@ export class FollowerSession<P> {
     if (!this.hasMessage(nowMs)) return undefined;
     const credit = this.#credit();
     this.#lastSentMs = nowMs;
-    this.#toldCredit = credit;
+    this.#reportedCredit = credit;
     return {
       type: 'follower',
       session: this.id,
@@ -232,7 +232,7 @@ export class FollowerSession<P> {
     this.#logStarts.clear();
     this.#gone = [];
     this.#receivedBytes = 0;
-    this.#toldCredit = 0;
+    this.#reportedCredit = 0;
     // Announce the new session immediately, even without subscriptions.
     this.#lastSentMs = -Infinity;
     this.#lastHeardMs = nowMs;

@@ -51,10 +51,13 @@ interface Pending {
 }
 
 /** The controller checked the proposal against the current state and rejected it. Nothing has changed. */
-const REFUSED: ReadonlySet<ErrorName> = new Set<ErrorName>(['INELIGIBLE_REPLICA', 'OPERATION_NOT_ATTEMPTED']);
+const REJECTED: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  'INELIGIBLE_REPLICA',
+  'OPERATION_NOT_ATTEMPTED',
+]);
 
 /** The controller has a newer state that this broker will receive with the metadata. */
-const METADATA_TELLS: ReadonlySet<ErrorName> = new Set<ErrorName>([
+const RESOLVED_BY_METADATA: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'FENCED_LEADER_EPOCH',
   'INVALID_UPDATE_VERSION',
   'NEW_LEADER_ELECTED',
@@ -162,7 +165,7 @@ export class IsrState {
   }
 
   /** `leaderEpoch` is the epoch of this leader. */
-  answered(proposal: IsrProposal, outcome: ProposalOutcome, leaderEpoch: LeaderEpoch, nowMs: number): void {
+  onResponse(proposal: IsrProposal, outcome: ProposalOutcome, leaderEpoch: LeaderEpoch, nowMs: number): void {
     if (outcome.ok) {
       // Another leader epoch means a new leadership, possibly of this broker. The metadata will follow.
       const isMine = outcome.leaderEpoch === leaderEpoch;
@@ -179,8 +182,8 @@ export class IsrState {
       return;
     }
     if (this.#pending?.proposal !== proposal) return;
-    if (REFUSED.has(outcome.error)) this.#settle(nowMs);
-    else if (!METADATA_TELLS.has(outcome.error)) this.#pending.sendAtMs = nowMs + PROPOSAL_BACKOFF_MS;
+    if (REJECTED.has(outcome.error)) this.#settle(nowMs);
+    else if (!RESOLVED_BY_METADATA.has(outcome.error)) this.#pending.sendAtMs = nowMs + PROPOSAL_BACKOFF_MS;
   }
 
   #settle(nowMs: number): void {

@@ -4,7 +4,7 @@
 // Contract: the cost depends on the number of partitions with something to send, not of all partitions. Each partition gets one read per
 // turn. A read returns at least one batch, so the credit can be exceeded by the reads in progress, but not by more.
 
-import { invariant, sizeOfParts, type BrokerEpoch, type LeaderEpoch, type Offset } from '@tidemark/core';
+import { invariant, totalByteLength, type BrokerEpoch, type LeaderEpoch, type Offset } from '@tidemark/core';
 import {
   compareSessions,
   MAX_MESSAGE_ENTRIES,
@@ -12,7 +12,7 @@ import {
   type LeaderMessage,
   type ResetMessage,
   type SessionId,
-  type SlotAnswer,
+  type SlotResponse,
   type SlotEnd,
   type Subscription,
 } from './session-message.ts';
@@ -38,7 +38,7 @@ export interface ReplicaOffsets {
   readonly logStartOffset: Offset;
 }
 
-export interface LeaderReceived<P> {
+export interface LeaderReceiveResult<P> {
   /** If set, must be sent to the follower instead of anything else. */
   readonly reset: ResetMessage | undefined;
   /** Partitions that the follower no longer follows here. Process these first. */
@@ -55,12 +55,12 @@ export interface LeaderReceived<P> {
     readonly leaderEpoch: LeaderEpoch;
     readonly logStartOffset: Offset;
   }[];
-  /** Process these last and in order, each with `accept` or `refuse`. */
+  /** Process these last and in order, each with `accept` or `reject`. */
   readonly subscriptions: readonly Subscription[];
 }
 
 /** A request to read from `offset` up to the log end offset. */
-export interface ReadOrder<P> {
+export interface LogReadRequest<P> {
   readonly partition: P;
   readonly slot: number;
   readonly offset: Offset;
@@ -73,10 +73,10 @@ interface Slot<P> {
   readonly partition: P;
   readonly leaderEpoch: LeaderEpoch;
   nextOffset: Offset;
-  standing: ReplicaOffsets;
+  offsets: ReplicaOffsets;
   /** The offsets last sent to the follower. */
-  toldHighWatermark: number;
-  toldLogStart: number;
+  reportedHighWatermark: number;
+  reportedLogStart: number;
   state: 'resting' | 'waiting' | 'reading';
 }
 
@@ -87,7 +87,7 @@ interface Session<P> {
   readonly waiting: Set<Slot<P>>;
   /** Slots with a new high watermark or log start offset to send. */
   readonly moved: Set<Slot<P>>;
-  readonly outbox: { readonly slot: number; readonly answer: SlotAnswer }[];
+  readonly outbox: { readonly slot: number; readonly response: SlotResponse }[];
   expected: number;
   sequence: number;
   creditBytes: number;
@@ -106,7 +106,7 @@ export class LeaderSession<P> {
   readonly #options: LeaderSessionOptions;
   #session: Session<P> | undefined;
   readonly #byPartition = new Map<P, Slot<P>>();
-  readonly #orders = new Map<ReadOrder<P>, Session<P>>();
+  readonly #orders = new Map<LogReadRequest<P>, Session<P>>();
 
   constructor(options: LeaderSessionOptions) {
     this.#options = options;
@@ -117,7 +117,7 @@ export class LeaderSession<P> {
     return this.#session?.id;
   }
 
-  receive(message: FollowerMessage, nowMs: number): LeaderReceived<P> {
+  receive(message: FollowerMessage, nowMs: number): LeaderReceiveResult<P> {
     const age = this.#session === undefined ? 1 : compareSessions(message.session, this.#session.id);
     if (age < 0) return NOTHING;
     let ended: readonly P[] = [];
@@ -134,28 +134,28 @@ export class LeaderSession<P> {
     session.expected += 1;
     session.lastHeardMs = nowMs;
     session.creditBytes = Math.max(session.creditBytes, message.creditBytes);
-    const news = this.#news(session, message);
-    return age > 0 ? { ...news, ended } : news;
+    const updates = this.#collectUpdates(session, message);
+    return age > 0 ? { ...updates, ended } : updates;
   }
 
   /** Called when the subscription's position was accepted. Sends the partition from there on. */
   accept(
     { slot: number, fetchOffset, leaderEpoch }: Subscription,
     partition: P,
-    standing: ReplicaOffsets,
+    offsets: ReplicaOffsets,
   ): void {
     const session = this.#session;
     if (session === undefined) return;
     const before = this.#byPartition.get(partition);
     if (before !== undefined) this.#drop(before);
-    const told = { toldHighWatermark: -1, toldLogStart: -1 };
+    const reported = { reportedHighWatermark: -1, reportedLogStart: -1 };
     const slot: Slot<P> = {
       number,
       partition,
       leaderEpoch,
       nextOffset: fetchOffset,
-      standing,
-      ...told,
+      offsets,
+      ...reported,
       state: 'resting',
     };
     session.slots.set(number, slot);
@@ -166,33 +166,33 @@ export class LeaderSession<P> {
   }
 
   /** Rejects or ends a subscription. */
-  refuse({ slot: number }: Pick<Subscription, 'slot'>, answer: SlotEnd): void {
+  reject({ slot: number }: Pick<Subscription, 'slot'>, response: SlotEnd): void {
     const session = this.#session;
     if (session === undefined) return;
     const slot = session.slots.get(number);
     if (slot !== undefined) this.#drop(slot);
-    session.outbox.push({ slot: number, answer });
+    session.outbox.push({ slot: number, response });
   }
 
   /** Called when this broker no longer leads the partition, or leads it in another epoch. */
-  end(partition: P, answer: SlotEnd): void {
+  end(partition: P, response: SlotEnd): void {
     const slot = this.#byPartition.get(partition);
-    if (slot !== undefined) this.refuse({ slot: slot.number }, answer);
+    if (slot !== undefined) this.reject({ slot: slot.number }, response);
   }
 
   /** Called when the partition's offsets have changed. */
-  advanced(partition: P, standing: ReplicaOffsets): void {
+  advanced(partition: P, offsets: ReplicaOffsets): void {
     const slot = this.#byPartition.get(partition);
     const session = this.#session;
     if (slot === undefined || session === undefined) return;
     invariant(
-      standing.highWatermark >= slot.standing.highWatermark,
+      offsets.highWatermark >= slot.offsets.highWatermark,
       'the high watermark of a leader never decreases',
-      { from: slot.standing.highWatermark, to: standing.highWatermark },
+      { from: slot.offsets.highWatermark, to: offsets.highWatermark },
     );
-    slot.standing = standing;
-    const isStarted = standing.logStartOffset > slot.toldLogStart;
-    if (isStarted || standing.highWatermark > slot.toldHighWatermark) session.moved.add(slot);
+    slot.offsets = offsets;
+    const isStarted = offsets.logStartOffset > slot.reportedLogStart;
+    if (isStarted || offsets.highWatermark > slot.reportedHighWatermark) session.moved.add(slot);
     // DeleteRecords requests wait for the followers, so send this immediately.
     if (isStarted) session.movedSinceMs = -Infinity;
     this.#queue(session, slot);
@@ -202,7 +202,7 @@ export class LeaderSession<P> {
    * Returns the next read, if there is one and the follower has credit. Several reads can be in progress, but only one per partition. A
    * partition for which `mayRead` returns false keeps its turn.
    */
-  nextRead(mayRead: (partition: P) => boolean = always): ReadOrder<P> | undefined {
+  nextRead(mayRead: (partition: P) => boolean = always): LogReadRequest<P> | undefined {
     const session = this.#session;
     if (session === undefined) return undefined;
     const freeBytes = session.creditBytes - session.sentBytes - session.reservedBytes;
@@ -228,25 +228,32 @@ export class LeaderSession<P> {
    * Completes a read with complete batches from the order's offset up to `endOffset`. Without batches, the read is repeated when the
    * partition has more data.
    */
-  readDone(order: ReadOrder<P>, parts: readonly Uint8Array[], endOffset: Offset): void {
+  readDone(order: LogReadRequest<P>, parts: readonly Uint8Array[], endOffset: Offset): void {
     const found = this.#finish(order);
     if (found === undefined) return;
     const { session, slot } = found;
     slot.state = 'resting';
-    const sizeBytes = sizeOfParts(parts);
+    const sizeBytes = totalByteLength(parts);
     if (sizeBytes === 0) return;
     invariant(endOffset > order.offset, 'batches end above the offset of their read', {
       offset: order.offset,
       endOffset,
     });
-    const { highWatermark, logStartOffset } = slot.standing;
+    const { highWatermark, logStartOffset } = slot.offsets;
     session.outbox.push({
       slot: slot.number,
-      answer: { type: 'batches', baseOffset: order.offset, highWatermark, logStartOffset, parts, sizeBytes },
+      response: {
+        type: 'batches',
+        baseOffset: order.offset,
+        highWatermark,
+        logStartOffset,
+        parts,
+        sizeBytes,
+      },
     });
     session.sentBytes += sizeBytes;
     slot.nextOffset = endOffset;
-    this.#told(session, slot);
+    this.#markReported(session, slot);
     this.#queue(session, slot);
   }
 
@@ -254,14 +261,14 @@ export class LeaderSession<P> {
    * Completes a read with an error that makes the follower ask again, e.g. OFFSET_OUT_OF_RANGE. Returns whether this ends the slot. It is
    * false if the slot had ended before; the follower may have a new slot for the partition by now.
    */
-  readFailed(order: ReadOrder<P>, answer: SlotEnd): boolean {
+  readFailed(order: LogReadRequest<P>, response: SlotEnd): boolean {
     if (this.#finish(order) === undefined) return false;
-    this.refuse({ slot: order.slot }, answer);
+    this.reject({ slot: order.slot }, response);
     return true;
   }
 
   /** Whether there is anything to read or send. */
-  get hasNews(): boolean {
+  get hasUpdates(): boolean {
     const session = this.#session;
     return session !== undefined && session.waiting.size + session.moved.size + session.outbox.length > 0;
   }
@@ -273,10 +280,10 @@ export class LeaderSession<P> {
     const isKeepAliveDue = nowMs - session.lastSentMs >= this.#options.keepAliveMs;
     if (session.outbox.length === 0 && !isKeepAliveDue && !this.#isProgressDue(session, nowMs))
       return undefined;
-    const answers = this.#takeAnswers(session);
+    const responses = this.#takeResponses(session);
     if (session.moved.size === 0) session.movedSinceMs = undefined;
     session.lastSentMs = nowMs;
-    return { type: 'leader', session: session.id, sequence: session.sequence++, answers };
+    return { type: 'leader', session: session.id, sequence: session.sequence++, responses };
   }
 
   /** Ends the session if the follower was silent for too long. Returns the partitions that are no longer followed. */
@@ -303,10 +310,10 @@ export class LeaderSession<P> {
     return ended;
   }
 
-  #news(
+  #collectUpdates(
     session: Session<P>,
     { unsubscribed, subscribed, acknowledged, logStarts }: FollowerMessage,
-  ): LeaderReceived<P> {
+  ): LeaderReceiveResult<P> {
     const ended: P[] = [];
     for (const number of unsubscribed) {
       const slot = session.slots.get(number);
@@ -315,20 +322,20 @@ export class LeaderSession<P> {
       ended.push(slot.partition);
     }
     const { brokerEpoch } = session.id;
-    const news: { partition: P; brokerEpoch: BrokerEpoch; leaderEpoch: LeaderEpoch; endOffset: Offset }[] =
+    const updates: { partition: P; brokerEpoch: BrokerEpoch; leaderEpoch: LeaderEpoch; endOffset: Offset }[] =
       [];
     for (const { slot: number, endOffset } of acknowledged) {
       const slot = session.slots.get(number);
       // A follower cannot acknowledge data that was not sent.
       if (slot === undefined || endOffset > slot.nextOffset) continue;
-      news.push({ partition: slot.partition, brokerEpoch, leaderEpoch: slot.leaderEpoch, endOffset });
+      updates.push({ partition: slot.partition, brokerEpoch, leaderEpoch: slot.leaderEpoch, endOffset });
     }
     const started = logStarts.flatMap(({ slot: number, logStartOffset }) => {
       const slot = session.slots.get(number);
       if (slot === undefined) return [];
       return [{ partition: slot.partition, brokerEpoch, leaderEpoch: slot.leaderEpoch, logStartOffset }];
     });
-    return { reset: undefined, subscriptions: subscribed, acknowledged: news, logStarts: started, ended };
+    return { reset: undefined, subscriptions: subscribed, acknowledged: updates, logStarts: started, ended };
   }
 
   #isProgressDue(session: Session<P>, nowMs: number): boolean {
@@ -337,39 +344,39 @@ export class LeaderSession<P> {
     return nowMs - session.movedSinceMs >= this.#options.progressDelayMs;
   }
 
-  #takeAnswers(session: Session<P>): LeaderMessage['answers'] {
+  #takeResponses(session: Session<P>): LeaderMessage['responses'] {
     let bytes = 0;
     let length = 0;
-    for (const { answer } of session.outbox) {
+    for (const { response } of session.outbox) {
       if (bytes >= this.#options.maxMessageBytes || length >= MAX_MESSAGE_ENTRIES) break;
-      if (answer.type === 'batches') bytes += answer.sizeBytes;
-      else if (answer.type === 'outOfRange') bytes += answer.producers?.length ?? 0;
+      if (response.type === 'batches') bytes += response.sizeBytes;
+      else if (response.type === 'outOfRange') bytes += response.producers?.length ?? 0;
       length += 1;
     }
-    const answers = session.outbox.splice(0, length);
+    const responses = session.outbox.splice(0, length);
     for (const slot of session.moved) {
-      if (answers.length >= MAX_MESSAGE_ENTRIES) break;
-      const { highWatermark, logStartOffset } = slot.standing;
-      answers.push({ slot: slot.number, answer: { type: 'progress', highWatermark, logStartOffset } });
-      this.#told(session, slot);
+      if (responses.length >= MAX_MESSAGE_ENTRIES) break;
+      const { highWatermark, logStartOffset } = slot.offsets;
+      responses.push({ slot: slot.number, response: { type: 'progress', highWatermark, logStartOffset } });
+      this.#markReported(session, slot);
     }
-    return answers;
+    return responses;
   }
 
-  #told(session: Session<P>, slot: Slot<P>): void {
-    slot.toldHighWatermark = slot.standing.highWatermark;
-    slot.toldLogStart = slot.standing.logStartOffset;
+  #markReported(session: Session<P>, slot: Slot<P>): void {
+    slot.reportedHighWatermark = slot.offsets.highWatermark;
+    slot.reportedLogStart = slot.offsets.logStartOffset;
     session.moved.delete(slot);
   }
 
   #queue(session: Session<P>, slot: Slot<P>): void {
-    if (slot.state !== 'resting' || slot.nextOffset >= slot.standing.logEndOffset) return;
+    if (slot.state !== 'resting' || slot.nextOffset >= slot.offsets.logEndOffset) return;
     slot.state = 'waiting';
     session.waiting.add(slot);
   }
 
   /** Returns the slot of the read, unless it has ended in the meantime. */
-  #finish(order: ReadOrder<P>): { readonly session: Session<P>; readonly slot: Slot<P> } | undefined {
+  #finish(order: LogReadRequest<P>): { readonly session: Session<P>; readonly slot: Slot<P> } | undefined {
     const session = this.#orders.get(order);
     this.#orders.delete(order);
     if (session === undefined) return undefined;

@@ -2,12 +2,18 @@
 // tracks the high watermark. Every epoch gets a new instance even if the leader stays the same (KAFKA-7164), so that the position is
 // validated again.
 //
-// Contract: every input returns the next step. The steps that take time (truncate, startAnew, startInside, copyAgain) end with `truncated`, and
+// Contract: every input returns the next step. The steps that take time (truncate, truncateFully, startInside, copyAgain) end with `truncated`, and
 // nothing is fetched or appended before. The high watermark never exceeds the durably replicated records. It only decreases if records
 // below it are truncated, which the step indicates.
 
 import { invariant, type ErrorName, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
-import type { CopyAgain, Diverging, FetchPosition, OutOfRange, Refused } from './fetch-decision.ts';
+import type {
+  FullResyncRequired,
+  DivergingEpoch,
+  FetchPosition,
+  FetchOutOfRange,
+  FetchRejected,
+} from './fetch-decision.ts';
 import type { FollowerLog } from './partition-view.ts';
 import { truncationPoint } from './truncation-point.ts';
 
@@ -31,16 +37,16 @@ export interface FetchedBatches extends LeaderProgress {
   readonly firstGap?: number | undefined;
 }
 
-export type FetchAnswer =
+export type FollowerFetchResponse =
   | FetchedBatches
   | ({ readonly type: 'progress' } & LeaderProgress)
-  | CopyAgain
-  | Diverging
-  | OutOfRange
-  | Refused;
+  | FullResyncRequired
+  | DivergingEpoch
+  | FetchOutOfRange
+  | FetchRejected;
 
 /** A fetch position with a unique identity within this process. */
-export interface AskedPosition extends FetchPosition {
+export interface RequestedPosition extends FetchPosition {
   readonly leaderEpoch: LeaderEpoch;
   /** Identifies, together with the epoch, the request that a response belongs to. */
   readonly attempt: number;
@@ -48,7 +54,7 @@ export interface AskedPosition extends FetchPosition {
 
 export type FollowerStep =
   /** Ask the leader to continue from this position. Replaces the previous request. */
-  | { readonly type: 'ask'; readonly position: AskedPosition }
+  | { readonly type: 'fetch'; readonly position: RequestedPosition }
   /** Append the batches unchanged. If the log rejects them, call `appendFailed`. */
   | { readonly type: 'append' }
   /** Nothing to do. */
@@ -59,7 +65,7 @@ export type FollowerStep =
   | { readonly type: 'truncate'; readonly to: Offset; readonly losesCommitted: boolean }
   /** Remove everything and restart the log at `to`, with the leader's state of producers. Then call `truncated`. */
   | {
-      readonly type: 'startAnew';
+      readonly type: 'truncateFully';
       readonly to: Offset;
       readonly losesCommitted: boolean;
       readonly producers?: Uint8Array | undefined;
@@ -71,7 +77,7 @@ export type FollowerStep =
   | { readonly type: 'copyAgain'; readonly reason: 'purged' | 'diverged' }
   /**
    * The log is empty, and its start offset is inside the first received batch, as on the leader, or it has an open transaction. Reset the log
-   * so that it can begin with that batch and keeps its start offset. Then call `truncated`, append the batches regardless of the returned step, and call `askAgain`.
+   * so that it can begin with that batch and keeps its start offset. Then call `truncated`, append the batches regardless of the returned step, and call `requestAgain`.
    */
   | { readonly type: 'startInside'; readonly firstBatchOffset: Offset };
 
@@ -94,7 +100,7 @@ const APPEND: FollowerStep = { type: 'append' };
 const IDLE: State = { type: 'idle' };
 
 /** The leader would give the same response until new metadata arrives. */
-const METADATA_TELLS: ReadonlySet<ErrorName> = new Set<ErrorName>([
+const RESOLVED_BY_METADATA: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'FENCED_LEADER_EPOCH',
   'STALE_BROKER_EPOCH',
 ]);
@@ -130,42 +136,47 @@ export class PartitionFollower {
     // If this replica led an epoch without appending anything, no log contains that epoch. Batches from the leader could have an older one,
     // so remove it first (rule 2).
     const { nextOffset, latestEpoch } = log;
-    if (latestEpoch === undefined || latestEpoch === lastEpochOf(log)) return this.#ask(log);
+    if (latestEpoch === undefined || latestEpoch === lastEpochOf(log)) return this.#fetchStep(log);
     return this.#truncate(nextOffset);
   }
 
   /** Called when the request was lost, e.g. with the session. Repeats it unless the follower must wait. */
-  askAgain(log: FollowerLog): FollowerStep {
-    return this.#state.type === 'fetching' || this.#state.type === 'idle' ? this.#ask(log) : NOTHING;
+  requestAgain(log: FollowerLog): FollowerStep {
+    return this.#state.type === 'fetching' || this.#state.type === 'idle' ? this.#fetchStep(log) : NOTHING;
   }
 
   /** Called at the time given by a `wait` step. */
   resume(log: FollowerLog, nowMs: number): FollowerStep {
     const isDue = this.#state.type === 'waiting' && nowMs >= this.#state.untilMs;
-    return isDue ? this.#ask(log) : NOTHING;
+    return isDue ? this.#fetchStep(log) : NOTHING;
   }
 
   /**
-   * Handles the leader's response to `asked`. Responses to earlier requests are ignored: the log has changed since, and truncating it based
+   * Handles the leader's response to `requested`. Responses to earlier requests are ignored: the log has changed since, and truncating it based
    * on an old response would lose records.
    */
-  answered(asked: AskedPosition, answer: FetchAnswer, log: FollowerLog, nowMs: number): FollowerStep {
-    if (this.#state.type !== 'fetching' || this.#state.attempt !== asked.attempt) return NOTHING;
-    if (asked.leaderEpoch !== this.leaderEpoch) return NOTHING;
-    switch (answer.type) {
+  onResponse(
+    requested: RequestedPosition,
+    response: FollowerFetchResponse,
+    log: FollowerLog,
+    nowMs: number,
+  ): FollowerStep {
+    if (this.#state.type !== 'fetching' || this.#state.attempt !== requested.attempt) return NOTHING;
+    if (requested.leaderEpoch !== this.leaderEpoch) return NOTHING;
+    switch (response.type) {
       case 'batches':
-        return this.#batches(answer, log, nowMs);
+        return this.#batches(response, log, nowMs);
       case 'progress':
-        this.#leader = answer;
+        this.#leader = response;
         return NOTHING;
       case 'diverging':
-        return this.#diverged(truncationPoint(log, answer), log);
+        return this.#diverged(truncationPoint(log, response), log);
       case 'copyAgain':
         return this.#copyAgain('purged');
       case 'outOfRange':
-        return this.#outOfRange(answer, log, nowMs);
-      case 'refused':
-        return this.#refused(answer.failure, nowMs);
+        return this.#outOfRange(response, log, nowMs);
+      case 'rejected':
+        return this.#onRejected(response.failure, nowMs);
     }
   }
 
@@ -207,7 +218,7 @@ export class PartitionFollower {
     // Records that the leader has deleted were committed.
     if (logStartOffset > this.#highWatermark) this.#highWatermark = logStartOffset;
     if (nextOffset < this.#highWatermark) this.#highWatermark = nextOffset;
-    return this.#ask(log);
+    return this.#fetchStep(log);
   }
 
   #batches(
@@ -244,7 +255,7 @@ export class PartitionFollower {
   }
 
   #outOfRange(
-    { logStartOffset, logEndOffset, producers }: OutOfRange,
+    { logStartOffset, logEndOffset, producers }: FetchOutOfRange,
     log: FollowerLog,
     nowMs: number,
   ): FollowerStep {
@@ -256,11 +267,11 @@ export class PartitionFollower {
     if (!isBehind && !isBeyond) return this.#wait(nowMs, undefined);
     const losesCommitted = this.#highWatermark > logEndOffset;
     this.#begins(logStartOffset);
-    return { type: 'startAnew', to: logStartOffset, losesCommitted, producers };
+    return { type: 'truncateFully', to: logStartOffset, losesCommitted, producers };
   }
 
-  #refused(why: Failure, nowMs: number): FollowerStep {
-    if (!METADATA_TELLS.has(why.error)) return this.#wait(nowMs, why);
+  #onRejected(why: Failure, nowMs: number): FollowerStep {
+    if (!RESOLVED_BY_METADATA.has(why.error)) return this.#wait(nowMs, why);
     this.#state = { type: 'waiting', untilMs: Infinity };
     return { type: 'wait', untilMs: Infinity, failure: why };
   }
@@ -297,7 +308,7 @@ export class PartitionFollower {
     if (to < this.#highWatermark) this.#highWatermark = to;
   }
 
-  #ask(log: FollowerLog): FollowerStep {
+  #fetchStep(log: FollowerLog): FollowerStep {
     const highWatermark = this.#highWatermark;
     invariant(highWatermark <= log.nextOffset, 'a follower has all records below its high watermark', {
       highWatermark,
@@ -313,7 +324,7 @@ export class PartitionFollower {
       attempt,
     };
     this.#state = { type: 'fetching', attempt };
-    return { type: 'ask', position };
+    return { type: 'fetch', position };
   }
 }
 

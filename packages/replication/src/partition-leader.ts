@@ -14,7 +14,12 @@ import {
   type Offset,
   type PartitionEpoch,
 } from '@tidemark/core';
-import { checkLeaderEpoch, decidePosition, type FetchAsk, type FetchDecision } from './fetch-decision.ts';
+import {
+  checkLeaderEpoch,
+  validateFetchPosition,
+  type FollowerFetchRequest,
+  type FetchDecision,
+} from './fetch-decision.ts';
 import { FollowerProgress } from './follower-progress.ts';
 import { IsrState, type IsrProposal, type ProposalOutcome, type ProposedMember } from './isr-state.ts';
 import type { BrokerLookup, LeaderLog, LeaderSettings, PartitionView } from './partition-view.ts';
@@ -36,7 +41,7 @@ export interface LogStartNotice extends Omit<Acknowledgement, 'endOffset'> {
 /** The result of an input. */
 export interface LeaderOutput {
   readonly highWatermarkMoved: boolean;
-  /** Must be sent to the controller once. Pass the outcome to `alterPartitionAnswered`. */
+  /** Must be sent to the controller once. Pass the outcome to `onAlterPartitionResponse`. */
   readonly proposal: IsrProposal | undefined;
 }
 
@@ -152,22 +157,22 @@ export class PartitionLeader {
   }
 
   /** Handles a follower's request to continue from its position. Its progress is recorded only if the position is accepted. */
-  followerAsked(
-    ask: FetchAsk,
+  onFollowerFetch(
+    request: FollowerFetchRequest,
     log: LeaderLog,
     nowMs: number,
   ): { readonly decision: FetchDecision; readonly output: LeaderOutput } {
-    const follower = this.#followerOf(ask);
+    const follower = this.#followerOf(request);
     if (!(follower instanceof FollowerProgress)) {
-      return { decision: { type: 'refused', failure: follower }, output: NOTHING };
+      return { decision: { type: 'rejected', failure: follower }, output: NOTHING };
     }
-    const decision = decidePosition(ask, log);
+    const decision = validateFetchPosition(request, log);
     if (decision.type !== 'accepted') return { decision, output: NOTHING };
-    const { brokerEpoch, fetchOffset, acknowledgeableEnd, logStartOffset } = ask;
-    follower.asked(brokerEpoch, fetchOffset, acknowledgeableEnd, logStartOffset, this.#logEndOffset, nowMs);
-    const isEmpty = ask.lastFetchedEpoch < 0 && fetchOffset <= logStartOffset;
+    const { brokerEpoch, fetchOffset, acknowledgeableEnd, logStartOffset } = request;
+    follower.onFetch(brokerEpoch, fetchOffset, acknowledgeableEnd, logStartOffset, this.#logEndOffset, nowMs);
+    const isEmpty = request.lastFetchedEpoch < 0 && fetchOffset <= logStartOffset;
     if (isEmpty) follower.copyPurgeCount = log.purgeCount;
-    return { decision, output: this.#progressed(follower, nowMs) };
+    return { decision, output: this.#onFollowerProgress(follower, nowMs) };
   }
 
   /**
@@ -195,7 +200,7 @@ export class PartitionLeader {
     const { brokerEpoch, endOffset } = acknowledgement;
     if (follower.brokerEpoch !== brokerEpoch || endOffset > this.#logEndOffset) return NOTHING;
     follower.acknowledged(endOffset, this.#logEndOffset, nowMs);
-    return this.#progressed(follower, nowMs);
+    return this.#onFollowerProgress(follower, nowMs);
   }
 
   /** Handles a follower's new log start offset. Ignored if its position was not accepted. */
@@ -205,7 +210,7 @@ export class PartitionLeader {
     const { brokerEpoch, logStartOffset } = notice;
     if (follower.brokerEpoch !== brokerEpoch || logStartOffset <= follower.logStartOffset) return NOTHING;
     follower.logStartOffset = logStartOffset;
-    return this.#progressed(follower, nowMs);
+    return this.#onFollowerProgress(follower, nowMs);
   }
 
   /** Called when records below `offset` were deleted here on request. Replicas that still have them can no longer join the ISR. */
@@ -266,8 +271,8 @@ export class PartitionLeader {
   }
 
   /** Handles the outcome of a proposal. `ok` means that the change is committed. */
-  alterPartitionAnswered(proposal: IsrProposal, outcome: ProposalOutcome, nowMs: number): LeaderOutput {
-    this.#isr.answered(proposal, outcome, this.leaderEpoch, nowMs);
+  onAlterPartitionResponse(proposal: IsrProposal, outcome: ProposalOutcome, nowMs: number): LeaderOutput {
+    this.#isr.onResponse(proposal, outcome, this.leaderEpoch, nowMs);
     return this.#output(nowMs);
   }
 
@@ -336,7 +341,7 @@ export class PartitionLeader {
     );
   }
 
-  #progressed(follower: FollowerProgress, nowMs: number): LeaderOutput {
+  #onFollowerProgress(follower: FollowerProgress, nowMs: number): LeaderOutput {
     // The common case: the progress of an in-sync follower can only advance the high watermark.
     if (this.#isr.isMaximal(follower.id)) return this.#advance(nowMs) ? MOVED : NOTHING;
     return this.#output(nowMs);

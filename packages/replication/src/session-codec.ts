@@ -26,14 +26,14 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
-import type { CopyAgain, Diverging, OutOfRange, Refused } from './fetch-decision.ts';
+import type { FullResyncRequired, DivergingEpoch, FetchOutOfRange, FetchRejected } from './fetch-decision.ts';
 import type {
   FollowerMessage,
   LeaderMessage,
   SessionId,
   SessionMessage,
   SlotAcknowledgement,
-  SlotAnswer,
+  SlotResponse,
   SlotBatches,
   SlotLogStart,
   SlotProgress,
@@ -44,7 +44,7 @@ const VERSION = 2;
 const MAX_INT32 = 2 ** 31 - 1;
 const SMALL_MESSAGE_BYTES = 128;
 /** Without its batches. */
-const SMALL_ANSWER_BYTES = 40;
+const SMALL_RESPONSE_BYTES = 40;
 /** Batches up to this size are copied into the message, which is cheaper than writing them separately. */
 const MAX_COPIED_BYTES = 4 * 1024;
 
@@ -72,23 +72,23 @@ const failureCodec: FieldCodec<Failure> = {
   read: (reader) => failure(errorName(reader.unsigned(2 ** 15) - 1), text.read(reader)),
 };
 
-const divergingCodec = struct<Omit<Diverging, 'type'>>({ epoch, endOffset: offset });
-const outOfRangeCodec = struct<Omit<OutOfRange, 'type' | 'producers'>>({
+const divergingCodec = struct<Omit<DivergingEpoch, 'type'>>({ epoch, endOffset: offset });
+const outOfRangeCodec = struct<Omit<FetchOutOfRange, 'type' | 'producers'>>({
   logStartOffset: offset,
   logEndOffset: offset,
 });
-const refusedCodec = struct<Omit<Refused, 'type'>>({ failure: failureCodec });
+const rejectedCodec = struct<Omit<FetchRejected, 'type'>>({ failure: failureCodec });
 
 /** `copyAgain` is sent as a divergence at offset 0 in an epoch that no log has. Followers of every version delete their log for it. */
 const DIVERGED_AT_START = { epoch: MAX_INT32 as LeaderEpoch, endOffset: 0 as Offset };
 
-function readDiverging(reader: FieldReader): CopyAgain | Diverging {
+function readDiverging(reader: FieldReader): FullResyncRequired | DivergingEpoch {
   const diverging = divergingCodec.read(reader);
   const isCopyAgain = diverging.epoch === DIVERGED_AT_START.epoch && diverging.endOffset === 0;
   return isCopyAgain ? { type: 'copyAgain' } : { type: 'diverging', ...diverging };
 }
 
-const answer: FieldCodec<SlotAnswer> = {
+const response: FieldCodec<SlotResponse> = {
   write: (writer, value) => {
     switch (value.type) {
       case 'batches':
@@ -115,9 +115,9 @@ const answer: FieldCodec<SlotAnswer> = {
         outOfRangeCodec.write(writer, value);
         if (value.producers !== undefined) byteString.write(writer, value.producers);
         break;
-      case 'refused':
+      case 'rejected':
         writer.byte(5);
-        refusedCodec.write(writer, value);
+        rejectedCodec.write(writer, value);
         break;
       default:
         unreachable(value);
@@ -134,7 +134,7 @@ const answer: FieldCodec<SlotAnswer> = {
       case 4:
         return { type: 'outOfRange', ...outOfRangeCodec.read(reader) };
       case 5:
-        return { type: 'refused', ...refusedCodec.read(reader) };
+        return { type: 'rejected', ...rejectedCodec.read(reader) };
       case 6:
         // A copy, because the message is only borrowed.
         return {
@@ -246,10 +246,10 @@ const isCopied = (part: Uint8Array): boolean => part.length <= MAX_COPIED_BYTES 
 function writeLeader(writer: FieldWriter, message: LeaderMessage, insertions: Insertion[]): void {
   writeSession(writer, message.session);
   writer.unsigned(message.sequence);
-  writer.unsigned(message.answers.length);
-  for (const { slot, answer: each } of message.answers) {
+  writer.unsigned(message.responses.length);
+  for (const { slot, response: each } of message.responses) {
     writer.unsigned(slot);
-    answer.write(writer, each);
+    response.write(writer, each);
     if (each.type !== 'batches') continue;
     for (const part of each.parts) {
       if (isCopied(part)) writer.bytes(part);
@@ -261,12 +261,12 @@ function writeLeader(writer: FieldWriter, message: LeaderMessage, insertions: In
 function readLeader(reader: FieldReader): LeaderMessage {
   const session = readSession(reader);
   const sequence = reader.unsigned();
-  const answers: { readonly slot: number; readonly answer: SlotAnswer }[] = [];
+  const responses: { readonly slot: number; readonly response: SlotResponse }[] = [];
   for (let left = reader.count(); left > 0; left--) {
     const slot = reader.unsigned();
-    answers.push({ slot, answer: answer.read(reader) });
+    responses.push({ slot, response: response.read(reader) });
   }
-  return { type: 'leader', session, sequence, answers };
+  return { type: 'leader', session, sequence, responses };
 }
 
 /**
@@ -318,8 +318,8 @@ function withInsertions(bytes: Uint8Array, insertions: readonly Insertion[]): re
 function capacityFor(message: SessionMessage): number {
   if (message.type !== 'leader') return SMALL_MESSAGE_BYTES;
   let bytes = SMALL_MESSAGE_BYTES;
-  for (const { answer: each } of message.answers) {
-    bytes += SMALL_ANSWER_BYTES;
+  for (const { response: each } of message.responses) {
+    bytes += SMALL_RESPONSE_BYTES;
     if (each.type === 'batches') for (const part of each.parts) if (isCopied(part)) bytes += part.length;
   }
   return bytes;

@@ -5,7 +5,13 @@
 // epoch, the follower uses a new slot. Late responses for the old slot are thereby recognized.
 
 import type { BrokerEpoch, LeaderEpoch, Offset, PartitionIndex, TopicId } from '@tidemark/core';
-import type { CopyAgain, Diverging, FetchPosition, OutOfRange, Refused } from './fetch-decision.ts';
+import type {
+  FullResyncRequired,
+  DivergingEpoch,
+  FetchPosition,
+  FetchOutOfRange,
+  FetchRejected,
+} from './fetch-decision.ts';
 
 /** Sessions of a broker are ordered by broker epoch, then by number. */
 export interface SessionId {
@@ -67,15 +73,15 @@ export interface SlotProgress {
 }
 
 /** Ends the slot on both sides. */
-export type SlotEnd = CopyAgain | Diverging | OutOfRange | Refused;
+export type SlotEnd = FullResyncRequired | DivergingEpoch | FetchOutOfRange | FetchRejected;
 
-export type SlotAnswer = SlotBatches | SlotProgress | SlotEnd;
+export type SlotResponse = SlotBatches | SlotProgress | SlotEnd;
 
 export interface LeaderMessage {
   readonly type: 'leader';
   readonly session: SessionId;
   readonly sequence: number;
-  readonly answers: readonly { readonly slot: number; readonly answer: SlotAnswer }[];
+  readonly responses: readonly { readonly slot: number; readonly response: SlotResponse }[];
 }
 
 /** The leader does not know this session, or has missed one of its messages. */

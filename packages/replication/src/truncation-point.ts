@@ -3,7 +3,7 @@
 // and truncating to it would lose committed records.
 
 import type { Offset } from '@tidemark/core';
-import type { Diverging } from './fetch-decision.ts';
+import type { DivergingEpoch } from './fetch-decision.ts';
 import type { FollowerLog } from './partition-view.ts';
 
 /**
@@ -11,7 +11,10 @@ import type { FollowerLog } from './partition-view.ts';
  * epoch in the response, it truncates to the end of its next lower epoch, unless the leader's epoch ends earlier. It then asks again from
  * there.
  */
-export function truncationPoint(log: FollowerLog, { epoch, endOffset }: Omit<Diverging, 'type'>): Offset {
+export function truncationPoint(
+  log: FollowerLog,
+  { epoch, endOffset }: Omit<DivergingEpoch, 'type'>,
+): Offset {
   const { nextOffset, latestEpoch } = log;
   // The end of the latest epoch includes queued writes. Without a matching epoch, the follower's log gives no bound.
   const own = epoch === latestEpoch ? undefined : log.endOffsetForEpoch(epoch);

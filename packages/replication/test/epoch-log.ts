@@ -72,14 +72,14 @@ export class EpochLog implements LeaderLog, FollowerLog {
 
   truncateTo(offset: number): void {
     if (offset < this.start) {
-      this.startAnew(offset);
+      this.truncateFully(offset);
       return;
     }
     this.records.length = Math.min(this.records.length, offset - this.start);
     while (this.#epochs.length > 0 && this.#epochs.at(-1)!.start >= offset) this.#epochs.pop();
   }
 
-  startAnew(offset: number): void {
+  truncateFully(offset: number): void {
     this.records = [];
     this.start = offset;
     this.#epochs = [];

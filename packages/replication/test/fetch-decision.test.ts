@@ -1,14 +1,14 @@
 import { expect } from 'chai';
-import { decidePosition, type FetchPosition } from '@tidemark/replication';
-import { logOf } from './follower-scene.ts';
-import { e, LeaderScene, at } from './leader-scene.ts';
+import { validateFetchPosition, type FetchPosition } from '@tidemark/replication';
+import { logOf } from './follower-fixture.ts';
+import { e, LeaderFixture, at } from './leader-fixture.ts';
 
 const position = (fetchOffset: number, lastFetchedEpoch: number): FetchPosition => ({
   fetchOffset: at(fetchOffset),
   lastFetchedEpoch: e(lastFetchedEpoch),
 });
-const judge = (log: ReturnType<typeof logOf>, fetchOffset: number, epoch: number) =>
-  decidePosition(position(fetchOffset, epoch), log);
+const evaluate = (log: ReturnType<typeof logOf>, fetchOffset: number, epoch: number) =>
+  validateFetchPosition(position(fetchOffset, epoch), log);
 
 describe('the fetch position of a follower (rules 1 and 2)', () => {
   const log = () => logOf('1x4 3x6 5x5');
@@ -23,74 +23,82 @@ describe('the fetch position of a follower (rules 1 and 2)', () => {
       [11, 5],
       [15, 5],
     ] as const) {
-      expect(judge(log(), offset, epoch).type, `${offset} in ${epoch}`).to.equal('accepted');
+      expect(evaluate(log(), offset, epoch).type, `${offset} in ${epoch}`).to.equal('accepted');
     }
   });
 
   it('diverges above the end of its last epoch, and the leader returns where that epoch ends', () => {
-    expect(judge(log(), 5, 1)).to.deep.equal({ type: 'diverging', epoch: 1, endOffset: 4 });
-    expect(judge(log(), 11, 3)).to.deep.equal({ type: 'diverging', epoch: 3, endOffset: 10 });
-    expect(judge(log(), 16, 5)).to.deep.equal({ type: 'diverging', epoch: 5, endOffset: 15 });
+    expect(evaluate(log(), 5, 1)).to.deep.equal({ type: 'diverging', epoch: 1, endOffset: 4 });
+    expect(evaluate(log(), 11, 3)).to.deep.equal({ type: 'diverging', epoch: 3, endOffset: 10 });
+    expect(evaluate(log(), 16, 5)).to.deep.equal({ type: 'diverging', epoch: 5, endOffset: 15 });
   });
 
   it('diverges if the leader never had its last epoch', () => {
-    expect(judge(log(), 5, 2)).to.deep.equal({ type: 'diverging', epoch: 1, endOffset: 4 });
-    expect(judge(log(), 4, 4)).to.deep.equal({ type: 'diverging', epoch: 3, endOffset: 10 });
+    expect(evaluate(log(), 5, 2)).to.deep.equal({ type: 'diverging', epoch: 1, endOffset: 4 });
+    expect(evaluate(log(), 4, 4)).to.deep.equal({ type: 'diverging', epoch: 3, endOffset: 10 });
   });
 
   it('is out of range below the log start offset, whatever its epoch', () => {
     const deleted = log();
     deleted.deleteBefore(6);
-    expect(judge(deleted, 5, 2)).to.deep.equal({ type: 'outOfRange', logStartOffset: 6, logEndOffset: 15 });
-    expect(judge(deleted, 0, -1).type).to.equal('outOfRange');
-    expect(judge(deleted, 6, -1).type).to.equal('accepted');
+    expect(evaluate(deleted, 5, 2)).to.deep.equal({
+      type: 'outOfRange',
+      logStartOffset: 6,
+      logEndOffset: 15,
+    });
+    expect(evaluate(deleted, 0, -1).type).to.equal('outOfRange');
+    expect(evaluate(deleted, 6, -1).type).to.equal('accepted');
   });
 
   it('is out of range at the log start offset if its last epoch ended earlier', () => {
     const deleted = log();
     deleted.deleteBefore(6);
-    expect(judge(deleted, 6, 1)).to.deep.equal({ type: 'outOfRange', logStartOffset: 6, logEndOffset: 15 });
-    expect(judge(deleted, 7, 1)).to.deep.equal({ type: 'diverging', epoch: 1, endOffset: 6 });
-    expect(judge(deleted, 6, 3).type).to.equal('accepted');
+    expect(evaluate(deleted, 6, 1)).to.deep.equal({
+      type: 'outOfRange',
+      logStartOffset: 6,
+      logEndOffset: 15,
+    });
+    expect(evaluate(deleted, 7, 1)).to.deep.equal({ type: 'diverging', epoch: 1, endOffset: 6 });
+    expect(evaluate(deleted, 6, 3).type).to.equal('accepted');
     deleted.deleteBefore(15);
-    expect(judge(deleted, 15, 3).type).to.equal('outOfRange');
-    expect(judge(deleted, 15, 5).type, "the leader's current epoch").to.equal('accepted');
+    expect(evaluate(deleted, 15, 3).type).to.equal('outOfRange');
+    expect(evaluate(deleted, 15, 5).type, "the leader's current epoch").to.equal('accepted');
   });
 
   it("is out of range above the log end offset if the follower's log is empty", () => {
-    expect(judge(log(), 15, -1).type).to.equal('accepted');
-    expect(judge(log(), 16, -1).type).to.equal('outOfRange');
+    expect(evaluate(log(), 15, -1).type).to.equal('accepted');
+    expect(evaluate(log(), 16, -1).type).to.equal('outOfRange');
   });
 
   it('is rejected if its last epoch is newer than all epochs of the leader', () => {
-    expect(judge(log(), 15, 6)).to.have.nested.property('failure.error', 'UNKNOWN_LEADER_EPOCH');
+    expect(evaluate(log(), 15, 6)).to.have.nested.property('failure.error', 'UNKNOWN_LEADER_EPOCH');
   });
 });
 
 describe('a fetch request of a follower', () => {
   it('is rejected with an older or newer leader epoch (rule 3)', () => {
-    const scene = new LeaderScene();
-    expect(scene.ask(2, 0, { epoch: 4 })).to.have.nested.property('failure.error', 'FENCED_LEADER_EPOCH');
-    expect(scene.ask(2, 0, { epoch: 6 })).to.have.nested.property('failure.error', 'UNKNOWN_LEADER_EPOCH');
-    expect(scene.ask(2, 0).type).to.equal('accepted');
+    const fixture = new LeaderFixture();
+    expect(fixture.send(2, 0, { epoch: 4 })).to.have.nested.property('failure.error', 'FENCED_LEADER_EPOCH');
+    expect(fixture.send(2, 0, { epoch: 6 })).to.have.nested.property('failure.error', 'UNKNOWN_LEADER_EPOCH');
+    expect(fixture.send(2, 0).type).to.equal('accepted');
   });
 
   it('is rejected from a broker without a replica', () => {
-    const scene = new LeaderScene();
-    expect(scene.ask(4, 0)).to.have.nested.property('failure.error', 'NOT_LEADER_OR_FOLLOWER');
-    scene.view.replicas = [...scene.view.replicas, 4 as never];
-    scene.metadata();
-    expect(scene.ask(4, 0).type).to.equal('accepted');
+    const fixture = new LeaderFixture();
+    expect(fixture.send(4, 0)).to.have.nested.property('failure.error', 'NOT_LEADER_OR_FOLLOWER');
+    fixture.view.replicas = [...fixture.view.replicas, 4 as never];
+    fixture.metadata();
+    expect(fixture.send(4, 0).type).to.equal('accepted');
   });
 
   it('is rejected from an earlier incarnation of the broker (rule 9)', () => {
-    const scene = new LeaderScene();
-    expect(scene.ask(2, 0, { brokerEpoch: 19 })).to.have.nested.property(
+    const fixture = new LeaderFixture();
+    expect(fixture.send(2, 0, { brokerEpoch: 19 })).to.have.nested.property(
       'failure.error',
       'STALE_BROKER_EPOCH',
     );
-    expect(scene.ask(2, 0, { brokerEpoch: 21 }).type).to.equal('accepted');
-    expect(scene.ask(2, 0, { brokerEpoch: 20 })).to.have.nested.property(
+    expect(fixture.send(2, 0, { brokerEpoch: 21 }).type).to.equal('accepted');
+    expect(fixture.send(2, 0, { brokerEpoch: 20 })).to.have.nested.property(
       'failure.error',
       'STALE_BROKER_EPOCH',
     );

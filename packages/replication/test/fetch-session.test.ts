@@ -196,7 +196,7 @@ describe('a slot', () => {
     const partition = link.add();
     link.speak();
     const { subscriptions } = receiveRaw(link);
-    link.leader.refuse(subscriptions[0]!, { type: 'diverging', epoch: 1 as LeaderEpoch, endOffset: at(0) });
+    link.leader.reject(subscriptions[0]!, { type: 'diverging', epoch: 1 as LeaderEpoch, endOffset: at(0) });
     link.append(partition, 10);
     link.settle();
     expect(partition.copy.length, 'nothing is sent for a rejected position').to.equal(0);
@@ -211,12 +211,12 @@ describe('a slot', () => {
     link.settle();
     link.append(partition, 10);
     const order = link.leader.nextRead()!;
-    link.leader.end(partition, { type: 'refused', failure: failure('FENCED_LEADER_EPOCH') });
+    link.leader.end(partition, { type: 'rejected', failure: failure('FENCED_LEADER_EPOCH') });
     link.leader.readDone(order, [new Uint8Array(10)], at(10));
-    const said = link.leader.takeMessage(link.nowMs)!;
-    expect(said.answers.map(({ answer }) => answer.type)).to.deep.equal(['refused']);
-    const { answers } = link.follower.receive(said, link.nowMs);
-    expect(answers[0]).to.have.nested.property('answer.failure.error', 'FENCED_LEADER_EPOCH');
+    const reported = link.leader.takeMessage(link.nowMs)!;
+    expect(reported.responses.map(({ response }) => response.type)).to.deep.equal(['rejected']);
+    const { responses } = link.follower.receive(reported, link.nowMs);
+    expect(responses[0]).to.have.nested.property('response.failure.error', 'FENCED_LEADER_EPOCH');
     expect(link.leader.nextRead()).to.equal(undefined);
   });
 
@@ -230,8 +230,8 @@ describe('a slot', () => {
       logStartOffset: at(5),
       logEndOffset: at(10),
     });
-    const { answers } = link.follower.receive(link.leader.takeMessage(link.nowMs)!, link.nowMs);
-    expect(answers.map(({ answer }) => answer.type)).to.deep.equal(['outOfRange']);
+    const { responses } = link.follower.receive(link.leader.takeMessage(link.nowMs)!, link.nowMs);
+    expect(responses.map(({ response }) => response.type)).to.deep.equal(['outOfRange']);
   });
 
   it('cannot be acknowledged beyond the records that were sent', () => {

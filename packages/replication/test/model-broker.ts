@@ -8,9 +8,9 @@ import {
   PartitionFollower,
   PartitionLeader,
   type Acknowledgement,
-  type AskedPosition,
-  type FetchAnswer,
-  type FetchAsk,
+  type RequestedPosition,
+  type FollowerFetchResponse,
+  type FollowerFetchRequest,
   type FollowerStep,
   type IsrProposal,
   type LeaderOutput,
@@ -23,23 +23,23 @@ export const LAG_MS = 1000;
 const BACKOFF_MS = 50;
 
 /** A response belongs to one incarnation of the follower, like a session. */
-type Asked = FetchAsk & AskedPosition;
+type PendingRequest = FollowerFetchRequest & RequestedPosition;
 
 export type ModelMessage =
   | {
-      readonly type: 'ask';
+      readonly type: 'fetch';
       readonly from: number;
       readonly to: number;
-      readonly ask: FetchAsk & AskedPosition;
+      readonly request: FollowerFetchRequest & RequestedPosition;
     }
   | { readonly type: 'ack'; readonly from: number; readonly to: number; readonly ack: Acknowledgement }
   | { readonly type: 'deleted'; readonly from: number; readonly to: number; readonly notice: LogStartNotice }
   | {
-      readonly type: 'answer';
+      readonly type: 'response';
       readonly from: number;
       readonly to: number;
-      readonly asked: Asked;
-      readonly answer: FetchAnswer;
+      readonly requested: PendingRequest;
+      readonly response: FollowerFetchResponse;
       readonly records: readonly EpochRecord[];
     };
 
@@ -75,9 +75,9 @@ export class ModelBroker {
   isIsolated = false;
   hw = 0;
   readonly #world: ModelWorld;
-  #truncation: Extract<FollowerStep, { readonly type: 'truncate' | 'startAnew' }> | undefined;
+  #truncation: Extract<FollowerStep, { readonly type: 'truncate' | 'truncateFully' }> | undefined;
   /** On the leader: the accepted position of each follower, and the next offset to send. */
-  readonly #pushes = new Map<number, { readonly asked: Asked; next: number }>();
+  readonly #pushes = new Map<number, { readonly requested: PendingRequest; next: number }>();
 
   constructor(id: number, world: ModelWorld) {
     this.id = id;
@@ -173,8 +173,8 @@ export class ModelBroker {
   }
 
   /** Repeats the follower's request, as after a broken connection. */
-  askAgain(): void {
-    if (this.follower !== undefined) this.#do(this.follower.askAgain(this.log));
+  requestAgain(): void {
+    if (this.follower !== undefined) this.#do(this.follower.requestAgain(this.log));
   }
 
   setIsolated(isIsolated: boolean): void {
@@ -182,9 +182,9 @@ export class ModelBroker {
     if (this.leader !== undefined) this.take(this.leader.setIsolated(isIsolated, this.#world.nowMs));
   }
 
-  answered(proposal: IsrProposal, outcome: ProposalOutcome, leader: PartitionLeader): void {
+  onResponse(proposal: IsrProposal, outcome: ProposalOutcome, leader: PartitionLeader): void {
     if (this.leader === leader) {
-      this.take(leader.alterPartitionAnswered(proposal, outcome, this.#world.nowMs));
+      this.take(leader.onAlterPartitionResponse(proposal, outcome, this.#world.nowMs));
     }
   }
 
@@ -193,7 +193,7 @@ export class ModelBroker {
     if (step === undefined) return;
     this.#truncation = undefined;
     if (step.type === 'truncate') this.log.truncateTo(step.to);
-    else this.log.startAnew(step.to);
+    else this.log.truncateFully(step.to);
     this.syncedEnd = step.type === 'truncate' ? Math.min(this.syncedEnd, this.log.logEndOffset) : step.to;
     this.checkpointedHw = Math.min(this.checkpointedHw, step.to);
     this.#do(this.follower!.truncated(this.log));
@@ -202,23 +202,23 @@ export class ModelBroker {
 
   receive(message: ModelMessage): void {
     const { nowMs } = this.#world;
-    if (message.type === 'ask') {
+    if (message.type === 'fetch') {
       if (this.leader === undefined) return;
-      const { decision, output } = this.leader.followerAsked(message.ask, this.log, nowMs);
+      const { decision, output } = this.leader.onFollowerFetch(message.request, this.log, nowMs);
       this.take(output);
-      const asked = message.ask;
+      const requested = message.request;
       if (decision.type !== 'accepted') {
-        this.#answer(message.from, asked, decision, []);
+        this.#respond(message.from, requested, decision, []);
         return;
       }
-      this.#pushes.set(message.from, { asked, next: asked.fetchOffset });
+      this.#pushes.set(message.from, { requested, next: requested.fetchOffset });
       this.push(message.from, 3);
     } else if (message.type === 'ack') {
       if (this.leader !== undefined) this.take(this.leader.followerAcknowledged(message.ack, nowMs));
     } else if (message.type === 'deleted') {
       if (this.leader !== undefined) this.take(this.leader.followerLogStartMoved(message.notice, nowMs));
     } else {
-      this.#answered(message);
+      this.#onResponse(message);
     }
   }
 
@@ -226,30 +226,30 @@ export class ModelBroker {
   push(to: number, most: number): void {
     const push = this.#pushes.get(to);
     if (push === undefined || this.leader === undefined) return;
-    const standing = { highWatermark: this.leader.highWatermark, logStartOffset: this.log.logStartOffset };
+    const offsets = { highWatermark: this.leader.highWatermark, logStartOffset: this.log.logStartOffset };
     const { start, records } = this.log;
     if (push.next < start) {
       this.#pushes.delete(to);
       const { logStartOffset, logEndOffset } = this.log;
-      this.#answer(to, push.asked, { type: 'outOfRange', logStartOffset, logEndOffset }, []);
+      this.#respond(to, push.requested, { type: 'outOfRange', logStartOffset, logEndOffset }, []);
       return;
     }
     const sent = records.slice(push.next - start, push.next - start + most);
     const baseOffset = push.next as Offset;
     push.next += sent.length;
     const lastEpoch = sent.at(-1)?.epoch as LeaderEpoch | undefined;
-    const answer: FetchAnswer =
+    const response: FollowerFetchResponse =
       lastEpoch === undefined
-        ? { type: 'progress', ...standing }
+        ? { type: 'progress', ...offsets }
         : {
             type: 'batches',
             baseOffset,
             firstBatchOffset: baseOffset,
             lastEpoch,
             isIntact: true,
-            ...standing,
+            ...offsets,
           };
-    this.#answer(to, push.asked, answer, sent);
+    this.#respond(to, push.requested, response, sent);
   }
 
   get pushTargets(): readonly number[] {
@@ -318,9 +318,9 @@ export class ModelBroker {
     return `${role} in epoch ${epoch}, broker epoch ${this.brokerEpoch ?? -1}, ${this.applied} images`;
   }
 
-  #answered({ asked, answer, records }: Extract<ModelMessage, { readonly type: 'answer' }>): void {
-    if (this.follower === undefined || asked.brokerEpoch !== this.brokerEpoch) return;
-    const step = this.follower.answered(asked, answer, this.log, this.#world.nowMs);
+  #onResponse({ requested, response, records }: Extract<ModelMessage, { readonly type: 'response' }>): void {
+    if (this.follower === undefined || requested.brokerEpoch !== this.brokerEpoch) return;
+    const step = this.follower.onResponse(requested, response, this.log, this.#world.nowMs);
     if (step.type === 'append') {
       for (const record of records) this.log.push(record);
       this.acknowledged();
@@ -346,16 +346,21 @@ export class ModelBroker {
     this.hw = this.follower!.highWatermark;
   }
 
-  #answer(to: number, asked: Asked, answer: FetchAnswer, records: readonly EpochRecord[]): void {
-    this.#world.send({ type: 'answer', from: this.id, to, asked, answer, records });
+  #respond(
+    to: number,
+    requested: PendingRequest,
+    response: FollowerFetchResponse,
+    records: readonly EpochRecord[],
+  ): void {
+    this.#world.send({ type: 'response', from: this.id, to, requested, response, records });
   }
 
   #do(step: FollowerStep): void {
-    if (step.type === 'truncate' || step.type === 'startAnew') {
+    if (step.type === 'truncate' || step.type === 'truncateFully') {
       this.#truncation = step;
       this.#world.truncating(this, step.to, step.losesCommitted);
-    } else if (step.type === 'ask') {
-      const ask = {
+    } else if (step.type === 'fetch') {
+      const request = {
         ...step.position,
         broker: this.id as BrokerId,
         brokerEpoch: this.brokerEpoch!,
@@ -363,7 +368,7 @@ export class ModelBroker {
         acknowledgeableEnd: this.acknowledgeable,
         logStartOffset: this.log.logStartOffset,
       };
-      this.#world.send({ type: 'ask', from: this.id, to: this.followed, ask });
+      this.#world.send({ type: 'fetch', from: this.id, to: this.followed, request });
     }
   }
 }

@@ -58,7 +58,7 @@ export class ModelCluster implements ModelWorld {
   #deletions: { readonly leader: PartitionLeader; readonly before: Offset }[] = [];
   #deletedBefore = 0;
   #values = 0;
-  #isCalm = false;
+  #faultsStopped = false;
   /** Relative frequency of each action. */
   readonly #actions: readonly (readonly [number, (broker: ModelBroker) => void])[] = [
     [440, () => this.#deliverSome()],
@@ -76,7 +76,7 @@ export class ModelCluster implements ModelWorld {
     [4, (broker) => this.#bounce(this.#leaving() ?? broker)],
     [4, () => this.controller.electPreferred()],
     [5, (broker) => broker.setIsolated(this.prng.chance(20))],
-    [10, (broker) => broker.askAgain()],
+    [10, (broker) => broker.requestAgain()],
     [5, () => this.#deleteRecords()],
     [30, () => this.#operate()],
   ];
@@ -172,11 +172,11 @@ export class ModelCluster implements ModelWorld {
   #deliver(): void {
     const { prng } = this;
     if (this.#soup.length === 0) return;
-    const index = this.#isCalm || prng.chance(60) ? 0 : prng.below(this.#soup.length);
+    const index = this.#faultsStopped || prng.chance(60) ? 0 : prng.below(this.#soup.length);
     const message = this.#soup[index]!;
-    const isRepeated = !this.#isCalm && prng.chance(10);
+    const isRepeated = !this.#faultsStopped && prng.chance(10);
     if (!isRepeated) this.#soup.splice(index, 1);
-    if (!this.#isCalm && prng.chance(5)) return;
+    if (!this.#faultsStopped && prng.chance(5)) return;
     const broker = this.brokers[message.to - 1]!;
     if (broker.brokerEpoch !== undefined) broker.receive(message);
   }
@@ -220,15 +220,15 @@ export class ModelCluster implements ModelWorld {
       return;
     const { broker, brokerEpoch, leader, proposal } = request;
     const unknown = failure(prng.chance(50) ? 'REQUEST_TIMED_OUT' : 'NETWORK_EXCEPTION');
-    if (!this.#isCalm && !request.isGivenUp && prng.chance(15)) {
+    if (!this.#faultsStopped && !request.isGivenUp && prng.chance(15)) {
       request.isGivenUp = true;
       this.#count('proposals of unknown outcome');
-      broker.answered(proposal, unknown, leader);
+      broker.onResponse(proposal, unknown, leader);
       return;
     }
     this.#requests.splice(this.#requests.indexOf(request), 1);
-    const isLost = !this.#isCalm && prng.chance(15);
-    const answer = isLost
+    const isLost = !this.#faultsStopped && prng.chance(15);
+    const response = isLost
       ? unknown
       : this.controller.run({
           type: 'alterPartition',
@@ -236,15 +236,15 @@ export class ModelCluster implements ModelWorld {
           brokerEpoch: brokerEpoch as never,
           partitions: [{ topicId: this.controller.topicId, partition: 0 as never, ...proposal }],
         });
-    const outcome = 'error' in answer ? answer : answer.partitions[0]!;
+    const outcome = 'error' in response ? response : response.partitions[0]!;
     this.#count(outcome.ok ? 'proposals taken' : `proposals ${outcome.error}`);
     this.#note(`${broker.id} is answered ${outcome.ok ? outcome.isr.join() : outcome.error}`);
     if (request.isGivenUp) return;
-    broker.answered(proposal, !this.#isCalm && prng.chance(15) ? unknown : outcome, leader);
+    broker.onResponse(proposal, !this.#faultsStopped && prng.chance(15) ? unknown : outcome, leader);
   }
 
   #push(broker: ModelBroker): void {
-    for (const to of broker.pushTargets) broker.push(to, this.#isCalm ? Infinity : 2);
+    for (const to of broker.pushTargets) broker.push(to, this.#faultsStopped ? Infinity : 2);
   }
 
   #pass(ms: number): void {
@@ -402,11 +402,11 @@ export class ModelCluster implements ModelWorld {
 
   /** Starts all brokers and delivers all messages. All replicas must then agree, and no acknowledged record may be missing (P1). */
   #heal(): void {
-    this.#isCalm = true;
+    this.#faultsStopped = true;
     this.#soup = [];
     for (const request of this.#requests.splice(0)) {
       if (!request.isGivenUp)
-        request.broker.answered(request.proposal, failure('REQUEST_TIMED_OUT'), request.leader);
+        request.broker.onResponse(request.proposal, failure('REQUEST_TIMED_OUT'), request.leader);
     }
     for (const broker of this.brokers) {
       broker.finishTruncation();
@@ -439,7 +439,7 @@ export class ModelCluster implements ModelWorld {
       }
       broker.finishTruncation();
       this.#heartbeat(broker);
-      broker.askAgain();
+      broker.requestAgain();
       broker.sync(broker.log.logEndOffset);
     }
     for (let each = 0; each < 200 && this.#soup.length > 0; each++) {

@@ -96,7 +96,7 @@ export class ModelController {
   }
 
   register(id: number, previousBrokerEpoch: number): BrokerEpoch {
-    const answer = this.run({
+    const response = this.run({
       type: 'registerBroker',
       clusterId: CLUSTER_ID,
       brokerId: id as BrokerId,
@@ -107,8 +107,8 @@ export class ModelController {
       previousBrokerEpoch: previousBrokerEpoch as BrokerEpoch | -1,
       flushPolicy: this.#flushPolicy,
     });
-    if ('error' in answer) throw new Error(answer.message);
-    return answer.brokerEpoch;
+    if ('error' in response) throw new Error(response.message);
+    return response.brokerEpoch;
   }
 
   heartbeat(id: number, brokerEpoch: BrokerEpoch, appliedOffset: number, wantShutDown = false): void {
@@ -128,7 +128,7 @@ export class ModelController {
   }
 
   create(replicas: readonly number[], minInsyncReplicas: number): void {
-    const answer = this.run({
+    const response = this.run({
       type: 'createTopics',
       topics: [
         {
@@ -141,7 +141,7 @@ export class ModelController {
       ],
       validateOnly: false,
     });
-    if ('error' in answer || !answer.topics[0]!.ok) throw new Error(JSON.stringify(answer));
+    if ('error' in response || !response.topics[0]!.ok) throw new Error(JSON.stringify(response));
   }
 
   /** Starts a reassignment. `undefined` cancels the current one. The controller may reject either. */

@@ -9,13 +9,13 @@ import {
   type Offset,
   type PartitionIndex,
   joinBytes,
-  sizeOfParts,
+  totalByteLength,
 } from '@tidemark/core';
 import {
   decodeSessionMessage,
   encodeSessionMessage,
   type SessionMessage,
-  type SlotAnswer,
+  type SlotResponse,
 } from '@tidemark/replication';
 
 const safe = fc.maxSafeNat();
@@ -25,7 +25,7 @@ const epoch = int32 as unknown as fc.Arbitrary<LeaderEpoch>;
 const session = fc.record({ brokerEpoch: safe as unknown as fc.Arbitrary<BrokerEpoch>, number: safe });
 const bytes = fc.uint8Array({ maxLength: 40 });
 const error = fc.constantFrom<ErrorName>('FENCED_LEADER_EPOCH', 'UNKNOWN_SERVER_ERROR', 'STALE_BROKER_EPOCH');
-const answer: fc.Arbitrary<SlotAnswer> = fc.oneof(
+const response: fc.Arbitrary<SlotResponse> = fc.oneof(
   fc
     .record({
       type: fc.constant('batches' as const),
@@ -51,7 +51,7 @@ const answer: fc.Arbitrary<SlotAnswer> = fc.oneof(
     { requiredKeys: ['type', 'logStartOffset', 'logEndOffset'] },
   ),
   fc.record({
-    type: fc.constant('refused' as const),
+    type: fc.constant('rejected' as const),
     failure: fc
       .tuple(error, fc.string({ unit: 'grapheme' }))
       .map(([name, message]) => failure(name, message)),
@@ -82,14 +82,14 @@ const message: fc.Arbitrary<SessionMessage> = fc.oneof(
     type: fc.constant('leader' as const),
     session,
     sequence: safe,
-    answers: fc.array(fc.record({ slot: safe, answer })),
+    responses: fc.array(fc.record({ slot: safe, response })),
   }),
   fc.record({ type: fc.constant('reset' as const), session }),
 );
 
 function encodeWhole(each: SessionMessage, prefixBytes?: number): Uint8Array {
   const parts = encodeSessionMessage(each, prefixBytes);
-  return joinBytes(parts, sizeOfParts(parts));
+  return joinBytes(parts, totalByteLength(parts));
 }
 
 describe('encoded fetch session messages', () => {
@@ -105,12 +105,12 @@ describe('encoded fetch session messages', () => {
   });
 
   it('send copyAgain as a divergence at offset 0, which the first version understands', () => {
-    const encode = (end: SlotAnswer): Uint8Array =>
+    const encode = (end: SlotResponse): Uint8Array =>
       encodeWhole({
         type: 'leader',
         session: { brokerEpoch: 1 as BrokerEpoch, number: 1 },
         sequence: 0,
-        answers: [{ slot: 1, answer: end }],
+        responses: [{ slot: 1, response: end }],
       });
     expect(encode({ type: 'copyAgain' })).to.deep.equal(
       encode({ type: 'diverging', epoch: (2 ** 31 - 1) as LeaderEpoch, endOffset: 0 as Offset }),
@@ -128,7 +128,7 @@ describe('encoded fetch session messages', () => {
     ];
     const messageWith = (batches: readonly Uint8Array[]): SessionMessage => {
       const zero = 0 as Offset;
-      const sizeBytes = sizeOfParts(batches);
+      const sizeBytes = totalByteLength(batches);
       const each = {
         type: 'batches',
         baseOffset: zero,
@@ -137,14 +137,19 @@ describe('encoded fetch session messages', () => {
         parts: batches,
         sizeBytes,
       } as const;
-      const answers = [1, 2].map((slot) => ({ slot, answer: each }));
-      return { type: 'leader', session: { brokerEpoch: 1 as BrokerEpoch, number: 1 }, sequence: 0, answers };
+      const responses = [1, 2].map((slot) => ({ slot, response: each }));
+      return {
+        type: 'leader',
+        session: { brokerEpoch: 1 as BrokerEpoch, number: 1 },
+        sequence: 0,
+        responses,
+      };
     };
     const encoded = encodeSessionMessage(messageWith(parts));
     expect(parts.map((part) => encoded.includes(part))).to.deep.equal([true, true, false, false, true]);
     expect(decodeSessionMessage(encodeWhole(messageWith(parts)))).to.deep.equal({
       ok: true,
-      message: messageWith([joinBytes(parts, sizeOfParts(parts))]),
+      message: messageWith([joinBytes(parts, totalByteLength(parts))]),
     });
   });
 
@@ -154,10 +159,10 @@ describe('encoded fetch session messages', () => {
       type: 'leader',
       session: { brokerEpoch: 1 as BrokerEpoch, number: 1 },
       sequence: 0,
-      answers: [
+      responses: [
         {
           slot: 1,
-          answer: {
+          response: {
             type: 'batches',
             baseOffset: 0 as Offset,
             highWatermark: 0 as Offset,
@@ -170,26 +175,26 @@ describe('encoded fetch session messages', () => {
     });
     const decoded = decodeSessionMessage(encoded);
     if (!decoded.ok || decoded.message.type !== 'leader') throw new Error('not decoded');
-    const [first] = decoded.message.answers;
-    if (first?.answer.type !== 'batches') throw new Error('no batches');
-    expect(first.answer.parts[0]).to.deep.equal(payload);
-    expect(first.answer.parts[0]!.buffer).to.equal(encoded.buffer);
+    const [first] = decoded.message.responses;
+    if (first?.response.type !== 'batches') throw new Error('no batches');
+    expect(first.response.parts[0]).to.deep.equal(payload);
+    expect(first.response.parts[0]!.buffer).to.equal(encoded.buffer);
   });
 
   it('never cause an exception if they are damaged or random', () => {
-    const judge = (bytes: Uint8Array) => {
+    const evaluate = (bytes: Uint8Array) => {
       const decoded = decodeSessionMessage(bytes);
       if (!decoded.ok) expect(decoded.error).to.be.oneOf(['CORRUPT_MESSAGE', 'UNSUPPORTED_VERSION']);
       return decoded.ok;
     };
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), (noise) => void judge(noise)));
+    fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), (noise) => void evaluate(noise)));
     fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (before, where, change) => {
         const encoded = encodeWhole(before);
-        expect(judge(encoded.subarray(0, where % encoded.length)), 'truncated').to.equal(false);
-        expect(judge(Uint8Array.of(...encoded, 0)), 'with a surplus byte').to.equal(false);
+        expect(evaluate(encoded.subarray(0, where % encoded.length)), 'truncated').to.equal(false);
+        expect(evaluate(Uint8Array.of(...encoded, 0)), 'with a surplus byte').to.equal(false);
         encoded[where % encoded.length]! ^= change;
-        judge(encoded);
+        evaluate(encoded);
       }),
     );
   });

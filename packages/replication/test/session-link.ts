@@ -117,20 +117,21 @@ export class SessionLink {
   }
 
   advance(partition: Shared): void {
-    this.leader.advanced(partition, standingOf(partition));
+    this.leader.advanced(partition, offsetsOf(partition));
   }
 
   /** Sends all pending messages of both sides. */
   speak(): void {
     for (
-      let said = this.follower.takeMessage(this.nowMs);
-      said;
-      said = this.follower.takeMessage(this.nowMs)
+      let reported = this.follower.takeMessage(this.nowMs);
+      reported;
+      reported = this.follower.takeMessage(this.nowMs)
     ) {
       this.sentMessages += 1;
-      this.sentEntries += said.subscribed.length + said.acknowledged.length + said.unsubscribed.length;
-      this.sentEntries += said.logStarts.length;
-      this.toLeader.push(encoded(said));
+      this.sentEntries +=
+        reported.subscribed.length + reported.acknowledged.length + reported.unsubscribed.length;
+      this.sentEntries += reported.logStarts.length;
+      this.toLeader.push(encoded(reported));
     }
     for (let order = this.leader.nextRead(); order; order = this.leader.nextRead()) {
       const { partition, offset, maxBytes } = order;
@@ -142,10 +143,14 @@ export class SessionLink {
       this.reads.push({ partition: partition.index, bytes: bytes.length });
       this.leader.readDone(order, [bytes], at(end));
     }
-    for (let said = this.leader.takeMessage(this.nowMs); said; said = this.leader.takeMessage(this.nowMs)) {
+    for (
+      let reported = this.leader.takeMessage(this.nowMs);
+      reported;
+      reported = this.leader.takeMessage(this.nowMs)
+    ) {
       this.sentMessages += 1;
-      this.sentEntries += said.answers.length;
-      this.toFollower.push(encoded(said));
+      this.sentEntries += reported.responses.length;
+      this.toFollower.push(encoded(reported));
     }
   }
 
@@ -163,25 +168,25 @@ export class SessionLink {
       const partition = this.partitions[subscription.partition]!;
       partition.highWatermark = Math.max(partition.highWatermark, subscription.acknowledgeableEnd);
       partition.followerLogStart = subscription.logStartOffset;
-      this.leader.accept(subscription, partition, standingOf(partition));
+      this.leader.accept(subscription, partition, offsetsOf(partition));
     }
   }
 
   deliverToFollower(bytes: Uint8Array): void {
     const message = decoded(bytes);
     if (message.type === 'follower') throw new Error('not for a follower');
-    const { answers, lost } = this.follower.receive(message, this.nowMs);
-    for (const { partition, answer } of answers) {
-      if (answer.type === 'batches') {
-        if (answer.baseOffset !== partition.copy.length) throw new Error('a gap, or a repetition');
-        partition.copy.push(...answer.parts[0]!);
-        this.backlog += answer.sizeBytes;
+    const { responses, lost } = this.follower.receive(message, this.nowMs);
+    for (const { partition, response } of responses) {
+      if (response.type === 'batches') {
+        if (response.baseOffset !== partition.copy.length) throw new Error('a gap, or a repetition');
+        partition.copy.push(...response.parts[0]!);
+        this.backlog += response.sizeBytes;
         this.follower.acknowledged(partition, at(partition.copy.length));
       }
-      if (answer.type === 'batches' || answer.type === 'progress') {
-        partition.knownHighWatermark = answer.highWatermark;
-        partition.knownLogStart = answer.logStartOffset;
-        this.follower.logStartMoved(partition, answer.logStartOffset);
+      if (response.type === 'batches' || response.type === 'progress') {
+        partition.knownHighWatermark = response.highWatermark;
+        partition.knownLogStart = response.logStartOffset;
+        this.follower.logStartMoved(partition, response.logStartOffset);
       }
     }
     if (this.consumesAtOnce) this.consume();
@@ -219,7 +224,7 @@ export class SessionLink {
   }
 }
 
-function standingOf({ leaderSession, highWatermark, logStart }: Shared) {
+function offsetsOf({ leaderSession, highWatermark, logStart }: Shared) {
   return { logEndOffset: at(leaderSession), highWatermark: at(highWatermark), logStartOffset: at(logStart) };
 }
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { EpochLog } from './epoch-log.ts';
-import { FollowerScene, logOf } from './follower-scene.ts';
+import { FollowerFixture, logOf } from './follower-fixture.ts';
 import { SeededPrng } from './seeded-prng.ts';
 
 function copyOf(log: EpochLog, length = log.records.length): EpochLog {
@@ -35,12 +35,12 @@ function histories(prng: SeededPrng): readonly EpochLog[] {
 describe('truncation by leader epochs, never by the high watermark (rule 1)', () => {
   it('KIP-101, scenario 1: a follower that restarts with an outdated high watermark keeps committed records', () => {
     // A leads in epoch 0 and both records are committed, but B knows this only for the first one. B restarts, and A fails immediately.
-    const b = new FollowerScene(logOf('0x2'), 0, 1);
+    const b = new FollowerFixture(logOf('0x2'), 0, 1);
     b.begin();
     expect(b.transcript, 'B does not truncate on its own').to.deep.equal(['asks from 2, epoch 0']);
     // B still has both records when it leads in epoch 1, and A accepts them as its follower.
     b.log.assignLeaderEpoch(1);
-    const a = new FollowerScene(logOf('0x2'), 1, 2).begin().follow(b.log);
+    const a = new FollowerFixture(logOf('0x2'), 1, 2).begin().follow(b.log);
     expect(a.transcript).to.deep.equal(['asks from 2, epoch 0', 'is accepted']);
     expect(a.log.history).to.equal('0x2');
     expect(a.hw).to.equal(2);
@@ -49,7 +49,7 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
   it('KIP-101, scenario 2: different logs of the same length are detected and aligned', () => {
     // Both restart after a power failure. B had one record on disk, leads in epoch 1 and appends another. A has two records of epoch 0.
     const b = logOf('0x1 1x1');
-    const a = new FollowerScene(logOf('0x2'), 1, 1).begin().follow(b, 2);
+    const a = new FollowerFixture(logOf('0x2'), 1, 1).begin().follow(b, 2);
     expect(a.transcript).to.deep.equal([
       'asks from 2, epoch 0',
       'response: epoch 0 ends at 1',
@@ -63,7 +63,7 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
   it('KIP-279: after fast leader changes the follower truncates epoch by epoch', () => {
     // The follower led in epoch 4, which the leader never saw. The leader was a follower in epoch 3 and leads in epoch 5.
     const leader = logOf('1x4 3x6 5x3');
-    const follower = new FollowerScene(logOf('1x4 2x5 4x3'), 5, 4).begin().follow(leader);
+    const follower = new FollowerFixture(logOf('1x4 2x5 4x3'), 5, 4).begin().follow(leader);
     expect(follower.transcript).to.deep.equal([
       'asks from 12, epoch 4',
       'response: epoch 3 ends at 10',
@@ -81,7 +81,7 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
   it("a follower ahead of its leader in the same epoch truncates to the leader's log end offset", () => {
     const leader = logOf('1x5');
     leader.assignLeaderEpoch(2);
-    const follower = new FollowerScene(logOf('1x8'), 2, 5).begin().follow(leader);
+    const follower = new FollowerFixture(logOf('1x8'), 2, 5).begin().follow(leader);
     expect(follower.transcript).to.include.members(['response: epoch 1 ends at 5', 'truncates to 5']);
     expect(follower.log.history).to.equal('1x5');
   });
@@ -91,7 +91,7 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
     const log = logOf('1x4');
     log.assignLeaderEpoch(2);
     const leader = logOf('1x6 3x1');
-    const follower = new FollowerScene(log, 3, 4).begin();
+    const follower = new FollowerFixture(log, 3, 4).begin();
     expect(follower.transcript).to.deep.equal(['truncates to 4', 'asks from 4, epoch 1']);
     expect(log.latestEpoch).to.equal(1);
     expect(follower.follow(leader).log.history).to.equal('1x6 3x1');
@@ -100,7 +100,7 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
   it('rule 2, KAFKA-7164: a new epoch is validated even if the leader is the same broker', () => {
     // A leads in epoch 1 and loses unsynced records. No other broker takes over, and A leads again in epoch 2.
     const leader = logOf('1x10');
-    const follower = new FollowerScene(logOf('1x4'), 1).begin().follow(leader, 6);
+    const follower = new FollowerFixture(logOf('1x4'), 1).begin().follow(leader, 6);
     expect(follower.hw).to.equal(6);
     leader.crash(7);
     leader.assignLeaderEpoch(2);
@@ -124,7 +124,7 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
         for (const other of logs) {
           const leader = copyOf(other);
           leader.assignLeaderEpoch(20);
-          const follower = new FollowerScene(copyOf(mine), 20).begin().follow(leader);
+          const follower = new FollowerFixture(copyOf(mine), 20).begin().follow(leader);
           expect(follower.log.history, `${mine.history} after ${other.history}`).to.equal(leader.history);
           const cuts = follower.transcript.filter((line) => line.startsWith('truncates to '));
           const lowest = Math.min(...cuts.map((line) => Number(line.slice('truncates to '.length))));
@@ -136,7 +136,7 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
 
   it('an unclean election reports lost committed records and lowers the high watermark', () => {
     const leader = logOf('1x3 5x1');
-    const follower = new FollowerScene(logOf('1x10'), 5, 8).begin();
+    const follower = new FollowerFixture(logOf('1x10'), 5, 8).begin();
     follower.follow(leader, 3);
     expect(follower.transcript).to.include('truncates to 3, losing committed records');
     expect(follower.hw).to.equal(3);
@@ -147,7 +147,7 @@ describe("a follower outside its leader's offset range", () => {
   it("restarts at the leader's log start offset if it is behind it", () => {
     const leader = logOf('1x20 2x5');
     leader.deleteBefore(15);
-    const follower = new FollowerScene(logOf('1x10'), 2, 9).begin().follow(leader);
+    const follower = new FollowerFixture(logOf('1x10'), 2, 9).begin().follow(leader);
     expect(follower.transcript).to.deep.equal([
       'asks from 10, epoch 1',
       'response: outOfRange',
@@ -165,7 +165,7 @@ describe("a follower outside its leader's offset range", () => {
     // them by retention.
     const leader = logOf('1x50 2x60');
     leader.deleteBefore(90);
-    const follower = new FollowerScene(logOf('1x100'), 2, 50).begin().follow(leader);
+    const follower = new FollowerFixture(logOf('1x100'), 2, 50).begin().follow(leader);
     expect(follower.transcript).to.deep.equal([
       'asks from 100, epoch 1',
       'response: epoch 1 ends at 90',
@@ -182,8 +182,8 @@ describe("a follower outside its leader's offset range", () => {
   it("sets its high watermark to the leader's log start offset, because deleted records were committed", () => {
     const leader = logOf('1x20 2x5');
     leader.deleteBefore(15);
-    const follower = new FollowerScene(logOf('1x10'), 2, 9).begin();
-    follower.answer({
+    const follower = new FollowerFixture(logOf('1x10'), 2, 9).begin();
+    follower.respond({
       type: 'outOfRange',
       logStartOffset: leader.logStartOffset,
       logEndOffset: leader.logEndOffset,
@@ -193,14 +193,14 @@ describe("a follower outside its leader's offset range", () => {
 
   it("restarts if its log is empty and above the leader's log end offset, and reports the loss", () => {
     const leader = logOf('1x5 3x1');
-    const follower = new FollowerScene(logOf('', 50), 3, 50).begin().follow(leader, 6);
+    const follower = new FollowerFixture(logOf('', 50), 3, 50).begin().follow(leader, 6);
     expect(follower.transcript).to.include('restarts at 0, losing committed records');
     expect(follower.log.history).to.equal('1x5 3x1');
   });
 
   it("does not restart because of the leader's log end offset if it has records", () => {
-    const follower = new FollowerScene(logOf('1x10'), 2, 5).begin();
-    follower.answer({ type: 'outOfRange', logStartOffset: 0 as never, logEndOffset: 4 as never });
+    const follower = new FollowerFixture(logOf('1x10'), 2, 5).begin();
+    follower.respond({ type: 'outOfRange', logStartOffset: 0 as never, logEndOffset: 4 as never });
     expect(follower.transcript.at(-1)).to.equal('waits 1000 ms');
     expect(follower.log.history).to.equal('1x10');
   });

@@ -11,7 +11,7 @@ export interface SourcePosition {
   readonly offset: Offset;
 }
 
-export interface Progress {
+export interface DeliveryProgress {
   /** The last record that was accepted. Records up to this position are ignored. */
   readonly accepted: SourcePosition;
   readonly producerEpoch: ProducerEpoch;
@@ -23,7 +23,7 @@ export interface Progress {
   readonly recurring?: string | undefined;
 }
 
-export const NO_PROGRESS: Progress = {
+export const NO_DELIVERY_PROGRESS: DeliveryProgress = {
   accepted: { leaderEpoch: -1 as LeaderEpoch, offset: -1 as Offset },
   producerEpoch: 0 as ProducerEpoch,
   nextSequence: 0,
@@ -36,31 +36,31 @@ export interface DestinationState {
   readonly recurring: RecurringRecords;
   /** Offsets of cancelled records, oldest first. See `cancellations.ts`. */
   readonly cancelled: Set<Offset>;
-  progress: Progress;
+  progress: DeliveryProgress;
   /** What `progress` says is being delivered. These records are not in `waiting`. A recurring record has offset -1. */
   delivering: readonly WaitingRecord[];
   /** Whether the shard waits for the request `admit`. No delivery begins until then, so that the records stay in order. */
   isAdmitting: boolean;
 }
 
-export function newDestination(destination: TopicIdPartition): DestinationState {
+export function newDestinationState(destination: TopicIdPartition): DestinationState {
   return {
     destination,
     waiting: new WaitingRecords(),
     recurring: new RecurringRecords(),
     cancelled: new Set(),
-    progress: NO_PROGRESS,
+    progress: NO_DELIVERY_PROGRESS,
     delivering: [],
     isAdmitting: false,
   };
 }
 
 /** Number of records that are being delivered. */
-export function deliveringCount({ delivering, recurring }: Progress): number {
+export function deliveringCount({ delivering, recurring }: DeliveryProgress): number {
   return recurring === undefined ? delivering.length : 1;
 }
 
-export function isAfter(position: SourcePosition, other: SourcePosition): boolean {
+export function isPositionAfter(position: SourcePosition, other: SourcePosition): boolean {
   const difference = position.leaderEpoch - other.leaderEpoch;
   return difference > 0 || (difference === 0 && position.offset > other.offset);
 }

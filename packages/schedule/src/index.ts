@@ -5,22 +5,22 @@ export { decodeScheduleRecord, encodeScheduleRecord, type ScheduleRecord } from 
 export type * from './schedule-request.ts';
 export {
   ScheduleShard,
-  type Delivery,
+  type ScheduledDelivery,
   type ScheduleEvents,
   type ScheduleOutput,
-  type ScheduleTypes,
+  type ScheduleShardTypes,
 } from './schedule-shard.ts';
 export type { WaitingRecord } from './waiting-records.ts';
 export { CronSchedule, type ParsedCron } from './cron-schedule.ts';
 export { isUnixCron } from './unix-cron.ts';
-export type { Pause, RecurringRecord } from './recurring-records.ts';
+export type { RecurringPause, RecurringRecord } from './recurring-records.ts';
 export {
   decodePayload,
   checkScheduledSize,
   deliveryBatch,
   encodePayload,
-  hideScheduled,
+  stageScheduledRecords,
   MAX_SCHEDULED_BYTES,
-  readHidden,
+  readStagedRecords,
   type RequestedRecord,
-} from './hidden-records.ts';
+} from './staged-records.ts';

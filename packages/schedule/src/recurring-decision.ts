@@ -19,31 +19,31 @@ const MAX_RECURRING = 1_000;
 const MAX_NAME_LENGTH = 249;
 
 /** Applications declare their recurring records at every start. That must neither drop a time nor repeat one. */
-export function repeat(
+export function putRecurring(
   state: DestinationState,
   { name, expression, timeZone, payload, samePayloadAt, requester, owner }: ScheduleRequestOf<'repeat'>,
   timestampMs: TimestampMs,
 ): Decision<'repeat'> {
   const { destination, recurring, progress } = state;
-  const refuse = (response: ScheduleResponseOf<'repeat'>): Decision<'repeat'> => ({ records: [], response });
+  const reject = (response: ScheduleResponseOf<'repeat'>): Decision<'repeat'> => ({ records: [], response });
   if (name.length === 0 || name.length > MAX_NAME_LENGTH) {
     const message = `the name of a recurring record has ${name.length} characters, but must have 1 to ${MAX_NAME_LENGTH}`;
-    return refuse(failure('INVALID_REQUEST', message));
+    return reject(failure('INVALID_REQUEST', message));
   }
   const known = recurring.get(name);
   const hasSameTimes = known?.expression === expression && known.timeZone === timeZone;
   const denied = checkChange(state, name, requester);
-  if (denied !== undefined) return refuse(denied);
+  if (denied !== undefined) return reject(denied);
   if (hasSameTimes && known.storedAt === samePayloadAt && isSameOwner(known.owner, owner ?? known.owner)) {
     return { records: [], response: { ok: true, dueMs: known.dueMs } };
   }
-  if (progress.recurring === name) return refuse(busy(name));
+  if (progress.recurring === name) return reject(busy(name));
   if (known === undefined && recurring.size >= MAX_RECURRING) {
     const message = `the partition has ${recurring.size} recurring records, which is the limit: cancel others first`;
-    return refuse(failure('INVALID_REQUEST', message));
+    return reject(failure('INVALID_REQUEST', message));
   }
   const next = hasSameTimes ? known : CronSchedule.parse(expression, timeZone, timestampMs);
-  if (isFailure(next)) return refuse(next);
+  if (isFailure(next)) return reject(next);
   const dueMs = known !== undefined && known.dueMs <= timestampMs ? known.dueMs : next.dueMs;
   const record = {
     type: 'recurring',
@@ -82,7 +82,7 @@ export function cancelRecurring(
   if (state.progress.recurring === name) return { records: [], response: busy(name) };
   const isKnown = state.recurring.get(name) !== undefined;
   return {
-    records: isKnown ? removal(state, name) : [],
+    records: isKnown ? recurringTombstones(state, name) : [],
     response: { ok: true, result: isKnown ? 'CANCELLED' : 'NOT_FOUND' },
   };
 }
@@ -100,11 +100,14 @@ export function endOccurrence(
   const { expression, timeZone, dueMs } = recurring.get(name)!;
   const next = CronSchedule.parse(expression, timeZone, Math.max(timestampMs, dueMs));
   // The expression was valid before, so it has no further times.
-  if (!next.ok) return removal(state, name);
+  if (!next.ok) return recurringTombstones(state, name);
   return [{ type: 'occurrence', destination, name, dueMs: next.dueMs }];
 }
 
-export const removal = ({ destination }: DestinationState, name: string): readonly ScheduleRecord[] => [
+export const recurringTombstones = (
+  { destination }: DestinationState,
+  name: string,
+): readonly ScheduleRecord[] => [
   { type: 'recurringRemoved', destination, name },
   { type: 'occurrence', destination, name, dueMs: undefined },
 ];

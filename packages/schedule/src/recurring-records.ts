@@ -21,7 +21,7 @@ export interface RecurringRecord {
 }
 
 /** Why a due record is not delivered now. Pauses are not stored: the next coordinator finds the same reason. */
-export interface Pause {
+export interface RecurringPause {
   readonly reason: Failure;
   /** `owner`: the reason applies to all records of the same owner. */
   readonly scope: 'record' | 'owner';
@@ -56,7 +56,7 @@ export class RecurringRecords {
   }
 
   /** Other records go first until `retryMs` after `fromMs`. */
-  pause(record: RecurringRecord, { reason, scope, retryMs }: Pause, fromMs: TimestampMs): void {
+  pause(record: RecurringRecord, { reason, scope, retryMs }: RecurringPause, fromMs: TimestampMs): void {
     const paused = { reason, untilMs: fromMs + retryMs };
     for (const each of scope === 'owner' ? this.#byName.values() : [record]) {
       const isAffected = isSameOwner(each.owner, record.owner) && this.#dueMsOf(each) < paused.untilMs;

@@ -4,15 +4,21 @@
 import type { Offset, TopicIdPartition } from '@tidemark/core';
 import {
   deliveringCount,
-  isAfter,
-  NO_PROGRESS,
+  isPositionAfter,
+  NO_DELIVERY_PROGRESS,
   sequenceAfter,
   type DestinationState,
-  type Progress,
+  type DeliveryProgress,
   type SourcePosition,
 } from './destination.ts';
 import { checkOwner } from './ownership.ts';
-import { cancelRecurring, checkOwnerLimit, endOccurrence, removal, repeat } from './recurring-decision.ts';
+import {
+  cancelRecurring,
+  checkOwnerLimit,
+  endOccurrence,
+  recurringTombstones,
+  putRecurring,
+} from './recurring-decision.ts';
 import type { ScheduleRecord } from './schedule-record.ts';
 import type {
   DeliveryId,
@@ -46,7 +52,7 @@ const OK = { ok: true } as const;
 /** Maximum number of waiting records to remove in one write. */
 const MAX_FORGOTTEN = 1_000;
 
-export function decide(
+export function decideScheduleRequest(
   state: ScheduleState,
   request: Exclude<ScheduleRequest, { readonly type: 'admit' }>,
   timestampMs: number,
@@ -102,7 +108,7 @@ function decideFor(
     case 'reschedule':
       return reschedule(state, request);
     case 'repeat':
-      return repeat(state, request, timestampMs);
+      return putRecurring(state, request, timestampMs);
     case 'cancelRecurring':
       return cancelRecurring(state, request);
     case 'forget':
@@ -137,7 +143,7 @@ function accept(
   const records: ScheduleRecord[] = [];
   let accepted: SourcePosition = progress.accepted;
   for (const { source, offset, dueMs, payload, owner } of request.records) {
-    if (!isAfter(source, accepted)) continue;
+    if (!isPositionAfter(source, accepted)) continue;
     accepted = source;
     records.push({ type: 'waiting', destination, offset, source, dueMs, payload, owner });
   }
@@ -179,7 +185,7 @@ function reschedule(
   const denied = checkOwner(requester, owner, `scheduled record ${offset}`);
   if (denied !== undefined) return { records: [], response: denied };
   // The lowest position, because this is not a new one.
-  const { accepted: source } = NO_PROGRESS;
+  const { accepted: source } = NO_DELIVERY_PROGRESS;
   const waitingNow = { type: 'waiting', destination, offset, source, dueMs, payload, owner } as const;
   return { records: [waitingNow, progressOf(state)], response: { ok: true, result: 'RESCHEDULED' } };
 }
@@ -210,7 +216,7 @@ function forget(state: DestinationState): ScheduleDecision<'forget'> {
   }
   // These have limits of their own.
   for (const offset of [...progress.delivering, ...cancelled]) records.push(removed(offset));
-  for (const { name } of recurring.list()) records.push(...removal(state, name));
+  for (const { name } of recurring.list()) records.push(...recurringTombstones(state, name));
   return { records: [...records, { type: 'forgotten', destination }], response: { ok: true, isDone: true } };
 }
 
@@ -221,8 +227,8 @@ function removals({ destination, waiting, progress }: DestinationState): readonl
 }
 
 function progressOf(
-  { destination, progress }: { readonly destination: TopicIdPartition; readonly progress: Progress },
-  changes: Partial<Progress> = {},
+  { destination, progress }: { readonly destination: TopicIdPartition; readonly progress: DeliveryProgress },
+  changes: Partial<DeliveryProgress> = {},
 ): ScheduleRecord {
   return { type: 'progress', destination, progress: { ...progress, ...changes } };
 }

@@ -12,7 +12,7 @@ import {
   MalformedRecord,
   struct,
   text,
-  trailing,
+  trailingOptional,
   uuid,
   type FieldCodec,
   type Owner,
@@ -31,7 +31,7 @@ import {
   type TopicId,
   type TopicIdPartition,
 } from '@tidemark/core';
-import type { Progress, SourcePosition } from './destination.ts';
+import type { DeliveryProgress, SourcePosition } from './destination.ts';
 
 /** Replaces a waiting record with the same offset. */
 export interface WaitingContents {
@@ -67,7 +67,7 @@ interface OfRecord {
 
 export type ScheduleRecord =
   | { readonly type: 'producer'; readonly producerId: ProducerId }
-  | { readonly type: 'progress'; readonly destination: TopicIdPartition; readonly progress: Progress }
+  | { readonly type: 'progress'; readonly destination: TopicIdPartition; readonly progress: DeliveryProgress }
   /** A tombstone of the progress. Everything else of the destination has been removed before. */
   | { readonly type: 'forgotten'; readonly destination: TopicIdPartition }
   | ({ readonly type: 'waiting' } & OfRecord & WaitingContents)
@@ -96,7 +96,7 @@ const sourceCodec = struct<SourcePosition>({
   leaderEpoch: integer<LeaderEpoch>(MAX_INT32, -1),
   offset: integer<Offset>(Number.MAX_SAFE_INTEGER - 1, -1),
 });
-const progressCodec = struct<Progress>({
+const progressCodec = struct<DeliveryProgress>({
   accepted: sourceCodec,
   producerEpoch: integer<ProducerEpoch>(2 ** 15 - 1),
   nextSequence: integer<number>(MAX_INT32),
@@ -109,14 +109,14 @@ const recurringCodec = struct<RecurringContents>({
   timeZone: text,
   dueMs: integer<TimestampMs>(Number.MAX_SAFE_INTEGER),
   payload: byteString,
-  owner: trailing(ownerCodec),
+  owner: trailingOptional(ownerCodec),
 });
 const timestampCodec = integer<TimestampMs>(Number.MAX_SAFE_INTEGER);
 const waitingCodec = struct<WaitingContents>({
   source: sourceCodec,
   dueMs: integer<TimestampMs>(Number.MAX_SAFE_INTEGER),
   payload: byteString,
-  owner: trailing(text),
+  owner: trailingOptional(text),
 });
 
 export function encodeScheduleRecord(record: ScheduleRecord): EncodedRecord {

@@ -12,7 +12,7 @@ import type {
 } from '@tidemark/core';
 import type { SourcePosition } from './destination.ts';
 import type { Requester } from './ownership.ts';
-import type { Pause, RecurringRecord } from './recurring-records.ts';
+import type { RecurringPause, RecurringRecord } from './recurring-records.ts';
 
 export interface ScheduledRecord {
   /** As in the receipt of the producer. */
@@ -70,7 +70,7 @@ interface Requests {
   readonly admit: {
     readonly destination: TopicIdPartition;
     readonly record: RecurringRecord;
-    readonly pause: Pause | undefined;
+    readonly pause: RecurringPause | undefined;
   };
   /** Removes everything of a destination whose topic was deleted. Repeat it until it is done. */
   readonly forget: { readonly destination: TopicIdPartition };

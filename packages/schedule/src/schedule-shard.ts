@@ -20,7 +20,7 @@ import type { RecurringRecord } from './recurring-records.ts';
 import {
   beginDelivery,
   beginOccurrence,
-  decide,
+  decideScheduleRequest,
   type ScheduleDecision,
   type ScheduleSettings,
 } from './schedule-decision.ts';
@@ -29,16 +29,16 @@ import type { DeliveryId, ScheduleReply, ScheduleRequest, ScheduleRequestOf } fr
 import { ScheduleState } from './schedule-state.ts';
 import type { WaitingRecord } from './waiting-records.ts';
 
-export interface ScheduleTypes {
+export interface ScheduleShardTypes {
   readonly request: ScheduleRequest;
   readonly record: ScheduleRecord;
   readonly reply: ScheduleReply;
 }
 
-export type ScheduleOutput = ShardOutput<ScheduleTypes>;
+export type ScheduleOutput = ShardOutput<ScheduleShardTypes>;
 
 /** The records are to be appended to the destination in one batch, in this order. */
-export interface Delivery extends DeliveryId {
+export interface ScheduledDelivery extends DeliveryId {
   readonly destination: TopicIdPartition;
   readonly producerId: ProducerId;
   readonly records: readonly WaitingRecord[];
@@ -46,7 +46,7 @@ export interface Delivery extends DeliveryId {
 
 export interface ScheduleEvents {
   /** A delivery is committed, and must be carried out outside this call. Called again by the next coordinator if it has not ended. */
-  readonly onDeliver: (delivery: Delivery) => void;
+  readonly onDeliver: (delivery: ScheduledDelivery) => void;
   /**
    * A recurring record is next. The caller must decide promptly, outside this call, whether it may be written, and send `admit` once. A delivery
    * that has begun cannot be given up, because an earlier attempt may still arrive and use its sequence.
@@ -59,7 +59,7 @@ const MAX_PAUSE_MS = 1_000;
 /** Maximum number of deliveries that begin in one write. */
 const MAX_DELIVERIES = 20;
 
-export class ScheduleShard implements Shard<ScheduleTypes> {
+export class ScheduleShard implements Shard<ScheduleShardTypes> {
   readonly encode = encodeScheduleRecord;
   readonly decode = decodeScheduleRecord;
   readonly #settings: ScheduleSettings;
@@ -123,9 +123,9 @@ export class ScheduleShard implements Shard<ScheduleTypes> {
     const { records, response } =
       request.type === 'admit'
         ? this.#admit(request, time)
-        : decide(this.#state, request, time.timestampMs, this.#settings);
+        : decideScheduleRequest(this.#state, request, time.timestampMs, this.#settings);
     const { type, requestId } = request;
-    // `decide` returns the response type of the request.
+    // `decideScheduleRequest` returns the response type of the request.
     const reply = { type, requestId, response } as ScheduleReply;
     return { ...this.#output(time), records, replies: [reply] };
   }

@@ -3,10 +3,10 @@
 import { DeadlineQueue, partitionName, type ProducerId, type TopicIdPartition } from '@tidemark/core';
 import {
   deliveringCount,
-  isAfter,
-  newDestination,
+  isPositionAfter,
+  newDestinationState,
   type DestinationState,
-  type Progress,
+  type DeliveryProgress,
 } from './destination.ts';
 import type { RecurringRecord } from './recurring-records.ts';
 import type { ScheduleRecord } from './schedule-record.ts';
@@ -45,7 +45,7 @@ export class ScheduleState {
 
   /** An empty state if no record has the destination. */
   of(destination: TopicIdPartition): DestinationState {
-    return this.#destinations.get(nameOf(destination)) ?? newDestination(destination);
+    return this.#destinations.get(nameOf(destination)) ?? newDestinationState(destination);
   }
 
   /** Returns a destination with due records and without a delivery. It is not returned again before `expect`, or a change. */
@@ -144,7 +144,7 @@ function applyToWaiting(state: DestinationState, record: OfWaiting, storedAt: nu
   if (record.type === 'waiting') {
     const { source, dueMs, payload, owner } = record;
     before = waiting.put({ offset, dueMs, storedAt, sizeBytes: payload.length, owner });
-    if (isAfter(source, progress.accepted)) state.progress = { ...progress, accepted: source };
+    if (isPositionAfter(source, progress.accepted)) state.progress = { ...progress, accepted: source };
   } else {
     before = waiting.remove(offset);
     if (record.type === 'cancelled') cancelled.add(offset);
@@ -158,7 +158,7 @@ function applyToWaiting(state: DestinationState, record: OfWaiting, storedAt: nu
   };
 }
 
-function applyProgress(state: DestinationState, progress: Progress): Undo {
+function applyProgress(state: DestinationState, progress: DeliveryProgress): Undo {
   const { progress: previous, delivering, waiting, recurring } = state;
   state.progress = progress;
   if (isSameDelivery(previous, progress)) {
@@ -180,7 +180,7 @@ function applyProgress(state: DestinationState, progress: Progress): Undo {
 }
 
 /** Whether the records that were being delivered still are: only the end of a delivery begins the next one with a later sequence. */
-function isSameDelivery(before: Progress, now: Progress): boolean {
+function isSameDelivery(before: DeliveryProgress, now: DeliveryProgress): boolean {
   if (deliveringCount(before) === 0 || deliveringCount(now) === 0) return false;
   return before.nextSequence === now.nextSequence || before.producerEpoch !== now.producerEpoch;
 }

@@ -86,7 +86,7 @@ describe('a cron schedule', () => {
   }
 
   it('refuses what Quartz refuses, and what never fires', () => {
-    const refused: readonly (readonly [string, string])[] = [
+    const rejected: readonly (readonly [string, string])[] = [
       ['0 0 12 * * *', 'must have ? in either'],
       ['0 0 12 ? * ?', 'must have ? in either'],
       ['0 0 12 13 * 6', 'must have ? in either'],
@@ -110,7 +110,7 @@ describe('a cron schedule', () => {
       ['0 0 12 30 2 ?', 'never fires'],
       ['0 0 12 1 1 ? 2020', 'never fires'],
     ];
-    for (const [expression, why] of refused) {
+    for (const [expression, why] of rejected) {
       const result = CronSchedule.parse(expression, 'UTC', Date.parse(START));
       expect(result.ok ? 'accepted' : result.message, expression).to.contain(why);
     }

@@ -95,22 +95,22 @@ class Run {
   #cancel(): void {
     const sent = this.#sent[this.#random(Math.max(1, this.#arrived))];
     if (sent === undefined || this.#arrived === 0) return;
-    const told = this.#schedules.cancel(sent.offset);
-    invariant(told !== 'NOT_FOUND', 'a record that has arrived is not found', { offset: sent.offset });
+    const reported = this.#schedules.cancel(sent.offset);
+    invariant(reported !== 'NOT_FOUND', 'a record that has arrived is not found', { offset: sent.offset });
     invariant(
-      !sent.isCancelled || told === undefined || told === 'CANCELLED',
+      !sent.isCancelled || reported === undefined || reported === 'CANCELLED',
       'a cancellation was forgotten',
     );
-    if (told === 'CANCELLED') sent.isCancelled = true;
+    if (reported === 'CANCELLED') sent.isCancelled = true;
   }
 
   #reschedule(): void {
     const sent = this.#sent[this.#random(Math.max(1, this.#arrived))];
     if (sent === undefined || this.#arrived === 0) return;
     const dueMs = this.#schedules.nowMs + this.#random(1_000);
-    const told = this.#schedules.reschedule(sent.offset, dueMs, `r${sent.offset}`);
-    if (told === undefined) sent.dueMs = [...sent.dueMs, dueMs];
-    if (told !== 'RESCHEDULED') return;
+    const reported = this.#schedules.reschedule(sent.offset, dueMs, `r${sent.offset}`);
+    if (reported === undefined) sent.dueMs = [...sent.dueMs, dueMs];
+    if (reported !== 'RESCHEDULED') return;
     sent.dueMs = [dueMs];
     sent.knownMs = this.#schedules.nowMs;
   }

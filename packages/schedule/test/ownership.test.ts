@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { Owner } from '@tidemark/codec';
 import { encodeUtf8, failure, type Offset } from '@tidemark/core';
-import type { Pause, Requester } from '@tidemark/schedule';
+import type { RecurringPause, Requester } from '@tidemark/schedule';
 import { LIMITS, orders as destination, record, Schedules, START_MS } from './schedules.ts';
 
 const DENIED = 'TOPIC_AUTHORIZATION_FAILED';
@@ -15,7 +15,7 @@ function put(
   expression = '0/10 * * * * ?',
 ): string | undefined {
   const payload = encodeUtf8(name);
-  return schedules.told({
+  return schedules.responseText({
     type: 'repeat',
     destination,
     name,
@@ -34,9 +34,9 @@ describe('the owner of a record', () => {
     schedules = schedules.failedOver();
   };
   const cancel = (user: string, offset: number): string | undefined =>
-    schedules.told({ type: 'cancel', destination, offset: offset as Offset, requester: as(user) });
+    schedules.responseText({ type: 'cancel', destination, offset: offset as Offset, requester: as(user) });
   const move = (user: string, offset: number): string | undefined =>
-    schedules.told({
+    schedules.responseText({
       type: 'reschedule',
       destination,
       offset: offset as Offset,
@@ -45,7 +45,7 @@ describe('the owner of a record', () => {
       requester: as(user),
     });
   const cancelRecurring = (user: string, name: string): string | undefined =>
-    schedules.told({ type: 'cancelRecurring', destination, name, requester: as(user) });
+    schedules.responseText({ type: 'cancelRecurring', destination, name, requester: as(user) });
   beforeEach(() => {
     schedules = new Schedules();
   });
@@ -117,7 +117,7 @@ describe('the owner of a record', () => {
 });
 
 describe('a paused recurring record', () => {
-  const pause: Pause = { reason: failure(DENIED), scope: 'owner', retryMs: 1_000 };
+  const pause: RecurringPause = { reason: failure(DENIED), scope: 'owner', retryMs: 1_000 };
   const deliveredAt = ({ topic }: Schedules): readonly string[] =>
     topic.records.map(({ text, atMs }) => `${text} ${atMs / 1_000}`);
 

@@ -47,10 +47,10 @@ describe('recurring records', () => {
     schedules.repeat('report', '0/10 * * * * ?');
     schedules.repeat('report', '25 * * * * ?');
     schedules.repeat('other', '0/10 * * * * ?');
-    expect(schedules.told({ type: 'cancelRecurring', destination: orders, name: 'other' })).to.equal(
+    expect(schedules.responseText({ type: 'cancelRecurring', destination: orders, name: 'other' })).to.equal(
       'CANCELLED',
     );
-    expect(schedules.told({ type: 'cancelRecurring', destination: orders, name: 'other' })).to.equal(
+    expect(schedules.responseText({ type: 'cancelRecurring', destination: orders, name: 'other' })).to.equal(
       'NOT_FOUND',
     );
     expect(schedules.shard.listRecurring(orders).map(({ name }) => name)).to.deep.equal(['report']);

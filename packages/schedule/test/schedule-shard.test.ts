@@ -68,7 +68,7 @@ describe('scheduled records', () => {
   it('are counted while they wait', () => {
     const schedules = new Schedules();
     const accept = (...records: ReturnType<typeof record>[]): unknown =>
-      schedules.ask({ type: 'accept', destination: orders, records });
+      schedules.send({ type: 'accept', destination: orders, records });
     expect(accept(record(1, 10), record(2, 20), record(3, 20))).to.include({ waitingCount: 3 });
     schedules.cancel(3);
     schedules.pass(10);
@@ -84,7 +84,7 @@ describe('scheduled records', () => {
       })),
     );
     schedules.pass(10);
-    expect(schedules.ask({ type: 'accept', destination: orders, records: [] })).to.deep.include({
+    expect(schedules.send({ type: 'accept', destination: orders, records: [] })).to.deep.include({
       ownerCounts: [{ owner: 'ann', count: 2 }],
     });
   });
@@ -250,8 +250,8 @@ describe('scheduled records', () => {
     schedules.commit();
     schedules.commitsAtOnce = true;
     const forget = { type: 'forget', destination: orders } as const;
-    expect(schedules.ask(forget)).to.deep.equal({ ok: true, isDone: false });
-    expect(schedules.ask(forget)).to.deep.equal({ ok: true, isDone: true });
+    expect(schedules.send(forget)).to.deep.equal({ ok: true, isDone: false });
+    expect(schedules.send(forget)).to.deep.equal({ ok: true, isDone: true });
     expect(schedules.cancel(7)).to.equal('NOT_FOUND');
     schedules.pass(10_000);
     schedules.compact();
@@ -273,7 +273,7 @@ describe('scheduled records', () => {
     schedules.pass(10);
     schedules.commit();
     schedules.commitsAtOnce = true;
-    expect(schedules.ask({ type: 'forget', destination: orders })).to.deep.equal({ ok: true, isDone: true });
+    expect(schedules.send({ type: 'forget', destination: orders })).to.deep.equal({ ok: true, isDone: true });
     schedules.compact();
     expect(schedules.stored).to.have.length(1);
   });

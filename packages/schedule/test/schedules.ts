@@ -21,8 +21,8 @@ import {
 import {
   decodeScheduleRecord,
   ScheduleShard,
-  type Delivery,
-  type Pause,
+  type ScheduledDelivery,
+  type RecurringPause,
   type RecurringRecord,
   type ScheduledRecord,
   type ScheduleOutput,
@@ -59,7 +59,7 @@ export class TopicLog {
   #next = 0;
   #last: number[] = [];
 
-  append(delivery: Delivery, records: readonly Appended[]): 'appended' | 'duplicate' | ErrorName {
+  append(delivery: ScheduledDelivery, records: readonly Appended[]): 'appended' | 'duplicate' | ErrorName {
     const { producerEpoch, baseSequence } = delivery;
     if (producerEpoch < this.#epoch) return 'INVALID_PRODUCER_EPOCH';
     if (producerEpoch > this.#epoch) [this.#epoch, this.#next, this.#last] = [producerEpoch, 0, []];
@@ -86,7 +86,7 @@ interface Stored extends EncodedRecord {
 export class Schedules {
   stored: Stored[];
   readonly topic: TopicLog;
-  readonly deliveries: Delivery[] = [];
+  readonly deliveries: ScheduledDelivery[] = [];
   readonly shard: ScheduleShard;
   nowMs: number;
   nextDeadlineMs = Infinity;
@@ -95,7 +95,7 @@ export class Schedules {
   /** Whether the log refuses writes. */
   isFull = false;
   /** Decides on due recurring records. */
-  pauseOf: (record: RecurringRecord) => Pause | undefined = () => undefined;
+  pauseOf: (record: RecurringRecord) => RecurringPause | undefined = () => undefined;
   readonly #due: (readonly [TopicIdPartition, RecurringRecord])[] = [];
   #endOffset: number;
   #held: ScheduleOutput[] = [];
@@ -114,7 +114,7 @@ export class Schedules {
     for (const each of this.stored) this.shard.replay(decoded(each), each.offset);
     this.shard.committed(this.#endOffset, this.#time);
     this.#take(this.shard.activate(this.#time));
-    this.ask({ type: 'useProducer', producerId: 7 as ProducerId });
+    this.send({ type: 'useProducer', producerId: 7 as ProducerId });
   }
 
   /** A new coordinator, which has only the committed records. */
@@ -133,36 +133,43 @@ export class Schedules {
   }
 
   /** Returns undefined while the response is held back. */
-  ask(request: Unnumbered<ScheduleRequest>): Response | undefined {
+  send(request: Unnumbered<ScheduleRequest>): Response | undefined {
     const requestId = this.#nextRequestId++ as RequestId;
     this.#take(this.shard.handle({ ...request, requestId }, this.#time));
     return this.#responses.get(requestId);
   }
 
   /** Returns the error, or the result. */
-  told(request: Unnumbered<ScheduleRequest>): string | undefined {
-    const response = this.ask(request);
+  responseText(request: Unnumbered<ScheduleRequest>): string | undefined {
+    const response = this.send(request);
     if (response === undefined) return undefined;
     if (!response.ok) return response.error;
     return 'result' in response ? response.result : 'ok';
   }
 
   accept(...records: readonly ScheduledRecord[]): string | undefined {
-    return this.told({ type: 'accept', destination: orders, records });
+    return this.responseText({ type: 'accept', destination: orders, records });
   }
 
   cancel(offset: number): string | undefined {
-    return this.told({ type: 'cancel', destination: orders, offset: offset as Offset });
+    return this.responseText({ type: 'cancel', destination: orders, offset: offset as Offset });
   }
 
   reschedule(offset: number, dueMs: number, text: string): string | undefined {
     const changes = { offset: offset as Offset, dueMs: START_MS + dueMs, payload: encodeUtf8(text) };
-    return this.told({ type: 'reschedule', destination: orders, ...changes });
+    return this.responseText({ type: 'reschedule', destination: orders, ...changes });
   }
 
   repeat(name: string, expression: string, text = name): string | undefined {
     const payload = encodeUtf8(text);
-    return this.told({ type: 'repeat', destination: orders, name, expression, timeZone: 'UTC', payload });
+    return this.responseText({
+      type: 'repeat',
+      destination: orders,
+      name,
+      expression,
+      timeZone: 'UTC',
+      payload,
+    });
   }
 
   /** Lets time pass in steps, as the runtime calls `tick`. */
@@ -172,7 +179,7 @@ export class Schedules {
       this.nowMs = Math.max(this.nowMs, this.nextDeadlineMs);
       this.#take(this.shard.tick(this.#time));
       for (const [destination, due] of this.#due.splice(0)) {
-        this.ask({ type: 'admit', destination, record: due, pause: this.pauseOf(due) });
+        this.send({ type: 'admit', destination, record: due, pause: this.pauseOf(due) });
       }
       if (this.commitsAtOnce) this.deliver();
     }
@@ -189,7 +196,7 @@ export class Schedules {
       );
       const type = outcome === 'OUT_OF_ORDER_SEQUENCE_NUMBER' ? 'restartSequence' : 'delivered';
       if (isLost) continue;
-      if (this.ask({ type, destination, producerEpoch, baseSequence })?.ok !== true)
+      if (this.send({ type, destination, producerEpoch, baseSequence })?.ok !== true)
         this.deliveries.push(delivery);
     }
     if (this.commitsAtOnce && this.deliveries.length > 0) this.deliver(isLost);
@@ -225,7 +232,7 @@ export class Schedules {
     return { nowMs: this.nowMs, timestampMs: START_MS + this.nowMs };
   }
 
-  #read({ storedAt, dueMs }: Delivery['records'][number]): Appended {
+  #read({ storedAt, dueMs }: ScheduledDelivery['records'][number]): Appended {
     const stored = this.stored.findLast(({ offset }) => offset === storedAt);
     invariant(stored !== undefined, 'the record is in __schedules', { storedAt });
     const record = decoded(stored);
@@ -259,8 +266,8 @@ export class Schedules {
 
   /** Like `DeadlineTimer`, keeps the earliest deadline until it has expired. */
   #end({ nextDeadlineMs }: ScheduleOutput): void {
-    const isOver = this.nextDeadlineMs <= this.nowMs;
-    this.nextDeadlineMs = isOver ? nextDeadlineMs : Math.min(this.nextDeadlineMs, nextDeadlineMs);
+    const isEnded = this.nextDeadlineMs <= this.nowMs;
+    this.nextDeadlineMs = isEnded ? nextDeadlineMs : Math.min(this.nextDeadlineMs, nextDeadlineMs);
   }
 
   #reply(replies: readonly ScheduleReply[]): void {

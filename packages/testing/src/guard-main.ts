@@ -2,20 +2,20 @@
 // which is its only argument. It also forwards the connections between brokers, so that they keep working while the test process blocks its
 // event loop or stops at a breakpoint.
 import { rmSync } from 'node:fs';
-import { PeerLinks } from '@tidemark/launcher';
+import { PeerProxies } from '@tidemark/launcher';
 import type { GuardCalls, GuardRequest, GuardResponse } from './guard-calls.ts';
 
 const folder = process.argv[2]!;
-const links = new PeerLinks();
+const links = new PeerProxies();
 const watched = new Set<number>();
 
-type Answers = {
+type Responses = {
   readonly [Method in keyof GuardCalls]: (
     ...parameters: Parameters<GuardCalls[Method]>
   ) => ReturnType<GuardCalls[Method]> | Promise<ReturnType<GuardCalls[Method]>>;
 };
 
-const answers: Answers = {
+const responses: Responses = {
   link: async (nodes) => {
     const unknownPorts = new Map(Array.from({ length: nodes }, (_, at) => [at + 1, 0]));
     const voters: string[] = [];
@@ -32,10 +32,10 @@ const answers: Answers = {
   forget: (pid) => void watched.delete(pid),
 };
 
-async function answer({ call, method, parameters }: GuardRequest): Promise<void> {
+async function respond({ call, method, parameters }: GuardRequest): Promise<void> {
   let response: GuardResponse;
   try {
-    response = { call, result: await answers[method](...(parameters as [never, never])) };
+    response = { call, result: await responses[method](...(parameters as [never, never])) };
   } catch (error) {
     response = { call, error: String(error) };
   }
@@ -57,7 +57,7 @@ function cleanUp(): never {
   process.exit(0);
 }
 
-process.on('message', (request) => void answer(request as GuardRequest));
+process.on('message', (request) => void respond(request as GuardRequest));
 process.on('disconnect', cleanUp);
 process.on('SIGTERM', cleanUp);
 if (!process.connected) cleanUp();

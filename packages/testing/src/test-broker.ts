@@ -1,5 +1,5 @@
 // One broker of a test cluster: a server process that can be killed, frozen, isolated and restarted.
-import type { Listeners, LocalNode } from '@tidemark/launcher';
+import type { ListenerAddresses, LocalNode } from '@tidemark/launcher';
 import type { Guard } from './guard.ts';
 
 /**
@@ -34,7 +34,7 @@ export class TestBroker {
   }
 
   /** @internal */
-  onListening({ PEER }: Listeners): void {
+  onListening({ PEER }: ListenerAddresses): void {
     if (PEER === undefined) return;
     this.#guard.call('moveTo', this.id, Number(PEER.slice(PEER.lastIndexOf(':') + 1))).catch(this.#fail);
   }

@@ -1,13 +1,13 @@
 // What a rule decides about a request: the next state of the transactional ID, if it changes, and the response.
 
 import { failure, type Failure, type ShardTime } from '@tidemark/core';
-import type { Producer } from './transaction-request.ts';
+import type { ProducerIdAndEpoch } from './transaction-request.ts';
 import type { Transaction } from './transaction.ts';
 
-export interface Decision {
+export interface TransactionDecision {
   /** Undefined if the state stays as it is. */
   readonly next?: Transaction;
-  readonly response: { readonly ok: true } | ({ readonly ok: true } & Producer) | Failure;
+  readonly response: { readonly ok: true } | ({ readonly ok: true } & ProducerIdAndEpoch) | Failure;
 }
 
 export interface RuleContext {
@@ -21,11 +21,15 @@ export interface RuleContext {
 /** Not an error: the caller gets an unused producer ID from the controller and repeats the request with it. */
 export const NEEDS_PRODUCER_ID = failure('CONCURRENT_TRANSACTIONS', 'a new producer ID is needed');
 
-export const DONE: Decision = { response: { ok: true } };
+export const SUCCESS_DECISION: TransactionDecision = { response: { ok: true } };
 
-export const CONCURRENT: Decision = { response: failure('CONCURRENT_TRANSACTIONS') };
+export const CONCURRENT_TRANSACTIONS_DECISION: TransactionDecision = {
+  response: failure('CONCURRENT_TRANSACTIONS'),
+};
 
-export const refuse = (...reason: Parameters<typeof failure>): Decision => ({ response: failure(...reason) });
+export const rejectWith = (...reason: Parameters<typeof failure>): TransactionDecision => ({
+  response: failure(...reason),
+});
 
 /**
  * Whether this is the producer that replaces the current one when its transaction, whose outcome is already decided, is complete. It may have
@@ -33,27 +37,33 @@ export const refuse = (...reason: Parameters<typeof failure>): Decision => ({ re
  */
 export function isNextProducer(
   { nextProducerId, state }: Transaction,
-  { producerId, producerEpoch }: Producer,
+  { producerId, producerEpoch }: ProducerIdAndEpoch,
 ): boolean {
   const isDecided = state === 'PrepareCommit' || state === 'PrepareAbort';
   return isDecided && producerId >= 0 && nextProducerId === producerId && producerEpoch === 0;
 }
 
-export const unknownProducer = (transactionalId: string, producerId: number): Decision =>
-  refuse(
+export const rejectUnknownProducer = (transactionalId: string, producerId: number): TransactionDecision =>
+  rejectWith(
     'INVALID_PRODUCER_ID_MAPPING',
     `producer ID ${producerId} does not belong to transactional ID ${transactionalId.slice(0, 64)}`,
   );
 
 /** For a producer that cannot continue, even if it names the epoch before the current one. */
-export const fencedBefore = ({ producerId, producerEpoch }: Producer): Decision =>
-  refuse(
+export const rejectPreviouslyFenced = ({
+  producerId,
+  producerEpoch,
+}: ProducerIdAndEpoch): TransactionDecision =>
+  rejectWith(
     'PRODUCER_FENCED',
     `producer ID ${producerId} with epoch ${producerEpoch} was replaced by another producer with the same transactional ID`,
   );
 
-export const fenced = ({ producerEpoch }: Producer, current: Transaction): Decision =>
-  refuse(
+export const rejectFenced = (
+  { producerEpoch }: ProducerIdAndEpoch,
+  current: Transaction,
+): TransactionDecision =>
+  rejectWith(
     'PRODUCER_FENCED',
     `the producer has epoch ${producerEpoch}, but the current epoch is ${current.producerEpoch}: another producer uses this transactional ID, or the transaction timed out`,
   );

@@ -13,7 +13,7 @@ export {
   type TransactionEvents,
   type TransactionOutput,
   type TransactionSettings,
-  type TransactionTypes,
+  type TransactionShardTypes,
 } from './transaction-shard.ts';
 export {
   isDecided,

@@ -3,7 +3,7 @@
 
 import { invariant, type ProducerEpoch, type ProducerId, type ShardTime } from '@tidemark/core';
 import { NO_PARTITIONS } from './transaction-partitions.ts';
-import type { Producer } from './transaction-request.ts';
+import type { ProducerIdAndEpoch } from './transaction-request.ts';
 import {
   isDecided,
   isIdle,
@@ -24,7 +24,11 @@ interface End {
 }
 
 /** Decides the outcome. With transaction version 2, the epoch rises. */
-export function decided(current: Transaction, end: End, { timestampMs }: ShardTime): Transaction {
+export function prepareCommitOrAbort(
+  current: Transaction,
+  end: End,
+  { timestampMs }: ShardTime,
+): Transaction {
   const { commit, clientVersion, nextProducerId } = end;
   invariant(!isDecided(current), 'the outcome of a transaction is decided once', { state: current.state });
   invariant(!commit || isOpen(current), 'only an open transaction is committed', { state: current.state });
@@ -38,21 +42,21 @@ export function decided(current: Transaction, end: End, { timestampMs }: ShardTi
     startTimestampMs: isIdle(current) ? timestampMs : current.startTimestampMs,
     updateTimestampMs: timestampMs,
   };
-  return ending.partitions.size === 0 ? completed(ending, timestampMs) : ending;
+  return ending.partitions.size === 0 ? completeTransaction(ending, timestampMs) : ending;
 }
 
 /**
  * Aborts an open transaction for another producer or because it timed out. The epoch rises for every client, which fences the producer.
  * `isOwn`: the producer itself asked for it, and may therefore repeat its request with the old epoch.
  */
-export function abortedByCoordinator(current: Transaction, isOwn: boolean, time: ShardTime): Transaction {
+export function prepareCoordinatorAbort(current: Transaction, isOwn: boolean, time: ShardTime): Transaction {
   const { nextProducerId } = current;
-  const next = decided(current, { commit: false, clientVersion: 2, nextProducerId }, time);
+  const next = prepareCommitOrAbort(current, { commit: false, clientVersion: 2, nextProducerId }, time);
   return isOwn ? next : { ...next, lastProducerEpoch: NO_PRODUCER_EPOCH };
 }
 
 /** The state when all markers are written. */
-export function completed(ending: Transaction, timestampMs: number): Transaction {
+export function completeTransaction(ending: Transaction, timestampMs: number): Transaction {
   const { nextProducerId, producerId, state } = ending;
   invariant(isDecided(ending), 'a transaction is decided before it is complete', { producerId, state });
   const producer =
@@ -74,7 +78,11 @@ export function completed(ending: Transaction, timestampMs: number): Transaction
 }
 
 /** The ID and epoch that the producer uses after this state. */
-export function producerAfter({ nextProducerId, producerId, producerEpoch }: Transaction): Producer {
+export function nextProducerIdAndEpoch({
+  nextProducerId,
+  producerId,
+  producerEpoch,
+}: Transaction): ProducerIdAndEpoch {
   return nextProducerId === NO_PRODUCER_ID
     ? { producerId, producerEpoch }
     : { producerId: nextProducerId, producerEpoch: 0 as ProducerEpoch };

@@ -3,13 +3,13 @@
 import type { Failure, ProducerEpoch, ProducerId, RequestId, TopicPartition } from '@tidemark/core';
 import type { ClientTransactionVersion, TransactionalId } from './transaction.ts';
 
-interface Asked<T extends string> {
+interface PendingRequest<T extends string> {
   readonly type: T;
   readonly requestId: RequestId;
   readonly transactionalId: TransactionalId;
 }
 
-export interface Producer {
+export interface ProducerIdAndEpoch {
   readonly producerId: ProducerId;
   readonly producerEpoch: ProducerEpoch;
 }
@@ -19,34 +19,37 @@ interface MayNeedProducerId {
   readonly newProducerId?: ProducerId | undefined;
 }
 
-export interface InitProducerIdRequest extends Asked<'initProducerId'>, MayNeedProducerId {
+export interface InitProducerIdRequest extends PendingRequest<'initProducerId'>, MayNeedProducerId {
   readonly timeoutMs: number;
   /** The ID and epoch with which a producer continues after an error (KIP-360). Undefined for a new producer, which fences earlier ones. */
-  readonly expected: Producer | undefined;
+  readonly expected: ProducerIdAndEpoch | undefined;
   /** Reject the request with INVALID_TXN_STATE if there is a prepared transaction, instead of aborting it. */
   readonly keepPrepared?: boolean;
 }
 
-export interface AddPartitionsRequest extends Asked<'addPartitions'>, Producer, MayNeedProducerId {
+export interface AddPartitionsRequest
+  extends PendingRequest<'addPartitions'>, ProducerIdAndEpoch, MayNeedProducerId {
   readonly partitions: readonly TopicPartition[];
   readonly clientVersion: ClientTransactionVersion;
 }
 
 /** Checks that partitions belong to the open transaction, before a broker appends records of older clients. */
-export interface VerifyPartitionsRequest extends Asked<'verifyPartitions'>, Producer {
+export interface VerifyPartitionsRequest extends PendingRequest<'verifyPartitions'>, ProducerIdAndEpoch {
   readonly partitions: readonly TopicPartition[];
 }
 
 /** Prepares the open transaction, or an empty one. It then waits for EndTransactionRequest without the ordinary timeout. */
-export interface PrepareTransactionRequest extends Asked<'prepareTransaction'>, Producer, MayNeedProducerId {}
+export interface PrepareTransactionRequest
+  extends PendingRequest<'prepareTransaction'>, ProducerIdAndEpoch, MayNeedProducerId {}
 
-export interface EndTransactionRequest extends Asked<'endTransaction'>, Producer, MayNeedProducerId {
+export interface EndTransactionRequest
+  extends PendingRequest<'endTransaction'>, ProducerIdAndEpoch, MayNeedProducerId {
   readonly commit: boolean;
   readonly clientVersion: ClientTransactionVersion;
 }
 
 /** Sent by the coordinator itself when the outcome is written to all partitions. Identifies the transaction by its decided state. */
-export interface MarkersWrittenRequest extends Asked<'markersWritten'>, Producer {}
+export interface MarkersWrittenRequest extends PendingRequest<'markersWritten'>, ProducerIdAndEpoch {}
 
 export type TransactionRequest =
   | InitProducerIdRequest
@@ -58,7 +61,7 @@ export type TransactionRequest =
 
 type Outcome = { readonly ok: true } | Failure;
 /** The ID and epoch that the producer uses next. */
-type ProducerResponse = ({ readonly ok: true } & Producer) | Failure;
+type ProducerResponse = ({ readonly ok: true } & ProducerIdAndEpoch) | Failure;
 
 interface TransactionResponses {
   readonly initProducerId: ProducerResponse;

@@ -1,39 +1,44 @@
 // The transactional IDs of one partition of `__transaction_state` while this broker leads it, and the entry point of this package.
 //
-// Contract: that of `Shard`, and `TransactionEvents`. When the caller has written the markers of a transaction, it sends `markersWritten`.
+// Contract: that of `Shard`, and `TransactionEvents`. When the caller has written the markers of a transaction, it sends `onMarkersWritten`.
 // Reads return committed state.
 
-import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
+import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
 import {
   DeadlineQueue,
   failure,
   invariant,
   NO_OUTPUT,
-  Timeline,
+  TimelineMap,
   type Failure,
   type Shard,
   type ShardOutput,
   type ShardTime,
 } from '@tidemark/core';
-import { CONCURRENT, NEEDS_PRODUCER_ID, type Decision, type RuleContext } from './decision.ts';
+import {
+  CONCURRENT_TRANSACTIONS_DECISION,
+  NEEDS_PRODUCER_ID,
+  type TransactionDecision,
+  type RuleContext,
+} from './decision.ts';
 import { addPartitions, verifyPartitions } from './handlers/add-partitions.ts';
-import { endTransaction, markersWritten } from './handlers/end-transaction.ts';
+import { endTransaction, onMarkersWritten } from './handlers/end-transaction.ts';
 import { initProducerId } from './handlers/init-producer-id.ts';
 import { prepareTransaction } from './handlers/prepare-transaction.ts';
-import { OutcomeQuestions } from './outcome-questions.ts';
-import { abortedByCoordinator } from './outcome.ts';
+import { prepareCoordinatorAbort } from './outcome.ts';
 import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecord } from './record-codec.ts';
+import { TransactionCheckBacks } from './transaction-check-backs.ts';
 import type { TransactionReply, TransactionRequest } from './transaction-request.ts';
 import { isDecided, isIdle, isOpen, type Transaction, type TransactionalId } from './transaction.ts';
 import { assertTransition } from './transition.ts';
 
-export interface TransactionTypes {
+export interface TransactionShardTypes {
   readonly request: TransactionRequest;
   readonly record: TransactionRecord;
   readonly reply: TransactionReply;
 }
 
-export type TransactionOutput = ShardOutput<TransactionTypes>;
+export type TransactionOutput = ShardOutput<TransactionShardTypes>;
 
 export interface TransactionSettings {
   /** `transaction.max.timeout.ms` */
@@ -57,7 +62,7 @@ export interface TransactionEvents {
   /** The outcome of a transaction is decided and committed. Its markers must be written, outside this call. */
   readonly onDecided: (decided: ListedTransaction) => void;
   /** A prepared transaction is being aborted because of its age. Called again if that could not be written. */
-  readonly onGivenUp: (prepared: ListedTransaction) => void;
+  readonly onAbandoned: (prepared: ListedTransaction) => void;
 }
 
 /**
@@ -71,15 +76,15 @@ const STATE = '';
 
 type Serving = 'loading' | 'active' | 'resigned';
 
-export class TransactionShard implements Shard<TransactionTypes> {
+export class TransactionShard implements Shard<TransactionShardTypes> {
   readonly encode = encodeTransactionRecord;
   readonly decode = decodeTransactionRecord;
   readonly #settings: TransactionSettings;
   readonly #events: TransactionEvents;
-  readonly #transactions = new Timeline<Transaction>();
+  readonly #transactions = new TimelineMap<Transaction>();
   /** Of open transactions. May contain transactions that have ended. */
   readonly #deadlines = new DeadlineQueue();
-  readonly #questions = new OutcomeQuestions();
+  readonly #checkBacks = new TransactionCheckBacks();
   /** Uncommitted decisions, in offset order. */
   #decided: { readonly transactionalId: TransactionalId; readonly offset: number }[] = [];
   #serving: Serving = 'loading';
@@ -143,25 +148,29 @@ export class TransactionShard implements Shard<TransactionTypes> {
 
   handle(request: TransactionRequest, time: ShardTime): TransactionOutput {
     const { transactionalId } = request;
-    const refused = this.#refusal(transactionalId);
-    if (refused !== undefined) return this.#answered(request, refused);
+    const error = this.#rejectionReason(transactionalId);
+    if (error !== undefined) return this.#onResponse(request, error);
     const current = this.#latest(transactionalId);
     if (current !== undefined && isOpen(current) && this.#deadlines.isDue(transactionalId, time.nowMs)) {
       // Many transactions may be overdue, and this one is not aborted yet. It must not be committed any more.
-      return this.#answered(request, CONCURRENT.response, this.#abortOverdue(transactionalId, current, time));
+      return this.#onResponse(
+        request,
+        CONCURRENT_TRANSACTIONS_DECISION.response,
+        this.#abortOverdue(transactionalId, current, time),
+      );
     }
     const { next, response } = decide(current, request, { time, ...this.#settings });
     if (next !== undefined) {
       assertTransition(current, next);
       // Otherwise the deadline stays, even if the wall clock has changed.
       if (next.state !== current?.state) this.#expectEnd(transactionalId, next, time);
-      return this.#answered(request, response, next);
+      return this.#onResponse(request, response, next);
     }
     const isCertain = current === this.#committed(transactionalId);
-    if (isCertain || response === NEEDS_PRODUCER_ID) return this.#answered(request, response);
+    if (isCertain || response === NEEDS_PRODUCER_ID) return this.#onResponse(request, response);
     // The response is based on a state that is not committed yet and may be reverted. Repeat its record, so that a success waits for it.
-    if (response.ok && current !== undefined) return this.#answered(request, response, current);
-    return this.#answered(
+    if (response.ok && current !== undefined) return this.#onResponse(request, response, current);
+    return this.#onResponse(
       request,
       failure('CONCURRENT_TRANSACTIONS', 'an earlier change is not committed yet'),
     );
@@ -212,14 +221,14 @@ export class TransactionShard implements Shard<TransactionTypes> {
    * Returns prepared transactions whose producer has not ended them in time, to ask another producer about their outcome. Each one is
    * returned again after a pause, until it has ended. `nowMs` is monotonic.
    */
-  askOutcomes(
+  pollCheckBacks(
     nowMs: number,
     maxCount: number,
-    isMeant: (transactionalId: TransactionalId) => boolean,
+    matches: (transactionalId: TransactionalId) => boolean,
   ): readonly ListedTransaction[] {
     if (this.#serving !== 'active') return [];
-    return this.#questions
-      .take(nowMs, maxCount, isMeant, (transactionalId) => this.#latest(transactionalId))
+    return this.#checkBacks
+      .take(nowMs, maxCount, matches, (transactionalId) => this.#latest(transactionalId))
       .flatMap((transactionalId) => {
         const transaction = this.#committed(transactionalId);
         return transaction?.state === 'Prepared' ? [{ transactionalId, transaction }] : [];
@@ -271,29 +280,29 @@ export class TransactionShard implements Shard<TransactionTypes> {
       ? Math.max(leftMs(preparedMaxAgeMs), Math.min(preparedMaxAgeMs, minPreparedMs))
       : leftMs(timeoutMs);
     this.#deadlines.set(transactionalId, time.nowMs + waitMs);
-    if (isPrepared) this.#questions.expect(transactionalId, time.nowMs + leftMs(timeoutMs));
+    if (isPrepared) this.#checkBacks.expect(transactionalId, time.nowMs + leftMs(timeoutMs));
   }
 
   /** Returns the aborted transaction. */
   #abortOverdue(transactionalId: TransactionalId, current: Transaction, time: ShardTime): Transaction {
     this.#deadlines.set(transactionalId, Infinity);
-    if (current.state === 'Prepared') this.#events.onGivenUp({ transactionalId, transaction: current });
-    const aborted = abortedByCoordinator(current, true, time);
+    if (current.state === 'Prepared') this.#events.onAbandoned({ transactionalId, transaction: current });
+    const aborted = prepareCoordinatorAbort(current, true, time);
     assertTransition(current, aborted);
     return aborted;
   }
 
-  #refusal(transactionalId: TransactionalId): Failure | undefined {
+  #rejectionReason(transactionalId: TransactionalId): Failure | undefined {
     if (this.#serving === 'loading') return failure('COORDINATOR_LOAD_IN_PROGRESS');
     if (this.#serving === 'resigned') return failure('NOT_COORDINATOR');
     if (transactionalId === '') return failure('INVALID_REQUEST', 'the transactional ID is empty');
-    if (!isTooLong(transactionalId)) return undefined;
+    if (!exceedsMaxStringBytes(transactionalId)) return undefined;
     return failure('INVALID_REQUEST', `the transactional ID is longer than ${MAX_STRING_BYTES} bytes`);
   }
 
-  #answered(
+  #onResponse(
     { type, requestId, transactionalId }: TransactionRequest,
-    response: Decision['response'],
+    response: TransactionDecision['response'],
     value?: Transaction,
   ): TransactionOutput {
     // The rules return the response type of the request that they handle.
@@ -311,7 +320,7 @@ function decide(
   current: Transaction | undefined,
   request: TransactionRequest,
   context: RuleContext,
-): Decision {
+): TransactionDecision {
   switch (request.type) {
     case 'initProducerId':
       return initProducerId(current, request, context);
@@ -324,6 +333,6 @@ function decide(
     case 'endTransaction':
       return endTransaction(current, request, context);
     case 'markersWritten':
-      return markersWritten(current, request, context);
+      return onMarkersWritten(current, request, context);
   }
 }

@@ -64,4 +64,4 @@ export const isOpen = ({ state }: Transaction): boolean => state === 'Ongoing' |
 /** There is no unfinished transaction. */
 export const isIdle = (transaction: Transaction): boolean => !isOpen(transaction) && !isDecided(transaction);
 
-export const isExhausted = (epoch: number): boolean => epoch >= LAST_PRODUCER_EPOCH;
+export const isEpochExhausted = (epoch: number): boolean => epoch >= LAST_PRODUCER_EPOCH;

@@ -4,7 +4,7 @@
 import { invariant } from '@tidemark/core';
 import {
   isDecided,
-  isExhausted,
+  isEpochExhausted,
   isIdle,
   NO_PRODUCER_ID,
   type Transaction,
@@ -46,7 +46,7 @@ export function assertTransition(current: Transaction | undefined, next: Transac
   }
   invariant(isIdle(next), 'the producer ID does not change during a transaction', details);
   invariant(
-    isExhausted(current.producerEpoch) || current.nextProducerId !== NO_PRODUCER_ID,
+    isEpochExhausted(current.producerEpoch) || current.nextProducerId !== NO_PRODUCER_ID,
     'a producer ID is replaced only when its epochs are used up',
     details,
   );

@@ -15,7 +15,7 @@ import {
   NEEDS_PRODUCER_ID,
   TransactionShard,
   type ListedTransaction,
-  type Producer,
+  type ProducerIdAndEpoch,
   type Transaction,
   type TransactionalId,
   type TransactionOutput,
@@ -63,7 +63,7 @@ export class Coordinator {
     };
     this.shard = new TransactionShard(settings, {
       onDecided: (decided) => this.decided.push(decided),
-      onGivenUp: ({ transactionalId }) => this.givenUp.push(transactionalId),
+      onAbandoned: ({ transactionalId }) => this.givenUp.push(transactionalId),
     });
     log.forEach((encoded, offset) => this.shard.replay(decoded(encoded), offset));
     this.shard.committed(log.length);
@@ -71,16 +71,16 @@ export class Coordinator {
   }
 
   /** Sends a request for `id`, with a new producer ID if the coordinator needs one. Returns undefined while the response is held back. */
-  ask(request: Unnumbered<TransactionRequest>, transactionalId = id): Response | undefined {
-    const response = this.#ask(request, transactionalId);
+  send(request: Unnumbered<TransactionRequest>, transactionalId = id): Response | undefined {
+    const response = this.#send(request, transactionalId);
     if (response !== NEEDS_PRODUCER_ID) return response;
     const newProducerId = this.#nextProducerId++;
-    return this.#ask({ ...request, newProducerId } as Unnumbered<TransactionRequest>, transactionalId);
+    return this.#send({ ...request, newProducerId } as Unnumbered<TransactionRequest>, transactionalId);
   }
 
   /** Returns the error, or the ID and epoch in the response. */
-  told(request: Unnumbered<TransactionRequest>): string | Producer | undefined {
-    const response = this.ask(request);
+  responseText(request: Unnumbered<TransactionRequest>): string | ProducerIdAndEpoch | undefined {
+    const response = this.send(request);
     if (response === undefined || !response.ok) return response?.error;
     if (!('producerId' in response)) return 'ok';
     const { producerId, producerEpoch } = response;
@@ -91,7 +91,7 @@ export class Coordinator {
   writeMarkers(): void {
     for (const { transactionalId, transaction } of this.decided.splice(0)) {
       const { producerId, producerEpoch } = transaction;
-      this.ask({ type: 'markersWritten', producerId, producerEpoch }, transactionalId);
+      this.send({ type: 'markersWritten', producerId, producerEpoch }, transactionalId);
     }
   }
 
@@ -101,9 +101,9 @@ export class Coordinator {
   }
 
   /** Returns the transactional IDs that a live producer is asked about. */
-  questions(prefix = ''): readonly string[] {
-    const isMeant = (transactionalId: string): boolean => transactionalId.startsWith(prefix);
-    return this.shard.askOutcomes(this.nowMs, 10, isMeant).map(({ transactionalId }) => transactionalId);
+  checkBacks(prefix = ''): readonly string[] {
+    const matches = (transactionalId: string): boolean => transactionalId.startsWith(prefix);
+    return this.shard.pollCheckBacks(this.nowMs, 10, matches).map(({ transactionalId }) => transactionalId);
   }
 
   expire(): void {
@@ -144,7 +144,7 @@ export class Coordinator {
     return { nowMs: this.nowMs, timestampMs: this.epochMs + this.nowMs };
   }
 
-  #ask(request: Unnumbered<TransactionRequest>, transactionalId: TransactionalId): Response | undefined {
+  #send(request: Unnumbered<TransactionRequest>, transactionalId: TransactionalId): Response | undefined {
     const requestId = this.#nextRequestId++ as RequestId;
     this.#take(this.shard.handle({ ...request, transactionalId, requestId }, this.#time));
     return this.#responses.get(requestId);

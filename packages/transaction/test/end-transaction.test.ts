@@ -14,11 +14,11 @@ const UNKNOWN = 'INVALID_PRODUCER_ID_MAPPING';
 function coordinatorIn(state: TransactionState, clientVersion: 0 | 2 = 2): Coordinator {
   const coordinator = new Coordinator();
   const startEpoch = clientVersion === 2 && state !== 'Empty' && state !== 'Ongoing' ? 2 : 3;
-  for (let epoch = 0; epoch <= startEpoch; epoch++) coordinator.ask(init());
+  for (let epoch = 0; epoch <= startEpoch; epoch++) coordinator.send(init());
   const by = producer(startEpoch);
-  if (state !== 'Empty') coordinator.ask(add(by, 0, clientVersion));
-  if (state.endsWith('Commit')) coordinator.ask(end(by, 'commit', clientVersion));
-  if (state.endsWith('Abort')) coordinator.ask(end(by, 'abort', clientVersion));
+  if (state !== 'Empty') coordinator.send(add(by, 0, clientVersion));
+  if (state.endsWith('Commit')) coordinator.send(end(by, 'commit', clientVersion));
+  if (state.endsWith('Abort')) coordinator.send(end(by, 'abort', clientVersion));
   if (state.startsWith('Complete')) coordinator.writeMarkers();
   expect(coordinator.state).to.include({ state, producerEpoch: 3 });
   return coordinator;
@@ -50,8 +50,8 @@ describe('EndTxn', () => {
         ['commit', commit],
         ['abort', abort],
       ] as const) {
-        const told = coordinatorIn(state).told(end(producer(epoch), outcome));
-        expect(told, outcome).to.deep.equal(typeof expected === 'number' ? producer(expected) : expected);
+        const reported = coordinatorIn(state).responseText(end(producer(epoch), outcome));
+        expect(reported, outcome).to.deep.equal(typeof expected === 'number' ? producer(expected) : expected);
       }
     });
   }
@@ -72,8 +72,8 @@ describe('EndTxn', () => {
         ['commit', commit],
         ['abort', abort],
       ] as const) {
-        const told = coordinatorIn(state, 0).told(end(producer(epoch), outcome, 0));
-        expect(told, outcome).to.deep.equal(typeof expected === 'number' ? producer(expected) : expected);
+        const reported = coordinatorIn(state, 0).responseText(end(producer(epoch), outcome, 0));
+        expect(reported, outcome).to.deep.equal(typeof expected === 'number' ? producer(expected) : expected);
       }
     });
   }
@@ -82,17 +82,17 @@ describe('EndTxn', () => {
     const coordinator = coordinatorIn('Ongoing');
     coordinator.pass(60_000);
     coordinator.writeMarkers();
-    expect(coordinator.told(end(producer(3), 'abort'))).to.deep.equal(producer(4));
+    expect(coordinator.responseText(end(producer(3), 'abort'))).to.deep.equal(producer(4));
   });
 
   it('does not know other producer IDs and transactional IDs', () => {
-    expect(new Coordinator().told(end(producer(0), 'commit'))).to.equal(UNKNOWN);
-    expect(coordinatorIn('Ongoing').told(end(producer(3, 7), 'commit'))).to.equal(UNKNOWN);
+    expect(new Coordinator().responseText(end(producer(0), 'commit'))).to.equal(UNKNOWN);
+    expect(coordinatorIn('Ongoing').responseText(end(producer(3, 7), 'commit'))).to.equal(UNKNOWN);
   });
 
   it('completes an abort without records at once', () => {
     const coordinator = coordinatorIn('Empty');
-    coordinator.ask(end(producer(3), 'abort'));
+    coordinator.send(end(producer(3), 'abort'));
     expect(coordinator.decided).to.have.length(0);
     expect(coordinator.state).to.include({ state: 'CompleteAbort', producerEpoch: 4 });
   });

@@ -31,8 +31,8 @@ export async function step(name, limitMs, stop, body) {
     const aborted = new Promise((_, reject) => {
       signal.addEventListener('abort', () => reject(signal.reason), { once: true });
     });
-    const told = await Promise.race([body(signal), aborted]);
-    say(`  ok, ${seconds(performance.now() - since)}${told === undefined ? '' : `: ${told}`}`);
+    const reported = await Promise.race([body(signal), aborted]);
+    say(`  ok, ${seconds(performance.now() - since)}${reported === undefined ? '' : `: ${reported}`}`);
   } finally {
     clearTimeout(timer);
   }
@@ -50,11 +50,11 @@ export function run(
     const [file, ...args] = command;
     const child = spawn(file, args, { stdio: ['pipe', 'pipe', 'pipe'], env: environment, cwd });
     let stdout = '';
-    let said = '';
+    let reported = '';
     const heard = (chunk, isResult) => {
       const text = chunk.toString();
       if (isResult) stdout += text;
-      said = (said + text).slice(-8_192);
+      reported = (reported + text).slice(-8_192);
       if (show) process.stdout.write(text.replace(/^(?=.)/gm, '             | '));
     };
     child.stdout.on('data', (chunk) => heard(chunk, true));
@@ -69,7 +69,7 @@ export function run(
     child.on('close', (code, killedBy) => {
       signal?.removeEventListener('abort', end);
       if (codes.includes(code)) resolve({ code, stdout });
-      else reject(new Error(`\`${command.join(' ')}\` exited with ${code ?? killedBy}:\n${said}`));
+      else reject(new Error(`\`${command.join(' ')}\` exited with ${code ?? killedBy}:\n${reported}`));
     });
   });
 }

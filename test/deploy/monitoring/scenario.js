@@ -40,15 +40,15 @@ async function testMonitoring(_values, { folder, signal: stop, defer }) {
   let load;
   let group;
 
-  async function ask(path, parameters = {}) {
+  async function send(path, parameters = {}) {
     const url = `http://127.0.0.1:${prometheusPort}/api/v1/${path}?${new URLSearchParams(parameters)}`;
-    const answer = await (await fetch(url, { signal: stop })).json();
-    if (answer.status !== 'success') throw new Error(`${path}: ${answer.error}`);
-    return answer.data;
+    const response = await (await fetch(url, { signal: stop })).json();
+    if (response.status !== 'success') throw new Error(`${path}: ${response.error}`);
+    return response.data;
   }
 
   const firing = async () => {
-    const { alerts } = await ask('alerts');
+    const { alerts } = await send('alerts');
     return alerts.filter(({ state }) => state === 'firing').map(({ labels }) => labels.alertname);
   };
 
@@ -104,7 +104,7 @@ scrape_configs:
     );
     defer(() => prometheus.kill('SIGKILL'));
     await until('three targets are up', signal, async () => {
-      const { activeTargets } = await ask('targets');
+      const { activeTargets } = await send('targets');
       return activeTargets.filter(({ health }) => health === 'up').length === 3;
     });
   });
@@ -128,7 +128,7 @@ scrape_configs:
     let count = 0;
     for (const { title, targets = [] } of panels) {
       for (const { expr } of targets) {
-        const { result } = await ask('query', { query: expr.replaceAll('$instance', '.*') });
+        const { result } = await send('query', { query: expr.replaceAll('$instance', '.*') });
         const values = result.map(({ value }) => Number(value[1])).filter((value) => !Number.isNaN(value));
         const shown = `${values.length} series, ${Math.min(...values).toPrecision(3)} to ${Math.max(...values).toPrecision(3)}`;
         say(`    ${title.padEnd(34)} ${values.length === 0 ? 'NO DATA' : shown}`);
@@ -141,7 +141,7 @@ scrape_configs:
   });
   await group.close();
   await step('check that all alerts are evaluated and none fires', 60_000, stop, async () => {
-    const { groups } = await ask('rules');
+    const { groups } = await send('rules');
     const rules = groups.flatMap((group) => group.rules);
     const wrong = rules.filter(({ health }) => health !== 'ok');
     if (wrong.length > 0) throw new Error(`${wrong[0].name}: ${wrong[0].lastError}`);
@@ -160,7 +160,7 @@ scrape_configs:
   await step('restart node 3, wait until no alert fires', 120_000, stop, async (signal) => {
     await nodes[2].start();
     await until('no alert fires', signal, async () => (await firing()).length === 0);
-    const { result } = await ask('query', {
+    const { result } = await send('query', {
       query: 'sum(increase(tidemark_isr_shrinks_total[5m])) + sum(increase(tidemark_isr_expands_total[5m]))',
     });
     const changes = Number(result[0]?.value[1] ?? 0);

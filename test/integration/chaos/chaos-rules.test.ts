@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { PeerLinks } from '@tidemark/launcher';
+import { PeerProxies } from '@tidemark/launcher';
 import { HistoryChecker } from '@tidemark/simulation';
 import { eventually } from '../../eventually.ts';
 import { AckWatch } from '../../../tools/chaos/ack-watch.ts';
@@ -47,10 +47,10 @@ describe('chaos test tools', function () {
       for (const tp of goesOn) watch.acked(tp);
       goingOn = setImmediate(goOn);
     };
-    const run: Fault['run'] = (_, told) => {
+    const run: Fault['run'] = (_, notify) => {
       // Acknowledgements before the fault starts do not count as progress.
       for (let ack = 0; ack < 500; ack++) watch.acked('t-1');
-      told('node 1');
+      notify('node 1');
       for (let ack = 0; ack < acks; ack++) watch.acked('t-0');
       goingOn = setImmediate(goOn);
       return Promise.resolve();
@@ -81,26 +81,26 @@ describe('chaos test tools', function () {
   it('refuse connections to a stopped node, and accept them on the same port after its restart', async () => {
     const target = createServer((socket) => socket.end('here'));
     await new Promise<void>((resolve) => target.listen(0, '127.0.0.1', resolve));
-    const links = new PeerLinks();
+    const links = new PeerProxies();
     const peers = new Map([
       [1, 1],
       [2, (target.address() as AddressInfo).port],
     ]);
     const seen = await links.votersSeenBy(1, peers);
     const port = Number(/2@127\.0\.0\.1:(\d+)/.exec(seen)![1]);
-    const ask = async (): Promise<string> => {
+    const send = async (): Promise<string> => {
       const socket = connect(port, '127.0.0.1');
-      let told = '';
-      socket.on('data', (bytes) => (told += bytes.toString()));
+      let reported = '';
+      socket.on('data', (bytes) => (reported += bytes.toString()));
       await once(socket, 'close');
-      return told;
+      return reported;
     };
     try {
-      assert.equal(await ask(), 'here');
+      assert.equal(await send(), 'here');
       await links.refuse(2);
-      await assert.rejects(ask(), /ECONNREFUSED/);
+      await assert.rejects(send(), /ECONNREFUSED/);
       await links.accept(2);
-      assert.equal(await ask(), 'here');
+      assert.equal(await send(), 'here');
     } finally {
       await links.close();
       target.close();

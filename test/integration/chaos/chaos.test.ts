@@ -37,12 +37,12 @@ describe('chaos run', function () {
       say: (line) => lines.push(line),
     });
     // The planted record was never written or read. There must be no other anomalies.
-    const told = `${history.examples.join('\n')}\n${lines.join('\n')}`;
+    const reported = `${history.examples.join('\n')}\n${lines.join('\n')}`;
     const planted = new Map([['unseen', 1], ['lost-write', 1]]); // oxfmt-ignore
-    assert.deepEqual(new Map(history.counts), planted, told);
-    assert.ok(history.acknowledged > 100, told);
+    assert.deepEqual(new Map(history.counts), planted, reported);
+    assert.ok(history.acknowledged > 100, reported);
     assert.deepEqual(strikes.map(({ name, isPromised }) => [name, isPromised]), [['kill-leader', true]]); // oxfmt-ignore
-    assert.ok(strikes[0]!.acknowledged >= 100, told);
+    assert.ok(strikes[0]!.acknowledged >= 100, reported);
 
     const again = new HistoryChecker();
     await replay(historyPath, again);

@@ -80,10 +80,10 @@ describe('tidemark dev --brokers 3', function () {
     try {
       const next = linesOf(watch, 'stdout');
       expect(await lineWith(next, '"healthy":true')).to.contain('"at":"');
-      const told = linesOf(dev, 'stderr');
+      const notify = linesOf(dev, 'stderr');
       process.kill(cluster.nodes[2]!.pid, 'SIGKILL');
       await lineWith(next, '"healthy":false');
-      await lineWith(told, 'node 3 is running again');
+      await lineWith(notify, 'node 3 is running again');
       await lineWith(next, '"healthy":true');
     } finally {
       watch.process.kill('SIGINT');
@@ -129,12 +129,12 @@ describe('tidemark dev --brokers 3', function () {
   });
 
   it('restarts nodes repeatedly, and on Ctrl-C stops all of them and removes the data', async () => {
-    const told = linesOf(dev, 'stderr');
+    const notify = linesOf(dev, 'stderr');
     for (const { pid } of cluster.nodes.slice(0, 2)) process.kill(pid, 'SIGKILL');
-    const [, pid] = /pid (\d+)/.exec(await lineWith(told, 'is running again'))!;
-    await lineWith(told, 'is running again');
+    const [, pid] = /pid (\d+)/.exec(await lineWith(notify, 'is running again'))!;
+    await lineWith(notify, 'is running again');
     process.kill(Number(pid), 'SIGKILL');
-    await lineWith(told, 'is running again');
+    await lineWith(notify, 'is running again');
     dev.process.kill('SIGINT');
     const { code, stderr } = await dev.result;
     expect(code).to.equal(0);

@@ -31,14 +31,15 @@ describe('tidemark group and consume -g', function () {
     return JSON.parse(stdout) as T;
   }
 
-  interface Situation {
+  interface GroupStatus {
     readonly state: string;
     readonly totalLag: number;
     readonly partitions: readonly { readonly partition: number; readonly committedOffset: number }[];
   }
   const committed = async (group: string): Promise<number> =>
-    (await json<Situation>(['group', 'describe', group])).partitions.find(({ partition }) => partition === 0)!
-      .committedOffset;
+    (await json<GroupStatus>(['group', 'describe', group])).partitions.find(
+      ({ partition }) => partition === 0,
+    )!.committedOffset;
 
   /** Waits until the share group has this start offset in partition 0. */
   const startsAt = (group: string, offset: number): Promise<unknown> =>
@@ -55,7 +56,7 @@ describe('tidemark group and consume -g', function () {
     expect(await committed('billing')).to.equal(4);
     const second = await cli(['consume', 'orders', '-g', 'billing', '-e', '-f', '%v ']);
     expect(second).to.include({ code: 0, stdout: 'v4 v5 v6 v7 v8 v9 ' });
-    expect(await json<Situation>(['group', 'describe', 'billing'])).to.include({
+    expect(await json<GroupStatus>(['group', 'describe', 'billing'])).to.include({
       state: 'Empty',
       totalLag: 0,
     });

@@ -39,7 +39,7 @@ describe('tidemark message', function () {
     const program = makeProgram({
       io: { stdin, stdout, stderr, environment: { TIDEMARK_BROKERS: server.address } },
       interruption: new Interruption(),
-      setExitCode: (answered) => (code = answered),
+      setExitCode: (responded) => (code = responded),
     });
     try {
       await program.parseAsync(['node', 'tidemark', 'message', ...args]);
@@ -157,13 +157,13 @@ describe('tidemark message', function () {
 
     it('recognizes requests and replies', async () => {
       await admin.createTopic({ name: 'calls', partitions: 1 });
-      const answered = { kafka_correlationId: '1' };
+      const responded = { kafka_correlationId: '1' };
       await producer.send({
         topic: 'calls',
         value: '',
-        headers: { ...answered, kafka_replyTopic: 'answers' },
+        headers: { ...responded, kafka_replyTopic: 'answers' },
       });
-      await producer.send({ topic: 'calls', value: '', headers: answered });
+      await producer.send({ topic: 'calls', value: '', headers: responded });
       expect((await trace('calls:0:0')).stdout).to.match(/^REQUEST +expects a reply in answers$/m);
       expect((await trace('calls:0:1')).stdout).to.match(/^REPLY +answers a request$/m);
     });

@@ -180,9 +180,9 @@ describe('tidemark produce and consume', function () {
     );
     // A topic with fewer partitions can store the records if the given partitions are ignored.
     await topic('smaller', 1);
-    const refused = await cli(['produce', 'smaller', '-i', 'json'], original.stdout);
-    expect(refused.code).to.equal(4);
-    expect(refused.stderr).to.contain('--ignore partition');
+    const rejected = await cli(['produce', 'smaller', '-i', 'json'], original.stdout);
+    expect(rejected.code).to.equal(4);
+    expect(rejected.stderr).to.contain('--ignore partition');
     const kept = await cli(['produce', 'smaller', '-i', 'json', '--ignore', 'partition'], original.stdout);
     expect(kept.code, kept.stderr).to.equal(0);
   });
@@ -312,11 +312,11 @@ describe('tidemark produce and consume', function () {
     );
     // The progress output shows that the record was read. From then on it must not be lost.
     producing.process.stdin!.write('kept\n');
-    let told = '';
+    let reported = '';
     const taken = new Promise<void>((resolve) => {
       producing.process.stderr!.on('data', (chunk: Buffer) => {
-        told += chunk.toString();
-        if (told.includes('produced')) resolve();
+        reported += chunk.toString();
+        if (reported.includes('produced')) resolve();
       });
     });
     const feeding = setInterval(() => producing.process.stdin!.write('more\n'), 200);

@@ -138,9 +138,9 @@ describe('tidemark topic, cluster, log and bench', function () {
       return partitions.map(({ logStartOffset }) => logStartOffset);
     };
     const command = ['topic', 'delete-records', 'trimmed:1', '--before'];
-    const refused = await cli([...command, '2'], 'y\n');
-    expect(refused).to.include({ code: 2, stdout: '' });
-    expect(refused.stderr)
+    const rejected = await cli([...command, '2'], 'y\n');
+    expect(rejected).to.include({ code: 2, stdout: '' });
+    expect(rejected.stderr)
       .to.include('Permanently delete 2 offsets: trimmed:1 below 2?')
       .and.include('add -y');
     const shown = 'TOPIC    PARTITION  START  BEFORE  OFFSETS\ntrimmed          1      0       2        2\n';
@@ -166,9 +166,9 @@ describe('tidemark topic, cluster, log and bench', function () {
 
   it('requires -y to delete a topic without a terminal', async () => {
     await cli(['topic', 'create', 'precious']);
-    const refused = await cli(['topic', 'delete', 'precious'], 'y\n');
-    expect(refused.code).to.equal(2);
-    expect(refused.stderr).to.include('add -y');
+    const rejected = await cli(['topic', 'delete', 'precious'], 'y\n');
+    expect(rejected.code).to.equal(2);
+    expect(rejected.stderr).to.include('add -y');
     expect((await cli(['topic', 'list', 'precious'])).code).to.equal(0);
   });
 

@@ -242,8 +242,8 @@ describe('queue consumers with a real broker', () => {
       topics: [topic],
       onError: () => undefined,
     });
-    const refused = await queue.run(() => undefined).catch(String);
-    expect(refused).to.match(/GROUP_ID_NOT_FOUND.*is not a share group\. Use another group ID/);
+    const rejected = await queue.run(() => undefined).catch(String);
+    expect(rejected).to.match(/GROUP_ID_NOT_FOUND.*is not a share group\. Use another group ID/);
     await Promise.all([queue.close(), reader.close()]);
     await producer.send({ topic, value: 'job' });
     for await (const job of consumer()) {

@@ -41,9 +41,9 @@ describe('requests and replies', function () {
     });
     const options = { brokers, replyDeserializer: stringDeserializer };
     const [one, other] = [opened(new Requester(options)), opened(new Requester(options))];
-    const ask = async (requester: typeof one, value: string): Promise<string | null> =>
+    const send = async (requester: typeof one, value: string): Promise<string | null> =>
       (await requester.request({ topic: 'prices', value })).value;
-    expect(await Promise.all([ask(one, 'tea'), ask(other, 'milk'), ask(one, 'jam')])).to.deep.equal([
+    expect(await Promise.all([send(one, 'tea'), send(other, 'milk'), send(one, 'jam')])).to.deep.equal([
       'tea costs 3',
       'milk costs 3',
       'jam costs 3',
@@ -90,8 +90,8 @@ describe('requests and replies', function () {
   it('are the only records that can be replied to', async () => {
     const consumer = opened(new Consumer({ brokers }));
     const record = { topic: 'prices', partition: 0, offset: 7, headers: [] };
-    const refused = await consumer.reply(record as never, 'x').catch(String);
-    expect(refused).to.include('prices-0@7 is not a request');
+    const rejected = await consumer.reply(record as never, 'x').catch(String);
+    expect(rejected).to.include('prices-0@7 is not a request');
     const requester = new Requester({ brokers });
     await requester.close();
     expect(await requester.request({ topic: 'prices' }).catch(String)).to.include('the requester is closed');

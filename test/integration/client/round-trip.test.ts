@@ -112,8 +112,8 @@ describe('client library with a real broker', () => {
     expect(await read()).to.deep.equal(['1000000', 'dynamic-topic']);
     await admin.alterConfigs([{ resource, changes: { 'retention.ms': null } }]);
     expect((await read())[1]).to.equal('default');
-    const [refused] = await admin.alterConfigs([{ resource, changes: { 'retention.msec': '1' } }]);
-    expect(refused!.error?.error).to.equal('INVALID_CONFIG');
+    const [rejected] = await admin.alterConfigs([{ resource, changes: { 'retention.msec': '1' } }]);
+    expect(rejected!.error?.error).to.equal('INVALID_CONFIG');
 
     const writer = producer();
     await Promise.all(['a', 'b', 'c'].map((value) => writer.send({ topic: 'admin', partition: 0, value })));

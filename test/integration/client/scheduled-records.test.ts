@@ -157,11 +157,11 @@ describe('scheduled records', function () {
 
   it('are rejected if the time is invalid or after their expiry', async () => {
     const topic = await newTopic();
-    const refusal = (record: object): Promise<unknown> => producer.send({ topic, ...record }).catch(String);
-    expect(await refusal({ delayMs: 367 * 86_400_000 })).to.match(/INVALID_RECORD.*above the maximum of/);
-    expect(await refusal({ delayMs: 5, deliverAtMs: 5 })).to.match(/INVALID_RECORD.*set only one/);
+    const errorOf = (record: object): Promise<unknown> => producer.send({ topic, ...record }).catch(String);
+    expect(await errorOf({ delayMs: 367 * 86_400_000 })).to.match(/INVALID_RECORD.*above the maximum of/);
+    expect(await errorOf({ delayMs: 5, deliverAtMs: 5 })).to.match(/INVALID_RECORD.*set only one/);
     const expiring = { 'tidemark.expire.at': String(Date.now() + 1_000) };
-    expect(await refusal({ delayMs: 5_000, headers: expiring })).to.match(/INVALID_RECORD.*expires at/);
+    expect(await errorOf({ delayMs: 5_000, headers: expiring })).to.match(/INVALID_RECORD.*expires at/);
     const inAnHour = Date.now() + 3_600_000;
     const headers = { 'tidemark.expire.at': String(inAnHour) };
     const waiting = await producer.send({ topic, value: 'x', delayMs: 600_000, headers });

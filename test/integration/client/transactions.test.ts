@@ -106,12 +106,12 @@ describe('transactions of the client library', function () {
     const first = writer('shop-1');
     const { token } = await first.prepareTransaction((tx) => tx.send({ topic: 'shipments', value: 'a' }));
     await first.close();
-    const asked: string[] = [];
+    const requested: string[] = [];
     const second = new Producer<string, string>({
       brokers: cluster.brokers,
       config: { 'transactional.id': 'shop-1' },
       onPreparedTransaction: (transaction) => {
-        asked.push(transaction.token);
+        requested.push(transaction.token);
         return 'commit';
       },
     });
@@ -122,7 +122,7 @@ describe('transactions of the client library', function () {
     expect(await visible('shipments')).to.deep.equal(['a', 'b']);
     await last.commit({ waitUntilVisible: true });
     expect(await visible('shipments')).to.deep.equal(['a', 'b', 'c']);
-    expect(asked).to.deep.equal([token]);
+    expect(requested).to.deep.equal([token]);
   });
 
   it('continue at once after a crash in the example of the documentation, which stops cleanly', async () => {

@@ -56,9 +56,9 @@ describe('three controllers and two separate brokers', function () {
     for (const broker of brokers) {
       expect((await broker.quorum()).role).to.equal('QUORUM_ROLE_OBSERVER');
       // Clients cannot reach the controllers, so the broker forwards the request.
-      const told = await broker.call(quorumService.DescribeQuorum, {});
-      expect(told).to.deep.include({ error: null, nodeId: leaderId, role: 'QUORUM_ROLE_LEADER' });
-      expect(told.observers.every(({ lag }) => lag >= 0)).to.equal(true);
+      const reported = await broker.call(quorumService.DescribeQuorum, {});
+      expect(reported).to.deep.include({ error: null, nodeId: leaderId, role: 'QUORUM_ROLE_LEADER' });
+      expect(reported.observers.every(({ lag }) => lag >= 0)).to.equal(true);
     }
     const { nodes } = await brokers[0]!.cluster();
     expect(nodes.map(({ id, roles }) => [id, ...roles])).to.deep.equal([
@@ -77,11 +77,11 @@ describe('three controllers and two separate brokers', function () {
   });
 
   it('reject log requests on controllers', async () => {
-    const refused = await controllers[0]!.call(logService.ListOffsets, { partitions: [] }).then(
+    const rejected = await controllers[0]!.call(logService.ListOffsets, { partitions: [] }).then(
       () => undefined,
       (error: unknown) => String(error),
     );
-    expect(refused).to.match(/UNIMPLEMENTED|UNSUPPORTED|unimplemented/);
+    expect(rejected).to.match(/UNIMPLEMENTED|UNSUPPORTED|unimplemented/);
     const { results } = await controllers[0]!.call(adminService.CreateTopics, {
       topics: [{ name: 'by-a-controller', partitionCount: 2, replicationFactor: 2 }],
     });
@@ -145,8 +145,8 @@ describe('three controllers and two separate brokers', function () {
       `      ${figures('longest pause between two acknowledged records meanwhile', stallMs)}\n`,
     );
     for (const partition of [0, 1]) {
-      const isThere = (value: string): boolean => Number(value) % 2 === partition;
-      expect(read.filter(isThere)).to.deep.equal(sent.map(({ value }) => value).filter(isThere));
+      const isPresent = (value: string): boolean => Number(value) % 2 === partition;
+      expect(read.filter(isPresent)).to.deep.equal(sent.map(({ value }) => value).filter(isPresent));
     }
   });
 

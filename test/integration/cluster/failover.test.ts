@@ -42,12 +42,12 @@ class Creator {
     const { nodes } = this.#cluster;
     await eventually(`topic ${name}`, 40_000, async () => {
       this.#turn += 1;
-      return this.ask(nodes[this.#turn % nodes.length]!, name);
+      return this.send(nodes[this.#turn % nodes.length]!, name);
     });
   }
 
   /** Returns undefined if the outcome is unknown. */
-  async ask(node: ClusterNode, name: string): Promise<'created' | 'exists' | undefined> {
+  async send(node: ClusterNode, name: string): Promise<'created' | 'exists' | undefined> {
     const topic = { name, partitionCount: PARTITIONS, replicationFactor: 3 };
     const request = { topics: [topic], timeoutMs: PATIENCE_MS };
     const { results } = await node.call(adminService.CreateTopics, request, PATIENCE_MS + 1_000);
@@ -155,7 +155,7 @@ describe('failover of the active controller', function () {
     const [quorum, described, created] = [
       frozen.call(quorumService.DescribeQuorum, {}),
       frozen.call(clusterService.DescribeCluster, {}),
-      creator.ask(frozen, 'asked-of-the-frozen').catch(() => undefined),
+      creator.send(frozen, 'asked-of-the-frozen').catch(() => undefined),
     ];
     creator.names.push('asked-of-the-frozen');
     const resumedMs = Date.now();

@@ -4,8 +4,8 @@ import { expect } from 'chai';
 import { Consumer } from '@tidemark/client';
 import { groupService } from '@tidemark/grpc';
 import { FAST_FAILOVER } from '@tidemark/launcher';
+import { committed, ScenarioMember, type Call } from '../../../packages/broker/test/group-scenario.ts';
 import { eventually } from '../../eventually.ts';
-import { committed, StoryMember, type Call } from '../../../packages/broker/test/group-story.ts';
 import { Cluster, type ClusterNode } from '../cluster.ts';
 
 const GROUP = 'payments';
@@ -13,7 +13,7 @@ const TOPIC = 'orders';
 const SESSION_MS = 20_000;
 
 /** Errors after which a client retries or looks up the coordinator again. */
-const PASSING: ReadonlySet<string> = new Set([
+const RETRIABLE: ReadonlySet<string> = new Set([
   'COORDINATOR_LOAD_IN_PROGRESS',
   'COORDINATOR_NOT_AVAILABLE',
   'NOT_COORDINATOR',
@@ -40,8 +40,8 @@ describe('consumer groups in a cluster', function () {
   /** The coordinator according to the running nodes, once it accepts requests. */
   function coordinator(...except: readonly ClusterNode[]): Promise<ClusterNode> {
     return eventually(`the coordinator of ${GROUP}`, 30_000, async () => {
-      const asked = cluster.nodes.find((node) => !except.includes(node))!;
-      const { coordinators } = await callTo(asked)(groupService.FindCoordinator, { groupIds: [GROUP] });
+      const requested = cluster.nodes.find((node) => !except.includes(node))!;
+      const { coordinators } = await callTo(requested)(groupService.FindCoordinator, { groupIds: [GROUP] });
       const [found] = coordinators;
       if (found!.error !== null || except.some(({ id }) => id === found!.nodeId)) return undefined;
       const node = cluster.node(found!.nodeId);
@@ -84,8 +84,8 @@ describe('consumer groups in a cluster', function () {
 
   it('continue with another coordinator and their committed offsets after the first one is killed', async () => {
     const first = await coordinator();
-    const members = [1, 2].map(() => new StoryMember(callTo(first), GROUP, [TOPIC]));
-    const [one, two] = members as [StoryMember, StoryMember];
+    const members = [1, 2].map(() => new ScenarioMember(callTo(first), GROUP, [TOPIC]));
+    const [one, two] = members as [ScenarioMember, ScenarioMember];
     const joined = await Promise.all(members.map((member) => member.join({ sessionTimeoutMs: SESSION_MS })));
     expect(joined.map(({ error }) => error)).to.deep.equal([null, null]);
     expect(joined.map(({ generationId }) => generationId)).to.deep.equal([1, 1]);
@@ -99,11 +99,11 @@ describe('consumer groups in a cluster', function () {
     // Commit continuously during the kill. Only acknowledged commits count.
     const acknowledged = new Map<string, number>();
     let offset = 0;
-    const commit = async (member: StoryMember, partition: number): Promise<void> => {
+    const commit = async (member: ScenarioMember, partition: number): Promise<void> => {
       offset += 1;
-      const asked = offset;
-      const { error, results } = await member.commit({ topic: TOPIC, partition, offset: asked });
-      if (error === null && results[0]!.error === null) acknowledged.set(`${TOPIC}-${partition}`, asked);
+      const requested = offset;
+      const { error, results } = await member.commit({ topic: TOPIC, partition, offset: requested });
+      if (error === null && results[0]!.error === null) acknowledged.set(`${TOPIC}-${partition}`, requested);
     };
     for (let round = 0; round < 50; round++) {
       await commit(one, 0);
@@ -135,11 +135,11 @@ describe('consumer groups in a cluster', function () {
     expect(groups[0]).to.deep.include({ state: 'Stable', generationId: 1 });
     // The restarted node no longer coordinates this group and must say so.
     await first.start();
-    const told = await eventually('a response from the previous coordinator', 20_000, async () => {
+    const reported = await eventually('a response from the previous coordinator', 20_000, async () => {
       const { error } = await callTo(first)(groupService.Heartbeat, { groupId: GROUP, memberId: 'x' });
-      return error !== null && PASSING.has(error.name) ? error.name : undefined;
+      return error !== null && RETRIABLE.has(error.name) ? error.name : undefined;
     });
-    expect(told).to.equal('NOT_COORDINATOR');
+    expect(reported).to.equal('NOT_COORDINATOR');
     // After one member has left, the other gets all partitions in the next generation.
     await callTo(second)(groupService.LeaveGroup, { groupId: GROUP, members: [{ memberId: two.memberId }] });
     expect((await one.heartbeat()).error?.name).to.equal('REBALANCE_IN_PROGRESS');

@@ -9,7 +9,7 @@ import { Cluster, figures, type ClusterNode } from '../cluster.ts';
 const KILLS = 2;
 const PARTITIONS = 3;
 const TOPIC = 'orders';
-const REFUSED = 'a broker sends no heartbeats and refuses connections: fencing it';
+const REJECTED = 'a broker sends no heartbeats and refuses connections: fencing it';
 const ACTIVE = 'this node is the active controller';
 const SESSION_MS = 9_000;
 
@@ -23,7 +23,7 @@ class Writers {
   readonly #producer: Producer;
   readonly #last: Acknowledged[] = [];
   readonly #running: Promise<void>[];
-  #isOver = false;
+  #isClosed = false;
 
   constructor(brokers: readonly string[]) {
     this.#producer = new Producer({ brokers, config: { acks: 'all', 'linger.ms': 0 } });
@@ -39,7 +39,7 @@ class Writers {
   }
 
   async close(): Promise<void> {
-    this.#isOver = true;
+    this.#isClosed = true;
     await this.#producer.close({ timeoutMs: 0 });
     await Promise.all(this.#running);
   }
@@ -50,7 +50,7 @@ class Writers {
       try {
         await this.#producer.send({ topic: TOPIC, partition, value: `${sentMs}` });
       } catch (error) {
-        if (this.#isOver && error instanceof TidemarkError) return;
+        if (this.#isClosed && error instanceof TidemarkError) return;
         throw error;
       }
       this.#last[partition] = { sentMs, atMs: Date.now() };
@@ -125,14 +125,14 @@ describe('failover of a broker with default timeouts', function () {
     await victim.start();
     await eventually('unfenced', 20_000, async () => !(await isFenced(victim)) || undefined);
     const backMs = Date.now() - startedMs;
-    const told = cluster.nodes.flatMap(({ id, server }) =>
+    const reported = cluster.nodes.flatMap(({ id, server }) =>
       server.log.flatMap(({ msg, time }) =>
-        Date.parse(time) >= killedMs && (msg === REFUSED || msg === ACTIVE)
-          ? [`${id}:${msg === REFUSED ? 'fences' : 'active'}+${Date.parse(time) - killedMs}`]
+        Date.parse(time) >= killedMs && (msg === REJECTED || msg === ACTIVE)
+          ? [`${id}:${msg === REJECTED ? 'fences' : 'active'}+${Date.parse(time) - killedMs}`]
           : [],
       ),
     );
-    process.stdout.write(`      gap ${gapMs} back ${backMs} ${told.join(' ')}\n`);
+    process.stdout.write(`      gap ${gapMs} back ${backMs} ${reported.join(' ')}\n`);
     return { gapMs, backMs };
   }
 
@@ -184,9 +184,9 @@ describe('failover of a broker with default timeouts', function () {
     } finally {
       frozen.server.resume();
     }
-    const told = cluster.nodes.flatMap(({ server }) =>
-      server.log.filter(({ msg, time }) => msg === REFUSED && Date.parse(time) >= frozenMs),
+    const reported = cluster.nodes.flatMap(({ server }) =>
+      server.log.filter(({ msg, time }) => msg === REJECTED && Date.parse(time) >= frozenMs),
     );
-    expect(told).to.deep.equal([]);
+    expect(reported).to.deep.equal([]);
   });
 });

@@ -39,13 +39,13 @@ describe('tidemark top and disk', function () {
     const program = makeProgram({
       io: { stdin, stdout, stderr, environment: {} },
       interruption: new Interruption(),
-      setExitCode: (answered) => (code = answered),
+      setExitCode: (responded) => (code = responded),
     });
     await program.parseAsync(['node', 'tidemark', ...args, '--brokers', cluster.addresses().join(',')]);
     const text = (stream: PassThrough): string => ((stream.read() as Buffer | null) ?? '').toString();
-    const answer = { stdout: text(stdout), stderr: text(stderr) };
-    expect(code, answer.stderr).to.equal(0);
-    return answer;
+    const response = { stdout: text(stdout), stderr: text(stderr) };
+    expect(code, response.stderr).to.equal(0);
+    return response;
   }
 
   async function json<T>(...args: readonly string[]): Promise<T> {

@@ -141,9 +141,9 @@ describe('cluster operations', function () {
       leaderCount: 0,
     });
     expect((await brokers())[0]).to.deep.include({ id: 1, state: 'drained', leaderCount: 0 });
-    const refused = await cluster.cli(['broker', 'replace', '2', '1', '-y']);
-    expect(refused.code).to.equal(1);
-    expect(refused.stderr).to.include('broker 1 is drained').and.to.include('tidemark broker undrain 1');
+    const rejected = await cluster.cli(['broker', 'replace', '2', '1', '-y']);
+    expect(rejected.code).to.equal(1);
+    expect(rejected.stderr).to.include('broker 1 is drained').and.to.include('tidemark broker undrain 1');
     await admin.createTopic({ name: 'after-draining', partitions: 4, replicationFactor: 2 });
     const placed = (await admin.describeTopic('after-draining')).partitions.flatMap((each) => each.replicas);
     expect(placed).not.to.include(1);

@@ -59,23 +59,23 @@ describe('tidemark partition', function () {
 
   it('lists and explains a healthy partition as text and as JSON', async () => {
     // Replicas are created a moment after the topic.
-    const told = await eventually('all replicas of orders:0 there', 10_000, async () => {
+    const reported = await eventually('all replicas of orders:0 there', 10_000, async () => {
       const found = await explained('orders:0');
       const roles = found.replicas.map(({ role }) => role);
       return roles.includes('leader') && !roles.includes('absent') ? found : undefined;
     });
-    expect(told).to.include({ topic: 'orders', partition: 0 });
-    expect(told.replicas).to.have.length(3);
-    const leader = told.replicas.find(({ brokerId }) => brokerId === told.leaderId);
+    expect(reported).to.include({ topic: 'orders', partition: 0 });
+    expect(reported.replicas).to.have.length(3);
+    const leader = reported.replicas.find(({ brokerId }) => brokerId === reported.leaderId);
     expect(leader?.role).to.equal('leader');
-    const others = told.replicas.filter(({ brokerId }) => brokerId !== told.leaderId);
+    const others = reported.replicas.filter(({ brokerId }) => brokerId !== reported.leaderId);
     for (const { role } of others) expect(role).to.be.oneOf(['follower', 'changing']);
 
     const text = await cluster.cli(['partition', 'explain', 'orders:0']);
     expect(text.stdout).to.match(/^PARTITION +orders:0\n/);
     expect(text.stdout).to.match(/\nWRITE acks=1 {4}yes\n/);
     expect(text.stdout).to.contain(
-      `Leader candidates, in order of preference:\n  1. broker ${told.leaderId}  in sync`,
+      `Leader candidates, in order of preference:\n  1. broker ${reported.leaderId}  in sync`,
     );
 
     const list = await cluster.cli(['partition', 'list', '--topic', 'orders', '-o', 'json']);
@@ -101,14 +101,14 @@ describe('tidemark partition', function () {
     const controller = await cluster.leader();
     const gone = cluster.nodes.find((node) => node !== controller)!;
     await gone.server.kill();
-    const told = await eventually(`broker ${gone.id} out of sync`, 20_000, async () => {
+    const reported = await eventually(`broker ${gone.id} out of sync`, 20_000, async () => {
       const found = await explained('orders:0');
       return found.inSyncReplicas.includes(gone.id) ? undefined : found;
     });
-    const replica = told.replicas.find(({ brokerId }) => brokerId === gone.id);
+    const replica = reported.replicas.find(({ brokerId }) => brokerId === gone.id);
     expect(replica).to.include({ role: 'unknown', fenced: true });
     expect(replica?.note).to.contain('state unknown: ');
-    expect(told.candidates.at(-1)).to.include({ brokerId: gone.id, by: 'unclean' });
+    expect(reported.candidates.at(-1)).to.include({ brokerId: gone.id, by: 'unclean' });
     const list = await cluster.cli(['partition', 'list', '--under-replicated', '-o', 'json']);
     expect(list.code).to.equal(3);
     expect(JSON.parse(list.stdout)).to.have.length(3);
@@ -126,12 +126,12 @@ describe('tidemark partition', function () {
     const created = await cluster.cli(['topic', 'create', 'blocked', '-p', '3', '-r', '3']);
     expect(created.code, created.stderr).to.equal(0);
     for (const index of [0, 1, 2]) {
-      const told = await eventually(`others in sync of blocked:${index}`, 10_000, async () => {
+      const reported = await eventually(`others in sync of blocked:${index}`, 10_000, async () => {
         const found = await explained(`blocked:${index}`);
         return found.inSyncReplicas.includes(id) ? undefined : found;
       });
-      expect(told.leaderId).to.be.greaterThan(0).and.not.equal(id);
-      const own = told.replicas.find(({ brokerId }) => brokerId === id);
+      expect(reported.leaderId).to.be.greaterThan(0).and.not.equal(id);
+      const own = reported.replicas.find(({ brokerId }) => brokerId === id);
       expect(own?.role).to.equal('unopened');
     }
     const health = await cluster.cli(['cluster', 'health', '-o', 'json']);

@@ -69,7 +69,7 @@ describe('partitions with three replicas', function () {
   }
 
   /** Sends one record. Returns 'stored' or the error. */
-  async function answerOf(topic: string, acks: string, value: string): Promise<string> {
+  async function responseOf(topic: string, acks: string, value: string): Promise<string> {
     const config = { acks, 'delivery.timeout.ms': '1500', 'request.timeout.ms': '1000', 'linger.ms': '0' };
     const writer = producer(config);
     try {
@@ -116,18 +116,18 @@ describe('partitions with three replicas', function () {
       });
     }
     const stored = new Map(MINIMA.map((minimum) => [minimum, [] as string[]]));
-    const answers: Record<string, string> = {};
-    const ask = async (down: number): Promise<void> => {
+    const responses: Record<string, string> = {};
+    const send = async (down: number): Promise<void> => {
       for (const minimum of MINIMA) {
         for (const acks of ACKS) {
           const value = `${down} down, acks=${acks}`;
-          const answer = await answerOf(topicOf(minimum), acks, value);
-          answers[`min ${minimum}, ${value}`] = answer;
-          if (answer === 'stored') stored.get(minimum)!.push(value);
+          const response = await responseOf(topicOf(minimum), acks, value);
+          responses[`min ${minimum}, ${value}`] = response;
+          if (response === 'stored') stored.get(minimum)!.push(value);
         }
       }
     };
-    await ask(0);
+    await send(0);
     for (const [victim, left] of [
       [3, '1,2'],
       [2, '1'],
@@ -138,10 +138,10 @@ describe('partitions with three replicas', function () {
           (await isr(topicOf(minimum))) === left ? true : undefined,
         );
       }
-      await ask(4 - victim);
+      await send(4 - victim);
     }
-    const refused = Object.entries(answers).filter(([, answer]) => answer !== 'stored');
-    expect(Object.fromEntries(refused)).to.deep.equal({
+    const rejected = Object.entries(responses).filter(([, response]) => response !== 'stored');
+    expect(Object.fromEntries(rejected)).to.deep.equal({
       'min 3, 1 down, acks=all': 'NOT_ENOUGH_REPLICAS',
       'min 2, 2 down, acks=all': 'NOT_ENOUGH_REPLICAS',
       'min 3, 2 down, acks=all': 'NOT_ENOUGH_REPLICAS',

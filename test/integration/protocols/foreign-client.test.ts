@@ -64,7 +64,7 @@ describe('a client that uses server reflection', function () {
   });
 
   it('receives errors by name', async () => {
-    const answer = await call('tidemark.v1.LogService/Fetch', { partitions: [{ topic: 'absent' }] });
-    expect(answer).to.have.nested.property('results[0].error.name', 'UNKNOWN_TOPIC_OR_PARTITION');
+    const response = await call('tidemark.v1.LogService/Fetch', { partitions: [{ topic: 'absent' }] });
+    expect(response).to.have.nested.property('results[0].error.name', 'UNKNOWN_TOPIC_OR_PARTITION');
   });
 });

@@ -150,8 +150,8 @@ describe('Kafka clients', function () {
           }
         };
         expect(await login('secret')).to.be.a('number');
-        const refused = await login('wrong').catch((error: unknown) => error);
-        expect(refused).to.be.an('error').with.property('message').that.contains('authentication failed');
+        const rejected = await login('wrong').catch((error: unknown) => error);
+        expect(rejected).to.be.an('error').with.property('message').that.contains('authentication failed');
       });
     }
 

@@ -40,8 +40,8 @@ describe('RecordService in a cluster', function () {
       stream.send({ topic: 'orders', partition, records: [{ value: Buffer.from(value) }] });
     }
     stream.call.end?.();
-    for (let answer = await stream.next(); answer !== undefined; answer = await stream.next()) {
-      expect(answer.receipts[0]?.error).to.equal(null);
+    for (let response = await stream.next(); response !== undefined; response = await stream.next()) {
+      expect(response.receipts[0]?.error).to.equal(null);
     }
   }
 

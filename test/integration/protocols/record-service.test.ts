@@ -44,8 +44,8 @@ describe('RecordService', function () {
     const stream = producing(client());
     stream.send({ topic, records: values.map((value) => ({ value: Buffer.from(value) })) });
     stream.call.end?.();
-    const answer = await stream.next();
-    expect(answer?.receipts.map(({ error }) => error)).to.deep.equal(values.map(() => null));
+    const response = await stream.next();
+    expect(response?.receipts.map(({ error }) => error)).to.deep.equal(values.map(() => null));
     expect(await stream.next()).to.equal(undefined);
   }
 
@@ -303,9 +303,9 @@ describe('RecordService', function () {
       const stream = producing(ann.client);
       stream.send({ topic, records: [{ value: Buffer.from('from ann') }] });
       stream.call.end?.();
-      const answer = await stream.next();
+      const response = await stream.next();
       expect(await stream.next()).to.equal(undefined);
-      return answer?.receipts[0]?.error?.name;
+      return response?.receipts[0]?.error?.name;
     };
     const binding = (resourceType: 'group' | 'topic', operation: Binding['operation']): Binding => ({
       resourceType,
@@ -316,9 +316,9 @@ describe('RecordService', function () {
     const join = { group, topics: [topic] };
     expect(await sent()).to.equal('TOPIC_AUTHORIZATION_FAILED');
     for (const shared of [false, true]) {
-      const refused = new Member(ann.client, { join: { ...join, shared } });
-      await refused.end();
-      expect(refused.errors.filter((name) => name === 'GROUP_AUTHORIZATION_FAILED')).to.have.length(1);
+      const rejected = new Member(ann.client, { join: { ...join, shared } });
+      await rejected.end();
+      expect(rejected.errors.filter((name) => name === 'GROUP_AUTHORIZATION_FAILED')).to.have.length(1);
     }
     await broker.allow(binding('topic', 'write'), binding('topic', 'read'), binding('group', 'read'));
     expect(await sent()).to.equal(undefined);

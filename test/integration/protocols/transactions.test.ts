@@ -114,8 +114,8 @@ describe('transactions in a cluster', function () {
     const again = await cluster.cli(['transaction', 'abort', 'clearing-1', '-y']);
     expect(again.code).to.not.equal(0);
     expect(again.stderr).to.match(/clearing-1 has no open transaction \(state CompleteCommit\)/);
-    const refused = await transaction.commit().catch((error: unknown) => error);
-    expect(refused).to.be.an('error');
+    const rejected = await transaction.commit().catch((error: unknown) => error);
+    expect(rejected).to.be.an('error');
     await other.disconnect();
   });
 

@@ -41,12 +41,12 @@ describe('a broker under attack', function () {
       for (const name of Object.keys(attacks)) {
         const figures = await run.under(name, ATTACK_MS);
         lines.push(line(figures));
-        const told = `${lines.join('\n')}\n${figures.lastFailure}`;
-        expect(run.server.isRunning, told).to.equal(true);
-        expect(figures.requests, told).to.be.at.least(1);
-        expect(figures.p99Ms, told).to.be.below(MAX_P99_MS);
-        expect(figures.peakRssMb, told).to.be.below(MAX_RSS_MB);
-        expect(figures.failures, told).to.equal(0);
+        const reported = `${lines.join('\n')}\n${figures.lastFailure}`;
+        expect(run.server.isRunning, reported).to.equal(true);
+        expect(figures.requests, reported).to.be.at.least(1);
+        expect(figures.p99Ms, reported).to.be.below(MAX_P99_MS);
+        expect(figures.peakRssMb, reported).to.be.below(MAX_RSS_MB);
+        expect(figures.failures, reported).to.equal(0);
       }
       // The broker must still shut down cleanly.
       expect(await run.server.stop()).to.equal(0);

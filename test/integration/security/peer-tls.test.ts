@@ -15,7 +15,7 @@ import { openPeerNetwork } from '../../../packages/broker/src/network/peer-netwo
 import { NodeClock } from '../../../packages/broker/src/process/node-clock.ts';
 import { testConfig } from '../../../packages/broker/test/harness.ts';
 import type { TcpNetwork } from '../../../packages/net/src/peer/tcp-network.ts';
-import { sendUntilHeard, until } from '../../../packages/net/test/peer-story.ts';
+import { sendUntilHeard, until } from '../../../packages/net/test/peer-scenario.ts';
 import { Authority, type Identity } from '../certificates.ts';
 
 interface Node {
@@ -99,14 +99,14 @@ describe('the network between nodes with TLS', () => {
   it('carries calls on behalf of clients, but not those of clients', async () => {
     const serving = await start(1, nodeCertificate(1));
     const caller = { principal: 'User:ann', host: '10.0.0.1', clientId: '' };
-    const asked = async ({ calls }: Node): Promise<unknown> => {
+    const sendRequest = async ({ calls }: Node): Promise<unknown> => {
       const connection = calls.transport(caller)(serving.calls.address!);
       return connection.unary(healthService.Check, {}).finally(() => connection.close());
     };
-    expect(await asked(await start(2, nodeCertificate(2)))).to.deep.equal({ status: 'SERVING' });
+    expect(await sendRequest(await start(2, nodeCertificate(2)))).to.deep.equal({ status: 'SERVING' });
     const alice = await start(3, authority.issue({ commonName: 'alice', names: ['127.0.0.1'] }));
-    const refused = await asked(alice).catch(String);
-    expect(refused).to.contain('NETWORK_EXCEPTION');
+    const rejected = await sendRequest(alice).catch(String);
+    expect(rejected).to.contain('NETWORK_EXCEPTION');
     expect(serving.log[0]).to.contain('a connection to PEER was rejected').and.contain('CN=alice');
   });
 

@@ -100,9 +100,9 @@ describe('a cluster with SASL users', function () {
       properties(),
       `security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-256\nsasl.jaas.config=${jaas}\nssl.truststore.location=${authority.file}\n`,
     );
-    const refused = await asAnn(['produce', 'orders'], 'a\n');
-    expect(refused.code).to.equal(1);
-    expect(refused.stderr).to.contain('TOPIC_AUTHORIZATION_FAILED: User:ann may not describe topic orders');
+    const rejected = await asAnn(['produce', 'orders'], 'a\n');
+    expect(rejected.code).to.equal(1);
+    expect(rejected.stderr).to.contain('TOPIC_AUTHORIZATION_FAILED: User:ann may not describe topic orders');
     // Without permission to write, the brokers refuse a producer ID. The records must not wait for it.
     await must(['acl', 'add', '--allow', 'User:ann', '--topic', 'orders', '--operation', 'read']);
     const startedMs = performance.now();
@@ -147,11 +147,11 @@ describe('a cluster with SASL users', function () {
       return consumer;
     };
     const outsider = join();
-    const refused = await outsider.poll({ timeoutMs: 10_000 }).then(
+    const rejected = await outsider.poll({ timeoutMs: 10_000 }).then(
       (records) => `${records.length} records`,
       (error: unknown) => String(error),
     );
-    expect(refused).to.contain('GROUP_AUTHORIZATION_FAILED');
+    expect(rejected).to.contain('GROUP_AUTHORIZATION_FAILED');
     await outsider.close();
     const who = { principal: 'User:ann', host: '*', permission: 'allow' };
     await library.security.createAcls([

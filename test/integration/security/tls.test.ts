@@ -14,7 +14,7 @@ import { readTlsMaterial, type TlsFiles } from '@tidemark/net';
 import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
 import { TestBroker } from '../../../packages/broker/test/harness.ts';
-import { encodeHello, PROTOCOL_VERSION } from '../../../packages/net/src/peer/handshake.ts';
+import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/net/src/peer/handshake.ts';
 import { Authority, type Identity } from '../certificates.ts';
 import { Cluster } from '../cluster.ts';
 import { runCommand } from '../start-server.ts';
@@ -59,7 +59,7 @@ function poseAsNode(address: string, to: number, files?: TlsFiles): Promise<stri
       pem === undefined
         ? connectTcp({ host, port: Number(port) })
         : connect({ host, port: Number(port), ca: pem.ca!, cert: pem.cert, key: pem.key });
-    socket.write(encodeHello({ version: PROTOCOL_VERSION, from: 1 as NodeId, to: to as NodeId }));
+    socket.write(encodeHandshake({ version: PROTOCOL_VERSION, from: 1 as NodeId, to: to as NodeId }));
     socket.on('error', () => socket.destroy());
     socket.on('close', () => resolve('closed'));
     socket.on('data', (chunk: Buffer) => {
@@ -258,8 +258,8 @@ describe('a cluster with TLS', function () {
     const before = await shownBy(node.address, client, authority);
     // Existing connections must not break. These use the old certificate.
     const channel = new Channel(node.address, { credentials: credentialsOf(authority, client) });
-    const ask = () => channel.unary(clusterService.DescribeCluster, { allowStale: true });
-    await ask();
+    const send = () => channel.unary(clusterService.DescribeCluster, { allowStale: true });
+    await send();
     const { leaderId, term } = await cluster.quorum();
     authority.issue({ commonName: 'node-1', names: LOCAL });
     const after = await eventually('the new certificate', 10_000, async () => {
@@ -267,7 +267,7 @@ describe('a cluster with TLS', function () {
       return shown.serialNumber === before.serialNumber ? undefined : shown;
     });
     expect(after.subject.CN).to.equal('node-1');
-    await ask();
+    await send();
     channel.close();
     const now = await cluster.quorum();
     expect([now.leaderId, now.term]).to.deep.equal([leaderId, term]);

@@ -11,7 +11,7 @@ export interface TopicContent {
 }
 
 /** A transaction of a dead worker ends within 10 s. Coordinators and consumers need time to recover, too. */
-const GIVE_UP_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 /** Time in which surplus records would arrive. */
 const QUIET_MS = 5_000;
 
@@ -32,7 +32,7 @@ export async function contentOf(
       const some = await consumer.poll({ timeoutMs: 500 });
       const nowMs = performance.now();
       if (some.length > 0) newestMs = nowMs;
-      if (nowMs - newestMs > (records >= expected ? QUIET_MS : GIVE_UP_MS)) break;
+      if (nowMs - newestMs > (records >= expected ? QUIET_MS : TIMEOUT_MS)) break;
       for (const record of some) {
         records += 1;
         hashes[record.partition]!.update(record.valueBytes!).update('\n');

@@ -13,7 +13,7 @@ import {
   type RunContext,
   type Verdict,
 } from '@tidemark/harness';
-import { PeerLinks } from '@tidemark/launcher';
+import { PeerProxies } from '@tidemark/launcher';
 import { SimPrng } from '@tidemark/simulation';
 import { eventually } from '../../../test/eventually.ts';
 import { Cluster } from '../../../test/integration/cluster.ts';
@@ -65,7 +65,7 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
   };
 
   const profile = profileOf('default');
-  const links = new PeerLinks();
+  const links = new PeerProxies();
   const cluster = await Cluster.start({
     nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
     settings: profile.settings,

@@ -23,7 +23,7 @@ export class Workers {
   readonly outcomes = new Map<string, number>();
   kills = 0;
   takeovers = 0;
-  #isOver = false;
+  #isDone = false;
 
   /** `log` is the file descriptor for what the workers read and commit. */
   constructor(brokers: readonly string[], places: readonly WorkerPlace[], log: number) {
@@ -60,7 +60,7 @@ export class Workers {
   }
 
   async close(): Promise<void> {
-    this.#isOver = true;
+    this.#isDone = true;
     await Promise.all([...this.#running.values()].map(ended));
   }
 
@@ -79,12 +79,12 @@ export class Workers {
     this.#running.set(place, child);
     child.on('exit', () => {
       // A worker that was replaced has no place any more.
-      if (!this.#isOver && this.#running.get(place) === child && child.exitCode !== null) this.#start(place);
+      if (!this.#isDone && this.#running.get(place) === child && child.exitCode !== null) this.#start(place);
     });
   }
 
   #killAll(): void {
-    this.#isOver = true;
+    this.#isDone = true;
     for (const child of this.#running.values()) child.kill('SIGKILL');
   }
 }

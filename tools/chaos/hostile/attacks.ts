@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import type { NodeId } from '@tidemark/core';
 import { adminService, authService, clusterService, logService } from '@tidemark/grpc';
 import { batchOf } from '../../../packages/broker/test/harness.ts';
-import { encodeHello, PROTOCOL_VERSION } from '../../../packages/net/src/peer/handshake.ts';
+import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/net/src/peer/handshake.ts';
 import { kafkaAttacks } from './kafka-attacks.ts';
 import { FROM, ignore, MIB, running, tcp, type Target, type Timed } from './target.ts';
 
@@ -236,14 +236,14 @@ const frameHead = (length: number, type: number, flags: number, stream: number):
 };
 
 const continuationFlood: Timed = async (target, untilMs) => {
-  const piece = Buffer.alloc(16_000, 0x40);
+  const chunk = Buffer.alloc(16_000, 0x40);
   while (running(untilMs)) {
     const socket = tcp(target);
     socket.write(PREFACE);
     socket.write(frameHead(0, 4, 0, 0));
     socket.write(Buffer.concat([frameHead(1, 1, 0, 1), Buffer.from([0x82])]));
     for (let at = 0; at < 200 && !socket.destroyed; at++) {
-      socket.write(Buffer.concat([frameHead(piece.length, 9, 0, 1), piece]));
+      socket.write(Buffer.concat([frameHead(chunk.length, 9, 0, 1), chunk]));
       await pause(0);
     }
     socket.destroy();
@@ -403,7 +403,7 @@ const connectionChurn: Timed = async (target, untilMs) => {
 };
 
 /** Sends a unary request. Returns the response, or undefined if there is none. */
-function ask<I, O>(
+function send<I, O>(
   session: ClientHttp2Session,
   method: {
     path: string;
@@ -417,8 +417,8 @@ function ask<I, O>(
   stream.on('data', (part: Buffer) => parts.push(part));
   stream.end(frame(method.requestSerialize(request)));
   return Promise.race([closed(stream), pause(2_000)]).then(() => {
-    const answer = Buffer.concat(parts);
-    return answer.length < 5 ? undefined : method.responseDeserialize(answer.subarray(5));
+    const response = Buffer.concat(parts);
+    return response.length < 5 ? undefined : method.responseDeserialize(response.subarray(5));
   });
 }
 
@@ -430,13 +430,13 @@ const passwordGuessing: Timed = async (target, untilMs) => {
     while (running(untilMs)) {
       turn += 1;
       const user = turn % 2 === 0 ? 'admin' : `nobody-${turn}`;
-      const begun = await ask(sessions.current, authService.StartAuthentication, {
+      const begun = await send(sessions.current, authService.StartAuthentication, {
         mechanism: 'SCRAM-SHA-256',
         clientFirst: Buffer.from(`n,,n=${user},r=abcdefghijklmnop`),
       });
       const nonce = /r=([^,]+)/.exec(begun?.serverFirst.toString() ?? '')?.[1] ?? '';
       const proof = Buffer.alloc(32, turn).toString('base64');
-      const done = await ask(sessions.current, authService.FinishAuthentication, {
+      const done = await send(sessions.current, authService.FinishAuthentication, {
         exchangeId: begun?.exchangeId ?? '',
         clientFinal: Buffer.from(`c=biws,r=${nonce},p=${proof}`),
       });
@@ -470,7 +470,7 @@ const posingAsNode: Timed = async (target, untilMs) => {
   const { host, port, peerPort } = target;
   const length = Buffer.alloc(4);
   length.writeUInt32BE(1_000);
-  const hello = encodeHello({ version: PROTOCOL_VERSION, from: 2 as NodeId, to: 1 as NodeId });
+  const hello = encodeHandshake({ version: PROTOCOL_VERSION, from: 2 as NodeId, to: 1 as NodeId });
   const messages = Buffer.concat([hello, length, Buffer.alloc(1_000), length, Buffer.alloc(999)]);
   const cert = readFileSync(target.clientCertificate);
   const key = readFileSync(target.clientKey);

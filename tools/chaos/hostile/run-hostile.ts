@@ -121,12 +121,12 @@ export class HostileRun {
     return this.#measure(attack, async () => {
       const order: AttackOrder = { name: attack, target: this.#target, forMs };
       this.#attacker.send(order);
-      const answered = new AbortController();
-      const gone = once(this.#attacker, 'exit', { signal: answered.signal }).then(() => {
+      const responded = new AbortController();
+      const gone = once(this.#attacker, 'exit', { signal: responded.signal }).then(() => {
         throw new Error(`the attacker exited during ${attack}`);
       });
       await Promise.race([once(this.#attacker, 'message'), gone]);
-      answered.abort();
+      responded.abort();
     });
   }
 

@@ -92,7 +92,7 @@ async function run(values: Options): Promise<Verdict> {
     const producer = new Producer({ brokers: cluster.addresses() });
     const latest = new Map<string, { readonly value: string; readonly receipt: Receipt }>();
     let acknowledged = 0;
-    let refused: unknown;
+    let rejected: unknown;
     let resume: (() => void) | undefined;
     let kills = 0;
     let inCleaning = 0;
@@ -109,13 +109,13 @@ async function run(values: Options): Promise<Verdict> {
       await node!.start();
     }
 
-    for (let at = 0; at < values.records && refused === undefined; at++) {
+    for (let at = 0; at < values.records && rejected === undefined; at++) {
       // Spread the keys, so that the last record of a key may be anywhere.
       const name = `key-${(Math.imul(at, 2_654_435_761) >>> 0) % values.keys}`;
       const value = `${at}`.padEnd(VALUE_BYTES, '.');
       producer.send({ topic: TOPIC, key: name, value }, (error, receipt) => {
         acknowledged++;
-        if (receipt === undefined) refused ??= error;
+        if (receipt === undefined) rejected ??= error;
         else if ((latest.get(name)?.receipt.offset ?? -1) < receipt.offset)
           latest.set(name, { value, receipt });
         if (at - acknowledged < AHEAD) resume?.();
@@ -131,7 +131,7 @@ async function run(values: Options): Promise<Verdict> {
     await producer.flush();
     await killing;
     await producer.close();
-    if (refused !== undefined) throw refused as Error;
+    if (rejected !== undefined) throw rejected as Error;
     const writeSeconds = (performance.now() - startMs) / 1_000;
     print(
       `${values.records} records on ${values.keys} keys written in ${writeSeconds.toFixed(1)} s, ${kills} kills, ${inCleaning} of them with a .cleaned file on the disk`,
@@ -182,8 +182,8 @@ async function run(values: Options): Promise<Verdict> {
     }
     await consumer.close();
     const wrong = [...latest].filter(([key, { value, receipt }]) => {
-      const there = found.get(key);
-      return there?.value !== value || there.offset !== receipt.offset;
+      const existing = found.get(key);
+      return existing?.value !== value || existing.offset !== receipt.offset;
     });
     check(isOrdered, 'offsets rise');
     check(found.size === values.keys, `${values.keys} keys (found ${found.size})`);

@@ -9,7 +9,7 @@ export {
 } from './conformance/key-value.ts';
 export * from './conformance/network.ts';
 export * from './conformance/prng.ts';
-export { crashModes, type CrashMode } from './ports/crash-survivors.ts';
+export { crashModes, type CrashMode } from './ports/state-after-crash.ts';
 export * from './ports/disk-step.ts';
 export * from './ports/lying-disk.ts';
 export * from './ports/node-sim-clock.ts';
@@ -36,7 +36,7 @@ export * from './cluster/checkers/client-history.ts';
 export * from './cluster/checkers/cluster-checks.ts';
 export * from './cluster/faults/faults.ts';
 export * from './cluster/checkers/image-checks.ts';
-export * from './cluster/loads/loads.ts';
+export * from './cluster/loads/workloads.ts';
 export * from './cluster/loads/profiles.ts';
 export * from './cluster/run-seed.ts';
 export * from './cluster/nodes/simulated-node.ts';
@@ -52,7 +52,12 @@ export {
   type CompactionPointOptions,
   type CompactionPointReport,
 } from './log-crash/compaction-points.ts';
-export { anomalyNames, type AnomalyName, type HistoryReport, type Loss } from './history/anomaly.ts';
+export { anomalyNames, type AnomalyName, type HistoryReport, type LostRecords } from './history/anomaly.ts';
 export { HistoryChecker, type HistoryRules } from './history/history-checker.ts';
-export { historyLine, parseHistoryLine, tell, type HistoryEvent } from './history/history-event.ts';
+export {
+  historyLine,
+  parseHistoryLine,
+  applyHistoryEvent,
+  type HistoryEvent,
+} from './history/history-event.ts';
 export { fileDamages, type FileDamage } from './ports/file-damage.ts';

@@ -492,7 +492,7 @@ describe('conformance suites', () => {
         breakWrites: () => {
           store.inject({ error: 'EIO', skip: 5 });
         },
-        mendWorld: () => {
+        clearFaults: () => {
           store.clearFaults();
         },
       };

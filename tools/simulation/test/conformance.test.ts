@@ -49,7 +49,7 @@ describe('SimKeyValueStore is a KeyValueStore', () => {
       breakWrites: () => {
         store.inject({ error: 'EIO', skip: 5 });
       },
-      mendWorld: () => {
+      clearFaults: () => {
         store.clearFaults();
       },
     };

@@ -29,7 +29,7 @@ describe('a log after a crash at every step', () => {
         expect(report.faults.join('\n')).to.equal('');
         // Too few crash states mean that the test itself does not work.
         expect(report.states).to.be.greaterThan(2_000);
-        expect(report.told.size, 'kinds of steps').to.be.at.least(11);
+        expect(report.stepCounts.size, 'kinds of steps').to.be.at.least(11);
       });
     }
   }

@@ -1,7 +1,7 @@
 // Bugs of the log that the crash-point checker found, each with the shortest story that reproduces it.
 import { expect } from 'chai';
 import { TidemarkError, type LeaderEpoch, type Offset, type TopicId } from '@tidemark/core';
-import { defaultLogConfig, LogFolder, type LogConfig, type PartitionLog } from '@tidemark/log';
+import { defaultLogConfig, LogManager, type LogConfig, type PartitionLog } from '@tidemark/log';
 import { BatchBuilder, validateBatches, type Codecs } from '@tidemark/record';
 import { SimClock, SimDisk, SimPrng } from '@tidemark/simulation';
 
@@ -12,14 +12,17 @@ async function openLog(
   disk: SimDisk,
   config: Partial<LogConfig> = {},
   onOffline: (cause: unknown) => void = (cause) => expect.fail(String(cause)),
-): Promise<{ log: PartitionLog; folder: LogFolder }> {
-  const folder = await LogFolder.open({
+): Promise<{ log: PartitionLog; logManager: LogManager }> {
+  const logManager = await LogManager.open({
     disk,
     clock: new SimClock(),
     directory: 'logs',
     onOffline,
   });
-  return { folder, log: await folder.openPartition('orders-0', topicId, { ...defaultLogConfig, ...config }) };
+  return {
+    logManager,
+    log: await logManager.openPartition('orders-0', topicId, { ...defaultLogConfig, ...config }),
+  };
 }
 
 /** Appends one batch of `count` records, starting at `sequence`. */
@@ -56,9 +59,9 @@ async function startsAfterCrashes(
 
 describe('producer state', () => {
   it('is not restored from an old checkpoint if the last batches are below the log start offset', async () => {
-    const { log, folder } = await openLog(new SimDisk());
+    const { log, logManager } = await openLog(new SimDisk());
     append(log, 3, 0);
-    await folder.checkpoint();
+    await logManager.checkpoint();
     append(log, 3, 3);
     append(log, 1);
     append(log, 1);
@@ -83,12 +86,12 @@ describe('producer state', () => {
 
   it('includes the batch that contains the recovery point after a crash', async () => {
     const disk = new SimDisk();
-    const { log, folder } = await openLog(disk);
+    const { log, logManager } = await openLog(disk);
     append(log, 1);
     append(log, 4, 0);
     append(log, 1);
     await log.flush();
-    await folder.checkpoint();
+    await logManager.checkpoint();
     await log.deleteRecordsBefore(3 as Offset);
     // The restart first lowers the recovery point to the log start. Crash right after this.
     let survivor: SimDisk | undefined;
@@ -178,8 +181,8 @@ describe('a log with a failing disk', () => {
     await log.flush();
     const isLogStart = (path: string): boolean => path.includes('log-start');
     disk.inject({ operation: 'write', path: isLogStart, error: 'ENOSPC', times: 2 });
-    const refused: unknown = await log.deleteRecordsBefore(5 as Offset).catch((error: unknown) => error);
-    expect(refused).to.have.property('error', 'KAFKA_STORAGE_ERROR');
+    const rejected: unknown = await log.deleteRecordsBefore(5 as Offset).catch((error: unknown) => error);
+    expect(rejected).to.have.property('error', 'KAFKA_STORAGE_ERROR');
     expect([log.logStartOffset, log.durableLogStartOffset]).to.deep.equal([5, 0]);
     expect(await log.deleteRecordsBefore(5 as Offset)).to.include({ ok: true, logStartOffset: 5 });
     expect(log.durableLogStartOffset).to.equal(5);

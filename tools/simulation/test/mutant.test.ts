@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { mutants, planted, type Mutant } from '@tidemark/simulation';
+import { mutants, applyMutant, type Mutant } from '@tidemark/simulation';
 
 describe('mutants', () => {
   const mutant: Mutant = {
@@ -12,24 +12,24 @@ describe('mutants', () => {
   };
 
   it('are planted if their text occurs exactly once', () => {
-    expect(planted(mutant, 'return a + b;')).to.equal('return a - b;');
+    expect(applyMutant(mutant, 'return a + b;')).to.equal('return a - b;');
   });
 
   it('may change several places of a file', () => {
     const also = [{ find: 'c', replace: 'd' }];
-    expect(planted({ ...mutant, also }, 'return a + b + c;')).to.equal('return a - b + d;');
-    expect(() => planted({ ...mutant, also }, 'return a + b;')).to.throw(RangeError, 'stale');
+    expect(applyMutant({ ...mutant, also }, 'return a + b + c;')).to.equal('return a - b + d;');
+    expect(() => applyMutant({ ...mutant, also }, 'return a + b;')).to.throw(RangeError, 'stale');
   });
 
   it('are stale if their text is missing or occurs twice', () => {
     for (const source of ['return b + a;', 'a + b + (a + b)']) {
-      expect(() => planted(mutant, source)).to.throw(RangeError, 'stale');
+      expect(() => applyMutant(mutant, source)).to.throw(RangeError, 'stale');
     }
   });
 
   it('match the current source code', () => {
     for (const each of mutants) {
-      planted(each, readFileSync(new URL(`../../../packages/${each.file}`, import.meta.url), 'utf8'));
+      applyMutant(each, readFileSync(new URL(`../../../packages/${each.file}`, import.meta.url), 'utf8'));
     }
   });
 

@@ -7,10 +7,10 @@ type Step =
   | { readonly do: 'resize'; readonly to: number }
   | { readonly do: 'clone' };
 
-const place = fc.oneof(fc.nat(200), fc.nat(10_000));
+const partitionState = fc.oneof(fc.nat(200), fc.nat(10_000));
 const step: fc.Arbitrary<Step> = fc.oneof(
-  fc.record({ do: fc.constant('write' as const), at: place, length: place }),
-  fc.record({ do: fc.constant('resize' as const), to: place }),
+  fc.record({ do: fc.constant('write' as const), at: partitionState, length: partitionState }),
+  fc.record({ do: fc.constant('resize' as const), to: partitionState }),
   fc.constant({ do: 'clone' as const }),
 );
 

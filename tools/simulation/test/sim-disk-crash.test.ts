@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { type Disk, type DiskFile } from '@tidemark/core';
 import {
   crashModes,
-  patterned,
+  testPatternBytes,
   SimClock,
   SimDisk,
   SimPrng,
@@ -108,7 +108,7 @@ describe('SimDisk after a crash', () => {
     it(`tears the interrupted write at ${blockBytes}-byte blocks in torn-${blockBytes} mode`, async () => {
       const disk = new SimDisk();
       const file = await durableFile(disk, 'file', new Uint8Array(10));
-      const write = patterned(4 * blockBytes).map((byte) => byte | 1);
+      const write = testPatternBytes(4 * blockBytes).map((byte) => byte | 1);
       await file.write([write], 0);
       const patterns = new Set<string>();
       for (const bytes of outcomes(disk, 'file', `torn-${blockBytes}`)) {
@@ -221,7 +221,8 @@ describe('SimDisk after a crash', () => {
         const disk: SimDisk = new SimDisk();
         for (const [salt, { kind, file: index, ...rest }] of steps.entries()) {
           const file = await (disk as Disk).open(`file-${index}`, 'create');
-          if (kind === 'write' && 'bytes' in rest) await file.write([patterned(rest.bytes, salt)], rest.at);
+          if (kind === 'write' && 'bytes' in rest)
+            await file.write([testPatternBytes(rest.bytes, salt)], rest.at);
           if (kind === 'truncate' && 'at' in rest) await file.truncate(rest.at);
           if (kind === 'sync') await file.sync();
           if (kind === 'syncDirectory') await disk.syncDirectory('');

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { DiskError } from '@tidemark/core';
-import { patterned, SimClock, SimDisk, SimPrng, writeAll } from '@tidemark/simulation';
+import { testPatternBytes, SimClock, SimDisk, SimPrng, writeAll } from '@tidemark/simulation';
 
 async function codeOf(work: Promise<unknown>): Promise<string> {
   return work.then(
@@ -14,22 +14,23 @@ describe('SimDisk faults', () => {
     const disk = new SimDisk({ capacityBytes: 5 * 4096 });
     const file = await disk.open('file', 'create');
     const other = await disk.open('other', 'create');
-    await other.write([patterned(100)], 0);
+    await other.write([testPatternBytes(100)], 0);
     expect(disk.usedBytes, 'one page for the first byte').to.equal(4096);
-    expect(await file.write([patterned(10 * 4096)], 0)).to.equal(4 * 4096);
-    expect(await codeOf(file.write([patterned(1)], 4 * 4096))).to.equal('ENOSPC');
-    expect(await file.write([patterned(4096, 1)], 0), 'overwriting uses no space').to.equal(4096);
-    expect(await other.write([patterned(3996)], 100), 'the rest of a page is free').to.equal(3996);
+    expect(await file.write([testPatternBytes(10 * 4096)], 0)).to.equal(4 * 4096);
+    expect(await codeOf(file.write([testPatternBytes(1)], 4 * 4096))).to.equal('ENOSPC');
+    expect(await file.write([testPatternBytes(4096, 1)], 0), 'overwriting uses no space').to.equal(4096);
+    expect(await other.write([testPatternBytes(3996)], 100), 'the rest of a page is free').to.equal(3996);
     await disk.removeFile('other');
-    expect(await codeOf(file.write([patterned(1)], 4 * 4096)), 'the removed file is still open').to.equal(
-      'ENOSPC',
-    );
+    expect(
+      await codeOf(file.write([testPatternBytes(1)], 4 * 4096)),
+      'the removed file is still open',
+    ).to.equal('ENOSPC');
     await other.close();
-    expect(await file.write([patterned(4096)], 4 * 4096)).to.equal(4096);
+    expect(await file.write([testPatternBytes(4096)], 4 * 4096)).to.equal(4096);
     await file.truncate(0);
     expect(disk.usedBytes).to.equal(0);
     disk.capacityBytes = 0;
-    expect(await codeOf(file.write([patterned(1)], 0))).to.equal('ENOSPC');
+    expect(await codeOf(file.write([testPatternBytes(1)], 0))).to.equal('ENOSPC');
   });
 
   it('writes at least one byte in a short write, and the rest on retries', async () => {
@@ -37,15 +38,15 @@ describe('SimDisk faults', () => {
     const file = await disk.open('file', 'create');
     let short = 0;
     for (let write = 0; write < 100; write++) {
-      const written = await file.write([patterned(60), patterned(40)], 0);
+      const written = await file.write([testPatternBytes(60), testPatternBytes(40)], 0);
       expect(written).to.be.within(1, 100);
       if (written < 100) short++;
     }
     expect(short).to.be.within(30, 70);
-    await writeAll(file, [patterned(5_000)], 0);
+    await writeAll(file, [testPatternBytes(5_000)], 0);
     const into = new Uint8Array(5_000);
     await file.read(into, 0);
-    expect(into).to.deep.equal(patterned(5_000));
+    expect(into).to.deep.equal(testPatternBytes(5_000));
   });
 
   it('fails the selected operations on the selected file', async () => {
@@ -55,24 +56,27 @@ describe('SimDisk faults', () => {
     const b = await disk.open('b', 'create');
     const codes: string[] = [];
     for (let write = 0; write < 4; write++) {
-      codes.push(await codeOf(a.write([patterned(1)], 0)), await codeOf(b.write([patterned(1)], 0)));
+      codes.push(
+        await codeOf(a.write([testPatternBytes(1)], 0)),
+        await codeOf(b.write([testPatternBytes(1)], 0)),
+      );
     }
     expect(codes).to.deep.equal(['ok', 'ok', 'ok', 'EIO', 'ok', 'EIO', 'ok', 'ok']);
   });
 
   it('loses the dirty pages of a failed sync permanently', async () => {
-    const told: string[] = [];
-    const disk = new SimDisk({ onSyncAfterFailure: (path) => told.push(path) });
+    const reported: string[] = [];
+    const disk = new SimDisk({ onSyncAfterFailure: (path) => reported.push(path) });
     const file = await disk.open('file', 'create');
     await disk.syncDirectory('');
     await file.write([Buffer.from('durable')], 0);
     await file.sync();
     await file.write([Buffer.from('DURABLE and more')], 0);
-    disk.inject({ operation: 'sync', error: 'EIO', onStrike: () => told.push('struck') });
+    disk.inject({ operation: 'sync', error: 'EIO', onStrike: () => reported.push('struck') });
     expect(await codeOf(file.sync())).to.equal('EIO');
-    expect(told).to.deep.equal(['struck']);
+    expect(reported).to.deep.equal(['struck']);
     expect(await codeOf(file.sync()), 'no dirty pages left').to.equal('ok');
-    expect(told, 'the sync after a failure is reported').to.deep.equal(['struck', 'file']);
+    expect(reported, 'the sync after a failure is reported').to.deep.equal(['struck', 'file']);
     const survivor = disk.fork('all', new SimPrng(1)).contents().get('file')!;
     expect(Buffer.from(survivor).toString()).to.equal('durable');
     const into = new Uint8Array(20);
@@ -81,10 +85,10 @@ describe('SimDisk faults', () => {
   });
 
   it('supports a crash between any two steps', async () => {
-    const story = async (disk: SimDisk): Promise<void> => {
+    const scenario = async (disk: SimDisk): Promise<void> => {
       const file = await disk.open('file', 'create');
       await disk.syncDirectory('');
-      await file.write([patterned(10)], 0);
+      await file.write([testPatternBytes(10)], 0);
       await file.sync();
       await disk.rename('file', 'renamed');
     };
@@ -96,7 +100,7 @@ describe('SimDisk faults', () => {
         disk.observe((step, now) => {
           if (step.number === at && now === phase) survivor = disk.crash('all', new SimPrng(1));
         });
-        expect(await codeOf(story(disk))).to.equal('EIO');
+        expect(await codeOf(scenario(disk))).to.equal('EIO');
         survivors.push([...survivor!.contents()].map(([path, bytes]) => `${path} ${bytes.length}`).join());
       }
     }
@@ -124,7 +128,7 @@ describe('a simulation with the same seed', () => {
         [1, 2, 3].map(async (name) => {
           const file = await disk.open(`${name}`, 'create');
           for (let at = 0; at < 20; at++) {
-            await writeAll(file, [patterned(100 * name, at)], at * 100 * name);
+            await writeAll(file, [testPatternBytes(100 * name, at)], at * 100 * name);
             if (at % 5 === name) await file.sync();
           }
         }),

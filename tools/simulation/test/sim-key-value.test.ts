@@ -81,7 +81,7 @@ describe('SimKeyValueStore after a crash', () => {
       if (step.operation !== 'sync' || phase !== 'after') return;
       left = { disk: disk.crash('nothing', new SimPrng(1)), store: store.crash('nothing', new SimPrng(1)) };
     });
-    const story = async (): Promise<void> => {
+    const scenario = async (): Promise<void> => {
       const file = await disk.open('file', 'create');
       await disk.syncDirectory('');
       await writeAll(file, [Uint8Array.of(1, 2, 3)], 0);
@@ -89,7 +89,7 @@ describe('SimKeyValueStore after a crash', () => {
       await writeAll(file, [Uint8Array.of(4)], 3);
       await store.write(batch(1), { sync: true });
     };
-    expect(await clock.settle(codeOf(story())), 'written, but without a response').to.equal('EIO');
+    expect(await clock.settle(codeOf(scenario())), 'written, but without a response').to.equal('EIO');
     expect(left!.disk.contents().get('file')).to.deep.equal(Uint8Array.of(1, 2, 3));
     expect(text(left!.store)).to.equal('0=1 1=1');
     expect(await clock.settle(codeOf(disk.list('')))).to.equal('EIO');

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { type Network, type NodeId } from '@tidemark/core';
-import { patterned, SimClock, SimNetwork, SimPrng, type NetworkFaults } from '@tidemark/simulation';
+import { testPatternBytes, SimClock, SimNetwork, SimPrng, type NetworkFaults } from '@tidemark/simulation';
 
 const node = (id: number): NodeId => id as NodeId;
 
@@ -171,7 +171,7 @@ describe('SimNetwork', () => {
       const { clock, network, nodes } = world(seed);
       network.faults = { dropOneIn: 10, duplicateOneIn: 10, reorderOneIn: 5 };
       nodes[1].onMessage((message) => nodes[1].send(node(3), message.payload));
-      for (const number of numbers) nodes[0].send(node(2), patterned(number, number));
+      for (const number of numbers) nodes[0].send(node(2), testPatternBytes(number, number));
       await clock.runUntilIdle();
       return clock.trace.digest;
     };

@@ -7,7 +7,7 @@ import type { ConfigResourceOutput } from '@tidemark/messages';
 import type { ErrorField, FieldOf, ListField, ListItem, ResultsField } from '../message-fields.ts';
 
 /** The resource that one item of a request refers to. */
-export interface Item<Result = unknown> {
+export interface AccessItem<Result = unknown> {
   readonly type: AclResourceType;
   /** The operation must be allowed on all of these. Empty if the requested resource does not exist; the handler then returns the error. */
   readonly names: readonly string[];
@@ -30,7 +30,7 @@ type TopicItem = TopicFields & ({ readonly topic: string } | { readonly name: st
  * Returns the names of the topics that a request item refers to. An item can contain a name, an id or both, which may refer to two
  * different topics.
  */
-export type TopicNamesOf = (item: TopicFields) => readonly string[];
+export type TopicNameResolver = (item: TopicFields) => readonly string[];
 
 interface Alternatives {
   /** This operation on the cluster allows all items. */
@@ -40,20 +40,23 @@ interface Alternatives {
 }
 
 /** Denied items never reach the handler. Their errors are inserted into the response at their positions. */
-export interface ItemsRule<Request, Response> extends Alternatives {
+export interface PerItemAccessRule<Request, Response> extends Alternatives {
   readonly kind: 'items';
   readonly operation: AclOperation;
   /** The repeated fields of the request and of the response, whose items correspond to each other. */
   readonly request: FieldOf<Request, readonly unknown[]>;
   readonly response: ResultsField<Response>;
-  readonly items: (request: Request, topicNames: TopicNamesOf) => readonly Item<ListItem<Response>>[];
+  readonly items: (
+    request: Request,
+    topicNames: TopicNameResolver,
+  ) => readonly AccessItem<ListItem<Response>>[];
 }
 
 /** One denied item rejects the whole request. For responses whose items have no error field. */
 export interface EveryItemRule<Request, Response> {
   readonly kind: 'everyItem';
   readonly operation: AclOperation;
-  readonly items: (request: Request, topicNames: TopicNamesOf) => readonly Item[];
+  readonly items: (request: Request, topicNames: TopicNameResolver) => readonly AccessItem[];
   readonly error: ErrorField<Response>;
 }
 
@@ -94,13 +97,13 @@ export type AccessRule<Request, Response> =
   | { readonly kind: 'cluster'; readonly operation: AclOperation }
   | ClusterOrTopicRule<Response>
   | ResourceRule<Request, Response>
-  | ItemsRule<Request, Response>
+  | PerItemAccessRule<Request, Response>
   | EveryItemRule<Request, Response>
   | FilterRule<Response>
   | { readonly kind: 'all'; readonly rules: readonly AccessRule<Request, Response>[] };
 
 /** Allowed for every authenticated client. */
-export const anyone = { kind: 'known' } as const;
+export const allowAuthenticated = { kind: 'known' } as const;
 
 /** The handler checks the permissions. */
 export const checkedByHandler = { kind: 'handler' } as const;
@@ -128,8 +131,8 @@ export const onTransactionalId = (operation: AclOperation) =>
 
 const topicsIn =
   <Field extends string>(field: Field) =>
-  (request: Readonly<Record<Field, readonly TopicItem[]>>, topicNames: TopicNamesOf) =>
-    request[field].map((item): Item<TopicFields> => ({
+  (request: Readonly<Record<Field, readonly TopicItem[]>>, topicNames: TopicNameResolver) =>
+    request[field].map((item): AccessItem<TopicFields> => ({
       type: 'topic',
       names: topicNames(item),
       identity: { topic: item.topic, name: item.name, topicId: item.topicId, partition: item.partition },

@@ -3,7 +3,7 @@
 
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { type AclOperation, type AclResourceType, type ErrorName, TidemarkError } from '@tidemark/core';
-import { errorDetail, type WireError } from '@tidemark/messages';
+import { errorDetail, type ResponseError } from '@tidemark/messages';
 import {
   errorResponse,
   fieldOf,
@@ -17,14 +17,14 @@ import type {
   ClusterOrTopicRule,
   EveryItemRule,
   FilterRule,
-  Item,
-  ItemsRule,
+  AccessItem,
+  PerItemAccessRule,
   ResourceRule,
-  TopicNamesOf,
+  TopicNameResolver,
 } from './access-rule.ts';
+import { authorizationErrorMessage, topicAuthorizationErrorMessage } from './authorization-messages.ts';
 import type { Authorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
-import { refusalText, topicRefusalText } from './refusal-text.ts';
 
 const errors: Readonly<Record<AclResourceType, ErrorName>> = {
   topic: 'TOPIC_AUTHORIZATION_FAILED',
@@ -47,10 +47,10 @@ interface Denied<Response> {
 
 export type Decision<Request, Response> = Permitted<Request, Response> | Denied<Response>;
 
-export interface AuthorizationParts {
+export interface AuthorizationOptions {
   readonly authorizer: Authorizer;
   readonly caller: Caller;
-  readonly topicNames: TopicNamesOf;
+  readonly topicNames: TopicNameResolver;
   /** Called once for each request of which at least one item is denied. */
   readonly onDenied: () => void;
 }
@@ -59,9 +59,9 @@ const unchanged = <Response>(response: Response): Response => response;
 const permitted = <Request>(request: Request) => ({ request, complete: unchanged });
 
 export class Authorization {
-  readonly #parts: AuthorizationParts;
+  readonly #parts: AuthorizationOptions;
 
-  constructor(parts: AuthorizationParts) {
+  constructor(parts: AuthorizationOptions) {
     this.#parts = parts;
   }
 
@@ -78,7 +78,10 @@ export class Authorization {
       case 'cluster':
         if (this.#onCluster(rule.operation)) return permitted(request);
         this.#parts.onDenied();
-        throw new TidemarkError(errors.cluster, refusalText(this.#parts.caller, rule.operation, 'cluster'));
+        throw new TidemarkError(
+          errors.cluster,
+          authorizationErrorMessage(this.#parts.caller, rule.operation, 'cluster'),
+        );
       case 'clusterOrTopic':
         return this.#clusterOrTopic(rule, request);
       case 'resource':
@@ -102,7 +105,7 @@ export class Authorization {
     return this.#allows(operation, 'cluster', CLUSTER_RESOURCE);
   }
 
-  #denied<Response>(field: ErrorField<Response>, error: WireError): Denied<Response> {
+  #denied<Response>(field: ErrorField<Response>, error: ResponseError): Denied<Response> {
     this.#parts.onDenied();
     return { response: errorResponse(field, error) };
   }
@@ -114,7 +117,10 @@ export class Authorization {
     const { authorizer, caller } = this.#parts;
     if (this.#onCluster(operation) || authorizer.allowsSome(caller, onTopic, 'topic'))
       return permitted(request);
-    return this.#denied(error, errorDetail(errors.cluster, refusalText(caller, onTopic, 'topic')));
+    return this.#denied(
+      error,
+      errorDetail(errors.cluster, authorizationErrorMessage(caller, onTopic, 'topic')),
+    );
   }
 
   #resource<Request, Response>(
@@ -125,12 +131,12 @@ export class Authorization {
     const name = fieldOf<Request, string>(request, rule.name);
     if (name === '' && ifUnnamed !== undefined) return this.check(ifUnnamed, request);
     if (this.#allows(operation, type, name)) return permitted(request);
-    const text = refusalText(this.#parts.caller, operation, type, name);
+    const text = authorizationErrorMessage(this.#parts.caller, operation, type, name);
     return this.#denied(rule.error, errorDetail(errors[type], text));
   }
 
   #items<Request, Response>(
-    rule: ItemsRule<Request, Response>,
+    rule: PerItemAccessRule<Request, Response>,
     request: Request,
   ): Decision<Request, Response> {
     if (rule.orCluster !== undefined && this.#onCluster(rule.orCluster)) return permitted(request);
@@ -138,9 +144,9 @@ export class Authorization {
       const error = this.#errorOf(item, rule.operation, rule.orOperation);
       return error && { ...item.identity, error };
     });
-    if (!denials.some(isThere)) return permitted(request);
+    if (!denials.some(isPresent)) return permitted(request);
     this.#parts.onDenied();
-    if (denials.every(isThere)) return { response: resultsResponse(rule.response, denials) };
+    if (denials.every(isPresent)) return { response: resultsResponse(rule.response, denials) };
     const all = fieldOf<Request, readonly unknown[]>(request, rule.request);
     return {
       request: { ...request, [rule.request]: all.filter((_, at) => denials[at] === undefined) },
@@ -148,7 +154,7 @@ export class Authorization {
         const results = listOf(response, rule.response);
         let next = 0;
         const merged = denials.map((denial) => denial ?? results[next++]);
-        return { ...response, [rule.response]: merged.filter(isThere) };
+        return { ...response, [rule.response]: merged.filter(isPresent) };
       },
     };
   }
@@ -158,7 +164,7 @@ export class Authorization {
     request: Request,
   ): Decision<Request, Response> {
     const items = rule.items(request, this.#parts.topicNames);
-    const error = items.map((item) => this.#errorOf(item, rule.operation)).find(isThere);
+    const error = items.map((item) => this.#errorOf(item, rule.operation)).find(isPresent);
     return error === undefined ? permitted(request) : this.#denied(rule.error, error);
   }
 
@@ -194,22 +200,23 @@ export class Authorization {
 
   /** Returns undefined if the item is allowed. */
   #errorOf(
-    { type, names, given }: Omit<Item, 'identity'>,
+    { type, names, given }: Omit<AccessItem, 'identity'>,
     operation: AclOperation,
     orOperation?: AclOperation,
-  ): WireError | undefined {
-    const refused = names.find(
+  ): ResponseError | undefined {
+    const rejected = names.find(
       (name) =>
         !this.#allows(operation, type, name) &&
         (orOperation === undefined || !this.#allows(orOperation, type, name)),
     );
-    if (refused === undefined) return undefined;
+    if (rejected === undefined) return undefined;
     const { caller } = this.#parts;
-    if (type !== 'topic') return errorDetail(errors[type], refusalText(caller, operation, type, refused));
-    const topic = { denied: refused, given: given.name, topicId: given.topicId ?? '' };
+    if (type !== 'topic')
+      return errorDetail(errors[type], authorizationErrorMessage(caller, operation, type, rejected));
+    const topic = { denied: rejected, given: given.name, topicId: given.topicId ?? '' };
     const isKnown = (name: string): boolean => this.#allows('describe', 'topic', name);
-    return errorDetail(errors.topic, topicRefusalText(caller, operation, topic, isKnown));
+    return errorDetail(errors.topic, topicAuthorizationErrorMessage(caller, operation, topic, isKnown));
   }
 }
 
-const isThere = <T>(value: T | undefined): value is T => value !== undefined;
+const isPresent = <T>(value: T | undefined): value is T => value !== undefined;

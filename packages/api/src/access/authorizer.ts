@@ -5,7 +5,7 @@
 // Unlike in Kafka, the records of an internal topic need an ACL with its exact name. They belong to other topics, groups and transactional
 // IDs, whose ACLs a wildcard would bypass.
 
-import { type BrokerConfig, principalsOf } from '@tidemark/config';
+import { type BrokerConfig, parsePrincipals } from '@tidemark/config';
 import type { AccessImage, AclBinding, MetadataImage } from '@tidemark/controller';
 import { type AclOperation, type AclResourceType, isInternalTopic } from '@tidemark/core';
 import type { Caller } from './caller.ts';
@@ -32,7 +32,7 @@ export interface Authorizer {
   allowsSome(caller: Caller, operation: AclOperation, type: AclResourceType): boolean;
 }
 
-export const openToAll: Authorizer = {
+export const allowAllAuthorizer: Authorizer = {
   explain: () => ({ allowed: true, reason: 'no-authorizer' }),
   allows: () => true,
   allowsSome: () => true,
@@ -69,7 +69,7 @@ export const aclAuthorizerOf = ({
 }): AclAuthorizer =>
   new AclAuthorizer({
     access: () => metadata.image.access,
-    superUsers: principalsOf(config.get('super.users')),
+    superUsers: parsePrincipals(config.get('super.users')),
     allowIfNoAclFound: config.get('allow.everyone.if.no.acl.found'),
   });
 

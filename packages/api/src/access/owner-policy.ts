@@ -1,13 +1,13 @@
 // Applies the ACLs and quotas of a client to what brokers write for it later. Its Produce requests use the same ones.
 
 import type { Owner } from '@tidemark/codec';
-import { scramCredential, type Format } from '@tidemark/controller';
+import { scramCredential, type VersionedFormat } from '@tidemark/controller';
 import { failure, scramMechanisms } from '@tidemark/core';
 import type { OwnerPolicy } from '@tidemark/replica';
-import type { NodeContext } from '../node.ts';
+import type { NodeContext } from '../node-context.ts';
+import { authorizationErrorMessage } from './authorization-messages.ts';
 import type { Caller } from './caller.ts';
-import { refusalText } from './refusal-text.ts';
-import { replyDenial } from './reply-permission.ts';
+import { checkReplyTopicAccess } from './reply-permission.ts';
 
 function hasPassword({ image }: NodeContext['metadata'], principal: string): boolean {
   const user = principal.replace(/^User:/, '');
@@ -15,10 +15,10 @@ function hasPassword({ image }: NodeContext['metadata'], principal: string): boo
 }
 
 /** The caller as the owner of something that is stored in `format`. Undefined if the cluster does not allow that format yet. */
-export function ownerOf(
+export function callerAsOwner(
   { metadata }: Pick<NodeContext, 'metadata'>,
   { principal, host, clientId }: Caller,
-  format: Format,
+  format: VersionedFormat,
 ): Owner | undefined {
   if (!metadata.image.allows(format)) return undefined;
   return { principal, host, clientId, hadPassword: hasPassword(metadata, principal) };
@@ -36,10 +36,10 @@ export const ownerPolicy = ({
     }
     return authorizer.allows(owner, operation, 'topic', topic)
       ? undefined
-      : failure('TOPIC_AUTHORIZATION_FAILED', refusalText(owner, operation, 'topic', topic));
+      : failure('TOPIC_AUTHORIZATION_FAILED', authorizationErrorMessage(owner, operation, 'topic', topic));
   },
   authorizeHeader: (owner, header) => {
-    const text = replyDenial({ authorizer, config }, owner, header);
+    const text = checkReplyTopicAccess({ authorizer, config }, owner, header);
     return text === undefined ? undefined : failure('TOPIC_AUTHORIZATION_FAILED', `The record ${text}`);
   },
   throttleMs: (owner) => quotas.of(owner).waitMs('producer_byte_rate'),

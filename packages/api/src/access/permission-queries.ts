@@ -1,7 +1,7 @@
 // What a client may do, for protocol adapters. These queries run no request, so they count no denial and use no quota.
 
 import type { AclOperation, AclResourceType } from '@tidemark/core';
-import type { NodeContext } from '../node.ts';
+import type { NodeContext } from '../node-context.ts';
 import type { Caller } from './caller.ts';
 
 /** The operations that apply to each type of resource, as in Kafka's AclEntry. */

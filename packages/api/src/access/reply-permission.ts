@@ -3,10 +3,10 @@
 
 import { decodeUtf8, encodeUtf8, REPLY_TOPIC_HEADER } from '@tidemark/core';
 import type { HeaderRule, RecordHeader } from '@tidemark/record';
-import type { NodeContext } from '../node.ts';
-import { openToAll } from './authorizer.ts';
+import type { NodeContext } from '../node-context.ts';
+import { authorizationErrorMessage } from './authorization-messages.ts';
+import { allowAllAuthorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
-import { refusalText } from './refusal-text.ts';
 
 const KEY = encodeUtf8(REPLY_TOPIC_HEADER);
 
@@ -15,20 +15,20 @@ export function replyPermission(
   context: Pick<NodeContext, 'authorizer' | 'config' | 'metrics'>,
   caller: Caller,
 ): HeaderRule | undefined {
-  if (context.authorizer === openToAll) return undefined;
+  if (context.authorizer === allowAllAuthorizer) return undefined;
   return {
     keyPrefix: KEY,
     check: (header) => {
-      const text = replyDenial(context, caller, header);
+      const text = checkReplyTopicAccess(context, caller, header);
       if (text === undefined) return undefined;
-      context.metrics.security.refusedCall('denied');
+      context.metrics.security.rejectedCall('denied');
       return { error: 'TOPIC_AUTHORIZATION_FAILED', text };
     },
   };
 }
 
 /** Why the requester may not use this header, as the rest of a sentence about its record. Undefined if it may. */
-export function replyDenial(
+export function checkReplyTopicAccess(
   { authorizer, config }: Pick<NodeContext, 'authorizer' | 'config'>,
   requester: Caller,
   { key, value }: RecordHeader,
@@ -41,7 +41,7 @@ export function replyDenial(
   const isForReplies = keywords.some((keyword) => [words[0], words.at(-1)].includes(keyword.toLowerCase()));
   if (isForReplies && authorizer.allows(requester, 'read', 'topic', topic)) return undefined;
   if (authorizer.allows(requester, 'write', 'topic', topic)) return undefined;
-  const denied = refusalText(requester, isForReplies ? 'read' : 'write', 'topic', topic);
+  const denied = authorizationErrorMessage(requester, isForReplies ? 'read' : 'write', 'topic', topic);
   const remedy = isForReplies
     ? ''
     : ` Permission to read is enough for a topic whose first or last word is one of reply.topic.keywords (${keywords.join(', ')}).`;

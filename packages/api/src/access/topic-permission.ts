@@ -1,12 +1,12 @@
 // Checks topic permissions in handlers whose requests name topics at several levels or over time.
 
-import { type AclOperation, failure, type Failure, type TopicId } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
-import type { NodeContext } from '../node.ts';
-import { topicRefusalText } from './refusal-text.ts';
-import { openToAll } from './authorizer.ts';
+import { type AclOperation, failure, type Failure, type TopicId } from '@tidemark/core';
+import type { NodeContext } from '../node-context.ts';
+import type { TopicNameResolver } from './access-rule.ts';
+import { topicAuthorizationErrorMessage } from './authorization-messages.ts';
+import { allowAllAuthorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
-import type { TopicNamesOf } from './access-rule.ts';
 
 /**
  * A request can name a topic by name, by id or by both, in which case both are checked. Returns undefined if access is allowed or the id is
@@ -24,21 +24,24 @@ export function topicPermission(
   caller: Caller,
   operation: AclOperation,
 ): TopicPermission {
-  if (authorizer === openToAll) return always;
-  const refused = (topic: string): boolean => !authorizer.allows(caller, operation, 'topic', topic);
+  if (authorizer === allowAllAuthorizer) return always;
+  const isDenied = (topic: string): boolean => !authorizer.allows(caller, operation, 'topic', topic);
   const isKnown = (topic: string): boolean => authorizer.allows(caller, 'describe', 'topic', topic);
-  const topicNames = topicNamesIn(() => metadata.image);
+  const topicNames = topicNameResolver(() => metadata.image);
   return (wire) => {
-    const denied = topicNames(wire).find(refused);
+    const denied = topicNames(wire).find(isDenied);
     if (denied === undefined) return undefined;
-    metrics.security.refusedCall('denied');
+    metrics.security.rejectedCall('denied');
     const topic = { denied, given: wire.topic, topicId: wire.topicId };
-    return failure('TOPIC_AUTHORIZATION_FAILED', topicRefusalText(caller, operation, topic, isKnown));
+    return failure(
+      'TOPIC_AUTHORIZATION_FAILED',
+      topicAuthorizationErrorMessage(caller, operation, topic, isKnown),
+    );
   };
 }
 
 /** Returns the names of the topics that a request item refers to. Unknown ids have no name. */
-export function topicNamesIn(image: () => MetadataImage): TopicNamesOf {
+export function topicNameResolver(image: () => MetadataImage): TopicNameResolver {
   return ({ topic, name, topicId = '' }) => {
     const given = topic ?? name ?? '';
     const byId = topicId === '' ? undefined : image().topicById(topicId as TopicId)?.name;

@@ -7,7 +7,7 @@ import { IP_QUOTA, type AccessImage, type QuotaName } from '@tidemark/controller
 import { type Clock, TidemarkError } from '@tidemark/core';
 import type { Caller } from '../access/caller.ts';
 import type { RequestMetrics } from '../ports.ts';
-import { findIpQuota, findQuota, type FoundQuota } from './quota-lookup.ts';
+import { findIpQuota, findQuota, type ResolvedQuota } from './quota-lookup.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** Burst after an idle period, in seconds of the rate. For mutations and connections it equals Kafka's default of 11 quota windows of 1 s. */
@@ -25,7 +25,7 @@ const BURST_SECONDS: Readonly<Record<QuotaName, number>> = {
 const MANY_BUCKETS = 10_000;
 const SWEEP_MS = 1000;
 /** While waiting, a call checks at this interval (in ms) whether it has been cancelled. A quota change ends the wait immediately. */
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 const MAX_HELD_BYTES = 64 * 1024 * 1024;
 /** Estimated memory for a waiting call in addition to its records, in bytes. */
 const CALL_BYTES = 64 * 1024;
@@ -33,7 +33,7 @@ const CALL_BYTES = 64 * 1024;
 interface Bucket {
   readonly bucket: TokenBucket;
   readonly name: QuotaName;
-  readonly quota: FoundQuota;
+  readonly quota: ResolvedQuota;
 }
 
 /** The quotas of one client. */
@@ -42,12 +42,12 @@ export interface CallerQuotas {
   use(name: QuotaName, amount: number): number;
   /** Remaining throttle time in ms, or 0. */
   waitMs(name: QuotaName): number;
-  /** Resolves when the quota allows the next request. If `isOver` becomes true, resolves within about a second. */
-  ready(name: QuotaName, isOver?: () => boolean): Promise<void>;
+  /** Resolves when the quota allows the next request. If `isClosed` becomes true, resolves within about a second. */
+  ready(name: QuotaName, isClosed?: () => boolean): Promise<void>;
 }
 
 /** Memory for requests that wait for a quota, in bytes. Further requests are rejected. */
-export const maxHeldBytes = (config: BrokerConfig): number =>
+export const maxThrottledBytes = (config: BrokerConfig): number =>
   Math.min(MAX_HELD_BYTES, config.get('queued.max.request.bytes'));
 
 const never = (): boolean => false;
@@ -95,7 +95,7 @@ export class ClientQuotas {
   of({ principal, clientId }: Caller): CallerQuotas {
     // Caches the lookup until the quotas change, because a stream checks its quotas several times for each message.
     let seen: AccessImage['quotas'] | undefined;
-    let found: Partial<Record<QuotaName, FoundQuota | 'none'>> = {};
+    let found: Partial<Record<QuotaName, ResolvedQuota | 'none'>> = {};
     const bucket = (name: QuotaName): TokenBucket | undefined => {
       const access = this.#access();
       if (access.quotas.size === 0) return undefined;
@@ -118,10 +118,10 @@ export class ClientQuotas {
         mine.use(name === 'request_percentage' ? amount / 10 : amount, nowMs);
         return mine.waitMs(nowMs);
       },
-      ready: async (name, isOver = never) => {
+      ready: async (name, isClosed = never) => {
         if (waitMs(name) > 0) this.#metrics.throttled(name);
-        for (let left = waitMs(name); left > 0 && !isOver(); left = waitMs(name)) {
-          await this.#pause(Math.min(left, LOOK_MS));
+        for (let left = waitMs(name); left > 0 && !isClosed(); left = waitMs(name)) {
+          await this.#pause(Math.min(left, CHECK_INTERVAL_MS));
         }
       },
     };
@@ -160,7 +160,7 @@ export class ClientQuotas {
     quota: CallerQuotas,
     name: QuotaName,
     recordBytes: number,
-    isOver: () => boolean,
+    isClosed: () => boolean,
   ): Promise<void> {
     const release = this.hold(recordBytes);
     if (release === undefined) {
@@ -170,9 +170,9 @@ export class ClientQuotas {
         'too many throttled requests are waiting: try again later',
       );
     }
-    await quota.ready(name, isOver).finally(release);
+    await quota.ready(name, isClosed).finally(release);
     // A client must not get past its quota by cancelling its calls.
-    if (isOver()) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);
+    if (isClosed()) throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', `the quota ${name} is exceeded`);
   }
 
   #pause(ms: number): Promise<void> {
@@ -187,7 +187,7 @@ export class ClientQuotas {
     });
   }
 
-  #bucket(name: QuotaName, quota: FoundQuota): TokenBucket {
+  #bucket(name: QuotaName, quota: ResolvedQuota): TokenBucket {
     const nowMs = this.#clock.monotonicMs();
     // The key includes the entity, because the same clients can share two quotas: one for the user, and one for the user's clients without
     // an id.

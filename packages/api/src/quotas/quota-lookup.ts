@@ -3,7 +3,7 @@
 
 import { IP_QUOTA, quotaKey, type AccessImage, type QuotaName } from '@tidemark/controller';
 
-export interface FoundQuota {
+export interface ResolvedQuota {
   readonly limit: number;
   /** The `quotaKey` of the entity for which the quota is defined. */
   readonly entity: string;
@@ -16,7 +16,7 @@ export function findQuota(
   name: QuotaName,
   user: string,
   clientId: string,
-): FoundQuota | undefined {
+): ResolvedQuota | undefined {
   const both = `${user}\0${clientId}`;
   const order = [
     [{ user, clientId }, both],
@@ -37,7 +37,7 @@ export function findQuota(
 }
 
 /** The quota for new connections of an address: its own, or the default of all addresses. Addresses do not share it. */
-export function findIpQuota({ quotas }: AccessImage, ip: string): FoundQuota | undefined {
+export function findIpQuota({ quotas }: AccessImage, ip: string): ResolvedQuota | undefined {
   for (const target of [{ ip }, { ip: '' }]) {
     const entity = quotaKey(target);
     const limit = quotas.get(entity)?.values.get(IP_QUOTA);

@@ -1,34 +1,34 @@
 // Applies the quotas request_percentage and controller_mutation_rate to an authorized request. Streams measure each message themselves.
 
 import { errorDetail } from '@tidemark/messages';
-import { topicNamesIn } from '../access/topic-permission.ts';
+import { topicNameResolver } from '../access/topic-permission.ts';
 import { resultsResponse } from '../message-fields.ts';
-import type { NodeContext } from '../node.ts';
-import type { Call, RequestDefinition } from '../request.ts';
+import type { NodeContext } from '../node-context.ts';
+import type { ApiCall, RequestDefinition } from '../request.ts';
 
 /**
  * Waits until the client may run the request. Returns the response if the request is rejected instead. Throws THROTTLING_QUOTA_EXCEEDED if
  * too many throttled requests are already waiting.
  */
-export async function throttled<Context extends NodeContext, Request, Response>(
+export async function throttleRequest<Context extends NodeContext, Request, Response>(
   context: Context,
   { allow, mutations, recordBytes }: RequestDefinition<Context, Request, Response>,
   request: Request,
-  call: Call,
+  call: ApiCall,
 ): Promise<Response | undefined> {
   const { quotas, metadata, metrics } = context;
   const quota = quotas.of(call.caller);
   if (mutations !== undefined && allow.kind === 'items') {
     if (quota.waitMs('controller_mutation_rate') > 0) {
       metrics.security.throttled('controller_mutation_rate');
-      const topicNames = topicNamesIn(() => metadata.image);
+      const topicNames = topicNameResolver(() => metadata.image);
       const results = allow.items(request, topicNames).map(({ identity }) => ({ ...identity, error: busy }));
       return resultsResponse<Response>(allow.response, results);
     }
     quota.use('controller_mutation_rate', mutations(request, context));
   }
   if (quota.waitMs('request_percentage') > 0) {
-    await quotas.readyHeld(quota, 'request_percentage', recordBytes?.(request) ?? 0, () => call.isOver);
+    await quotas.readyHeld(quota, 'request_percentage', recordBytes?.(request) ?? 0, () => call.isClosed);
   }
   return undefined;
 }

@@ -3,7 +3,7 @@
 
 import { TrafficWindow } from './traffic-window.ts';
 
-export interface TrafficOf<Minor> {
+export interface TrafficEntry<Minor> {
   readonly major: string;
   readonly minor: Minor;
   readonly window: TrafficWindow;
@@ -45,7 +45,7 @@ export class TrafficTable<Minor extends string | number> {
     return window;
   }
 
-  *entries(): IterableIterator<TrafficOf<Minor>> {
+  *entries(): IterableIterator<TrafficEntry<Minor>> {
     for (const [major, group] of this.#windows) {
       for (const [minor, window] of group) yield { major, minor, window };
     }

@@ -33,7 +33,7 @@ export function diskError(error: unknown, path: string, operation: string): Disk
 }
 
 /** Awaits `work` and converts every failure into a DiskError. */
-export async function translated<T>(work: Promise<T>, path: string, operation: string): Promise<T> {
+export async function withDiskErrors<T>(work: Promise<T>, path: string, operation: string): Promise<T> {
   try {
     return await work;
   } catch (error) {

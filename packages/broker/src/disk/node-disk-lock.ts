@@ -4,10 +4,10 @@
 
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-// `import type` is required: with an inline `type`, the compiled module would load the library at startup.
 import type { Level } from 'level';
 import type { DirectoryLock } from '@tidemark/core';
-import { levelError } from './level-errors.ts';
+import { fromLevelDbError } from './leveldb-errors.ts';
+// `import type` is required: with an inline `type`, the compiled module would load the library at startup.
 
 /** The folder that contains the lock. `list` does not return it. */
 export const LOCK_NAME = '.lock';
@@ -24,14 +24,14 @@ export async function acquireLock(folder: string, path: string): Promise<Directo
   });
   try {
     await level.open().catch(async (error: unknown) => {
-      if (levelError(error, path, 'lockDirectory').code === 'ELOCKED') throw error;
+      if (fromLevelDbError(error, path, 'lockDirectory').code === 'ELOCKED') throw error;
       await clear(level.location).catch(() => {
         throw error;
       });
       await level.open();
     });
   } catch (error) {
-    throw levelError(error, path, 'lockDirectory');
+    throw fromLevelDbError(error, path, 'lockDirectory');
   }
   return new LevelLock(level, path);
 }
@@ -55,7 +55,7 @@ class LevelLock implements DirectoryLock {
 
   release(): Promise<void> {
     this.#released ??= this.#level.close().catch((error: unknown) => {
-      throw levelError(error, this.#path, 'lockDirectory');
+      throw fromLevelDbError(error, this.#path, 'lockDirectory');
     });
     return this.#released;
   }

@@ -13,7 +13,7 @@ import {
   type DiskFile,
   type FileStat,
 } from '@tidemark/core';
-import { diskError, errnoOf, translated } from './node-disk-errors.ts';
+import { diskError, errnoOf, withDiskErrors } from './node-disk-errors.ts';
 import { NodeDiskFile, type SyncObserver } from './node-disk-file.ts';
 import { acquireLock, LOCK_NAME } from './node-disk-lock.ts';
 
@@ -36,7 +36,7 @@ export class NodeDisk implements Disk {
   }
 
   async open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile> {
-    const descriptor = await translated(
+    const descriptor = await withDiskErrors(
       openFile(this.#absolute(path, 'open'), openFlags[mode]),
       path,
       'open',
@@ -52,12 +52,12 @@ export class NodeDisk implements Disk {
 
   async list(path: string): Promise<readonly DirectoryEntry[]> {
     const absolute = this.#absolute(path, 'list');
-    const found = await translated(readdir(absolute, { withFileTypes: true }), path, 'list');
+    const found = await withDiskErrors(readdir(absolute, { withFileTypes: true }), path, 'list');
     const entries: DirectoryEntry[] = [];
     for (const entry of found) {
       if (entry.name === LOCK_NAME) continue;
       const directory = entry.isSymbolicLink()
-        ? await translated(leadsToDirectory(join(absolute, entry.name)), path, 'list')
+        ? await withDiskErrors(leadsToDirectory(join(absolute, entry.name)), path, 'list')
         : entry.isDirectory();
       entries.push({ name: entry.name, kind: directory ? 'directory' : 'file' });
     }
@@ -65,16 +65,16 @@ export class NodeDisk implements Disk {
   }
 
   async makeDirectory(path: string): Promise<void> {
-    await translated(makeSynced(this.#absolute(path, 'makeDirectory')), path, 'makeDirectory');
+    await withDiskErrors(makeSynced(this.#absolute(path, 'makeDirectory')), path, 'makeDirectory');
   }
 
   async rename(from: string, to: string): Promise<void> {
     const source = this.#absolute(from, 'rename');
-    await translated(rename(source, this.#absolute(to, 'rename')), `${from} -> ${to}`, 'rename');
+    await withDiskErrors(rename(source, this.#absolute(to, 'rename')), `${from} -> ${to}`, 'rename');
   }
 
   async removeFile(path: string): Promise<void> {
-    await translated(unlink(this.#absolute(path, 'removeFile')), path, 'removeFile');
+    await withDiskErrors(unlink(this.#absolute(path, 'removeFile')), path, 'removeFile');
   }
 
   async removeTree(path: string): Promise<void> {
@@ -108,11 +108,11 @@ export class NodeDisk implements Disk {
   async setModified(path: string, modifiedMs: number): Promise<void> {
     // Node passes the time as fractional seconds. Rounding could otherwise lower it by 1 ms.
     const seconds = (modifiedMs + 0.5) / 1000;
-    await translated(utimes(this.#absolute(path, 'setModified'), seconds, seconds), path, 'setModified');
+    await withDiskErrors(utimes(this.#absolute(path, 'setModified'), seconds, seconds), path, 'setModified');
   }
 
   async syncDirectory(path: string): Promise<void> {
-    await translated(syncNames(this.#absolute(path, 'syncDirectory')), path, 'syncDirectory');
+    await withDiskErrors(syncNames(this.#absolute(path, 'syncDirectory')), path, 'syncDirectory');
   }
 
   async lockDirectory(path: string): Promise<DirectoryLock> {

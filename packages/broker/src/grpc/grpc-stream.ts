@@ -13,7 +13,7 @@ import { MalformedRequest } from '@tidemark/messages';
 import { callerOf } from '../security/callers.ts';
 import { traceParentOf } from '../tracing.ts';
 import type { ProcessContext } from './grpc-context.ts';
-import { statusOf } from './unary-call.ts';
+import { errorToGrpcStatus } from './unary-call.ts';
 
 type Duplex = ServerDuplexStream<unknown, unknown>;
 export type StreamCall = Duplex | ServerWritableStream<unknown, unknown>;
@@ -41,7 +41,7 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
     this.#releaseMessage = borrows ? borrowMessages(call) : undefined;
   }
 
-  get isOver(): boolean {
+  get isClosed(): boolean {
     return this.#call.cancelled || this.#call.writableEnded;
   }
 
@@ -81,7 +81,7 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
 
   /** grpc-js drops the callback of a write if the call ends first. `ended` then resolves the promise. */
   sent(message: Sent): Promise<void> {
-    if (this.isOver) return Promise.resolve();
+    if (this.isClosed) return Promise.resolve();
     return new Promise((resolve) => {
       this.#taken = resolve;
       this.#call.write(message, resolve);
@@ -93,7 +93,8 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
   }
 
   fail(thrown: unknown): void {
-    if (!this.#call.cancelled) this.#call.emit('error', statusOf(this.#context, thrown, this.#call.metadata));
+    if (!this.#call.cancelled)
+      this.#call.emit('error', errorToGrpcStatus(this.#context, thrown, this.#call.metadata));
   }
 
   reset(): void {
@@ -106,7 +107,7 @@ export class GrpcStream<Received, Sent> implements MessageStream<Received, Sent>
   }
 }
 
-export function streamCall<Context extends ProcessContext, Received, Sent>(
+export function streamCallHandler<Context extends ProcessContext, Received, Sent>(
   context: Context,
   definition: StreamDefinition<Context, Received, Sent>,
   onDenied?: OnDenied,
@@ -125,20 +126,20 @@ export function streamCall<Context extends ProcessContext, Received, Sent>(
         call.emit('error', { code: status.UNAVAILABLE, details: 'this broker is shutting down' });
       });
     };
-    let isOver = false;
-    const over = (): void => {
-      if (isOver) return;
-      isOver = true;
+    let isClosed = false;
+    const finish = (): void => {
+      if (isClosed) return;
+      isClosed = true;
       metrics.streams -= 1;
       endings.delete(end);
       stream.ended();
       handler.close?.();
     };
-    call.once('cancelled', over);
-    call.once('close', over);
+    call.once('cancelled', finish);
+    call.once('close', finish);
     endings.add(end);
     // The stream may have ended while it was opened.
-    if (call.cancelled) over();
+    if (call.cancelled) finish();
     else if (context.closing.aborted) end();
   };
 }

@@ -17,7 +17,7 @@ import {
   adminService,
   clusterService,
   groupService,
-  guardedService,
+  withDecodeLimits,
   healthHandlers,
   type logService,
   quorumService,
@@ -32,8 +32,8 @@ import {
   type ServiceRegistration,
 } from '@tidemark/grpc';
 import type { ProcessContext } from './grpc-context.ts';
-import { streamCall } from './grpc-stream.ts';
-import { unaryCall } from './unary-call.ts';
+import { streamCallHandler } from './grpc-stream.ts';
+import { unaryCallHandler } from './unary-call.ts';
 
 const GROUP_SERVICE = 'tidemark.v1.GroupService';
 const LOG_SERVICE = 'tidemark.v1.LogService';
@@ -50,21 +50,23 @@ const BROKER_SERVICES: ReadonlySet<string> = new Set([
 ]);
 
 const definitions = {
-  'tidemark.v1.AdminService': () => guardedService(adminService),
-  'tidemark.v1.ClusterService': () => guardedService(clusterService),
-  [GROUP_SERVICE]: () => guardedService(groupService),
+  'tidemark.v1.AdminService': () => withDecodeLimits(adminService),
+  'tidemark.v1.ClusterService': () => withDecodeLimits(clusterService),
+  [GROUP_SERVICE]: () => withDecodeLimits(groupService),
   [LOG_SERVICE]: () => serverLogService(),
-  'tidemark.v1.QuorumService': () => guardedService(quorumService),
-  [SCHEDULE_SERVICE]: () => guardedService(scheduleService),
+  'tidemark.v1.QuorumService': () => withDecodeLimits(quorumService),
+  [SCHEDULE_SERVICE]: () => withDecodeLimits(scheduleService),
   [RECORD_SERVICE]: () => serverRecordService(),
-  'tidemark.v1.SecurityService': () => guardedService(securityService),
-  [TRANSACTION_SERVICE]: () => guardedService(transactionService),
+  'tidemark.v1.SecurityService': () => withDecodeLimits(securityService),
+  [TRANSACTION_SERVICE]: () => withDecodeLimits(transactionService),
 } satisfies Readonly<Record<string, () => ServiceDefinition>>;
 
 export const PUBLIC_SERVICES = Object.keys(definitions) as readonly (keyof typeof definitions)[];
 
 /** Names of the public services that a node provides in its role. */
-export function servicesIn(context: Pick<NodeContext, 'replicas'>): readonly (keyof typeof definitions)[] {
+export function publicServiceNames(
+  context: Pick<NodeContext, 'replicas'>,
+): readonly (keyof typeof definitions)[] {
   return PUBLIC_SERVICES.filter((name) => context.replicas !== undefined || !BROKER_SERVICES.has(name));
 }
 
@@ -74,7 +76,7 @@ export function clientServices(
   health: HealthRegistry,
   onDenied: OnDenied,
 ): readonly ServiceRegistration[] {
-  const served = servicesIn(context);
+  const served = publicServiceNames(context);
   return [
     ...served.map((name) => registration(context, definitions[name](), onDenied)),
     healthHandlers(health),
@@ -131,7 +133,9 @@ function registration(
     const stream = streamsByName.get(name);
     invariant(request !== undefined || stream !== undefined, 'an RPC has no request in the API', { name });
     handlers[name] = (
-      request === undefined ? streamCall(context, stream!, onDenied) : unaryCall(context, request, onDenied)
+      request === undefined
+        ? streamCallHandler(context, stream!, onDenied)
+        : unaryCallHandler(context, request, onDenied)
     ) as UntypedHandleCall;
   }
   return [service, handlers satisfies UntypedServiceImplementation];

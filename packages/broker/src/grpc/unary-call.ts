@@ -6,7 +6,7 @@ import { status, type handleUnaryCall, type Metadata, type ServerUnaryCall } fro
 import {
   ANONYMOUS_CALLER,
   runRequest,
-  type Call,
+  type ApiCall,
   type OnDenied,
   type RequestDefinition,
 } from '@tidemark/api';
@@ -20,7 +20,7 @@ import type { ProcessContext } from './grpc-context.ts';
  * Converts a thrown error into a gRPC status. Anything other than an operating error is a bug: it is reported to `onFatal`, and the client
  * receives only a request id.
  */
-export function statusOf(
+export function errorToGrpcStatus(
   context: Pick<ProcessContext, 'log' | 'onFatal'>,
   thrown: unknown,
   metadata: Metadata,
@@ -34,7 +34,7 @@ export function statusOf(
   return { code: status.INTERNAL, details };
 }
 
-class UnaryCall implements Call {
+class UnaryCall implements ApiCall {
   readonly #call: ServerUnaryCall<unknown, unknown>;
   readonly caller;
 
@@ -51,7 +51,7 @@ class UnaryCall implements Call {
     return requestIdOf(this.#call.metadata);
   }
 
-  get isOver(): boolean {
+  get isClosed(): boolean {
     return this.#call.cancelled;
   }
 
@@ -67,7 +67,7 @@ class UnaryCall implements Call {
 }
 
 /** `onDenied` is called once for each call of which at least one part is denied. */
-export function unaryCall<Context extends ProcessContext, Request, Response extends object>(
+export function unaryCallHandler<Context extends ProcessContext, Request, Response extends object>(
   context: Context,
   definition: RequestDefinition<Context, Request, Response>,
   onDenied?: OnDenied,
@@ -75,7 +75,7 @@ export function unaryCall<Context extends ProcessContext, Request, Response exte
   const { clock, quotas } = context;
   return (call, callback) => {
     const info = new UnaryCall(call);
-    const answer = async (): Promise<void> => {
+    const respond = async (): Promise<void> => {
       try {
         const { request } = call;
         if (request instanceof UndecodableRequest) throw new MalformedRequest(request.reason);
@@ -85,10 +85,10 @@ export function unaryCall<Context extends ProcessContext, Request, Response exte
         // Encoding large responses takes a substantial part of the time.
         if (!quotas.isOff) quotas.of(info.caller).use('request_percentage', clock.monotonicMs() - startedMs);
       } catch (thrown) {
-        callback(statusOf(context, thrown, call.metadata));
+        callback(errorToGrpcStatus(context, thrown, call.metadata));
       }
     };
-    void answer();
+    void respond();
   };
 }
 

@@ -7,7 +7,7 @@ import type { AddressInfo, Socket } from 'node:net';
 /** Maximum number of connections. A new connection above the limit closes the one that has been idle the longest. */
 const MAX_CONNECTIONS = 256;
 /** Maximum number of different metrics pages in memory, up to a few MB each. Any number of connections can read the same page. */
-export const MAX_PAGES = 8;
+export const MAX_METRICS_PAGES = 8;
 /** At the limit, a page younger than this is shared. Otherwise the oldest page is dropped and its readers are disconnected. */
 const SHARED_PAGE_MS = 1_000;
 /** A connection that takes longer than this to read its page is closed. */
@@ -57,7 +57,7 @@ export class HttpListener {
     this.#server = createServer(
       { requestTimeout: 10_000, headersTimeout: 5_000, keepAliveTimeout: 15_000, maxHeaderSize: 16 * 1024 },
       (request, response) => {
-        this.#answer(request, response).catch((cause: unknown) => {
+        this.#respond(request, response).catch((cause: unknown) => {
           options.onError(cause);
           if (!response.headersSent) response.writeHead(500);
           response.end();
@@ -95,12 +95,12 @@ export class HttpListener {
     socket.once('close', () => this.#connections.delete(socket));
   }
 
-  #answered(socket: Socket): void {
+  #onResponse(socket: Socket): void {
     if (this.#connections.delete(socket)) this.#connections.add(socket);
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    response.once('finish', () => this.#answered(request.socket));
+  async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    response.once('finish', () => this.#onResponse(request.socket));
     const [path = ''] = (request.url ?? '').split('?', 1);
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       json(response, 405, { error: 'only GET is supported' });
@@ -116,14 +116,14 @@ export class HttpListener {
         return;
       }
       case '/metrics':
-        await this.#answerPage(request, response);
+        await this.#servePage(request, response);
         return;
       default:
         json(response, 404, { error: 'try /healthz, /readyz or /metrics' });
     }
   }
 
-  async #answerPage({ socket }: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #servePage({ socket }: IncomingMessage, response: ServerResponse): Promise<void> {
     if (this.#readers.has(socket)) {
       // A client that pipelines requests without reading the responses would fill the memory with pages.
       socket.destroy();
@@ -155,7 +155,7 @@ export class HttpListener {
   #page(): Promise<Page> {
     if (this.#rendering !== undefined) return this.#rendering;
     const pages = [...this.#pages];
-    if (pages.length >= MAX_PAGES) {
+    if (pages.length >= MAX_METRICS_PAGES) {
       const newest = pages.at(-1)!;
       if (performance.now() - newest.renderedAtMs < SHARED_PAGE_MS) return Promise.resolve(newest);
       this.#pages.delete(pages[0]!);

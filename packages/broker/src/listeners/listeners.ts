@@ -9,7 +9,7 @@ import {
   brokerAdvertisedListeners,
   type BrokerConfig,
   brokerListeners,
-  configuredName,
+  configuredListenerName,
   hostAndPort,
   type Listener,
   listenerConfig,
@@ -32,7 +32,7 @@ import { largestPeerMessageBytes } from '../network/peer-limits.ts';
 import { PeerListener } from '../network/peer-listener.ts';
 import { maxClientDescriptor, processLimits } from '../process/file-descriptors.ts';
 import { openListenerTls } from '../security/listener-tls.ts';
-import { RefusalLog } from '../security/refusal-log.ts';
+import { RejectionLog } from '../security/rejection-log.ts';
 import type { ReloadingTls } from '../security/reloading-tls.ts';
 import { HttpListener, type HttpListenerOptions } from './http-listener.ts';
 
@@ -57,10 +57,10 @@ export interface ListenersOptions {
 }
 
 /** Memory for requests that are being received. CLIENT includes the Kafka protocol. Peers have a separate budget, so that client traffic cannot block traffic between nodes. */
-export type ReceiveMemories = Readonly<Record<'CLIENT' | 'PEER', ReceiveMemory>>;
+export type ListenerMemoryPools = Readonly<Record<'CLIENT' | 'PEER', ReceiveMemory>>;
 
 /** Returns the connection on which a call arrived; see `GrpcListener.connectionOf`. */
-export type ConnectionOf = (peer: string) => PeerConnection | undefined;
+export type ConnectionLookup = (peer: string) => PeerConnection | undefined;
 
 /** Connections of clients leave some file descriptors for files and other nodes. */
 function connectionLimits(config: BrokerConfig, kind: 'CLIENT' | 'PEER'): ConnectionLimits {
@@ -82,7 +82,7 @@ function clientLimits(config: BrokerConfig): GrpcLimits {
 }
 
 /** The memory for PEER listeners holds at least one message of the maximum size. */
-export function receiveMemories(config: BrokerConfig): ReceiveMemories {
+export function createListenerMemoryPools(config: BrokerConfig): ListenerMemoryPools {
   const limitBytes = config.get('queued.max.request.bytes');
   const peerBytes = Math.max(limitBytes, largestPeerMessageBytes(config));
   const buffers = new BufferPool();
@@ -91,7 +91,7 @@ export function receiveMemories(config: BrokerConfig): ReceiveMemories {
 
 function bindFailure(listener: Listener, cause: unknown): StartupError {
   const { code } = cause as NodeJS.ErrnoException;
-  const where = `${configuredName(listener)} ${hostAndPort(listener.host, listener.port)}`;
+  const where = `${configuredListenerName(listener)} ${hostAndPort(listener.host, listener.port)}`;
   const key = 'set another port in `listeners`';
   switch (code ?? '') {
     case 'EADDRINUSE':
@@ -121,9 +121,9 @@ function bindFailure(listener: Listener, cause: unknown): StartupError {
 export class Listeners {
   readonly #bound: readonly Bound[];
   readonly #config: BrokerConfig;
-  readonly #received: ReceiveMemories;
+  readonly #received: ListenerMemoryPools;
 
-  private constructor(config: BrokerConfig, bound: readonly Bound[], received: ReceiveMemories) {
+  private constructor(config: BrokerConfig, bound: readonly Bound[], received: ListenerMemoryPools) {
     this.#config = config;
     this.#received = received;
     this.#bound = bound;
@@ -133,7 +133,7 @@ export class Listeners {
   static async bind(options: ListenersOptions): Promise<Listeners> {
     const { config } = options;
     const bound: Bound[] = [];
-    const received = receiveMemories(config);
+    const received = createListenerMemoryPools(config);
     const fetchSessions = new FetchSessionCache(config.get('max.incremental.fetch.session.cache.slots'));
     try {
       for (const listener of brokerListeners(config)) {
@@ -185,7 +185,7 @@ export class Listeners {
   /** Starts to serve calls on every gRPC listener. */
   serve(
     kind: 'CLIENT',
-    servicesOf: (listener: Listener, connectionOf: ConnectionOf) => readonly ServiceRegistration[],
+    servicesOf: (listener: Listener, connectionOf: ConnectionLookup) => readonly ServiceRegistration[],
   ): void {
     for (const { listener, grpc } of this.#bound) {
       if (listener.kind !== kind || grpc === undefined) continue;
@@ -220,7 +220,7 @@ export class Listeners {
   }
 
   /** Memory for requests that are being received, by listener kind. */
-  get received(): ReceiveMemories {
+  get received(): ListenerMemoryPools {
     return this.#received;
   }
 
@@ -257,7 +257,7 @@ export class Listeners {
 async function bindOne(
   listener: Listener,
   options: ListenersOptions,
-  received: ReceiveMemories,
+  received: ListenerMemoryPools,
   fetchSessions: FetchSessionCache,
 ): Promise<Bound> {
   const { kind } = listener;
@@ -266,7 +266,7 @@ async function bindOne(
     options.log.error({ listener: listener.name, err: cause }, NOT_ACCEPTED);
   if (kind === 'HTTP') {
     const http = new HttpListener({ ...options.http, onNotAccepted });
-    return { ...unused, listener, port: await bindTo(listener, http), http };
+    return { ...unused, listener, port: await bindListener(listener, http), http };
   }
   const { config, clock, log } = options;
   const tls = openListenerTls(config, {
@@ -285,7 +285,7 @@ async function bindOne(
       ...unused,
       listener,
       ...protocol,
-      port: await bindTo(listener, server),
+      port: await bindListener(listener, server),
       tls,
     };
   } catch (thrown) {
@@ -298,7 +298,7 @@ async function bindOne(
 function protocolOf(
   { kind }: Listener,
   { config }: ListenersOptions,
-  received: ReceiveMemories,
+  received: ListenerMemoryPools,
   fetchSessions: FetchSessionCache,
   accepting: Pick<ConnectionAcceptorOptions, 'tls' | 'onNotAccepted'>,
 ): Partial<Pick<Bound, 'grpc' | 'kafka' | 'peer'>> {
@@ -317,18 +317,18 @@ function tlsOptions(
   { material }: ReloadingTls,
   { config, clock, log, metrics }: ListenersOptions,
 ): ListenerTls {
-  const refusals = new RefusalLog(clock, log, 'a TLS connection was rejected', () => {
-    metrics.refusedHandshakes += 1;
+  const rejections = new RejectionLog(clock, log, 'a TLS connection was rejected', () => {
+    metrics.rejectedHandshakes += 1;
   });
   return {
     material,
     clientAuth: listenerConfig(config, name, 'ssl.client.auth'),
-    onRefused: (remoteAddress, reason) => refusals.tell({ listener: name, remoteAddress, reason }),
+    onRefused: (remoteAddress, reason) => rejections.report({ listener: name, remoteAddress, reason }),
   };
 }
 
 /** Returns the bound port. Throws `StartupError`. */
-export async function bindTo(
+export async function bindListener(
   listener: Listener,
   server: { listen(host: string, port: number): Promise<number> },
 ): Promise<number> {
@@ -336,7 +336,7 @@ export async function bindTo(
   try {
     return await server.listen(host, port);
   } catch (cause) {
-    if (isImplicit && port !== 0) return bindTo({ ...listener, port: 0 }, server);
+    if (isImplicit && port !== 0) return bindListener({ ...listener, port: 0 }, server);
     throw bindFailure(listener, cause);
   }
 }

@@ -3,13 +3,13 @@
 // caught up.
 
 import type { HealthRegistry } from '@tidemark/grpc';
-import type { CatchUp } from '@tidemark/node';
+import type { CatchUpTracker } from '@tidemark/node';
 import type { HealthCheck, HealthReasons } from './http-listener.ts';
 
 export class Readiness {
   readonly #reasons = new Map<string, string>();
   readonly #health: HealthRegistry;
-  #catchUp: Pick<CatchUp, 'pending'> | undefined;
+  #catchUp: Pick<CatchUpTracker, 'pending'> | undefined;
 
   constructor(health: HealthRegistry) {
     this.#health = health;
@@ -27,7 +27,7 @@ export class Readiness {
   }
 
   /** From now on, the node is ready only when it has caught up. */
-  require(catchUp: Pick<CatchUp, 'pending'>): void {
+  require(catchUp: Pick<CatchUpTracker, 'pending'>): void {
     this.#catchUp = catchUp;
   }
 

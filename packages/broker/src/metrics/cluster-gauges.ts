@@ -2,29 +2,29 @@
 
 import type { ProcessContext } from '../grpc/grpc-context.ts';
 import { partitionHealth, type PartitionHealth } from '@tidemark/api';
-import { one, type AddGauge, type Reading } from './gauge.ts';
+import { singleSample, type AddGauge, type GaugeSample } from './gauge.ts';
 
 export function addClusterGauges(add: AddGauge, { metadata, config }: ProcessContext): void {
-  const whenActive = (read: () => Iterable<Reading>) => (): Iterable<Reading> =>
+  const whenActive = (read: () => Iterable<GaugeSample>) => (): Iterable<GaugeSample> =>
     metadata.isActive ? read() : [];
   // Caches the result of the pass over all partitions for the gauges of one scrape. The image object changes with every metadata change.
-  let judged:
+  let evaluated:
     | { readonly image: unknown; readonly reports: number; readonly health: PartitionHealth }
     | undefined;
   const health = (): PartitionHealth => {
     const { image, sessions } = metadata;
     const reports = sessions.offlineReports;
-    if (judged?.image !== image || judged.reports !== reports) {
+    if (evaluated?.image !== image || evaluated.reports !== reports) {
       const found = partitionHealth(image, config, sessions.offlineReplicas(image));
-      judged = { image, reports, health: found };
+      evaluated = { image, reports, health: found };
     }
-    return judged.health;
+    return evaluated.health;
   };
   add(
     'kafka_brokers',
     'Number of Brokers in the Kafka Cluster.',
     [],
-    whenActive(() => one(metadata.image.brokers().filter(({ fenced }) => !fenced).length)),
+    whenActive(() => singleSample(metadata.image.brokers().filter(({ fenced }) => !fenced).length)),
   );
   add(
     'kafka_broker_info',
@@ -56,30 +56,30 @@ export function addClusterGauges(add: AddGauge, { metadata, config }: ProcessCon
     'tidemark_registered_brokers',
     'Number of registered brokers, including fenced brokers.',
     [],
-    whenActive(() => one(metadata.image.brokers().length)),
+    whenActive(() => singleSample(metadata.image.brokers().length)),
   );
   add(
     'tidemark_fenced_brokers',
     'Number of fenced brokers. A broker is fenced while it starts or shuts down, or if it sends no heartbeats.',
     [],
-    whenActive(() => one(metadata.image.brokers().filter(({ fenced }) => fenced).length)),
+    whenActive(() => singleSample(metadata.image.brokers().filter(({ fenced }) => fenced).length)),
   );
   add(
     'tidemark_offline_partitions',
     'Number of partitions without an available leader.',
     [],
-    whenActive(() => one(health().offline.count)),
+    whenActive(() => singleSample(health().offline.count)),
   );
   add(
     'tidemark_under_min_isr_partitions',
     'Number of partitions with fewer in-sync replicas than min.insync.replicas. They reject writes with acks=all.',
     [],
-    whenActive(() => one(health().underMinIsr.count)),
+    whenActive(() => singleSample(health().underMinIsr.count)),
   );
   add(
     'tidemark_under_replicated_partitions',
     'Number of partitions with replicas that are not in sync, excluding offline partitions and those below min.insync.replicas.',
     [],
-    whenActive(() => one(health().underReplicated.count)),
+    whenActive(() => singleSample(health().underReplicated.count)),
   );
 }

@@ -6,13 +6,13 @@
 // (`kafka_topic_partition_current_offset`).
 
 import { setImmediate } from 'node:timers/promises';
+import { isBrokerContext, type BrokerContext, type NodeContext } from '@tidemark/api';
 import { partitionName } from '@tidemark/core';
 import type { GroupSummary, ListedGroup } from '@tidemark/group';
-import { isBrokerContext, type BrokerContext, type NodeContext } from '@tidemark/api';
-import { labelValue, type Exposition } from './exposition.ts';
+import { escapeLabelValue, type PrometheusWriter } from './prometheus-writer.ts';
 
 /** Yields to the event loop after this many partitions, so that a large page does not delay requests. */
-const PARTITIONS_A_TURN = 500;
+const PARTITIONS_PER_YIELD = 500;
 
 interface GroupRow {
   readonly labels: string;
@@ -34,7 +34,7 @@ class Shown {
   partitionsWithoutLag = 0;
 }
 
-export async function writeConsumerGroupMetrics(page: Exposition, context: NodeContext): Promise<void> {
+export async function writeConsumerGroupMetrics(page: PrometheusWriter, context: NodeContext): Promise<void> {
   const shown = isBrokerContext(context) ? await collect(context) : new Shown();
   for (const [name, help, rows] of families(shown)) {
     page.family(
@@ -106,7 +106,7 @@ async function collect(context: BrokerContext): Promise<Shown> {
   const { groups, config } = context;
   const ends = highWatermarks(context);
   let left = config.get('metrics.max.group.partitions');
-  let sinceTurn = 0;
+  let sinceYield = 0;
   const all: GroupSummary[] = [];
   for (const some of groups.listEach()) {
     for (const group of some) {
@@ -131,9 +131,9 @@ async function collect(context: BrokerContext): Promise<Shown> {
       at === undefined || at.offset < 0 ? [] : [{ topic, partition, offset: at.offset }],
     );
     show(shown, group, committed, ends);
-    sinceTurn += cost;
-    if (sinceTurn < PARTITIONS_A_TURN) continue;
-    sinceTurn = 0;
+    sinceYield += cost;
+    if (sinceYield < PARTITIONS_PER_YIELD) continue;
+    sinceYield = 0;
     await setImmediate();
   }
   return shown;
@@ -153,12 +153,12 @@ function show(
   committed: readonly CommittedPartition[],
   ends: ReadonlyMap<string, number>,
 ): void {
-  const group = `consumergroup="${labelValue(groupId)}"`;
+  const group = `consumergroup="${escapeLabelValue(groupId)}"`;
   shown.members.push({ labels: group, value: memberCount });
   shown.states.push({ labels: `${group},state="${state}"`, value: 1 });
   const sums = new Map<string, { offset: number; lag: number | undefined }>();
   for (const { topic, partition, offset } of committed) {
-    const ofTopic = `${group},topic="${labelValue(topic)}"`;
+    const ofTopic = `${group},topic="${escapeLabelValue(topic)}"`;
     const labels = `${ofTopic},partition="${partition}"`;
     const end = ends.get(partitionName(topic, partition));
     // A follower's high watermark may be older than the committed offset.

@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { LogDirSpace } from '@tidemark/api';
 import type { DiskStatus } from '@tidemark/node';
 import { logDirSpace } from '../disk/node-disk.ts';
-import { one, type AddGauge } from './gauge.ts';
+import { singleSample, type AddGauge } from './gauge.ts';
 
 /** After this time a scrape reports the previous size and free space, in ms. */
 const SPACE_TIMEOUT_MS = 500;
@@ -15,10 +15,10 @@ export function addDiskGauges(add: AddGauge, disk: DiskStatus, folder: string): 
     'tidemark_disk_hanging',
     '1 from when an operation exceeds disk.hang.timeout.ms until the disk works again, otherwise 0.',
     [],
-    () => one(disk.problem === undefined ? 0 : 1),
+    () => singleSample(disk.problem === undefined ? 0 : 1),
   );
   add('tidemark_disk_stall_seconds', 'Time without progress of the oldest disk operation.', [], () =>
-    one(disk.stalledMs / 1000),
+    singleSample(disk.stalledMs / 1000),
   );
   const latestSpace = spaceReader(folder);
   for (const [name, help, field] of [
@@ -27,7 +27,7 @@ export function addDiskGauges(add: AddGauge, disk: DiskStatus, folder: string): 
   ] as const) {
     add(name, help, [], async () => {
       const space = await latestSpace();
-      return space === undefined ? [] : one(space[field]);
+      return space === undefined ? [] : singleSample(space[field]);
     });
   }
 }

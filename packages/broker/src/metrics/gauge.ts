@@ -1,6 +1,6 @@
 // Declares gauges whose values are read during a scrape.
 
-export interface Reading {
+export interface GaugeSample {
   readonly labels: Readonly<Record<string, string | number>>;
   readonly value: number;
 }
@@ -9,7 +9,7 @@ export type AddGauge = (
   name: string,
   help: string,
   labelNames: readonly string[],
-  read: () => Iterable<Reading> | Promise<Iterable<Reading>>,
+  read: () => Iterable<GaugeSample> | Promise<Iterable<GaugeSample>>,
 ) => void;
 
-export const one = (value: number): Iterable<Reading> => [{ labels: {}, value }];
+export const singleSample = (value: number): Iterable<GaugeSample> => [{ labels: {}, value }];

@@ -1,7 +1,7 @@
 // Totals over the groups that this broker coordinates. `consumer-group-metrics.ts` has the metrics for each group.
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
-import { one, type AddGauge } from './gauge.ts';
+import { singleSample, type AddGauge } from './gauge.ts';
 
 export function addGroupGauges(add: AddGauge, context: NodeContext): void {
   if (!isBrokerContext(context)) return;
@@ -21,12 +21,12 @@ export function addGroupGauges(add: AddGauge, context: NodeContext): void {
     'tidemark_group_waiting_requests',
     'Number of group requests that wait for a rebalance or a commit.',
     [],
-    () => one(groups.status.waitingRequests),
+    () => singleSample(groups.status.waitingRequests),
   );
   add(
     'tidemark_group_uncommitted_bytes',
     'Size of group records that are written but not committed.',
     [],
-    () => one(groups.status.uncommittedBytes),
+    () => singleSample(groups.status.uncommittedBytes),
   );
 }

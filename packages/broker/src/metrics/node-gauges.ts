@@ -2,10 +2,10 @@
 
 import type { DiskStatus } from '@tidemark/node';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
-import type { ReceiveMemories } from '../listeners/listeners.ts';
+import type { ListenerMemoryPools } from '../listeners/listeners.ts';
 import type { Readiness } from '../listeners/readiness.ts';
 import { addDiskGauges } from './disk-gauges.ts';
-import { one, type AddGauge } from './gauge.ts';
+import { singleSample, type AddGauge } from './gauge.ts';
 import { followerLag } from './partition-metrics.ts';
 
 /** Kafka's rule for PartitionsWithLateTransactionsCount: this time after `transaction.max.timeout.ms`. */
@@ -15,7 +15,7 @@ export interface NodeGaugeSources {
   readonly context: ProcessContext;
   readonly readiness: Readiness;
   readonly connections: () => number;
-  readonly received: ReceiveMemories;
+  readonly received: ListenerMemoryPools;
   readonly disk: DiskStatus;
   /** Absolute path of `log.dirs`. */
   readonly folder: string;
@@ -32,9 +32,11 @@ export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
       { labels: { version, node_version: process.version, cluster_id: clusterId, node_id: self }, value: 1 },
     ],
   );
-  add('tidemark_ready', '1 if /readyz reports ready, otherwise 0.', [], () => one(readiness.ready ? 1 : 0));
+  add('tidemark_ready', '1 if /readyz reports ready, otherwise 0.', [], () =>
+    singleSample(readiness.ready ? 1 : 0),
+  );
   add('tidemark_connections', 'Number of open connections from clients and other nodes.', [], () =>
-    one(connections()),
+    singleSample(connections()),
   );
   add(
     'tidemark_request_bytes_arriving',
@@ -50,8 +52,8 @@ export function addNodeGauges(add: AddGauge, sources: NodeGaugeSources): void {
     'Number of calls ended since the start because the requests being received exceeded queued.max.request.bytes.',
     ['of'],
     () => [
-      { labels: { of: 'clients' }, value: received.CLIENT.givenUpCount },
-      { labels: { of: 'nodes' }, value: received.PEER.givenUpCount },
+      { labels: { of: 'clients' }, value: received.CLIENT.abandonedCount },
+      { labels: { of: 'nodes' }, value: received.PEER.abandonedCount },
     ],
   );
   addDiskGauges(add, disk, folder);
@@ -64,33 +66,33 @@ function addReplicaGauges(
   { clock, config }: ProcessContext,
 ): void {
   const all = () => replicas.describeReplicas();
-  add('tidemark_hosted_partitions', 'Number of replicas on this node.', [], () => one(all().length));
+  add('tidemark_hosted_partitions', 'Number of replicas on this node.', [], () => singleSample(all().length));
   add('tidemark_leader_partitions', 'Number of partitions that this node leads.', [], () =>
-    one(all().filter(({ isLeader }) => isLeader).length),
+    singleSample(all().filter(({ isLeader }) => isLeader).length),
   );
   add(
     'tidemark_damaged_replicas',
     'Number of replicas on this node with a damaged batch that is not repaired yet.',
     [],
-    () => one(all().filter(({ damage }) => damage !== undefined).length),
+    () => singleSample(all().filter(({ damage }) => damage !== undefined).length),
   );
   add(
     'tidemark_log_cleaner_delayed_batches',
     'Number of batches with expired tombstones or transaction markers that the latest cleaning of each log kept for a replica that is out of sync.',
     [],
-    () => one(all().reduce((sum, each) => sum + each.delayedPurges, 0)),
+    () => singleSample(all().reduce((sum, each) => sum + each.delayedPurges, 0)),
   );
   add('tidemark_log_size_bytes', 'Total size of the replicas on this node.', [], () =>
-    one(all().reduce((sum, each) => sum + each.sizeBytes, 0)),
+    singleSample(all().reduce((sum, each) => sum + each.sizeBytes, 0)),
   );
   add('tidemark_log_segments', 'Number of log segments on this node.', [], () =>
-    one(all().reduce((sum, each) => sum + each.segmentCount, 0)),
+    singleSample(all().reduce((sum, each) => sum + each.segmentCount, 0)),
   );
   add(
     'tidemark_max_follower_lag_records',
     'Maximum lag of a follower behind this leader, over all partitions.',
     [],
-    () => one(all().reduce((most, each) => Math.max(most, followerLag(each)), 0)),
+    () => singleSample(all().reduce((most, each) => Math.max(most, followerLag(each)), 0)),
   );
   add(
     'tidemark_partitions_with_late_transactions',
@@ -98,22 +100,22 @@ function addReplicaGauges(
     [],
     () => {
       const lateMs = clock.wallMs() - config.get('transaction.max.timeout.ms') - LATE_TRANSACTION_MS;
-      return one(
+      return singleSample(
         all().filter((each) => each.isLeader && (each.oldestTransactionMs ?? Infinity) < lateMs).length,
       );
     },
   );
   add('tidemark_request_bytes_in_flight', 'Total size of produce requests in progress.', [], () =>
-    one(replicas.requestBudget.usedBytes),
+    singleSample(replicas.requestBudget.usedBytes),
   );
   add('tidemark_request_bytes_limit', 'Value of queued.max.request.bytes.', [], () =>
-    one(config.get('queued.max.request.bytes')),
+    singleSample(config.get('queued.max.request.bytes')),
   );
   add('tidemark_response_bytes_in_flight', 'Size of fetched data that waits to be sent.', [], () =>
-    one(replicas.responseBudget.usedBytes),
+    singleSample(replicas.responseBudget.usedBytes),
   );
   add('tidemark_response_bytes_limit', 'Value of queued.max.response.bytes.', [], () =>
-    one(config.get('queued.max.response.bytes')),
+    singleSample(config.get('queued.max.response.bytes')),
   );
   add(
     'tidemark_memory_waiters',
@@ -125,12 +127,12 @@ function addReplicaGauges(
     ],
   );
   add('tidemark_waiting_fetches', 'Number of fetches that wait for new records.', [], () =>
-    one(replicas.waitingFetches),
+    singleSample(replicas.waitingFetches),
   );
   add('tidemark_log_tail_bytes', 'Size of the newest batches in memory. log.tail.bytes limits it.', [], () =>
-    one(replicas.logMemory.tailBytes),
+    singleSample(replicas.logMemory.tailBytes),
   );
   add('tidemark_log_pending_bytes', 'Size of appended batches that are not yet written to disk.', [], () =>
-    one(replicas.logMemory.pendingBytes),
+    singleSample(replicas.logMemory.pendingBytes),
   );
 }

@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { NO_LEADER } from '@tidemark/controller';
 import type { ReplicaDescription } from '@tidemark/replica';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
-import type { Exposition } from './exposition.ts';
+import type { PrometheusWriter } from './prometheus-writer.ts';
 
 interface LedPartition {
   readonly labels: string;
@@ -24,7 +24,7 @@ interface HeldReplica {
 
 const labelsOf = (topic: string, partition: number): string => `{topic="${topic}",partition="${partition}"}`;
 
-export async function writePartitionMetrics(page: Exposition, context: ProcessContext): Promise<void> {
+export async function writePartitionMetrics(page: PrometheusWriter, context: ProcessContext): Promise<void> {
   const limit = context.config.get('metrics.max.partitions');
   const all = context.replicas?.describeReplicas() ?? [];
   const isShown = limit > 0 && all.length <= limit;
@@ -134,9 +134,9 @@ const HELD: readonly Family<HeldReplica>[] = [
 /**
  * The largest number of records that a follower is missing. A follower that has not contacted the leader yet counts as missing all records.
  */
-export function followerLag({ standing, logEndOffset, logStartOffset }: ReplicaDescription): number {
-  if (standing.role !== 'leader') return 0;
-  return standing.followers.reduce(
+export function followerLag({ roleState, logEndOffset, logStartOffset }: ReplicaDescription): number {
+  if (roleState.role !== 'leader') return 0;
+  return roleState.followers.reduce(
     (most, follower) => Math.max(most, logEndOffset - Math.max(follower.logEndOffset, logStartOffset)),
     0,
   );

@@ -1,11 +1,11 @@
 // Metrics for the message queues to other nodes. There is one label value for each node that this node has sent messages to.
 
-import type { PeerQueue, TcpNetwork } from '@tidemark/net';
-import type { Exposition } from './exposition.ts';
+import type { PeerQueueStats, TcpNetwork } from '@tidemark/net';
+import type { PrometheusWriter } from './prometheus-writer.ts';
 
-export function writePeerMetrics(page: Exposition, network: Pick<TcpNetwork, 'queues'>): void {
+export function writePeerMetrics(page: PrometheusWriter, network: Pick<TcpNetwork, 'queues'>): void {
   const queues = network.queues();
-  const rows = (name: string, value: (of: PeerQueue) => number): readonly string[] =>
+  const rows = (name: string, value: (of: PeerQueueStats) => number): readonly string[] =>
     queues.map((each) => `${name}{peer="${each.peer}",lane="${each.lane}"} ${value(each)}`);
   const queued = 'tidemark_peer_queued_bytes';
   page.family(

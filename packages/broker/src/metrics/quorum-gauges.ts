@@ -1,39 +1,39 @@
 // Gauges for this node's view of the metadata quorum. The names are Tidemark's own, because Kafka exposes these metrics only through JMX.
 
 import type { ProcessContext } from '../grpc/grpc-context.ts';
-import { one, type AddGauge } from './gauge.ts';
+import { singleSample, type AddGauge } from './gauge.ts';
 
 export function addQuorumGauges(add: AddGauge, { metadata, self }: ProcessContext): void {
-  add('tidemark_quorum_term', 'Term of the metadata quorum.', [], () => one(metadata.term));
+  add('tidemark_quorum_term', 'Term of the metadata quorum.', [], () => singleSample(metadata.term));
   add(
     'tidemark_quorum_leader_id',
     'ID of the node that leads the metadata quorum, or -1 if there is no known leader.',
     [],
-    () => one(metadata.leader?.nodeId ?? -1),
+    () => singleSample(metadata.leader?.nodeId ?? -1),
   );
   add('tidemark_quorum_voters', 'Number of voters in the metadata quorum.', [], () =>
-    one(metadata.quorum.voters.length),
+    singleSample(metadata.quorum.voters.length),
   );
   add('tidemark_active_controller', '1 if this node is the active controller, otherwise 0.', [], () =>
-    one(metadata.isActive ? 1 : 0),
+    singleSample(metadata.isActive ? 1 : 0),
   );
   add('tidemark_metadata_commit_offset', 'Commit offset of the metadata log on this node.', [], () =>
-    one(metadata.quorum.commitOffset),
+    singleSample(metadata.quorum.commitOffset),
   );
   add(
     'tidemark_metadata_applied_offset',
     'Offset up to which this node has applied the metadata log.',
     [],
-    () => one(metadata.appliedOffset),
+    () => singleSample(metadata.appliedOffset),
   );
   add('tidemark_metadata_snapshot_offset', 'End offset of the latest metadata snapshot.', [], () =>
-    one(metadata.quorum.snapshotOffset),
+    singleSample(metadata.quorum.snapshotOffset),
   );
   add(
     'tidemark_metadata_lag_records',
     'Number of committed metadata records that this node has not applied.',
     [],
-    () => one(Math.max(0, metadata.quorum.commitOffset - metadata.appliedOffset)),
+    () => singleSample(Math.max(0, metadata.quorum.commitOffset - metadata.appliedOffset)),
   );
   add(
     'tidemark_quorum_replica_lag_records',

@@ -3,8 +3,8 @@
 
 import type { BrokerId } from '@tidemark/core';
 import type { IsrChange, ProduceStage, ReplicaObserver } from '@tidemark/replica';
-import type { Exposition } from './exposition.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
+import type { PrometheusWriter } from './prometheus-writer.ts';
 
 export class ReplicationMetrics implements ReplicaObserver {
   readonly #stages: Readonly<Record<ProduceStage, LatencyHistogram>> = {
@@ -34,7 +34,7 @@ export class ReplicationMetrics implements ReplicaObserver {
     this.#followedBytes += bytes;
   }
 
-  write(page: Exposition): void {
+  write(page: PrometheusWriter): void {
     const stage = 'tidemark_produce_stage_latency_seconds';
     page.family(
       stage,

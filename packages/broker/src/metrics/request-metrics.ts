@@ -1,7 +1,7 @@
 // Metrics for each RPC: requests, bytes, errors and latencies. The set of RPC names is small and fixed, which limits the number of labels.
 
-import type { Exposition, MetricType } from './exposition.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
+import type { PrometheusWriter, MetricType } from './prometheus-writer.ts';
 import { SecurityMetrics } from './security-metrics.ts';
 
 export class RpcMetrics {
@@ -30,7 +30,7 @@ export class RequestMetrics {
     return made;
   }
 
-  write(page: Exposition): void {
+  write(page: PrometheusWriter): void {
     const rpcs = [...this.#rpcs];
     const latency = 'tidemark_request_latency_seconds';
     page.family(

@@ -1,18 +1,22 @@
 // Counts authentications, rejected calls and throttled calls. Each rejection reason is reported from the start, even if its count is 0.
 
-import type { Exposition } from './exposition.ts';
+import type { PrometheusWriter } from './prometheus-writer.ts';
 
-export type RefusedCall = 'unauthenticated' | 'denied' | 'not-a-node';
+export type CallRejectionReason = 'unauthenticated' | 'denied' | 'not-a-node';
 
 export class SecurityMetrics {
-  readonly #refusedCalls: Record<RefusedCall, number> = { unauthenticated: 0, denied: 0, 'not-a-node': 0 };
+  readonly #rejectedCalls: Record<CallRejectionReason, number> = {
+    unauthenticated: 0,
+    denied: 0,
+    'not-a-node': 0,
+  };
   readonly #throttled = new Map<string, number>();
   readonly authentications = { succeeded: 0, failed: 0 };
   /** Connections whose TLS handshake was aborted by either side. */
-  refusedHandshakes = 0;
+  rejectedHandshakes = 0;
 
-  refusedCall(reason: RefusedCall): void {
-    this.#refusedCalls[reason] += 1;
+  rejectedCall(reason: CallRejectionReason): void {
+    this.#rejectedCalls[reason] += 1;
   }
 
   /** Counts a call or stream that a quota has delayed or rejected. */
@@ -20,7 +24,7 @@ export class SecurityMetrics {
     this.#throttled.set(quota, (this.#throttled.get(quota) ?? 0) + 1);
   }
 
-  write(page: Exposition): void {
+  write(page: PrometheusWriter): void {
     const family = (name: string, help: string, label: string, rows: Iterable<[string, number]>): void =>
       page.family(
         name,
@@ -38,7 +42,7 @@ export class SecurityMetrics {
       'tidemark_refused_calls_total',
       'Number of calls, resources and connections to PEER rejected by authentication or authorization, by reason.',
       'reason',
-      Object.entries(this.#refusedCalls),
+      Object.entries(this.#rejectedCalls),
     );
     family(
       'tidemark_throttled_total',
@@ -48,7 +52,7 @@ export class SecurityMetrics {
     );
     const handshakes = 'tidemark_refused_handshakes_total';
     page.family(handshakes, 'counter', 'Number of failed TLS handshakes.', [
-      `${handshakes} ${this.refusedHandshakes}`,
+      `${handshakes} ${this.rejectedHandshakes}`,
     ]);
   }
 }

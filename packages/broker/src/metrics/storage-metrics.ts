@@ -1,12 +1,12 @@
 // Latency of fdatasync calls, the most common cause of slow produce requests.
 
-import type { Exposition } from './exposition.ts';
 import { LatencyHistogram } from './latency-histogram.ts';
+import type { PrometheusWriter } from './prometheus-writer.ts';
 
 export class StorageMetrics {
   readonly fsync = new LatencyHistogram();
 
-  write(page: Exposition): void {
+  write(page: PrometheusWriter): void {
     const fsync = 'tidemark_log_fsync_latency_seconds';
     page.family(
       fsync,

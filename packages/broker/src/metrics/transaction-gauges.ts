@@ -1,7 +1,7 @@
 // Prepared transactions that this broker coordinates.
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
-import { one, type AddGauge } from './gauge.ts';
+import { singleSample, type AddGauge } from './gauge.ts';
 
 export function addTransactionGauges(add: AddGauge, context: NodeContext): void {
   if (!isBrokerContext(context)) return;
@@ -15,7 +15,7 @@ export function addTransactionGauges(add: AddGauge, context: NodeContext): void 
     'tidemark_prepared_transactions',
     'Number of prepared transactions that wait for their outcome.',
     [],
-    () => one(preparedAtMs().length),
+    () => singleSample(preparedAtMs().length),
   );
   add(
     'tidemark_oldest_prepared_transaction_seconds',
@@ -23,13 +23,13 @@ export function addTransactionGauges(add: AddGauge, context: NodeContext): void 
     [],
     () => {
       const nowMs = clock.wallMs();
-      return one(preparedAtMs().reduce((oldest, atMs) => Math.max(oldest, nowMs - atMs), 0) / 1_000);
+      return singleSample(preparedAtMs().reduce((oldest, atMs) => Math.max(oldest, nowMs - atMs), 0) / 1_000);
     },
   );
   add(
     'tidemark_prepared_transactions_given_up',
     'Number of prepared transactions aborted since the start because of transaction.prepared.max.age.ms. Their applications may have committed their part.',
     [],
-    () => one(transactions.givenUpCount),
+    () => singleSample(transactions.abandonedCount),
   );
 }

@@ -103,17 +103,17 @@ class SharedConnection implements Connection {
     this.#headers = headers;
   }
 
-  unary<Request, Answer>(
-    method: CallDefinition<Request, Answer>,
+  unary<Request, Response>(
+    method: CallDefinition<Request, Response>,
     request: Request,
     options: CallOptions = {},
-  ): Promise<Answer> {
+  ): Promise<Response> {
     const closing = this.#closing.signal;
     const signal = options.signal === undefined ? closing : AbortSignal.any([closing, options.signal]);
     return this.#channel.unary(method, request, { ...options, signal, headers: this.#headers });
   }
 
-  stream<Request, Answer>(method: CallDefinition<Request, Answer>): CallStream<Request, Answer> {
+  stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
     // The node is shutting down, but the client is still open.
     if (this.#channel.closed) return brokenStream(this.address);
     const stream = this.#channel.stream(method, this.#headers);
@@ -130,7 +130,7 @@ class SharedConnection implements Connection {
   }
 }
 
-function brokenStream<Request, Answer>(address: string): CallStream<Request, Answer> {
+function brokenStream<Request, Response>(address: string): CallStream<Request, Response> {
   const stream = new PassThrough({ objectMode: true });
   stream.destroy(new TidemarkError('NETWORK_EXCEPTION', `the connection to ${address} is closed`));
   return Object.assign(stream, { cancel: () => undefined });

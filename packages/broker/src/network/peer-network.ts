@@ -6,7 +6,7 @@ import type { Logger } from 'pino';
 import { isTls, listenerConfig, listenerProtocol, type BrokerConfig } from '@tidemark/config';
 import type { Clock, NodeId } from '@tidemark/core';
 import {
-  plainAddress,
+  normalizeIpAddress,
   secureConnection,
   subjectOf,
   type PeerConnection,
@@ -19,8 +19,8 @@ import type { NodePorts } from '@tidemark/node';
 import type { PeerDirectory } from '@tidemark/quorum';
 import type { Listeners } from '../listeners/listeners.ts';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
-import { nodeCheck } from '../security/certificate-principals.ts';
-import { RefusalLog } from '../security/refusal-log.ts';
+import { nodeCertificateCheck } from '../security/certificate-principals.ts';
+import { RejectionLog } from '../security/rejection-log.ts';
 import { largestPeerMessageBytes, peerQueueBytes } from './peer-limits.ts';
 
 export interface PeerNetworkOptions {
@@ -35,9 +35,9 @@ export interface PeerNetworkOptions {
 export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirectory): TcpNetwork {
   const { config, clock, log, listeners, metrics, calls } = options;
   // One for each address, so that a node that is down does not hide the problems of others.
-  const failures = new Map<string, RefusalLog>();
-  const refusals = new RefusalLog(clock, log, 'a connection to PEER was rejected', () =>
-    metrics.refusedCall('not-a-node'),
+  const failures = new Map<string, RejectionLog>();
+  const rejections = new RejectionLog(clock, log, 'a connection to PEER was rejected', () =>
+    metrics.rejectedCall('not-a-node'),
   );
   const network = new TcpNetwork({
     self: config.get('node.id') as NodeId,
@@ -49,11 +49,12 @@ export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirector
     secure: securing(options),
     onCalls: (socket) => calls.accept(socket),
     onProblem: (address, cause) => {
-      const own = failures.get(address) ?? new RefusalLog(clock, log, 'a connection to another node failed');
+      const own =
+        failures.get(address) ?? new RejectionLog(clock, log, 'a connection to another node failed');
       failures.set(address, own);
-      own.tell({ address, cause });
+      own.report({ address, cause });
     },
-    onRejected: (remoteAddress, reason) => refusals.tell({ remoteAddress, reason }),
+    onRejected: (remoteAddress, reason) => rejections.report({ remoteAddress, reason }),
   });
   const isNode = certificateCheck(config);
   listeners.servePeers((socket, peer) => {
@@ -63,7 +64,7 @@ export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirector
     }
     const subject = peer.certificate === undefined ? '' : subjectOf(peer.certificate);
     const reason = 'the certificate does not belong to a node of this cluster; see node.principals';
-    refusals.tell({ remoteAddress: plainAddress(peer.remoteAddress), reason, subject });
+    rejections.report({ remoteAddress: normalizeIpAddress(peer.remoteAddress), reason, subject });
     socket.destroy();
   });
   return network;
@@ -80,7 +81,7 @@ export function peerIdentifier(
 /** Accepts all connections if the PEER listener does not use TLS. */
 function certificateCheck(config: BrokerConfig): (peer: PeerConnection) => boolean {
   if (!isTls(listenerProtocol(config, 'PEER'))) return () => true;
-  const isNode = nodeCheck(config);
+  const isNode = nodeCertificateCheck(config);
   return ({ certificate }) => {
     const subject = certificate === undefined ? '' : subjectOf(certificate);
     return subject !== '' && isNode(subject);
@@ -101,5 +102,5 @@ export function peerTlsOf({
   const material = listeners.peerTls;
   if (material === undefined) return undefined;
   const verifyHostname = listenerConfig(config, 'PEER', 'ssl.endpoint.identification.algorithm') !== '';
-  return { material, verifyHostname, isTrusted: nodeCheck(config) };
+  return { material, verifyHostname, isTrusted: nodeCertificateCheck(config) };
 }

@@ -1,8 +1,8 @@
-// The process log: JSON lines on stderr, which keeps stdout free for results. Repeated lines are limited (`log-repeats.ts`), except for
+// The process log: JSON lines on stderr, which keeps stdout free for results. Repeated lines are limited (`log-rate-limiter.ts`), except for
 // fatal errors and for the levels debug and trace.
 
 import { destination, pino, type DestinationStream, type Logger } from 'pino';
-import { LogRepeats, type RepeatLimits } from './log-repeats.ts';
+import { LogRateLimiter, type LogRateLimits } from './log-rate-limiter.ts';
 
 const LIMITED_FROM = 30; // info
 const UNLIMITED_FROM = 60; // fatal
@@ -14,9 +14,9 @@ export function createLogger(
   level: string,
   base: Readonly<Record<string, unknown>>,
   into: DestinationStream = stderr(),
-  limits?: RepeatLimits,
+  limits?: LogRateLimits,
 ): Logger {
-  const repeats = new LogRepeats(limits);
+  const repeats = new LogRateLimiter(limits);
   return pino(
     {
       level,

@@ -3,12 +3,12 @@
 
 import { getHeapStatistics } from 'node:v8';
 import type { Logger } from 'pino';
-import { maxHeldBytes } from '@tidemark/api';
+import { maxThrottledBytes } from '@tidemark/api';
 import type { BrokerConfig } from '@tidemark/config';
 import { defaultCoordinatorLimits } from '@tidemark/coordinators';
 import { MAX_IDLE_BUFFER_BYTES } from '@tidemark/core';
 import { defaultPeerRequestLimits } from '@tidemark/quorum';
-import { MAX_PAGES } from '../listeners/http-listener.ts';
+import { MAX_METRICS_PAGES } from '../listeners/http-listener.ts';
 import { peerMessageBytes } from '../network/peer-limits.ts';
 import { memoryShareBytes } from './memory-limit.ts';
 
@@ -23,7 +23,7 @@ const OTHER_BROKERS = 2;
 /**
  * The maximum size of each part, in bytes, as explained in docs/operations/memory.md. Every new buffer with a limit must be added here.
  */
-export function memoryParts(config: BrokerConfig, heapBytes: number): Readonly<Record<string, number>> {
+export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readonly<Record<string, number>> {
   const requests = config.get('queued.max.request.bytes');
   const { maxCallBytes, maxServedBytes } = defaultPeerRequestLimits;
   return {
@@ -34,7 +34,7 @@ export function memoryParts(config: BrokerConfig, heapBytes: number): Readonly<R
     'log.search.cache.bytes': config.get('log.search.cache.bytes'),
     // Requests being received, waiting, and being written.
     '3 x queued.max.request.bytes': 3 * requests,
-    'requests held back by quotas': maxHeldBytes(config),
+    'requests held back by quotas': maxThrottledBytes(config),
     'messages arriving from nodes': Math.max(
       requests,
       peerMessageBytes(config, config.get('socket.request.max.bytes')),
@@ -51,17 +51,17 @@ export function memoryParts(config: BrokerConfig, heapBytes: number): Readonly<R
       2 * OTHER_BROKERS * config.get('replica.fetch.window.bytes'),
     'requests to group coordinators': defaultCoordinatorLimits.maxWaitingBytes,
     'requests between nodes': maxCallBytes + maxServedBytes,
-    'pages of metrics': MAX_PAGES * METRICS_PAGE_BYTES,
+    'pages of metrics': MAX_METRICS_PAGES * METRICS_PAGE_BYTES,
     'the process': PROCESS_BYTES,
   };
 }
 
 /** The sum of all parts, in bytes. */
 export function memoryNeededBytes(config: BrokerConfig, heapBytes: number): number {
-  return Object.values(memoryParts(config, heapBytes)).reduce((sum, bytes) => sum + bytes, 0);
+  return Object.values(memoryBreakdown(config, heapBytes)).reduce((sum, bytes) => sum + bytes, 0);
 }
 
-export function warnOfMemory(
+export function warnIfMemoryLow(
   config: BrokerConfig,
   log: Logger,
   haveBytes = memoryShareBytes(config),
@@ -69,7 +69,7 @@ export function warnOfMemory(
 ): void {
   const needBytes = memoryNeededBytes(config, heapBytes);
   if (needBytes <= haveBytes) return;
-  const parts = Object.entries(memoryParts(config, heapBytes));
+  const parts = Object.entries(memoryBreakdown(config, heapBytes));
   const inMib = Object.fromEntries(parts.map(([name, bytes]) => [name, Math.round(bytes / MIB)]));
   log.warn(
     { mib: inMib },

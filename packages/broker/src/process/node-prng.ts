@@ -2,7 +2,7 @@
 // bytes costs as much as one for thousands. Returned bytes are copies, not views of the block.
 
 import { randomFillSync } from 'node:crypto';
-import { drawBelow, type Prng } from '@tidemark/core';
+import { randomBelow, type Prng } from '@tidemark/core';
 
 const POOL_BYTES = 4096;
 
@@ -16,7 +16,7 @@ export class NodePrng implements Prng {
   }
 
   below(bound: number): number {
-    return drawBelow(bound, () => this.uint32());
+    return randomBelow(bound, () => this.uint32());
   }
 
   bytes(length: number): Uint8Array {

@@ -26,7 +26,7 @@ export interface ServerOptions extends ConfigInputs, Pick<BrokerOptions, 'onList
   readonly isSupervised?: boolean;
 }
 
-const EXIT_REFUSED = 1;
+const EXIT_REJECTED = 1;
 const EXIT_BUG = 70;
 /** After this time, functions that are called are worth optimizing. Before, compiling them only delays the start. */
 const STARTED_MS = 10_000;
@@ -35,7 +35,7 @@ const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const;
 /** Runs until a signal arrives and returns the exit code. Exits the process directly after a fatal failure. Never throws. */
 export async function runServer(options: ServerOptions): Promise<number> {
   const resolved = resolveConfig(brokerConfigs, options);
-  if (!resolved.ok) return refuse(describeProblems(resolved.problems));
+  if (!resolved.ok) return reject(describeProblems(resolved.problems));
   const config = withMemoryDefaults(resolved.config);
   const log = createLogger(config.get('logging.level'), { node: config.get('node.id') });
   log.info({ settings: settingsGiven(config) }, 'configuration');
@@ -73,8 +73,8 @@ export async function runServer(options: ServerOptions): Promise<number> {
     }
     broker = first;
   } catch (thrown) {
-    if (thrown instanceof StartupError) return refuse(thrown.message);
-    if (thrown instanceof TidemarkError || thrown instanceof DiskError) return refuse(thrown.message);
+    if (thrown instanceof StartupError) return reject(thrown.message);
+    if (thrown instanceof TidemarkError || thrown instanceof DiskError) return reject(thrown.message);
     return dying(thrown);
   }
   const { nodeId, clusterId, addresses } = broker;
@@ -100,7 +100,7 @@ export async function runServer(options: ServerOptions): Promise<number> {
       { err: outcome.error },
       'the shutdown was not clean; the logs will be checked at the next start',
     );
-    return exit.now(EXIT_REFUSED);
+    return exit.now(EXIT_REJECTED);
   }
   log.info('closed');
   return 0;
@@ -121,12 +121,12 @@ function settingsGiven(config: BrokerConfig): Readonly<Record<string, string>> {
 }
 
 function exitCodeOf(cause: unknown): number {
-  return cause instanceof DiskError || cause instanceof TidemarkError ? EXIT_REFUSED : EXIT_BUG;
+  return cause instanceof DiskError || cause instanceof TidemarkError ? EXIT_REJECTED : EXIT_BUG;
 }
 
-function refuse(line: string): number {
+function reject(line: string): number {
   process.stderr.write(`tidemark: ${line}\n`);
-  return EXIT_REFUSED;
+  return EXIT_REJECTED;
 }
 
 /** Resolves on the first SIGTERM or SIGINT. The second one exits the process immediately, unless it `isSupervised`. */

@@ -13,16 +13,16 @@ import {
   METADATA_STORE_NAME,
   nodeSettings,
   openNode,
-  type ClientServer,
+  type ClientFacingServer,
   type DiskStatus,
   type NodeObserver,
 } from '@tidemark/node';
-import { LevelStore } from '../disk/level-store.ts';
+import { LevelDbStore } from '../disk/leveldb-store.ts';
 import { logDirSpace, NodeDisk } from '../disk/node-disk.ts';
 import { PUBLIC_SERVICES } from '../grpc/services.ts';
 import { Listeners } from '../listeners/listeners.ts';
+import { ReadinessMonitor } from '../listeners/readiness-monitor.ts';
 import { Readiness } from '../listeners/readiness.ts';
-import { ServingWatch } from '../listeners/serving-watch.ts';
 import { MetricsPage } from '../metrics/metrics-page.ts';
 import { ReplicationMetrics } from '../metrics/replication-metrics.ts';
 import { RequestMetrics } from '../metrics/request-metrics.ts';
@@ -35,7 +35,7 @@ import { registeredTracer, Tracing } from '../tracing.ts';
 import { FailureSignal } from './failure-signal.ts';
 import { maxLogDescriptors, processLimits } from './file-descriptors.ts';
 import { createLogger } from './logger.ts';
-import { warnOfMemory } from './memory-sizing.ts';
+import { warnIfMemoryLow } from './memory-sizing.ts';
 import { NodeClock } from './node-clock.ts';
 import { NodePrng } from './node-prng.ts';
 import { ThreadBatchWorker } from './thread-batch-worker.ts';
@@ -114,7 +114,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   const readiness = startingReadiness(health);
   let page: MetricsPage | undefined;
   const requests = new RequestMetrics();
-  warnOfMemory(config, log);
+  warnIfMemoryLow(config, log);
   const verifyToken = await openTokenVerifier(config, clock, log);
   const listeners = await Listeners.bind({
     config,
@@ -185,7 +185,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     });
     followConnectionLimits(config, node, listeners);
     server.serve(listeners, health);
-    const serving = new ServingWatch({
+    const serving = new ReadinessMonitor({
       ...node,
       clock,
       config,
@@ -223,7 +223,7 @@ function clientServer(
   health: HealthRegistry,
   listeners: Listeners,
   graceMs: number,
-): ClientServer {
+): ClientFacingServer {
   return {
     stop: () => {
       health.close();
@@ -239,7 +239,7 @@ function storagePorts({ diskAt, storeAt }: BrokerOptions, folder: string, metric
     disk: diskAt?.(folder) ?? new NodeDisk(folder, (durationMs) => metrics.fsync.observe(durationMs)),
     directory: folder,
     maxOpenFiles: maxLogDescriptors(processLimits()),
-    openStore: () => storeAt?.(storePath) ?? LevelStore.open(storePath),
+    openStore: () => storeAt?.(storePath) ?? LevelDbStore.open(storePath),
   };
 }
 

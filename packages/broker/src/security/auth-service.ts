@@ -1,10 +1,10 @@
 // AuthService: SCRAM authentication in two requests, which results in a token.
 
 import type { UntypedServiceImplementation } from '@grpc/grpc-js';
-import type { Call, RequestDefinition } from '@tidemark/api';
+import type { ApiCall, RequestDefinition } from '@tidemark/api';
 import { userPrincipal } from '@tidemark/config';
 import { isScramMechanism } from '@tidemark/core';
-import { authService, guardedService, type ServiceRegistration } from '@tidemark/grpc';
+import { authService, withDecodeLimits, type ServiceRegistration } from '@tidemark/grpc';
 import {
   errorDetail,
   type FinishAuthenticationRequestOutput,
@@ -13,33 +13,41 @@ import {
   type StartAuthenticationResponse,
 } from '@tidemark/messages';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
-import { unaryCall } from '../grpc/unary-call.ts';
-import type { ScramLogins } from './scram-logins.ts';
+import { unaryCallHandler } from '../grpc/unary-call.ts';
+import type { ScramAuthenticator } from './scram-authenticator.ts';
 
-export function authRegistration(context: ProcessContext, logins: ScramLogins): ServiceRegistration {
+export function authServiceRegistration(
+  context: ProcessContext,
+  logins: ScramAuthenticator,
+): ServiceRegistration {
   const open = <Request extends object, Response extends object>(
     name: string,
-    handle: (context: ProcessContext, logins: ScramLogins, request: Request, call: Call) => Promise<Response>,
+    handle: (
+      context: ProcessContext,
+      logins: ScramAuthenticator,
+      request: Request,
+      call: ApiCall,
+    ) => Promise<Response>,
   ) => {
     const definition: RequestDefinition<ProcessContext, Request, Response> = {
       name,
       allow: { kind: 'open' },
       handle: (own, request, call) => handle(own, logins, request, call),
     };
-    return unaryCall(context, definition);
+    return unaryCallHandler(context, definition);
   };
   const handlers = {
     StartAuthentication: open('StartAuthentication', start),
     FinishAuthentication: open('FinishAuthentication', finish),
   } as UntypedServiceImplementation;
-  return [guardedService(authService), handlers];
+  return [withDecodeLimits(authService), handlers];
 }
 
 async function start(
   { config }: ProcessContext,
-  logins: ScramLogins,
+  logins: ScramAuthenticator,
   { mechanism, clientFirst }: StartAuthenticationRequestOutput,
-  { caller }: Call,
+  { caller }: ApiCall,
 ): Promise<StartAuthenticationResponse> {
   const offered = config.get('sasl.enabled.mechanisms').filter(isScramMechanism);
   if (!isScramMechanism(mechanism) || !offered.includes(mechanism)) {
@@ -52,9 +60,9 @@ async function start(
 
 async function finish(
   { config }: ProcessContext,
-  logins: ScramLogins,
+  logins: ScramAuthenticator,
   { exchangeId, clientFinal }: FinishAuthenticationRequestOutput,
-  { caller }: Call,
+  { caller }: ApiCall,
 ): Promise<FinishAuthenticationResponse> {
   const finished = await logins.finish(exchangeId, clientFinal, caller.host);
   if ('error' in finished) return finished;

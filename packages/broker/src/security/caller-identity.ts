@@ -5,32 +5,35 @@ import { status } from '@grpc/grpc-js';
 import type { Caller } from '@tidemark/api';
 import { ANONYMOUS, isSasl, isTls, listenerProtocol, type BrokerConfig } from '@tidemark/config';
 import { CLIENT_ID_HEADER } from '@tidemark/grpc';
-import { plainAddress, subjectOf, type PeerConnection } from '@tidemark/net';
+import { normalizeIpAddress, subjectOf, type PeerConnection } from '@tidemark/net';
+import type { AnyServerCall, CallRejection } from './auth-interceptor.ts';
 import { CertificatePrincipals } from './certificate-principals.ts';
-import type { AnyCall, Refusal } from './gated-services.ts';
-import type { TokenLogins } from './token-logins.ts';
+import type { JwtAuthenticator } from './jwt-authenticator.ts';
 import type { TokenSession, TokenSessions } from './token-sessions.ts';
 
 /** Maximum length of a client id in characters. Longer ids are truncated. */
 const MAX_CLIENT_ID = 255;
 
-export interface Identified {
+export interface IdentifiedCaller {
   readonly caller: Caller;
   readonly session: TokenSession | undefined;
 }
 
-export interface IdentificationOptions {
+export interface CallerIdentifierOptions {
   readonly config: BrokerConfig;
   readonly listenerName: string;
   readonly connectionOf: (peer: string) => PeerConnection | undefined;
   readonly sessions: TokenSessions;
   /** Undefined if OAUTHBEARER is not enabled. */
-  readonly tokens: TokenLogins | undefined;
+  readonly tokens: JwtAuthenticator | undefined;
 }
 
-export function identification(
-  options: IdentificationOptions,
-): (call: AnyCall, isOpen: boolean) => Identified | Refusal | Promise<Identified | Refusal> {
+export function createCallerIdentifier(
+  options: CallerIdentifierOptions,
+): (
+  call: AnyServerCall,
+  isOpen: boolean,
+) => IdentifiedCaller | CallRejection | Promise<IdentifiedCaller | CallRejection> {
   const { config, listenerName, connectionOf, sessions, tokens } = options;
   const protocol = listenerProtocol(config, listenerName);
   const principals = isTls(protocol) ? new CertificatePrincipals(config, listenerName) : undefined;
@@ -51,8 +54,8 @@ export function identification(
     const connection = connectionOf(call.getPeer());
     // The connection has just closed, so the client will not receive this error.
     if (connection === undefined) return { code: status.UNAVAILABLE, details: 'the connection is closed' };
-    const of = (principal: string, session?: TokenSession): Identified => ({
-      caller: { principal, host: plainAddress(connection.remoteAddress), clientId: clientIdOf(call) },
+    const of = (principal: string, session?: TokenSession): IdentifiedCaller => ({
+      caller: { principal, host: normalizeIpAddress(connection.remoteAddress), clientId: clientIdOf(call) },
       session,
     });
     if (isOpen) return of(ANONYMOUS);
@@ -65,7 +68,7 @@ export function identification(
     if (session !== undefined) return of(session.principal, session);
     if (tokens === undefined || !isJwt(token)) return unauthenticated;
     // A JWT is verified once, and then found like other tokens.
-    return tokens.login(token, plainAddress(connection.remoteAddress)).then((step) => {
+    return tokens.login(token, normalizeIpAddress(connection.remoteAddress)).then((step) => {
       if ('error' in step) return { code: status.UNAUTHENTICATED, details: step.error.message };
       sessions.remember(token, step);
       return of(step.principal, step);
@@ -75,21 +78,21 @@ export function identification(
 
 const isJwt = (token: string): boolean => token.includes('.');
 
-const unauthenticated: Refusal = {
+const unauthenticated: CallRejection = {
   code: status.UNAUTHENTICATED,
   details: 'authentication required: use AuthService',
 };
 
-function headerOf(call: AnyCall, name: string): string {
+function headerOf(call: AnyServerCall, name: string): string {
   const [value] = call.metadata.get(name);
   return typeof value === 'string' ? value : '';
 }
 
-function tokenOf(call: AnyCall): string {
+function tokenOf(call: AnyServerCall): string {
   return /^Bearer ([\w.-]+)$/.exec(headerOf(call, 'authorization'))?.[1] ?? '';
 }
 
-function clientIdOf(call: AnyCall): string {
+function clientIdOf(call: AnyServerCall): string {
   const text = headerOf(call, CLIENT_ID_HEADER);
   if (text === '' || text.length > 3 * MAX_CLIENT_ID) return '';
   try {

@@ -2,11 +2,11 @@
 
 import { isIP } from 'node:net';
 import type { Caller } from '@tidemark/api';
-import type { AnyCall } from './gated-services.ts';
+import type { AnyServerCall } from './auth-interceptor.ts';
 
 const callers = new WeakMap<object, Caller>();
 
-export function rememberCaller(call: AnyCall, caller: Caller): void {
+export function rememberCaller(call: AnyServerCall, caller: Caller): void {
   callers.set(call, caller);
 }
 

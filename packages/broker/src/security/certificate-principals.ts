@@ -4,7 +4,7 @@ import {
   listenerConfig,
   matchesPrincipal,
   PrincipalMapper,
-  principalsOf,
+  parsePrincipals,
   userPrincipal,
   type BrokerConfig,
 } from '@tidemark/config';
@@ -25,9 +25,9 @@ export class CertificatePrincipals {
 }
 
 /** Returns a function that checks whether a certificate subject belongs to a node. */
-export function nodeCheck(config: BrokerConfig): (subject: string) => boolean {
+export function nodeCertificateCheck(config: BrokerConfig): (subject: string) => boolean {
   const principals = new CertificatePrincipals(config, 'PEER');
-  const patterns = principalsOf(config.get('node.principals'));
+  const patterns = parsePrincipals(config.get('node.principals'));
   return (subject) => {
     const principal = principals.ofSubject(subject);
     return principal !== undefined && matchesPrincipal(patterns, principal);

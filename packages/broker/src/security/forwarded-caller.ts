@@ -3,8 +3,8 @@
 import { status } from '@grpc/grpc-js';
 import type { Caller } from '@tidemark/api';
 import type { CallHeaders } from '@tidemark/grpc';
+import type { AuthInterceptor } from './auth-interceptor.ts';
 import { rememberCaller } from './callers.ts';
-import type { Gate } from './gated-services.ts';
 
 const HEADER = 'tidemark-caller';
 
@@ -14,7 +14,7 @@ export const callerHeaders = ({ principal, host, clientId }: Caller): CallHeader
 });
 
 /** Accepts the identity that the calling node has sent. */
-export const forwardedCallGate: Gate = (_path, call) => {
+export const forwardedCallInterceptor: AuthInterceptor = (_path, call) => {
   const [text] = call.metadata.get(HEADER);
   const parts = typeof text === 'string' ? text.split('.') : [];
   const [principal, host, clientId] = parts.map((each) => Buffer.from(each, 'base64url').toString());

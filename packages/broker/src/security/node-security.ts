@@ -2,7 +2,7 @@
 
 import {
   aclAuthorizerOf,
-  openToAll,
+  allowAllAuthorizer,
   type Authorizer,
   type BrokerContext,
   type OnDenied,
@@ -14,20 +14,20 @@ import type { ServiceRegistration } from '@tidemark/grpc';
 import type { KafkaService, SaslMechanisms } from '@tidemark/kafka';
 import { subjectOf, type ConnectionThrottle } from '@tidemark/net';
 import type { ProcessContext } from '../grpc/grpc-context.ts';
-import type { ConnectionOf } from '../listeners/listeners.ts';
-import { authRegistration } from './auth-service.ts';
-import { AuthenticationLimit } from './authentication-limit.ts';
+import type { ConnectionLookup } from '../listeners/listeners.ts';
+import { withAuthInterceptor } from './auth-interceptor.ts';
+import { authServiceRegistration } from './auth-service.ts';
+import { AuthenticationThrottle } from './authentication-throttle.ts';
 import { CertificatePrincipals } from './certificate-principals.ts';
-import { clientGate } from './client-gate.ts';
-import { forwardedCallGate } from './forwarded-caller.ts';
-import { gatedServices } from './gated-services.ts';
-import { openDoors } from './open-doors.ts';
-import { OpenStreams } from './open-streams.ts';
-import { RefusalLog } from './refusal-log.ts';
+import { clientAuthInterceptor } from './client-auth-interceptor.ts';
+import { forwardedCallInterceptor } from './forwarded-caller.ts';
+import { JwtAuthenticator } from './jwt-authenticator.ts';
+import { RejectionLog } from './rejection-log.ts';
 import { saslMechanisms } from './sasl-mechanisms.ts';
+import { ScramAuthenticator } from './scram-authenticator.ts';
 import { ScramExchanges } from './scram-exchanges.ts';
-import { ScramLogins } from './scram-logins.ts';
-import { TokenLogins } from './token-logins.ts';
+import { securityWarnings } from './security-warnings.ts';
+import { StreamSessionMonitor } from './stream-session-monitor.ts';
 import { TokenSessions } from './token-sessions.ts';
 import type { TokenVerifier } from './token-verifier.ts';
 
@@ -35,7 +35,7 @@ import type { TokenVerifier } from './token-verifier.ts';
 export interface ServiceListeners {
   serve(
     kind: 'CLIENT',
-    servicesOf: (listener: Listener, connectionOf: ConnectionOf) => readonly ServiceRegistration[],
+    servicesOf: (listener: Listener, connectionOf: ConnectionLookup) => readonly ServiceRegistration[],
   ): void;
   /** Missing in the simulator, which has no TCP. */
   serveKafka?(serviceOf: (listener: Listener) => KafkaService): void;
@@ -46,21 +46,21 @@ export interface ServiceListeners {
 type Parts = Pick<ProcessContext, 'authorizer' | 'config' | 'clock' | 'log' | 'metadata' | 'metrics'>;
 
 export function authorizerOf({ config, metadata }: Pick<Parts, 'config' | 'metadata'>): Authorizer {
-  if (config.get('authorizer.class.name') === '') return openToAll;
+  if (config.get('authorizer.class.name') === '') return allowAllAuthorizer;
   return aclAuthorizerOf({ config, metadata });
 }
 
 export class NodeSecurity {
   readonly #parts: Parts;
-  readonly #logins: ScramLogins;
-  readonly #tokens: TokenLogins | undefined;
-  readonly #streams: OpenStreams;
+  readonly #logins: ScramAuthenticator;
+  readonly #tokens: JwtAuthenticator | undefined;
+  readonly #streams: StreamSessionMonitor;
 
   /** `verify` is undefined if OAUTHBEARER is not enabled. */
   constructor(parts: Parts, verify: TokenVerifier | undefined) {
     const { config, clock, log, metadata, metrics } = parts;
     this.#parts = parts;
-    for (const door of openDoors(config)) log.warn(door);
+    for (const warning of securityWarnings(config)) log.warn(warning);
     const credentialsOf = (
       user: string,
       mechanism: ScramCredential['mechanism'],
@@ -68,17 +68,20 @@ export class NodeSecurity {
       acceptedScramCredentials(metadata.image.access, user, mechanism, clock.wallMs());
     const lifetimeMs = config.get('connections.max.reauth.ms');
     const sessions = new TokenSessions({ clock, lifetimeMs, credentialsOf });
-    this.#logins = new ScramLogins({
+    this.#logins = new ScramAuthenticator({
       exchanges: new ScramExchanges(clock, () => metadata.image.access),
       sessions,
-      limit: new AuthenticationLimit(clock, config.get('connection.failed.authentication.delay.ms'), (user) =>
-        scramMechanisms.flatMap((mechanism) => credentialsOf(user, mechanism)),
+      limit: new AuthenticationThrottle(
+        clock,
+        config.get('connection.failed.authentication.delay.ms'),
+        (user) => scramMechanisms.flatMap((mechanism) => credentialsOf(user, mechanism)),
       ),
-      refusals: new RefusalLog(clock, log, 'an authentication failed'),
+      rejections: new RejectionLog(clock, log, 'an authentication failed'),
       metrics: metrics.security,
     });
-    this.#tokens = verify && new TokenLogins({ verify, logins: this.#logins, metrics: metrics.security });
-    this.#streams = new OpenStreams(clock, sessions);
+    this.#tokens =
+      verify && new JwtAuthenticator({ verify, logins: this.#logins, metrics: metrics.security });
+    this.#streams = new StreamSessionMonitor(clock, sessions);
   }
 
   /** Starts to serve clients on all client listeners. */
@@ -89,7 +92,7 @@ export class NodeSecurity {
   ): void {
     listeners.serve('CLIENT', (listener, connectionOf) => {
       const own = { ...context, listenerName: listener.name, listenerKind: listener.kind };
-      return this.#gated(listener, connectionOf, own, servicesOf(own, this.#deniedLog()));
+      return this.#intercepted(listener, connectionOf, own, servicesOf(own, this.#deniedLog()));
     });
   }
 
@@ -100,19 +103,19 @@ export class NodeSecurity {
   ): readonly ServiceRegistration[] {
     // The clients run in the nodes, so they need the addresses for nodes.
     const own = { ...context, listenerName: 'PEER', listenerKind: 'PEER' };
-    return gatedServices(servicesOf(own, this.#deniedLog()), forwardedCallGate);
+    return withAuthInterceptor(servicesOf(own, this.#deniedLog()), forwardedCallInterceptor);
   }
 
   #deniedLog(): OnDenied {
     const { clock, log } = this.#parts;
-    const refusals = new RefusalLog(clock, log, 'a call was rejected: the principal is not authorized');
-    return (rpc, { principal, host }) => refusals.tell({ rpc, principal, host });
+    const rejections = new RejectionLog(clock, log, 'a call was rejected: the principal is not authorized');
+    return (rpc, { principal, host }) => rejections.report({ rpc, principal, host });
   }
 
   /** What a KAFKA listener needs to serve its clients. */
   kafkaService({ name }: Listener, context: ProcessContext & BrokerContext): KafkaService {
     const { config, clock, log } = this.#parts;
-    const closed = new RefusalLog(clock, log, 'a Kafka client was disconnected');
+    const closed = new RejectionLog(clock, log, 'a Kafka client was disconnected');
     const protocol = listenerProtocol(config, name);
     const principals = new CertificatePrincipals(config, name);
     return {
@@ -121,7 +124,7 @@ export class NodeSecurity {
         certificate === undefined ? ANONYMOUS : principals.ofSubject(subjectOf(certificate)),
       sasl: isSasl(protocol) ? this.#saslMechanisms() : undefined,
       onDenied: this.#deniedLog(),
-      onClosed: (remoteAddress, cause) => closed.tell({ listener: name, remoteAddress, cause }),
+      onClosed: (remoteAddress, cause) => closed.report({ listener: name, remoteAddress, cause }),
       onFatal: context.onFatal,
     };
   }
@@ -136,14 +139,14 @@ export class NodeSecurity {
   }
 
   /** Wraps the services of a client listener in its gate. */
-  #gated(
+  #intercepted(
     { name }: Listener,
-    connectionOf: ConnectionOf,
+    connectionOf: ConnectionLookup,
     context: ProcessContext,
     services: readonly ServiceRegistration[],
   ): readonly ServiceRegistration[] {
     const { config, metrics } = this.#parts;
-    const gate = clientGate({
+    const interceptor = clientAuthInterceptor({
       config,
       listenerName: name,
       connectionOf,
@@ -152,9 +155,9 @@ export class NodeSecurity {
       streams: this.#streams,
       metrics: metrics.security,
     });
-    const asks = isSasl(listenerProtocol(config, name));
-    const own = asks ? [authRegistration(context, this.#logins)] : [];
-    return gatedServices([...services, ...own], gate);
+    const requests = isSasl(listenerProtocol(config, name));
+    const own = requests ? [authServiceRegistration(context, this.#logins)] : [];
+    return withAuthInterceptor([...services, ...own], interceptor);
   }
 
   close(): void {

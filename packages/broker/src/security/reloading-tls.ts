@@ -28,7 +28,7 @@ export class ReloadingTls {
   constructor(options: ReloadingTlsOptions) {
     this.#options = options;
     this.#material = readTlsMaterial(options.files);
-    this.#tell(this.#material, 'certificate in use');
+    this.#report(this.#material, 'certificate in use');
     this.#timer = this.#next();
   }
 
@@ -42,12 +42,12 @@ export class ReloadingTls {
 
   #next(): Timer {
     return this.#options.clock.setTimer(this.#options.intervalMs, () => {
-      this.#look();
+      this.#check();
       this.#timer = this.#next();
     });
   }
 
-  #look(): void {
+  #check(): void {
     const { files, log, listener, onReplaced } = this.#options;
     try {
       const found = readTlsMaterial(files);
@@ -55,7 +55,7 @@ export class ReloadingTls {
       if (isSame(found, this.#material)) return;
       this.#material = found;
       onReplaced(found);
-      this.#tell(found, 'certificates replaced');
+      this.#report(found, 'certificates replaced');
     } catch (thrown) {
       if (!(thrown instanceof TlsMaterialError)) throw thrown;
       // Log each cause only once, because it persists until an operator fixes it.
@@ -68,7 +68,7 @@ export class ReloadingTls {
     }
   }
 
-  #tell({ certificate }: TlsMaterial, what: string): void {
+  #report({ certificate }: TlsMaterial, what: string): void {
     if (certificate === undefined) return;
     const { log, listener } = this.#options;
     const { validTo, fingerprint256 } = certificate;

@@ -5,17 +5,17 @@ import { userPrincipal, type BrokerConfig } from '@tidemark/config';
 import { isScramMechanism, TidemarkError, type ErrorName, type ScramMechanism } from '@tidemark/core';
 import type { SaslExchange, SaslLogin, SaslMechanisms } from '@tidemark/kafka';
 import { ScramClient } from '@tidemark/net';
+import type { JwtAuthenticator } from './jwt-authenticator.ts';
 import { parseOauthbearerMessage } from './oauthbearer-message.ts';
-import type { FinishedExchange } from './scram-exchanges.ts';
-import type { RefusedLogin, ScramLogins } from './scram-logins.ts';
-import type { TokenLogins } from './token-logins.ts';
+import type { FailedLogin, ScramAuthenticator } from './scram-authenticator.ts';
+import type { FinishedScramExchange } from './scram-exchanges.ts';
 import type { TokenSession } from './token-sessions.ts';
 
 export interface SaslMechanismsOptions {
   readonly config: BrokerConfig;
-  readonly logins: ScramLogins;
+  readonly logins: ScramAuthenticator;
   /** Undefined if OAUTHBEARER is not enabled. */
-  readonly tokens: TokenLogins | undefined;
+  readonly tokens: JwtAuthenticator | undefined;
   /** The SCRAM mechanisms for which the user has a password. */
   readonly mechanismsOf: (user: string) => readonly ScramMechanism[];
 }
@@ -33,7 +33,7 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
     lifetimeMs: logins.sessions.lifetimeMs(session),
     isValid: () => logins.sessions.isGood(session),
   });
-  const passwordLogin = ({ credential }: FinishedExchange): SaslLogin =>
+  const passwordLogin = ({ credential }: FinishedScramExchange): SaslLogin =>
     loginOf(logins.sessions.sessionOf(userPrincipal(credential.user), credential));
 
   const scram = (mechanism: ScramMechanism, host: string): SaslExchange => {
@@ -57,10 +57,10 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
         .toString('utf8')
         .split('\0');
       if (user === '' || password === '' || rest.length > 0 || message.length > MAX_PLAIN_BYTES) {
-        throw errorOf(await logins.refuse(host, '', 'a PLAIN message is malformed'));
+        throw errorOf(await logins.reject(host, '', 'a PLAIN message is malformed'));
       }
       if (authorizationId !== '' && authorizationId !== user) {
-        throw errorOf(await logins.refuse(host, user, 'a PLAIN message asks to act as another user'));
+        throw errorOf(await logins.reject(host, user, 'a PLAIN message asks to act as another user'));
       }
       const mechanism = mechanismsOf(user)[0] ?? 'SCRAM-SHA-256';
       const client = new ScramClient(mechanism, user, password);
@@ -71,18 +71,18 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
     },
   });
 
-  const oauthbearer = (own: TokenLogins, host: string): SaslExchange => {
-    let refused: RefusedLogin | undefined;
+  const oauthbearer = (own: JwtAuthenticator, host: string): SaslExchange => {
+    let rejected: FailedLogin | undefined;
     return {
       async next(message) {
-        if (refused !== undefined) throw errorOf(refused);
+        if (rejected !== undefined) throw errorOf(rejected);
         const parsed = parseOauthbearerMessage(message);
         if (parsed === undefined)
-          throw errorOf(await own.refuse(host, 'an OAUTHBEARER message is malformed'));
+          throw errorOf(await own.reject(host, 'an OAUTHBEARER message is malformed'));
         const { token, authorizationId } = parsed;
         const step = await own.login(token, host, authorizationId);
         if (!('error' in step)) return { message: NOTHING, login: loginOf(step) };
-        refused = step;
+        rejected = step;
         return { message: INVALID_TOKEN };
       },
     };
@@ -99,10 +99,10 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
 }
 
 /** Throws the error of a refused login. */
-function accepted<Step extends object>(step: Step | RefusedLogin): Step {
+function accepted<Step extends object>(step: Step | FailedLogin): Step {
   if ('error' in step) throw errorOf(step);
   return step;
 }
 
-const errorOf = ({ error }: RefusedLogin): TidemarkError =>
+const errorOf = ({ error }: FailedLogin): TidemarkError =>
   new TidemarkError(error.name as ErrorName, error.message);

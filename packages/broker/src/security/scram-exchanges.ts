@@ -6,19 +6,19 @@
 import { createHash, createHmac, randomBytes } from 'node:crypto';
 import {
   acceptedScramCredentials,
-  DECOY_KEY,
+  DECOY_CREDENTIAL_KEY,
   type AccessImage,
   type ScramCredential,
 } from '@tidemark/controller';
 import { type Clock, scramHash, type ScramMechanism } from '@tidemark/core';
 import {
-  finishExchange,
+  finishScramExchange,
   newNonce,
   ScramError,
   serverFirstMessage,
-  type ClientFirst,
+  type ScramClientFirst,
   type ScramVerifier,
-  type ServerExchange,
+  type ScramServerExchange,
 } from '@tidemark/net';
 
 /** Kafka's default number of iterations, used for decoys and by default for users. */
@@ -35,18 +35,18 @@ interface Verifier extends ScramVerifier {
 }
 
 interface Exchange {
-  readonly server: ServerExchange<Verifier>;
+  readonly server: ScramServerExchange<Verifier>;
   readonly user: string;
   readonly address: string;
   readonly endsAtMs: number;
 }
 
-export interface StartedExchange {
+export interface StartedScramExchange {
   readonly exchangeId: string;
   readonly serverFirst: Buffer;
 }
 
-export interface FinishedExchange {
+export interface FinishedScramExchange {
   /** The credential that matches the client's password: the current or the previous one. */
   readonly credential: ScramCredential;
   readonly serverFinal: Buffer;
@@ -67,7 +67,11 @@ export class ScramExchanges {
   }
 
   /** Returns undefined if too many exchanges are pending. */
-  start(mechanism: ScramMechanism, first: ClientFirst, address: string): StartedExchange | undefined {
+  start(
+    mechanism: ScramMechanism,
+    first: ScramClientFirst,
+    address: string,
+  ): StartedScramExchange | undefined {
     this.#forgetOld();
     const mine = this.#perAddress.get(address) ?? 0;
     if (mine >= MAX_PER_ADDRESS || this.#exchanges.size >= MAX_EXCHANGES) return undefined;
@@ -101,14 +105,14 @@ export class ScramExchanges {
   }
 
   /** Returns undefined if the authentication failed for any reason. Throws `ScramError` if the exchange has ended or does not exist. */
-  finish(exchangeId: string, clientFinal: Uint8Array): FinishedExchange | undefined {
+  finish(exchangeId: string, clientFinal: Uint8Array): FinishedScramExchange | undefined {
     this.#forgetOld();
     const exchange = this.#exchanges.get(exchangeId);
     if (exchange === undefined)
       throw new ScramError('the authentication exchange has expired or does not exist');
     this.#forget(exchangeId, exchange);
     try {
-      const proved = finishExchange(exchange.server, clientFinal);
+      const proved = finishScramExchange(exchange.server, clientFinal);
       if (proved?.verifier.credential === undefined) return undefined;
       return { credential: proved.verifier.credential, serverFinal: proved.serverFinal };
     } catch (thrown) {
@@ -118,7 +122,7 @@ export class ScramExchanges {
   }
 
   #decoy(user: string, mechanism: ScramMechanism) {
-    const secret = this.#access().scram.get(DECOY_KEY)?.salt ?? this.#ownSecret;
+    const secret = this.#access().scram.get(DECOY_CREDENTIAL_KEY)?.salt ?? this.#ownSecret;
     const salt = createHmac('sha256', secret).update(`${mechanism}\0${user}`).digest().subarray(0, 24);
     // Keys that match no proof and have the length of real ones.
     const storedKey = createHash(scramHash[mechanism]).update(this.#ownSecret).digest();

@@ -14,7 +14,7 @@ function* letters(seed: number): Generator<number, never, undefined> {
   }
 }
 
-export class Payload {
+export class BenchPayload {
   readonly #values: readonly Buffer[];
   readonly #keys: readonly Buffer[];
 
@@ -39,7 +39,7 @@ export class Payload {
 }
 
 /** Determines when each record is due. Without a rate, all records are due immediately. */
-export class Schedule {
+export class SendSchedule {
   readonly #startMs: number;
   readonly #perMs: number;
 

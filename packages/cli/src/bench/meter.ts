@@ -1,6 +1,6 @@
 // Measures a benchmark's throughput and latency. Prints a line to stderr every second and the result at the end.
 import type { CommandContext } from '../command-context.ts';
-import { write } from '../command-context.ts';
+import { writeWithBackpressure } from '../command-context.ts';
 import { formatCount } from '../output/quantity.ts';
 import { renderDocument, renderFields, renderTable } from '../output/report.ts';
 import { LatencyHistogram, type LatencySummary } from './latency-histogram.ts';
@@ -29,7 +29,7 @@ function latencyText({ p50Ms, p95Ms, p99Ms, p999Ms, maxMs }: LatencySummary): st
   return `p50 ${ms(p50Ms)}  p95 ${ms(p95Ms)}  p99 ${ms(p99Ms)}  p99.9 ${ms(p999Ms)}  max ${ms(maxMs)} ms`;
 }
 
-export class Meter {
+export class BenchMeter {
   readonly latencies = new LatencyHistogram();
   records = 0;
   bytes = 0;
@@ -88,7 +88,7 @@ export class Meter {
   }
 }
 
-export async function printResult(context: CommandContext, result: BenchResult): Promise<void> {
+export async function printBenchResult(context: CommandContext, result: BenchResult): Promise<void> {
   const { latency } = result;
   const text = renderDocument(context.output ?? 'table', result, () => [
     renderFields([
@@ -117,5 +117,5 @@ export async function printResult(context: CommandContext, result: BenchResult):
           ],
         ),
   ]);
-  await write(context.io.stdout, text);
+  await writeWithBackpressure(context.io.stdout, text);
 }

@@ -1,25 +1,25 @@
 // Reads the benchmark's records with batch cursors, without creating an object for each record. With `stamped`, each record contains its
 // scheduled send time on this process's clock, from which the latency is computed.
 import type { Consumer } from '@tidemark/client';
-import type { Meter } from './meter.ts';
+import type { BenchMeter } from './meter.ts';
 
-export interface ReadOrder {
+export interface ReadLoadOptions {
   readonly consumer: Consumer;
   readonly records: number;
-  readonly meter: Meter;
+  readonly meter: BenchMeter;
   readonly stopped: () => boolean;
   readonly signal: AbortSignal;
   readonly stamped?: boolean;
 }
 
-export async function readLoad({
+export async function runReadLoad({
   consumer,
   records,
   meter,
   stopped,
   signal,
   stamped,
-}: ReadOrder): Promise<void> {
+}: ReadLoadOptions): Promise<void> {
   if (records === 0) return;
   for await (const batch of consumer.batches({ signal })) {
     const cursor = batch.cursor();

@@ -2,12 +2,12 @@
 import { Consumer, Producer } from '@tidemark/client';
 import { randomBytes } from 'node:crypto';
 import { clientOptions, requireTopic, withAdmin } from '../cluster-access.ts';
-import { parseAssignments, type CommandContext } from '../command-context.ts';
+import { parseKeyValues, type CommandContext } from '../command-context.ts';
 import { CommandFailure, usageFailure } from '../exit.ts';
-import { Payload } from './load.ts';
-import { Meter, printResult, type BenchResult } from './meter.ts';
-import { readLoad } from './reader.ts';
-import { writeLoad } from './writer.ts';
+import { BenchPayload } from './load.ts';
+import { BenchMeter, printBenchResult, type BenchResult } from './meter.ts';
+import { runReadLoad } from './reader.ts';
+import { runWriteLoad } from './writer.ts';
 
 interface LoadOptions {
   readonly topic?: string;
@@ -51,7 +51,7 @@ async function withTopic<T>(
       name,
       partitions: options.partitions,
       replicationFactor: options.replicas,
-      configs: parseAssignments(options.topicConfig ?? []),
+      configs: parseKeyValues(options.topicConfig ?? []),
     });
     try {
       return await body(
@@ -114,18 +114,18 @@ async function write(
   try {
     // Connect and look up the leaders before the measurement starts.
     await producer.partitionsFor(topic);
-    const meter = new Meter(context);
-    await writeLoad({
+    const meter = new BenchMeter(context);
+    await runWriteLoad({
       producer,
       topic,
-      payload: new Payload(options.size, options.keys ?? 0),
+      payload: new BenchPayload(options.size, options.keys ?? 0),
       records,
       ratePerSecond: options.rate,
       meter,
       stopped: limit.stopped,
     });
     const result = meter.result('produce', topic, producer.metrics.recordsFailed);
-    if (limit.error !== undefined) await printResult(context, result);
+    if (limit.error !== undefined) await printBenchResult(context, result);
     throwIfFailed(limit);
     return result;
   } finally {
@@ -139,7 +139,10 @@ export async function benchProduce(
   options: ProducerLoadOptions,
 ): Promise<undefined> {
   await withTopic(context, options, async (topic) => {
-    await printResult(context, await write(context, topic, options, options.records ?? recordsFor(options)));
+    await printBenchResult(
+      context,
+      await write(context, topic, options, options.records ?? recordsFor(options)),
+    );
   });
   return undefined;
 }
@@ -167,16 +170,16 @@ export async function benchConsume(
       const ends = await consumer.endOffsets(places);
       const starts = await consumer.beginningOffsets(places);
       const present = ends.reduce((sum, { offset }, at) => sum + offset - starts[at]!.offset, 0);
-      const meter = new Meter(context);
+      const meter = new BenchMeter(context);
       consumer.assign(places.map((place) => ({ ...place, position: 'start' as const })));
-      await readLoad({
+      await runReadLoad({
         consumer,
         records: Math.min(wanted, present),
         meter,
         stopped: limit.stopped,
         signal: context.interruption.signal,
       });
-      await printResult(context, meter.result('consume', topic));
+      await printBenchResult(context, meter.result('consume', topic));
     } finally {
       await consumer.close();
     }
@@ -204,9 +207,9 @@ export async function benchEndToEnd(
       // The consumer must know the end offsets before the first write. Otherwise it would skip records.
       await Promise.all(places.map((place) => consumer.position(place)));
       const records = options.records ?? DEFAULT_END_TO_END_RECORDS;
-      const meter = new Meter(context);
+      const meter = new BenchMeter(context);
       let target = records;
-      const read = readLoad({
+      const read = runReadLoad({
         consumer,
         records,
         meter,
@@ -219,7 +222,7 @@ export async function benchEndToEnd(
       target = producer.metrics.recordsAcknowledged;
       if (meter.records >= target) reading.abort();
       await read;
-      await printResult(context, meter.result('e2e', topic, producer.metrics.recordsFailed));
+      await printBenchResult(context, meter.result('e2e', topic, producer.metrics.recordsFailed));
       throwIfFailed(limit);
     } finally {
       reading.abort();
@@ -241,15 +244,15 @@ async function writeStamped(
   },
 ): Promise<void> {
   const { producer, topic, options, records, limit } = order;
-  const payload = new Payload(options.size, options.keys ?? 0);
-  await writeLoad({
+  const payload = new BenchPayload(options.size, options.keys ?? 0);
+  await runWriteLoad({
     producer,
     topic,
     payload,
     records,
     ratePerSecond: options.rate ?? DEFAULT_END_TO_END_RATE,
     // Only received records count, so the writer has its own meter.
-    meter: new Meter({ ...context, progress: false }),
+    meter: new BenchMeter({ ...context, progress: false }),
     stopped: limit.stopped,
     value: (record, intendedMs) => {
       const value = payload.value(record);

@@ -2,16 +2,16 @@
 // every nth record is sent with a callback to sample the latency.
 import type { Producer } from '@tidemark/client';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
-import { Schedule, type Payload } from './load.ts';
-import type { Meter } from './meter.ts';
+import { SendSchedule, type BenchPayload } from './load.ts';
+import type { BenchMeter } from './meter.ts';
 
-export interface WriteOrder {
+export interface WriteLoadOptions {
   readonly producer: Producer<Uint8Array, Uint8Array>;
   readonly topic: string;
-  readonly payload: Payload;
+  readonly payload: BenchPayload;
   readonly records: number;
   readonly ratePerSecond: number | undefined;
-  readonly meter: Meter;
+  readonly meter: BenchMeter;
   /** Returns true when no more records should be written: the time is up or the command was interrupted. */
   readonly stopped: () => boolean;
   /** Replaces the payload's value, for benchmarks that measure the latency in the reader. */
@@ -19,22 +19,22 @@ export interface WriteOrder {
 }
 
 /** At full speed, the event loop runs after this many records so that the network can make progress. */
-const TURN_RECORDS = 500;
+const RECORDS_PER_YIELD = 500;
 /** At full speed, one of this many records is sampled. */
 const FULL_SPEED_SAMPLE = 16;
 const MAX_SAMPLES_PER_SECOND = 20_000;
 
 /** Resolves when all records have been acknowledged or have failed. */
-export async function writeLoad(order: WriteOrder): Promise<void> {
+export async function runWriteLoad(order: WriteLoadOptions): Promise<void> {
   const { producer, records, ratePerSecond, stopped } = order;
-  const schedule = new Schedule(performance.now(), ratePerSecond);
+  const schedule = new SendSchedule(performance.now(), ratePerSecond);
   const sampleEvery =
     ratePerSecond === undefined
       ? FULL_SPEED_SAMPLE
       : Math.max(1, Math.ceil(ratePerSecond / MAX_SAMPLES_PER_SECOND));
   let sent = 0;
   while (sent < records && !stopped()) {
-    const due = Math.min(records, schedule.due(performance.now()), sent + TURN_RECORDS);
+    const due = Math.min(records, schedule.due(performance.now()), sent + RECORDS_PER_YIELD);
     while (sent < due) {
       if (!writeOne(order, schedule, sent, sent % sampleEvery === 0)) await producer.ready();
       sent++;
@@ -45,7 +45,12 @@ export async function writeLoad(order: WriteOrder): Promise<void> {
   await producer.flush();
 }
 
-function writeOne(order: WriteOrder, schedule: Schedule, record: number, sampled: boolean): boolean {
+function writeOne(
+  order: WriteLoadOptions,
+  schedule: SendSchedule,
+  record: number,
+  sampled: boolean,
+): boolean {
   const { producer, topic, payload, meter } = order;
   const nowMs = sampled || order.value !== undefined ? performance.now() : 0;
   const key = payload.key(record);

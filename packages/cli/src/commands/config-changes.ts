@@ -1,6 +1,6 @@
 // The options --set and --unset of commands that change settings.
 import type { ConfigItem } from '@tidemark/client';
-import { parseAssignment } from '../command-context.ts';
+import { parseKeyValue } from '../command-context.ts';
 import { usageFailure } from '../exit.ts';
 import type { Column } from '../output/report.ts';
 
@@ -12,7 +12,7 @@ export function configChanges(
   if (set.length + unset.length === 0) {
     throw usageFailure('there is nothing to change', 'give --set name=value or --unset name');
   }
-  const changes: Record<string, string | null> = Object.fromEntries(set.map(parseAssignment));
+  const changes: Record<string, string | null> = Object.fromEntries(set.map(parseKeyValue));
   for (const config of unset) {
     if (config in changes) throw usageFailure(`${config} is both set and unset`);
     changes[config] = null;

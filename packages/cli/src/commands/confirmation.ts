@@ -12,8 +12,8 @@ export async function confirm({ io }: CommandContext, question: string): Promise
   }
   const prompt = createInterface({ input: io.stdin, output: io.stderr });
   try {
-    const answer = await prompt.question(`${question} [y/N] `);
-    if (/^y(?:es)?$/i.test(answer.trim())) return;
+    const response = await prompt.question(`${question} [y/N] `);
+    if (/^y(?:es)?$/i.test(response.trim())) return;
   } finally {
     prompt.close();
   }

@@ -1,31 +1,37 @@
 // Repeats a command until Ctrl-C, for `--watch`. On a terminal, each result replaces the previous one. Files and pipes receive all results.
 import { setTimeout } from 'node:timers/promises';
-import { write, type CommandContext } from '../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../command-context.ts';
 
 const CLEAR_SCREEN = '\u001b[H\u001b[2J';
 
 /** True if the output is a table on a terminal. */
-export function isOnScreen({ io, output }: Pick<CommandContext, 'io' | 'output'>): boolean {
+export function isTerminalTable({ io, output }: Pick<CommandContext, 'io' | 'output'>): boolean {
   return io.stdout.isTTY === true && (output === undefined || output === 'table' || output === 'wide');
 }
 
 /**
- * Writes the result of `look` every `intervalMs`, counted from the end of the previous write. Ends when the command is interrupted or
+ * Writes the result of `check` every `intervalMs`, counted from the end of the previous write. Ends when the command is interrupted or
  * stdout is closed.
  */
 export async function watch(
   context: CommandContext,
   intervalMs: number,
-  look: () => Promise<string>,
+  check: () => Promise<string>,
 ): Promise<void> {
   const { signal } = context.interruption;
   while (!signal.aborted) {
-    const text = await look();
-    if (!(await write(context.io.stdout, `${isOnScreen(context) ? CLEAR_SCREEN : ''}${text}`))) return;
+    const text = await check();
+    if (
+      !(await writeWithBackpressure(
+        context.io.stdout,
+        `${isTerminalTable(context) ? CLEAR_SCREEN : ''}${text}`,
+      ))
+    )
+      return;
     // Rejects when the signal is aborted, which then ends the loop.
     await setTimeout(intervalMs, undefined, { signal }).catch(() => undefined);
   }
 }
 
 /** Formats the time in UTC, e.g. `13:05:59`. */
-export const timeOf = (atMs: number): string => new Date(atMs).toISOString().slice(11, 19);
+export const formatTimeOfDay = (atMs: number): string => new Date(atMs).toISOString().slice(11, 19);

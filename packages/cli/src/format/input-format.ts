@@ -2,8 +2,8 @@
 // headers. A record that does not match the format is an error that contains the record's number.
 import { decodeUtf8Strict } from '@tidemark/core';
 import { CommandFailure, usageFailure } from '../exit.ts';
+import { describeField, parsePattern, type FormatToken } from './format-lexer.ts';
 import { base64Bytes, bytesFromJson, headersFromJson } from './json-bytes.ts';
-import { describeField, parsePattern, type Piece } from './pattern.ts';
 
 export const INPUT_FORMAT_HELP = `The format says how the input is cut into records.
 
@@ -48,7 +48,7 @@ export interface InputFormat {
 }
 
 type FieldReader = (record: ParsedRecord, bytes: Buffer) => void;
-type FieldPiece = Extract<Piece, { kind: 'field' }>;
+type FieldToken = Extract<FormatToken, { kind: 'field' }>;
 
 function jsonText(bytes: Buffer): string {
   const text = decodeUtf8Strict(bytes);
@@ -97,7 +97,7 @@ function parseTimestamp(bytes: Buffer, modifier: string | undefined): number {
   return timestampMs;
 }
 
-function fieldReader({ letter, modifier }: FieldPiece): FieldReader | undefined {
+function fieldReader({ letter, modifier }: FieldToken): FieldReader | undefined {
   if (letter === 'k' || letter === 'v') {
     const decode = decoder(modifier);
     if (decode === undefined) return undefined;
@@ -133,24 +133,24 @@ interface Step {
   readonly until: Buffer | undefined;
 }
 
-function compileSteps(pieces: readonly Piece[]): {
+function compileSteps(tokens: readonly FormatToken[]): {
   readonly prefix: Buffer;
   readonly steps: readonly Step[];
 } {
-  const first = pieces[0];
+  const first = tokens[0];
   const prefix = first?.kind === 'literal' ? first.bytes : Buffer.alloc(0);
   const steps: Step[] = [];
   const seen = new Set<string>();
-  for (let at = prefix.length > 0 ? 1 : 0; at < pieces.length; at++) {
-    const piece = pieces[at]!;
-    if (piece.kind === 'literal') continue;
-    const field = fieldReader(piece);
-    const name = describeField(piece);
+  for (let at = prefix.length > 0 ? 1 : 0; at < tokens.length; at++) {
+    const token = tokens[at]!;
+    if (token.kind === 'literal') continue;
+    const field = fieldReader(token);
+    const name = describeField(token);
     if (field === undefined)
       throw usageFailure(`the format has no ${name}`, 'see `tidemark produce --format help`');
-    if (seen.has(piece.letter)) throw usageFailure(`the format has %${piece.letter} twice`);
-    seen.add(piece.letter);
-    const next = pieces[at + 1];
+    if (seen.has(token.letter)) throw usageFailure(`the format has %${token.letter} twice`);
+    seen.add(token.letter);
+    const next = tokens[at + 1];
     if (next?.kind === 'field') {
       throw usageFailure(`the format needs a separator between ${name} and ${describeField(next)}`);
     }
@@ -162,21 +162,21 @@ function compileSteps(pieces: readonly Piece[]): {
 /** Throws a usage failure if the format cannot be used to split records. */
 export function compileInputFormat(pattern: string): InputFormat {
   const all = parsePattern(pattern);
-  if (!all.some((piece) => piece.kind === 'field')) {
+  if (!all.some((token) => token.kind === 'field')) {
     throw usageFailure('the format contains no field', 'see `tidemark produce --format help`');
   }
   const last = all.at(-1)!;
   const terminator = last.kind === 'literal' ? last.bytes : Buffer.from('\n');
-  const pieces = last.kind === 'literal' ? all.slice(0, -1) : all;
-  const { prefix, steps } = compileSteps(pieces);
-  const inner = pieces.reduce(
-    (sum, piece) => sum + (piece.kind === 'literal' ? occurrences(piece.bytes, terminator) : 0),
+  const tokens = last.kind === 'literal' ? all.slice(0, -1) : all;
+  const { prefix, steps } = compileSteps(tokens);
+  const inner = tokens.reduce(
+    (sum, token) => sum + (token.kind === 'literal' ? occurrences(token.bytes, terminator) : 0),
     0,
   );
   return {
     terminator,
     terminatorsPerRecord: inner + 1,
-    hasKey: all.some((piece) => piece.kind === 'field' && piece.letter === 'k'),
+    hasKey: all.some((token) => token.kind === 'field' && token.letter === 'k'),
     parse: (bytes, number) => parseRecord(pattern, prefix, steps, bytes, number),
   };
 }

@@ -14,7 +14,7 @@ export function bytesToJson(bytes: Uint8Array | null): string {
 }
 
 /** Returns the field `name` with a string or null, or `nameBase64` for bytes that are not UTF-8. */
-export function bytesMember(name: string, bytes: Uint8Array | null): string {
+export function bytesToJsonMember(name: string, bytes: Uint8Array | null): string {
   const text = bytes === null ? null : decodeUtf8Strict(bytes);
   return text === undefined
     ? `"${name}Base64":"${asBuffer(bytes!).toString('base64')}"`
@@ -33,7 +33,7 @@ export function headersToJson(headers: readonly HeaderView[]): string {
     return `{${headers.map(({ key }, at) => `${JSON.stringify(key)}:${JSON.stringify(values[at])}`).join(',')}}`;
   }
   const items = headers.map(
-    ({ key, value }) => `{"key":${JSON.stringify(key)},${bytesMember('value', value)}}`,
+    ({ key, value }) => `{"key":${JSON.stringify(key)},${bytesToJsonMember('value', value)}}`,
   );
   return `[${items.join(',')}]`;
 }
@@ -50,8 +50,8 @@ export function bytesFromJson(value: unknown, what: string): Uint8Array | null {
   throw new SyntaxError(`${what} is not a string, null or {"base64":"..."}`);
 }
 
-/** Parses the output of `bytesMember`. Throws a SyntaxError, also if the object has neither or both of the fields. */
-export function bytesOfMember(
+/** Parses the output of `bytesToJsonMember`. Throws a SyntaxError, also if the object has neither or both of the fields. */
+export function bytesFromJsonMember(
   object: Readonly<Record<string, unknown>>,
   name: string,
   what = name,
@@ -83,7 +83,7 @@ function listedHeader(header: unknown): HeaderView {
   }
   return {
     key: header['key'],
-    value: bytesOfMember(header, 'value', `the value of header "${header['key']}"`),
+    value: bytesFromJsonMember(header, 'value', `the value of header "${header['key']}"`),
   };
 }
 

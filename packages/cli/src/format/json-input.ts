@@ -1,7 +1,7 @@
 // Implements `produce -i json`: reads the output of `consume`, as lines or as one list, so that copies keep all fields of the records.
 // Anything unknown is an error that contains the record's number.
 import { CommandFailure } from '../exit.ts';
-import { bytesOfMember, headersFromJson, isObject } from './json-bytes.ts';
+import { bytesFromJsonMember, headersFromJson, isObject } from './json-bytes.ts';
 import { objectMembers } from './json-members.ts';
 import type { ParsedRecord } from './input-format.ts';
 import { decodeUtf8Strict } from '@tidemark/core';
@@ -37,8 +37,8 @@ export function parseJsonRecord(bytes: Buffer, number: number): ParsedRecord {
     const unknown = Object.keys(record).find((name) => !FIELDS.has(name));
     if (unknown !== undefined) throw new SyntaxError(`there is no field "${unknown}"`);
     return {
-      key: bytesOfMember(record, 'key'),
-      value: bytesOfMember(record, 'value'),
+      key: bytesFromJsonMember(record, 'key'),
+      value: bytesFromJsonMember(record, 'value'),
       partition: wholeNumber(record, 'partition', 0),
       timestampMs: wholeNumber(record, 'timestamp', -1),
       headers: headersOf(record, text),
@@ -152,9 +152,9 @@ export class JsonSplitter {
     }
   }
 
-  #hold(piece: Buffer): void {
-    this.#held.push(piece);
-    this.#heldBytes += piece.length;
+  #hold(token: Buffer): void {
+    this.#held.push(token);
+    this.#heldBytes += token.length;
     if (this.#heldBytes <= this.#maxRecordBytes) return;
     throw failure(this.#count + 1, `it is longer than ${this.#maxRecordBytes} bytes`);
   }

@@ -3,8 +3,8 @@
 import type { RecordView } from '@tidemark/operations';
 import { usageFailure } from '../exit.ts';
 import type { ByteSink } from './byte-sink.ts';
-import { bytesMember, bytesToJson, headersToJson } from './json-bytes.ts';
-import { describeField, parsePattern } from './pattern.ts';
+import { describeField, parsePattern } from './format-lexer.ts';
+import { bytesToJsonMember, bytesToJson, headersToJson } from './json-bytes.ts';
 
 export type RecordWriter = (record: RecordView, sink: ByteSink) => void;
 
@@ -117,11 +117,11 @@ export function isoTime(timestampMs: number): string {
 
 /** Throws a usage failure for an unknown field or modifier. */
 export function compileOutputFormat(pattern: string): RecordWriter {
-  const writers = parsePattern(pattern).map((piece): FieldWriter => {
-    if (piece.kind === 'literal') return (_record, sink) => sink.bytes(piece.bytes);
-    const writer = fieldWriter(piece.letter, piece.modifier);
+  const writers = parsePattern(pattern).map((token): FieldWriter => {
+    if (token.kind === 'literal') return (_record, sink) => sink.bytes(token.bytes);
+    const writer = fieldWriter(token.letter, token.modifier);
     if (writer === undefined) {
-      throw usageFailure(`the format has no ${describeField(piece)}`, 'see `tidemark consume --format help`');
+      throw usageFailure(`the format has no ${describeField(token)}`, 'see `tidemark consume --format help`');
     }
     return writer;
   });
@@ -136,6 +136,6 @@ export const writeJson: RecordWriter = (record, sink) => {
     `{"topic":${JSON.stringify(record.topic)},"partition":${record.partition},"offset":${record.offset},` +
       `"timestamp":${record.timestampMs},`,
   );
-  sink.text(`${bytesMember('key', record.key)},${bytesMember('value', record.value)}`);
+  sink.text(`${bytesToJsonMember('key', record.key)},${bytesToJsonMember('value', record.value)}`);
   sink.text(record.headers.length === 0 ? '}' : `,"headers":${headersToJson(record.headers)}}`);
 };

@@ -46,9 +46,9 @@ export class RecordSplitter {
     return this.#heldBytes === 0 ? undefined : this.#complete(Buffer.alloc(0));
   }
 
-  #hold(pieces: Buffer[]): void {
-    this.#held = pieces;
-    this.#heldBytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+  #hold(tokens: Buffer[]): void {
+    this.#held = tokens;
+    this.#heldBytes = tokens.reduce((sum, token) => sum + token.length, 0);
     this.#check(this.#heldBytes);
   }
 

@@ -5,7 +5,7 @@ import {
   advertisedListeners,
   brokerAdvertisedListeners,
   brokerListeners,
-  configuredName,
+  configuredListenerName,
   hostAndPort,
   hostDirectoryName,
   hostNodeId,
@@ -17,7 +17,7 @@ import {
 } from '@tidemark/config';
 import { CommandFailure } from '../exit.ts';
 
-export interface Machine {
+export interface MachineInfo {
   readonly cores: number;
   readonly memoryBytes: number;
   readonly hostName: string;
@@ -38,7 +38,7 @@ const MIN_BROKER_BYTES = 1024 ** 3;
 const INTERNAL_TOPIC_SETTING = /\.(replication\.factor|min\.isr)$/;
 
 /** The value of `host.brokers`, with 0 replaced. */
-export function brokerCount(config: BrokerConfig, { cores, memoryBytes, entries }: Machine): number {
+export function brokerCount(config: BrokerConfig, { cores, memoryBytes, entries }: MachineInfo): number {
   if (config.get('host.brokers') > 0) return config.get('host.brokers');
   const ids = nodeIdsWithDirectory(entries);
   const indexes = Array.from({ length: MAX_HOST_BROKERS }, (_, index) => index);
@@ -47,7 +47,7 @@ export function brokerCount(config: BrokerConfig, { cores, memoryBytes, entries 
 }
 
 /** `httpPort` is the port to which the host's HTTP listener is bound, if it has one. Throws if IDs or ports would collide. */
-export function hostBrokers(config: BrokerConfig, machine: Machine, httpPort = 0): readonly HostBroker[] {
+export function hostBrokers(config: BrokerConfig, machine: MachineInfo, httpPort = 0): readonly HostBroker[] {
   const count = brokerCount(config, machine);
   checkNodeId(config);
   checkPorts(config, count);
@@ -107,7 +107,7 @@ const portOf = (config: BrokerConfig, { port }: Listener, index: number): number
   port === 0 ? 0 : port + index * config.get('host.port.step');
 
 const textOf = (listeners: readonly Listener[]): string =>
-  listeners.map((each) => `${configuredName(each)}://${hostAndPort(each.host, each.port)}`).join(',');
+  listeners.map((each) => `${configuredListenerName(each)}://${hostAndPort(each.host, each.port)}`).join(',');
 
 function checkNodeId(config: BrokerConfig): void {
   const step = config.get('host.node.id.step');
@@ -130,7 +130,7 @@ function checkPorts(config: BrokerConfig, count: number): void {
       if (port > 65_535 || (users.get(port) ?? index) !== index) {
         const problem = port > 65_535 ? 'is above 65535' : 'another broker of this host uses';
         throw new CommandFailure(
-          `${configuredName(listener)} of node ${hostNodeId(config, index)} would get port ${port}, which ${problem}`,
+          `${configuredListenerName(listener)} of node ${hostNodeId(config, index)} would get port ${port}, which ${problem}`,
           { hint: 'change host.port.step or the ports in listeners' },
         );
       }

@@ -1,6 +1,6 @@
 // The health checks and the metrics page of a host, collected from the HTTP listeners of its brokers.
 import type { HealthCheck, HealthReasons } from '@tidemark/broker';
-import { mergedMetrics } from './merged-metrics.ts';
+import { mergeMetrics } from './merged-metrics.ts';
 
 export interface MonitoredBroker {
   readonly nodeId: number;
@@ -40,7 +40,7 @@ tidemark_host_broker_restarts_total ${restarts}
 `;
       return [nodeId, isUp ? own + page.text : own] as const;
     });
-    const text = mergedMetrics(new Map(await Promise.all(pages)));
+    const text = mergeMetrics(new Map(await Promise.all(pages)));
     return { contentType: 'text/plain; version=0.0.4; charset=utf-8', text };
   }
 

@@ -1,7 +1,7 @@
 // Merges the Prometheus pages of a host's brokers. The text format requires that the samples of a family follow one header.
 
 /** Adds the label `node_id` to each sample that does not have it. */
-export function mergedMetrics(pages: ReadonlyMap<number, string>): string {
+export function mergeMetrics(pages: ReadonlyMap<number, string>): string {
   const families = new Map<string, { readonly header: Set<string>; readonly samples: string[] }>();
   for (const [nodeId, page] of pages) {
     let name = '';

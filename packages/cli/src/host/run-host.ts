@@ -3,19 +3,19 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { availableParallelism, hostname } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
-import { bindTo, createLogger, HttpListener, memoryLimitBytes } from '@tidemark/broker';
+import { bindListener, createLogger, HttpListener, memoryLimitBytes } from '@tidemark/broker';
 import { brokerListeners, hostAndPort, type BrokerConfig } from '@tidemark/config';
-import { aborted } from '@tidemark/launcher';
-import { write, type CommandContext } from '../command-context.ts';
+import { whenAborted } from '@tidemark/launcher';
+import { writeWithBackpressure, type CommandContext } from '../command-context.ts';
 import { CommandFailure, exitCodes } from '../exit.ts';
-import { hostBrokers, type Machine } from './host-layout.ts';
+import { hostBrokers, type MachineInfo } from './host-layout.ts';
 import { HostMonitor } from './host-monitor.ts';
-import { SupervisedBroker, type Log } from './supervised-broker.ts';
+import { SupervisedBroker, type HostLogger } from './supervised-broker.ts';
 
 /** How long the first broker stays for the others at a shutdown. Together with its own 30 s, this fits the documented grace period of 45 s. */
 const CONTROLLER_WAIT_MS = 10_000;
 
-export function machineOf(config: BrokerConfig): Machine {
+export function detectMachine(config: BrokerConfig): MachineInfo {
   const directory = config.get('log.dirs')[0]!;
   return {
     cores: availableParallelism(),
@@ -32,12 +32,12 @@ export async function runHost(
   args: readonly string[],
 ): Promise<number> {
   const ending = new AbortController();
-  const stopped = Promise.race([aborted(context.interruption.signal), aborted(ending.signal)]);
+  const stopped = Promise.race([whenAborted(context.interruption.signal), whenAborted(ending.signal)]);
   const hostId = config.get('host.id');
   const log = createLogger(config.get('logging.level'), { host: hostId });
   const monitor = new HostMonitor();
   const http = await serveHttp(config, monitor, log);
-  const layout = hostBrokers(config, machineOf(config), http?.port);
+  const layout = hostBrokers(config, detectMachine(config), http?.port);
   const brokers = layout.map(
     (each) => new SupervisedBroker(each, { config, args, log, count: layout.length }),
   );
@@ -57,7 +57,10 @@ export async function runHost(
     const announced = Promise.all(brokers.map(({ ready }) => ready)).then(() => {
       const nodes = brokers.map(({ description }) => description);
       const addresses = { ...first.description.addresses, HTTP: http?.address };
-      return write(context.io.stdout, `${JSON.stringify({ ready: true, hostId, addresses, nodes })}\n`);
+      return writeWithBackpressure(
+        context.io.stdout,
+        `${JSON.stringify({ ready: true, hostId, addresses, nodes })}\n`,
+      );
     });
     await Promise.race([stopped, Promise.all([announced, ...running])]);
   } finally {
@@ -72,7 +75,7 @@ export async function runHost(
   return areClean.every(Boolean) ? exitCodes.ok : exitCodes.failure;
 }
 
-async function serveHttp(config: BrokerConfig, monitor: HostMonitor, log: Log) {
+async function serveHttp(config: BrokerConfig, monitor: HostMonitor, log: HostLogger) {
   const configured = brokerListeners(config).find(({ kind }) => kind === 'HTTP');
   if (configured === undefined) return undefined;
   const onError = (cause: unknown): void => log.error({ err: cause }, 'an HTTP request failed');
@@ -82,7 +85,7 @@ async function serveHttp(config: BrokerConfig, monitor: HostMonitor, log: Log) {
     onError,
     onNotAccepted: onError,
   });
-  const port = await bindTo(configured, listener).catch((cause: unknown) => {
+  const port = await bindListener(configured, listener).catch((cause: unknown) => {
     throw new CommandFailure((cause as Error).message, { cause });
   });
   return { listener, port, address: hostAndPort(configured.host, port) };

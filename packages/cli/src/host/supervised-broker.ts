@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Backoff } from '@tidemark/async';
 import { memoryLimitBytes, type createLogger } from '@tidemark/broker';
 import { parseProperties, type BrokerConfig } from '@tidemark/config';
-import { keepRunning, ServerProcess, type Listeners } from '@tidemark/launcher';
+import { restartOnExit, ServerProcess, type ListenerAddresses } from '@tidemark/launcher';
 import type { HostBroker } from './host-layout.ts';
 import type { MonitoredBroker } from './host-monitor.ts';
 
@@ -13,7 +13,7 @@ const RESTART_BACKOFF = { firstMs: 500, maxMs: 30_000 };
 /** The backoff starts again if a broker was ready for this long. */
 const STABLE_MS = 60_000;
 
-export type Log = ReturnType<typeof createLogger>;
+export type HostLogger = ReturnType<typeof createLogger>;
 
 interface HostOptions {
   readonly config: BrokerConfig;
@@ -21,7 +21,7 @@ interface HostOptions {
   readonly args: readonly string[];
   /** The number of brokers on the host. */
   readonly count: number;
-  readonly log: Log;
+  readonly log: HostLogger;
 }
 
 /**
@@ -74,7 +74,7 @@ export class SupervisedBroker implements MonitoredBroker {
   }
 
   /** Available once the broker is ready. */
-  get description(): { nodeId: number; pid: number | undefined; addresses: Listeners } {
+  get description(): { nodeId: number; pid: number | undefined; addresses: ListenerAddresses } {
     return { nodeId: this.nodeId, pid: this.#pid, addresses: this.#server.listeners };
   }
 
@@ -94,7 +94,7 @@ export class SupervisedBroker implements MonitoredBroker {
       await this.start().catch(() => undefined);
     };
     if (!isStarted && (await Promise.race([stopped, restart()])) === 'aborted') return;
-    await keepRunning(this.#server, stopped, {
+    await restartOnExit(this.#server, stopped, {
       restart,
       onExit: (how) => {
         if (performance.now() - this.#readyAtMs >= STABLE_MS) this.#backoff.reset();

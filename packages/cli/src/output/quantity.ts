@@ -1,5 +1,5 @@
 // Formats sizes, counts and durations, and parses those that command-line options accept.
-import { parseQuantity, similarQuantity } from '@tidemark/config';
+import { parseQuantity, suggestQuantity } from '@tidemark/config';
 import { usageFailure } from '../exit.ts';
 
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const;
@@ -17,7 +17,7 @@ export function formatBytes(bytes: number): string {
 }
 
 /** Rounds to one decimal place, for rates in JSON. */
-export const tenths = (value: number): number => Math.round(value * 10) / 10;
+export const roundToTenths = (value: number): number => Math.round(value * 10) / 10;
 
 /** Formats 1234567 as `1,234,567` in every locale. */
 export function formatCount(count: number): string {
@@ -36,7 +36,7 @@ export function formatMs(ms: number): string {
 }
 
 function requireKnownUnit(text: string, what: string, unit: 'ms' | 'bytes'): void {
-  const similar = similarQuantity(text, unit);
+  const similar = suggestQuantity(text, unit);
   if (similar !== undefined) throw usageFailure(`${what}: unknown unit in "${text}"; use e.g. ${similar}`);
 }
 

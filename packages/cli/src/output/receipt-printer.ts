@@ -2,7 +2,7 @@
 // larger writes. `drained` slows the command down if the reader is slower than the producer.
 import type { Receipt } from '@tidemark/client';
 import type { Writable } from 'node:stream';
-import { write } from '../command-context.ts';
+import { writeWithBackpressure } from '../command-context.ts';
 import { toYaml } from './yaml.ts';
 import type { OutputFormat } from './report.ts';
 
@@ -52,6 +52,6 @@ export class ReceiptPrinter {
   #flush(): void {
     const text = this.#pending;
     this.#pending = '';
-    this.#written = this.#written.then(() => write(this.#stdout, text));
+    this.#written = this.#written.then(() => writeWithBackpressure(this.#stdout, text));
   }
 }

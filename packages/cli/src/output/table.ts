@@ -22,10 +22,12 @@ const GAP = '  ';
 
 // Replaces C0 and C1 control characters, because data from a topic could otherwise move the cursor or break the rows.
 // oxlint-disable-next-line no-control-regex
-export const CONTROLS = /[\u0000-\u001f\u007f-\u009f]/g;
+export const CONTROL_CHARACTERS = /[\u0000-\u001f\u007f-\u009f]/g;
 
 const printable = (text: string): string =>
-  text.replace(CONTROLS, (character) => (character === '\t' ? '\\t' : character === '\n' ? '\\n' : '\ufffd'));
+  text.replace(CONTROL_CHARACTERS, (character) =>
+    character === '\t' ? '\\t' : character === '\n' ? '\\n' : '\ufffd',
+  );
 
 const length = (text: string): number => Array.from(text).length;
 

@@ -3,7 +3,7 @@
 const LINE_WIDTH = 80;
 
 /** Prints `head` followed by `text`. Continuation lines are indented by the width of `head`. */
-export function hanging(head: string, text: string, lineWidth = LINE_WIDTH): string {
+export function hangingIndent(head: string, text: string, lineWidth = LINE_WIDTH): string {
   const lines: string[] = [];
   let line = '';
   for (const word of text.split(' ')) {

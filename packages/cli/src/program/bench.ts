@@ -1,10 +1,17 @@
 // Declares `tidemark bench ...`.
 import { Option, type Command } from 'commander';
-import { bytesArgument, countArgument, durationArgument, runs, withCluster, type Host } from './command.ts';
+import {
+  bytesArgument,
+  countArgument,
+  durationArgument,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
 import { COMPRESSIONS } from './records.ts';
 
 function withLoad(command: Command): Command {
-  return withCluster(command, ['table', 'json', 'jsonl', 'yaml'])
+  return withClusterOptions(command, ['table', 'json', 'jsonl', 'yaml'])
     .option('-t, --topic <name>', 'use this topic and keep it (default: a temporary topic)')
     .option('-p, --partitions <count>', 'of the temporary topic', countArgument('--partitions', 1), 1)
     .option('-r, --replicas <count>', 'of the temporary topic', countArgument('--replicas', 1))
@@ -48,22 +55,22 @@ function withProducer(command: Command): Command {
     );
 }
 
-export function declareBench(host: Host, program: Command): void {
+export function declareBenchCommands(host: ProgramHost, program: Command): void {
   const bench = program.command('bench').description('Measure throughput and latency');
   const load = () => import('../bench/run.ts');
-  runs(
+  setLazyAction(
     host,
     withProducer(withLoad(bench.command('produce'))).description('Measure how fast records can be written'),
     async () => (await load()).benchProduce,
   );
-  runs(
+  setLazyAction(
     host,
     withLoad(bench.command('consume')).description(
       'Measure how fast records can be read; fills a temporary topic first unless --topic is given',
     ),
     async () => (await load()).benchConsume,
   );
-  runs(
+  setLazyAction(
     host,
     withProducer(withLoad(bench.command('e2e'))).description(
       'Measure the time from sending a record to its receipt by a consumer, at a fixed rate',

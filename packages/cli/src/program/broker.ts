@@ -1,12 +1,12 @@
 // Declares `tidemark broker ...`.
 import { Argument, type Command } from 'commander';
-import { bytesArgument, runs, withCluster, type Host } from './command.ts';
+import { bytesArgument, setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 
 const load = () => import('../commands/cluster/broker.ts');
 const broker = (): Argument => new Argument('<broker>', 'node.id of the broker');
 
 /** Adds the options of all commands that move replicas. */
-export function withMoves(command: Command): Command {
+export function withMoveOptions(command: Command): Command {
   return command
     .option(
       '--throttle <bytes>',
@@ -17,19 +17,19 @@ export function withMoves(command: Command): Command {
     .option('-y, --yes', 'skip the confirmation');
 }
 
-export function declareBroker(host: Host, program: Command): void {
+export function declareBrokerCommands(host: ProgramHost, program: Command): void {
   const group = program.command('broker').description('List brokers, and take brokers out of use');
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('list').alias('ls')).description(
+    withClusterOptions(group.command('list').alias('ls')).description(
       'List brokers with their state, leaders, replicas, disk usage and free space',
     ),
     async () => (await load()).listBrokers,
   );
-  runs(
+  setLazyAction(
     host,
-    withMoves(withCluster(group.command('drain')))
+    withMoveOptions(withClusterOptions(group.command('drain')))
       .description('Move leadership away from a broker, for maintenance; with --replicas also its data')
       .addArgument(broker())
       .option('--replicas', 'also move all its replicas to other brokers, before removing it for good')
@@ -41,16 +41,16 @@ brokers are registered. Exit code 3 if it still leads partitions. To end this: t
       ),
     async () => (await load()).drainBroker,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('undrain'))
+    withClusterOptions(group.command('undrain'))
       .description('Let a drained broker lead partitions again')
       .addArgument(broker()),
     async () => (await load()).undrainBroker,
   );
-  runs(
+  setLazyAction(
     host,
-    withMoves(withCluster(group.command('replace')))
+    withMoveOptions(withClusterOptions(group.command('replace')))
       .description('Move all replicas of a broker to another broker')
       .addArgument(broker())
       .addArgument(new Argument('<new-broker>', 'node.id of the broker that takes over')),

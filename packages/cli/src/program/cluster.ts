@@ -1,21 +1,28 @@
 // Declares `tidemark cluster ...`, `tidemark debug ...` and `tidemark log ...`.
 import { Argument, Option, type Command } from 'commander';
-import { withMoves } from './broker.ts';
-import { collect, countArgument, runs, withCluster, withOutput, type Host } from './command.ts';
+import { withMoveOptions } from './broker.ts';
+import {
+  collectRepeatedOption,
+  countArgument,
+  setLazyAction,
+  withClusterOptions,
+  withOutputOption,
+  type ProgramHost,
+} from './command.ts';
 
-export function declareCluster(host: Host, program: Command): void {
+export function declareClusterCommands(host: ProgramHost, program: Command): void {
   const cluster = program.command('cluster').description('Show and manage the cluster and its brokers');
   const load = () => import('../commands/cluster/cluster.ts');
-  runs(
+  setLazyAction(
     host,
-    withCluster(cluster.command('info')).description(
+    withClusterOptions(cluster.command('info')).description(
       'Show the cluster ID, the controller, the nodes and unhealthy partitions',
     ),
     async () => (await load()).clusterInfo,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(cluster.command('health'))
+    withClusterOptions(cluster.command('health'))
       .description('Check brokers, partitions and controllers and suggest fixes; exit code 3 if unhealthy')
       .option('-w, --watch', 'print the result again when it changes, until Ctrl-C'),
     async () => (await load()).clusterHealth,
@@ -23,9 +30,9 @@ export function declareCluster(host: Host, program: Command): void {
 
   declareCanRestart(host, cluster);
 
-  runs(
+  setLazyAction(
     host,
-    withMoves(withCluster(cluster.command('rebalance')))
+    withMoveOptions(withClusterOptions(cluster.command('rebalance')))
       .description('Distribute leaders evenly over the brokers, or replicas by disk usage or load')
       .addOption(
         new Option('--by <measure>', 'leaders copies no data; disk and load move replicas')
@@ -46,9 +53,9 @@ The plan is shown first. Load is the number of bytes written per second, measure
     async () => (await import('../commands/partition/rebalance.ts')).rebalance,
   );
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(cluster.command('unregister'))
+    withClusterOptions(cluster.command('unregister'))
       .description('Remove a decommissioned broker from the cluster')
       .addOption(
         new Option('--id <id>', 'its node.id; the broker must be stopped and hold no replicas')
@@ -64,9 +71,9 @@ If the node is also a controller, remove its vote separately (tidemark quorum re
     async () => (await load()).unregisterBroker,
   );
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(cluster.command('upgrade'))
+    withClusterOptions(cluster.command('upgrade'))
       .description('Raise metadata.version after all nodes have been upgraded; this cannot be undone')
       .option('--to <level>', 'the new level (default: the highest supported)', countArgument('--to', 1))
       .option('--dry-run', 'only check that all nodes support the level')
@@ -81,26 +88,26 @@ Features and safeguards that need a new format start to work afterwards. All nod
   );
 
   const debug = program.command('debug').description('Collect diagnostics for a bug report');
-  runs(
+  setLazyAction(
     host,
-    withCluster(debug.command('bundle'), ['table', 'json'])
+    withClusterOptions(debug.command('bundle'), ['table', 'json'])
       .description(
         'Write health, quorum, partitions, settings without secrets, and metrics of all nodes to a .tar.gz',
       )
       .option('-f, --file <path>', 'output file (default: tidemark-debug-<time>.tar.gz)')
-      .option('--log <path>', "include the end of a node's log file; repeat for more", collect)
+      .option('--log <path>', "include the end of a node's log file; repeat for more", collectRepeatedOption)
       .option(
         '--config <path>',
         'include a configuration file without its secrets; repeat for more',
-        collect,
+        collectRepeatedOption,
       ),
     async () => (await import('../commands/cluster/debug-bundle.ts')).debugBundle,
   );
 
   const log = program.command('log').description("Inspect a node's files");
-  runs(
+  setLazyAction(
     host,
-    withOutput(log.command('dump'), ['table', 'json', 'jsonl'])
+    withOutputOption(log.command('dump'), ['table', 'json', 'jsonl'])
       .description('Print a .log, .index, .timeindex or .snapshot file; read-only')
       .addArgument(new Argument('<file>', 'path of the file'))
       .option('--records', 'for a .log file: print every record, not only the batches'),
@@ -108,10 +115,10 @@ Features and safeguards that need a new format start to work afterwards. All nod
   );
 }
 
-function declareCanRestart(host: Host, cluster: Command): void {
-  runs(
+function declareCanRestart(host: ProgramHost, cluster: Command): void {
+  setLazyAction(
     host,
-    withCluster(cluster.command('can-restart'))
+    withClusterOptions(cluster.command('can-restart'))
       .description('Show which nodes can be restarted now, in the order to take them; exit code 3 if not')
       .addArgument(new Argument('[node]', 'only this node'))
       .option('--wait', 'wait until it can be restarted, up to --timeout or Ctrl-C')

@@ -4,11 +4,11 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import {
   DEFAULT_BROKERS,
   DEFAULT_TIMEOUT_MS,
-  parseAssignments,
+  parseKeyValues,
   parseBrokers,
   type CommandContext,
   type CommandIo,
-  type CommandRun,
+  type CommandHandler,
 } from '../command-context.ts';
 import { CommandFailure, toCommandFailure } from '../exit.ts';
 import { commandConfig, tlsSettings } from '../command-config.ts';
@@ -18,16 +18,16 @@ import { parseBytes, parseCount, parseDurationMs } from '../output/quantity.ts';
 import { outputFormats, type OutputFormat } from '../output/report.ts';
 
 /** The process, as the program sees it. */
-export interface Host {
+export interface ProgramHost {
   readonly io: CommandIo;
   readonly interruption: Interruption;
   setExitCode(code: number): void;
 }
 
-export const collect = (value: string, previous: readonly string[] | undefined): readonly string[] => [
-  ...(previous ?? []),
-  value,
-];
+export const collectRepeatedOption = (
+  value: string,
+  previous: readonly string[] | undefined,
+): readonly string[] => [...(previous ?? []), value];
 
 /** Converts a parser's usage failure into a Commander error, which includes the option's name. */
 function asArgument<T>(parse: (text: string) => T): (text: string) => T {
@@ -66,7 +66,7 @@ const CONNECTION = 'Connection options:';
  * Lists a command's own options first and the connection options last in the help, regardless of the order of declaration. `declared` and
  * `shown` are Commander's items in that order.
  */
-export function groupsWithConnectionLast<T extends Command | Option>(
+export function orderOptionGroups<T extends Command | Option>(
   declared: readonly T[],
   shown: readonly T[],
   groupOf: (item: T) => string,
@@ -79,15 +79,21 @@ export function groupsWithConnectionLast<T extends Command | Option>(
 }
 
 /** Adds `-o`, which all commands have. */
-export function withOutput(command: Command, formats: readonly OutputFormat[] = outputFormats): Command {
+export function withOutputOption(
+  command: Command,
+  formats: readonly OutputFormat[] = outputFormats,
+): Command {
   return command.addOption(new Option('-o, --output <format>', 'output format').choices(formats));
 }
 
 /** Adds the options of all commands that connect to a cluster. */
-export function withCluster(command: Command, formats: readonly OutputFormat[] = outputFormats): Command {
+export function withClusterOptions(
+  command: Command,
+  formats: readonly OutputFormat[] = outputFormats,
+): Command {
   const connection = (flags: string, description: string): Option =>
     new Option(flags, description).helpGroup(CONNECTION);
-  return withOutput(command, formats)
+  return withOutputOption(command, formats)
     .addOption(
       connection(
         '--brokers <host:port,...>',
@@ -101,7 +107,9 @@ export function withCluster(command: Command, formats: readonly OutputFormat[] =
       ).argParser(durationArgument('--timeout')),
     )
     .addOption(
-      connection('-X, --client-config <name=value>', 'a client setting; repeat for more').argParser(collect),
+      connection('-X, --client-config <name=value>', 'a client setting; repeat for more').argParser(
+        collectRepeatedOption,
+      ),
     )
     .addOption(
       connection(
@@ -124,16 +132,16 @@ function allOptions(command: Command): object {
 }
 
 /** Order of precedence: `-X`, then the TLS options, then the properties file. */
-function clientSettings(host: Host, options: SharedOptions): Readonly<Record<string, string>> {
+function clientSettings(host: ProgramHost, options: SharedOptions): Readonly<Record<string, string>> {
   const file = commandConfig(options.commandConfig ?? host.io.environment['TIDEMARK_COMMAND_CONFIG']);
   return {
     ...file,
     ...tlsSettings(options, file),
-    ...parseAssignments(options.clientConfig ?? []),
+    ...parseKeyValues(options.clientConfig ?? []),
   };
 }
 
-export function makeContext(host: Host, options: SharedOptions): CommandContext {
+export function makeContext(host: ProgramHost, options: SharedOptions): CommandContext {
   return {
     io: host.io,
     interruption: host.interruption,
@@ -149,17 +157,19 @@ export function makeContext(host: Host, options: SharedOptions): CommandContext 
 }
 
 /** Sets the command's action. `load` imports the module that implements it. */
-export function runs<Options extends object>(
-  host: Host,
+export function setLazyAction<Options extends object>(
+  host: ProgramHost,
   command: Command,
-  load: () => Promise<CommandRun<Options>>,
+  load: () => Promise<CommandHandler<Options>>,
 ): Command {
   return command.action(async () => {
     const options = allOptions(command) as Options & SharedOptions;
     const usesCluster = command.options.some(({ long }) => long === '--brokers');
     const run = await load();
     const given = makeContext(host, options);
-    const context = usesCluster ? await (await import('../slow-dns.ts')).withDnsAllowance(given) : given;
+    const context = usesCluster
+      ? await (await import('../slow-dns.ts')).extendTimeoutsForSlowDns(given)
+      : given;
     try {
       host.setExitCode((await run(context, command.args, options)) ?? 0);
     } catch (error) {

@@ -1,16 +1,16 @@
 // Declares `tidemark dlq ...`.
 import { Argument, type Command } from 'commander';
-import { countArgument, runs, withCluster, type Host } from './command.ts';
+import { countArgument, setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 
 const load = () => import('../commands/dlq/dlq.ts');
 const loadResend = () => import('../commands/dlq/resend.ts');
 
-export function declareDlq(host: Host, program: Command): void {
+export function declareDlqCommands(host: ProgramHost, program: Command): void {
   const letters = program.command('dlq').description('Inspect and resend the dead letters of share groups');
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(letters.command('list').alias('ls'))
+    withClusterOptions(letters.command('list').alias('ls'))
       .description(
         'List the records that a share group has given up; without a group, the dead-letter topics',
       )
@@ -26,17 +26,17 @@ A group keeps dead letters if it has a topic for them:
       ),
     async () => (await load()).listDeadLetters,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(letters.command('show'))
+    withClusterOptions(letters.command('show'))
       .description('Show a dead letter with its key, value and headers')
       .addArgument(new Argument('<group>', 'ID of a share group'))
       .addArgument(new Argument('<record>', 'TOPIC:PARTITION:OFFSET of the original record, as listed')),
     async () => (await load()).showDeadLetter,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(letters.command('resend'))
+    withClusterOptions(letters.command('resend'))
       .description('Deliver records again that a share group has given up; other groups do not get them')
       .addArgument(new Argument('<group>', 'ID of a share group'))
       .addArgument(new Argument('<record...>', 'TOPIC:PARTITION:OFFSET of the original records, as listed'))

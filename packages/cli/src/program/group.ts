@@ -1,21 +1,27 @@
 // Declares `tidemark group ...`.
 import { Argument, Option, type Command } from 'commander';
 import { OFFSET_GRAMMAR } from '../offset-spec.ts';
-import { collect, durationArgument, runs, withCluster, type Host } from './command.ts';
+import {
+  collectRepeatedOption,
+  durationArgument,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
 
 const load = () => import('../commands/group/group.ts');
 const loadConfigs = () => import('../commands/group/group-configs.ts');
 const loadSeek = () => import('../commands/group/group-seek.ts');
 const group = (): Argument => new Argument('<group>', 'ID of a consumer group or share group');
 
-export function declareGroup(host: Host, program: Command): void {
+export function declareGroupCommands(host: ProgramHost, program: Command): void {
   const groups = program
     .command('group')
     .description('List, inspect and change consumer groups and share groups');
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(groups.command('list').alias('ls'))
+    withClusterOptions(groups.command('list').alias('ls'))
       .description('List consumer groups and share groups')
       .addOption(
         new Option('--state <state...>', 'only groups in these states').choices([
@@ -30,9 +36,9 @@ export function declareGroup(host: Host, program: Command): void {
       ),
     async () => (await load()).listGroups,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(groups.command('describe'))
+    withClusterOptions(groups.command('describe'))
       .description('Show the state, members, offsets and lag of groups')
       .addArgument(new Argument('<group...>', 'IDs of consumer groups or share groups'))
       .addOption(
@@ -48,29 +54,29 @@ subscribed topics count, including those without a member.`,
       ),
     async () => (await load()).describeGroup,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(groups.command('lag'))
+    withClusterOptions(groups.command('lag'))
       .description('Show the lag of groups by partition; the total goes to stderr')
       .addArgument(new Argument('[group...]', 'IDs of consumer groups (default: all)')),
     async () => (await load()).groupLag,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(groups.command('explain'))
+    withClusterOptions(groups.command('explain'))
       .description('Explain the last rebalances, missing members and assignments, and suggest fixes')
       .addArgument(group()),
-    async () => (await load()).explain,
+    async () => (await load()).explainGroupCommand,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(groups.command('seek'), ['table', 'wide', 'json', 'jsonl', 'yaml'])
+    withClusterOptions(groups.command('seek'), ['table', 'wide', 'json', 'jsonl', 'yaml'])
       .description('Change the offsets of a group without members; shows a plan by default')
       .addArgument(group())
       .option(
         '--topic <topic[:partition]>',
         'only this topic or partition; repeat for more (default: all that the group has read)',
-        collect,
+        collectRepeatedOption,
       )
       .option('--to <position>', OFFSET_GRAMMAR)
       .option('--to-group <group>', 'use the offsets of this group')
@@ -86,18 +92,18 @@ Examples:
       ),
     async () => (await loadSeek()).seekGroup,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(groups.command('clone'))
+    withClusterOptions(groups.command('clone'))
       .description('Create a group with the committed offsets of another one')
       .addArgument(group())
       .addArgument(new Argument('<new-group>', 'ID of the new group')),
     async () => (await loadSeek()).cloneGroup,
   );
   declareGroupConfigs(host, groups);
-  runs(
+  setLazyAction(
     host,
-    withCluster(groups.command('delete').alias('rm'))
+    withClusterOptions(groups.command('delete').alias('rm'))
       .description('Delete groups without members and their offsets')
       .addArgument(new Argument('<group...>', 'IDs of consumer groups or share groups'))
       .option('-y, --yes', 'skip the confirmation'),
@@ -105,21 +111,21 @@ Examples:
   );
 }
 
-function declareGroupConfigs(host: Host, groups: Command): void {
-  runs(
+function declareGroupConfigs(host: ProgramHost, groups: Command): void {
+  setLazyAction(
     host,
-    withCluster(groups.command('configs'))
+    withClusterOptions(groups.command('configs'))
       .description("Show a group's settings and where they were set")
       .addArgument(new Argument('<group>', 'ID of a group; it need not exist')),
     async () => (await loadConfigs()).groupConfigs,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(groups.command('alter'))
+    withClusterOptions(groups.command('alter'))
       .description("Change a group's settings")
       .addArgument(new Argument('<group>', 'ID of a group; it need not exist'))
-      .option('--set <name=value>', 'set it; repeat for more', collect)
-      .option('--unset <name>', "reset it to the cluster's value; repeat for more", collect)
+      .option('--set <name=value>', 'set it; repeat for more', collectRepeatedOption)
+      .option('--unset <name>', "reset it to the cluster's value; repeat for more", collectRepeatedOption)
       .option('--dry-run', 'validate the request without changing anything')
       .addHelpText(
         'after',

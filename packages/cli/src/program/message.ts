@@ -1,19 +1,25 @@
 // Declares `tidemark message ...`.
 import { Argument, type Command } from 'commander';
-import { collect, countArgument, runs, withCluster, type Host } from './command.ts';
+import {
+  collectRepeatedOption,
+  countArgument,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
 
-export function declareMessage(host: Host, program: Command): void {
+export function declareMessageCommands(host: ProgramHost, program: Command): void {
   const message = program
     .command('message')
     .description('Find single records, and trace them from the producer to the groups');
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(message.command('find'), ['jsonl', 'json', 'table'])
+    withClusterOptions(message.command('find'), ['jsonl', 'json', 'table'])
       .description('Find records by key, header or ID')
       .addArgument(new Argument('[topic]', 'name of a topic; not needed with --id'))
       .option('-k, --key <key>', 'the key of the record')
-      .option('-H, --header <name=value>', 'a header of the record; repeat for more', collect)
+      .option('-H, --header <name=value>', 'a header of the record; repeat for more', collectRepeatedOption)
       .option('--selector <condition>', "a condition on the headers, e.g. region = 'EU' AND amount > 100")
       .option('--id <record>', 'TOPIC:PARTITION:OFFSET of a single record')
       .option(
@@ -22,7 +28,7 @@ export function declareMessage(host: Host, program: Command): void {
         'start',
       )
       .option('--to <position>', 'end of the search; the same forms as --from (default: the current end)')
-      .option('-p, --partition <number>', 'search this partition; repeat for more', collect)
+      .option('-p, --partition <number>', 'search this partition; repeat for more', collectRepeatedOption)
       .option('--all-partitions', 'with --key: search all partitions, not only the one of the key')
       .option('-n, --num <count>', 'stop after this many records', countArgument('--num', 1))
       .option('-f, --format <format>', 'how to print a record, as in `tidemark consume`')
@@ -42,9 +48,9 @@ Exit code 4: there is no such record.`,
       ),
     async () => (await import('../commands/message/find.ts')).findRecords,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(message.command('trace'))
+    withClusterOptions(message.command('trace'))
       .description(
         'Show who has written a record, its transaction and replicas, and how far each group is with it',
       )

@@ -1,17 +1,17 @@
 // Declares `tidemark partition ...`.
 import { Argument, type Command } from 'commander';
-import { withMoves } from './broker.ts';
-import { runs, withCluster, type Host } from './command.ts';
+import { withMoveOptions } from './broker.ts';
+import { setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 
 const load = () => import('../commands/partition/partition.ts');
 const partition = (): Argument => new Argument('<topic:partition>', 'e.g. orders:0');
 
-export function declarePartition(host: Host, program: Command): void {
+export function declarePartitionCommands(host: ProgramHost, program: Command): void {
   const group = program.command('partition').description('Inspect, move and repair partitions');
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('list').alias('ls'))
+    withClusterOptions(group.command('list').alias('ls'))
       .description('List partitions and their state; with a filter, exit code 3 if any match')
       .option('--topic <topic>', 'only partitions of this topic')
       .option('--under-replicated', 'some replicas are not in sync')
@@ -28,18 +28,18 @@ A partition is listed if it matches any of the filters. LAG is the lag of the sl
       ),
     async () => (await load()).listPartitions,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('explain'))
+    withClusterOptions(group.command('explain'))
       .description(
         'Show whether a partition can be written, which replicas can lead it, what an election would lose, and suggest fixes',
       )
       .addArgument(partition()),
-    async () => (await load()).explain,
+    async () => (await load()).explainPartitionCommand,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('elect-leader'))
+    withClusterOptions(group.command('elect-leader'))
       .description('Elect the preferred replica as the leader')
       .addArgument(new Argument('[topic:partition]', 'e.g. orders:0'))
       .option('--all', 'of every partition that another replica leads')
@@ -47,9 +47,9 @@ A partition is listed if it matches any of the filters. LAG is the lag of the sl
       .option('-y, --yes', 'skip the confirmation'),
     async () => (await load()).electLeader,
   );
-  runs(
+  setLazyAction(
     host,
-    withMoves(withCluster(group.command('move')))
+    withMoveOptions(withClusterOptions(group.command('move')))
       .description('Move the replicas of a partition to other brokers')
       .addArgument(partition())
       .requiredOption('--to <id,...>', 'the brokers that will hold the replicas, the preferred leader first'),

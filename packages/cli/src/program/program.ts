@@ -1,27 +1,27 @@
 // The tree of commands. This folder contains only declarations. The implementations are in `../commands` and `../bench`.
-import { VERSION } from '@tidemark/core';
 import { Command } from 'commander';
-import { declareBench } from './bench.ts';
-import { declareBroker } from './broker.ts';
-import { declareCluster } from './cluster.ts';
-import { groupsWithConnectionLast, type Host } from './command.ts';
-import { declareCompletion } from './completion.ts';
-import { declareDlq } from './dlq.ts';
-import { declareGroup } from './group.ts';
-import { declareLoad } from './load.ts';
-import { declareMessage } from './message.ts';
-import { declarePartition } from './partition.ts';
-import { declareQueue } from './queue.ts';
-import { declareQuorum } from './quorum.ts';
-import { declareReassign } from './reassign.ts';
-import { declareRecords } from './records.ts';
-import { declareSchedule } from './schedule.ts';
-import { declareServer } from './server.ts';
-import { declareSecurity } from './security.ts';
-import { declareTopic } from './topic.ts';
-import { declareTransaction } from './transaction.ts';
+import { VERSION } from '@tidemark/core';
+import { declareBenchCommands } from './bench.ts';
+import { declareBrokerCommands } from './broker.ts';
+import { declareClusterCommands } from './cluster.ts';
+import { orderOptionGroups, type ProgramHost } from './command.ts';
+import { declareCompletionCommands } from './completion.ts';
+import { declareDlqCommands } from './dlq.ts';
+import { declareGroupCommands } from './group.ts';
+import { declareMessageCommands } from './message.ts';
+import { declarePartitionCommands } from './partition.ts';
+import { declareQueueCommands } from './queue.ts';
+import { declareQuorumCommands } from './quorum.ts';
+import { declareReassignCommands } from './reassign.ts';
+import { declareRecordsCommands } from './records.ts';
+import { declareScheduleCommands } from './schedule.ts';
+import { declareSecurityCommands } from './security.ts';
+import { declareServerCommands } from './server.ts';
+import { declareTopicCommands } from './topic.ts';
+import { declareTransactionCommands } from './transaction.ts';
+import { declareUsageCommands } from './usage.ts';
 
-export function makeProgram(host: Host): Command {
+export function makeProgram(host: ProgramHost): Command {
   const program = new Command('tidemark')
     .description('A partitioned, replicated log cluster.')
     .version(VERSION, '--version', 'print the version')
@@ -32,27 +32,27 @@ export function makeProgram(host: Host): Command {
       writeOut: (text) => void host.io.stdout.write(text),
       writeErr: (text) => void host.io.stderr.write(text),
     })
-    .configureHelp({ groupItems: groupsWithConnectionLast })
+    .configureHelp({ groupItems: orderOptionGroups })
     .exitOverride();
   // Subcommands inherit the settings above when they are created, so they must be declared afterwards.
-  declareServer(host, program);
-  declareTopic(host, program);
-  declareRecords(host, program);
-  declareMessage(host, program);
-  declareGroup(host, program);
-  declareQueue(host, program);
-  declareDlq(host, program);
-  declareSchedule(host, program);
-  declareTransaction(host, program);
-  declareCluster(host, program);
-  declareBroker(host, program);
-  declareLoad(host, program);
-  declarePartition(host, program);
-  declareReassign(host, program);
-  declareQuorum(host, program);
-  declareSecurity(host, program);
-  declareBench(host, program);
-  declareCompletion(host, program);
+  declareServerCommands(host, program);
+  declareTopicCommands(host, program);
+  declareRecordsCommands(host, program);
+  declareMessageCommands(host, program);
+  declareGroupCommands(host, program);
+  declareQueueCommands(host, program);
+  declareDlqCommands(host, program);
+  declareScheduleCommands(host, program);
+  declareTransactionCommands(host, program);
+  declareClusterCommands(host, program);
+  declareBrokerCommands(host, program);
+  declareUsageCommands(host, program);
+  declarePartitionCommands(host, program);
+  declareReassignCommands(host, program);
+  declareQuorumCommands(host, program);
+  declareSecurityCommands(host, program);
+  declareBenchCommands(host, program);
+  declareCompletionCommands(host, program);
   program.addHelpText(
     'after',
     `

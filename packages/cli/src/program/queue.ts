@@ -1,6 +1,12 @@
 // Declares `tidemark queue ...`.
 import { Argument, Option, type Command } from 'commander';
-import { collect, countArgument, runs, withCluster, type Host } from './command.ts';
+import {
+  collectRepeatedOption,
+  countArgument,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
 
 const load = () => import('../commands/queue/queues.ts');
 const loadJobs = () => import('../commands/queue/jobs.ts');
@@ -9,14 +15,14 @@ const jobId = (): Argument => new Argument('<id>', 'ID with which the job was ad
 const deadJobs = (): Argument =>
   new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of dead jobs, as listed');
 
-export function declareQueue(host: Host, program: Command): void {
+export function declareQueueCommands(host: ProgramHost, program: Command): void {
   const queues = program
     .command('queue')
     .description('Inspect and pause job queues, and resend or discard their dead jobs');
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(queues.command('list').alias('ls'))
+    withClusterOptions(queues.command('list').alias('ls'))
       .description('List the queues with the number of jobs in each state')
       .addHelpText(
         'after',
@@ -25,16 +31,16 @@ A queue is a topic and the share group with the same name.`,
       ),
     async () => (await load()).listQueues,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(queues.command('describe'))
+    withClusterOptions(queues.command('describe'))
       .description('Show the number of jobs in each state, and the workers')
       .addArgument(queue()),
     async () => (await load()).describeQueue,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(queues.command('jobs'))
+    withClusterOptions(queues.command('jobs'))
       .description('List jobs with their worker, age and last error')
       .addArgument(queue())
       .addOption(
@@ -50,53 +56,53 @@ A queue is a topic and the share group with the same name.`,
       .option('--after <record>', 'with --state: continue after this TOPIC:PARTITION:OFFSET'),
     async () => (await loadJobs()).listJobs,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(queues.command('pause'))
+    withClusterOptions(queues.command('pause'))
       .description('Stop the delivery of jobs to all workers; running jobs finish')
       .addArgument(queue()),
     async () => (await load()).pauseQueue,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(queues.command('resume'))
+    withClusterOptions(queues.command('resume'))
       .description('Deliver the jobs of a paused queue again')
       .addArgument(queue()),
     async () => (await load()).resumeQueue,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(queues.command('find'))
+    withClusterOptions(queues.command('find'))
       .description('Show the unfinished or dead job with an ID')
       .addArgument(queue())
       .addArgument(jobId()),
     async () => (await loadJobs()).findJob,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(queues.command('cancel'))
+    withClusterOptions(queues.command('cancel'))
       .description('Remove the delayed, waiting or retrying job with an ID')
       .addArgument(queue())
       .addArgument(jobId()),
     async () => (await loadJobs()).cancelJob,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(queues.command('resend'))
+    withClusterOptions(queues.command('resend'))
       .description('Add dead jobs to their queue again, with new attempts')
       .addArgument(queue())
       .addArgument(deadJobs())
-      .option('--id <id>', 'the dead job with this ID; repeat for more', collect)
+      .option('--id <id>', 'the dead job with this ID; repeat for more', collectRepeatedOption)
       .option('--all', 'all jobs that are dead now'),
     async () => (await loadJobs()).resendJobs,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(queues.command('discard'))
+    withClusterOptions(queues.command('discard'))
       .description('Remove jobs from the list of dead jobs; this cannot be undone')
       .addArgument(queue())
       .addArgument(deadJobs())
-      .option('--id <id>', 'the dead job with this ID; repeat for more', collect)
+      .option('--id <id>', 'the dead job with this ID; repeat for more', collectRepeatedOption)
       .option('--all', 'all jobs that are dead now')
       .option('-y, --yes', 'skip the confirmation of --all'),
     async () => (await loadJobs()).discardJobs,

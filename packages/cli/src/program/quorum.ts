@@ -1,16 +1,22 @@
 // Declares `tidemark quorum ...`.
 import { Argument, Option, type Command } from 'commander';
-import { collect, countArgument, runs, withCluster, type Host } from './command.ts';
+import {
+  collectRepeatedOption,
+  countArgument,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
 
 const load = () => import('../commands/cluster/quorum.ts');
 const loadRecovery = () => import('../commands/cluster/quorum-recovery.ts');
 
-export function declareQuorum(host: Host, program: Command): void {
+export function declareQuorumCommands(host: ProgramHost, program: Command): void {
   const group = program.command('quorum').description('Show and change the controller quorum');
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('status'))
+    withClusterOptions(group.command('status'))
       .description('Show the leader, voters and observers and their lag; exit code 3 if there is no leader')
       .addHelpText(
         'after',
@@ -20,9 +26,9 @@ CONTACT is the time since the leader last heard from a replica. LAG is the numbe
       ),
     async () => (await load()).quorumStatus,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('add-voter'))
+    withClusterOptions(group.command('add-voter'))
       .description('Add a controller to the quorum as a voter')
       .addArgument(
         new Argument('[new-voter]', 'NODE_ID:DIRECTORY_ID@HOST:PORT, the address of its PEER listener'),
@@ -42,16 +48,16 @@ Examples:
       ),
     async () => (await load()).addVoter,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('remove-voter'))
+    withClusterOptions(group.command('remove-voter'))
       .description('Remove a voter from the controller quorum')
       .addArgument(new Argument('<voter>', 'NODE_ID, or NODE_ID:DIRECTORY_ID to name one specific disk')),
     async () => (await load()).removeVoter,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('transfer'))
+    withClusterOptions(group.command('transfer'))
       .description('Transfer the quorum leadership to another voter')
       .addArgument(new Argument('[voter]', 'NODE_ID (default: the voter with the longest log)')),
     async () => (await load()).transferLeadership,
@@ -62,13 +68,13 @@ Examples:
 function withNodeSettings(command: Command): Command {
   return command
     .option('-c, --config <file>', 'properties file of the node, as for `tidemark server`')
-    .option('--set <name=value>', 'a setting of the node; repeat for more', collect);
+    .option('--set <name=value>', 'a setting of the node; repeat for more', collectRepeatedOption);
 }
 
-function declareRecovery(host: Host, group: Command): void {
-  runs(
+function declareRecovery(host: ProgramHost, group: Command): void {
+  setLazyAction(
     host,
-    withNodeSettings(withCluster(group.command('recover')))
+    withNodeSettings(withClusterOptions(group.command('recover')))
       .description('Restart a quorum that has lost its majority for good, from the best surviving copy')
       .argument(
         '[directory...]',
@@ -87,7 +93,7 @@ Example:
       ),
     async () => (await loadRecovery()).recoverQuorum,
   );
-  runs(
+  setLazyAction(
     host,
     withNodeSettings(group.command('rejoin'))
       .description('Back up a stopped node that a recovery has excluded, and let it join the cluster again')

@@ -1,27 +1,27 @@
 // Declares `tidemark reassign ...`.
 import { Argument, type Command } from 'commander';
-import { bytesArgument, runs, withCluster, type Host } from './command.ts';
+import { bytesArgument, setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 
 const load = () => import('../commands/partition/reassign.ts');
 const FORMATS = ['table', 'wide', 'json', 'yaml'] as const;
 
-export function declareReassign(host: Host, program: Command): void {
+export function declareReassignCommands(host: ProgramHost, program: Command): void {
   const group = program
     .command('reassign')
     .description("Move partitions to other brokers with Kafka's reassignment file");
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('plan'), ['json'])
+    withClusterOptions(group.command('plan'), ['json'])
       .description('Print a reassignment file that moves topics to the given brokers with the fewest moves')
       .addArgument(new Argument('<topic...>', 'names of topics'))
       .option('--to <id,...>', 'the brokers that will hold all replicas')
       .option('--current', 'print the current assignment instead, for a rollback'),
     async () => (await load()).planReassignment,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('apply'), FORMATS)
+    withClusterOptions(group.command('apply'), FORMATS)
       .description('Start the moves in a file')
       .addArgument(new Argument('<file>', '- for standard input'))
       .option(
@@ -32,18 +32,18 @@ export function declareReassign(host: Host, program: Command): void {
       .option('--additional', 'start although other partitions are being moved'),
     async () => (await load()).applyReassignment,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('status'), FORMATS)
+    withClusterOptions(group.command('status'), FORMATS)
       .description('Show the progress of moves; exit code 3 while any is incomplete')
       .addArgument(new Argument('[file]', '- for standard input (default: all moves in progress)'))
       .option('--wait', 'wait until all moves in the cluster are complete, up to Ctrl-C')
       .option('--preserve-throttles', 'keep the throttles when all moves are complete'),
     async () => (await load()).reassignmentStatus,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('cancel'), FORMATS)
+    withClusterOptions(group.command('cancel'), FORMATS)
       .description('Cancel the unfinished moves in a file')
       .addArgument(new Argument('<file>', '- for standard input'))
       .option('--preserve-throttles', 'keep the throttles'),

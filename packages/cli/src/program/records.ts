@@ -1,7 +1,14 @@
 // Declares `tidemark produce`, `tidemark consume` and `tidemark verify`.
 import { Argument, InvalidArgumentError, Option, type Command } from 'commander';
 import type { Acknowledgement } from '../commands/records/record-printer.ts';
-import { collect, countArgument, durationArgument, runs, withCluster, type Host } from './command.ts';
+import {
+  collectRepeatedOption,
+  countArgument,
+  durationArgument,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
 
 const ACKNOWLEDGEMENTS: readonly Acknowledgement[] = ['accept', 'release', 'fail', 'reject'];
 export const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
@@ -14,15 +21,15 @@ function ignoreOption(): Option {
   );
   return option.choices(fields).argParser((field: string, previous: readonly string[] | undefined) => {
     if (!fields.includes(field)) throw new InvalidArgumentError(`Allowed choices are ${fields.join(', ')}.`);
-    return collect(field, previous);
+    return collectRepeatedOption(field, previous);
   });
 }
 
-export function declareRecords(host: Host, program: Command): void {
+export function declareRecordsCommands(host: ProgramHost, program: Command): void {
   declareProduce(host, program);
-  runs(
+  setLazyAction(
     host,
-    withCluster(program.command('consume'), ['jsonl', 'json', 'table'])
+    withClusterOptions(program.command('consume'), ['jsonl', 'json', 'table'])
       .description('Print records, as lines of JSON by default')
       // Optional for `--format help`.
       .usage('[options] <topic...>')
@@ -48,7 +55,7 @@ export function declareRecords(host: Host, program: Command): void {
       .option(
         '--filter <condition>',
         "print only matching records, e.g. key=alice, header.trace=abc, json.order.id=42; repeat for 'and'",
-        collect,
+        collectRepeatedOption,
       )
       .option(
         '--scan-limit <count>',
@@ -58,7 +65,7 @@ export function declareRecords(host: Host, program: Command): void {
       .option('-n, --num <count>', 'stop after this many records', countArgument('--num', 1))
       .option('-e, --exit-at-end', 'stop at the end of the log as of the start of the command')
       .option('-f, --format <format>', "how to print a record, e.g. '%k %v\\n'; `--format help` explains")
-      .option('-p, --partition <number>', 'only this partition; repeat for more', collect)
+      .option('-p, --partition <number>', 'only this partition; repeat for more', collectRepeatedOption)
       .option('--progress', 'show progress even if stderr is not a terminal')
       .addHelpText(
         'after',
@@ -77,9 +84,9 @@ retry delay and counts the attempt, and reject makes it a dead letter.`,
       ),
     async () => (await import('../commands/records/consume.ts')).consume,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(program.command('verify'), ['table', 'json', 'jsonl'])
+    withClusterOptions(program.command('verify'), ['table', 'json', 'jsonl'])
       .description('Compare receipts with the current contents of the partitions')
       .requiredOption('--receipts <file>', 'file written by `tidemark produce --receipts`')
       .option(
@@ -99,10 +106,10 @@ read. Records before the start of a log have expired. They are counted, but cann
   );
 }
 
-function declareProduce(host: Host, program: Command): void {
-  runs(
+function declareProduce(host: ProgramHost, program: Command): void {
+  setLazyAction(
     host,
-    withCluster(program.command('produce'), ['table', 'json', 'jsonl', 'yaml'])
+    withClusterOptions(program.command('produce'), ['table', 'json', 'jsonl', 'yaml'])
       .description('Write records from standard input or a file')
       .addArgument(new Argument('<topic>', 'name of a topic'))
       .option('--file <path>', 'read from this file instead of standard input')
@@ -115,7 +122,7 @@ function declareProduce(host: Host, program: Command): void {
       )
       .addOption(ignoreOption())
       .option('-k, --key <key>', 'the key of every record')
-      .option('-H, --header <name=value>', 'a header of every record; repeat for more', collect)
+      .option('-H, --header <name=value>', 'a header of every record; repeat for more', collectRepeatedOption)
       .option('-p, --partition <number>', 'write to this partition', countArgument('--partition'))
       .option(
         '--delay <duration>',

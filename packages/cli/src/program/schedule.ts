@@ -1,6 +1,13 @@
 // Declares `tidemark schedule ...`.
 import { Argument, Option, type Command } from 'commander';
-import { collect, countArgument, durationArgument, runs, withCluster, type Host } from './command.ts';
+import {
+  collectRepeatedOption,
+  countArgument,
+  durationArgument,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
 
 const load = () => import('../commands/schedule/schedule.ts');
 const record = (name: string): Argument =>
@@ -14,14 +21,14 @@ const topicId = (): Option =>
     'as in the receipt; never selects a record of a later topic with the same name',
   );
 
-export function declareSchedule(host: Host, program: Command): void {
+export function declareScheduleCommands(host: ProgramHost, program: Command): void {
   const schedules = program
     .command('schedule')
     .description('List, change and cancel records that are delivered later');
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(schedules.command('list').alias('ls'))
+    withClusterOptions(schedules.command('list').alias('ls'))
       .description('List the waiting and recurring records of a topic')
       .addArgument(new Argument('<topic>', 'TOPIC or TOPIC:PARTITION'))
       .option('-n, --num <count>', 'at most this many per partition', countArgument('--num', 1), 100)
@@ -34,25 +41,25 @@ Producers schedule records with a header, or with the command line:
       ),
     async () => (await load()).listSchedules,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(schedules.command('show'))
+    withClusterOptions(schedules.command('show'))
       .description('Show a waiting record with its key, value and headers')
       .addArgument(new Argument('<record>', 'TOPIC:PARTITION:OFFSET, as listed and in the receipt'))
       .addOption(topicId()),
     async () => (await load()).showScheduled,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(schedules.command('cancel'))
+    withClusterOptions(schedules.command('cancel'))
       .description('Prevent the delivery of records')
       .addArgument(record('<record...>'))
       .addOption(topicId()),
     async () => (await load()).cancelScheduled,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(schedules.command('move'))
+    withClusterOptions(schedules.command('move'))
       .description('Change when a waiting record is delivered')
       .addArgument(new Argument('<record>', 'TOPIC:PARTITION:OFFSET, as listed and in the receipt'))
       .addOption(topicId())
@@ -60,9 +67,9 @@ Producers schedule records with a header, or with the command line:
       .option('--delay <duration>', 'from now, such as 90s or 2h', durationArgument('--delay')),
     async () => (await load()).moveScheduled,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(schedules.command('repeat'))
+    withClusterOptions(schedules.command('repeat'))
       .description('Deliver a record at regular times')
       .addArgument(new Argument('<record>', 'TOPIC:PARTITION:NAME; replaces the record with this name'))
       .requiredOption(
@@ -72,13 +79,13 @@ Producers schedule records with a header, or with the command line:
       .option('--time-zone <zone>', 'such as Europe/Berlin', 'UTC')
       .option('-k, --key <key>', 'the key of the record')
       .option('--value <value>', 'the value of the record')
-      .option('-H, --header <name=value>', 'a header of the record; repeat for more', collect)
+      .option('-H, --header <name=value>', 'a header of the record; repeat for more', collectRepeatedOption)
       .addHelpText(
         'after',
         `
 Sunday is 0 or 7. Six or seven fields are read as in Quartz: the second comes first, one of the two days is "?", and Sunday is 1.
 After an outage, the record is delivered once for all missed times.`,
       ),
-    async () => (await load()).repeatRecord,
+    async () => (await load()).createRecurringRecord,
   );
 }

@@ -1,13 +1,20 @@
 // Declares `tidemark user ...`, `tidemark acl ...` and `tidemark quota ...`.
 import { scramMechanisms } from '@tidemark/core';
 import { Argument, Option, type Command } from 'commander';
-import { collect, countArgument, durationArgument, runs, withCluster, type Host } from './command.ts';
+import {
+  collectRepeatedOption,
+  countArgument,
+  durationArgument,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
 
 const loadUsers = () => import('../commands/security/user.ts');
 const loadAcls = () => import('../commands/security/acl.ts');
 const loadQuotas = () => import('../commands/security/quota.ts');
 
-export function declareSecurity(host: Host, program: Command): void {
+export function declareSecurityCommands(host: ProgramHost, program: Command): void {
   declareUsers(host, program.command('user').description('Manage users and passwords (SCRAM)'));
   declareAcls(host, program.command('acl').description('Manage access control lists (ACLs)'));
   declareQuotas(host, program.command('quota').description('Manage client quotas'));
@@ -17,10 +24,10 @@ const mechanism = (description = 'SCRAM mechanism'): Option =>
   new Option('--mechanism <name>', description).choices(scramMechanisms);
 const oneMechanism = (): Option => mechanism('only this SCRAM mechanism (default: all that the user has)');
 
-function declareUsers(host: Host, group: Command): void {
-  runs(
+function declareUsers(host: ProgramHost, group: Command): void {
+  setLazyAction(
     host,
-    withCluster(group.command('create'))
+    withClusterOptions(group.command('create'))
       .description("Create a user or replace a user's password")
       .addArgument(new Argument('<user>', 'user name'))
       .option('--password-file <file>', 'file with the password (default: the first line of standard input)')
@@ -39,9 +46,9 @@ Example:
       ),
     async () => (await loadUsers()).createUser,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('rotate'))
+    withClusterOptions(group.command('rotate'))
       .description('Set a new password and keep the old one valid for a while')
       .addArgument(new Argument('<user>', 'user name'))
       .option(
@@ -69,25 +76,27 @@ Example:
       ),
     async () => (await loadUsers()).rotateUser,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('discard-old'))
+    withClusterOptions(group.command('discard-old'))
       .description('End the old password of a rotation now and disconnect the clients that use it')
       .addArgument(new Argument('<user>', 'user name'))
       .addOption(oneMechanism()),
     async () => (await loadUsers()).discardOldPassword,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('delete').alias('rm'))
+    withClusterOptions(group.command('delete').alias('rm'))
       .description("Delete a user's credentials and close their connections")
       .addArgument(new Argument('<user>', 'user name'))
       .addOption(oneMechanism()),
     async () => (await loadUsers()).deleteUser,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('list').alias('ls')).description('List users and their SCRAM mechanisms'),
+    withClusterOptions(group.command('list').alias('ls')).description(
+      'List users and their SCRAM mechanisms',
+    ),
     async () => (await loadUsers()).listUsers,
   );
 }
@@ -100,16 +109,20 @@ function withBinding(command: Command): Command {
     .option('--transactional-id <id>', 'a transactional id, or * for all')
     .option('--cluster', 'the cluster itself')
     .option('--prefixed', 'match every name that starts with the given one')
-    .option('--allow <principal>', 'User:NAME, or User:* for all users; repeat for more', collect)
-    .option('--deny <principal>', 'like --allow; a deny rule takes precedence', collect)
-    .option('--operation <name>', 'read, write, create, ... or all; repeat for more', collect)
+    .option(
+      '--allow <principal>',
+      'User:NAME, or User:* for all users; repeat for more',
+      collectRepeatedOption,
+    )
+    .option('--deny <principal>', 'like --allow; a deny rule takes precedence', collectRepeatedOption)
+    .option('--operation <name>', 'read, write, create, ... or all; repeat for more', collectRepeatedOption)
     .option('--host <address>', 'client address (default: any)');
 }
 
-function declareAcls(host: Host, group: Command): void {
-  runs(
+function declareAcls(host: ProgramHost, group: Command): void {
+  setLazyAction(
     host,
-    withBinding(withCluster(group.command('add')))
+    withBinding(withClusterOptions(group.command('add')))
       .description('Allow or deny operations on a resource')
       .addHelpText(
         'after',
@@ -124,26 +137,30 @@ Examples:
       ),
     async () => (await loadAcls()).addAcls,
   );
-  runs(
+  setLazyAction(
     host,
-    withBinding(withCluster(group.command('remove').alias('rm')))
+    withBinding(withClusterOptions(group.command('remove').alias('rm')))
       .description('Remove all ACLs that match the options')
       .option('-y, --yes', 'skip the confirmation'),
     async () => (await loadAcls()).removeAcls,
   );
-  runs(
+  setLazyAction(
     host,
-    withBinding(withCluster(group.command('list').alias('ls'))).description(
+    withBinding(withClusterOptions(group.command('list').alias('ls'))).description(
       'List the ACLs that match the options',
     ),
     async () => (await loadAcls()).listAcls,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('test'))
+    withClusterOptions(group.command('test'))
       .description('Check whether a user may do something, and show the rule that decides')
       .requiredOption('--principal <principal>', 'User:NAME')
-      .requiredOption('--operation <name>', 'read, write, create, ...; repeat for more', collect)
+      .requiredOption(
+        '--operation <name>',
+        'read, write, create, ...; repeat for more',
+        collectRepeatedOption,
+      )
       .option('--topic <name>', 'a topic')
       .option('--group <name>', 'a consumer group')
       .option('--transactional-id <id>', 'a transactional id')
@@ -161,10 +178,10 @@ Example:
   );
 }
 
-function declareQuotas(host: Host, group: Command): void {
-  runs(
+function declareQuotas(host: ProgramHost, group: Command): void {
+  setLazyAction(
     host,
-    withCluster(group.command('set'))
+    withClusterOptions(group.command('set'))
       .description('Set the quota of a user, client or IP address; it applies to each broker separately')
       .option('--user <name>', 'user name')
       .option('--default-user', 'every user without a quota of their own')
@@ -172,8 +189,8 @@ function declareQuotas(host: Host, group: Command): void {
       .option('--default-client-id', 'every client.id without a quota of its own')
       .option('--ip <address>', 'IP address')
       .option('--default-ip', 'every IP address without a quota of its own')
-      .option('--set <name=value>', 'a limit; repeat for more', collect)
-      .option('--unset <name>', 'remove a limit; repeat for more', collect)
+      .option('--set <name=value>', 'a limit; repeat for more', collectRepeatedOption)
+      .option('--unset <name>', 'remove a limit; repeat for more', collectRepeatedOption)
       .addHelpText(
         'after',
         `
@@ -186,9 +203,9 @@ Example:
       ),
     async () => (await loadQuotas()).setQuota,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('list').alias('ls')).description('List quotas'),
+    withClusterOptions(group.command('list').alias('ls')).description('List quotas'),
     async () => (await loadQuotas()).listQuotas,
   );
 }

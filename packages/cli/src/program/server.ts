@@ -1,16 +1,22 @@
 // Declares `tidemark server` and `tidemark dev`.
 import { Option, type Command } from 'commander';
-import { collect, countArgument, runs, withOutput, type Host } from './command.ts';
+import {
+  collectRepeatedOption,
+  countArgument,
+  setLazyAction,
+  withOutputOption,
+  type ProgramHost,
+} from './command.ts';
 
-export function declareServer(host: Host, program: Command): void {
-  const server = withOutput(program.command('server'))
+export function declareServerCommands(host: ProgramHost, program: Command): void {
+  const server = withOutputOption(program.command('server'))
     .description('Run a node in the foreground; SIGTERM shuts it down cleanly')
     .option('-c, --config <file>', 'properties file')
     .option('--print-config', 'print the effective configuration with the source of each value, and exit')
     .option(
       '--set <name=value>',
       'a setting; overrides the file and the environment; repeat for more',
-      collect,
+      collectRepeatedOption,
     )
     // Used by `tidemark dev` for the servers it starts.
     .addOption(new Option('--end-with-parent').hideHelp())
@@ -25,9 +31,9 @@ the KAFKA_ variables of its image work, too.
 
 A broker uses one core. --set host.brokers=0 runs one broker for each core.`,
     );
-  runs(host, server, async () => (await import('../commands/server/server.ts')).runServer);
+  setLazyAction(host, server, async () => (await import('../commands/server/server.ts')).runServer);
 
-  const dev = withOutput(program.command('dev'), ['table', 'json'])
+  const dev = withOutputOption(program.command('dev'), ['table', 'json'])
     .description('Run a server or a cluster with default settings on this machine, for development')
     .option('--brokers <count>', 'number of servers; each is a separate process', '1')
     .option(
@@ -45,5 +51,5 @@ A broker uses one core. --set host.brokers=0 runs one broker for each core.`,
       'port for Kafka clients, plus ten for each further server (default: 9092, or a free port if it is in use)',
       countArgument('--kafka-port'),
     );
-  runs(host, dev, async () => (await import('../commands/server/dev.ts')).runDev);
+  setLazyAction(host, dev, async () => (await import('../commands/server/dev.ts')).runDev);
 }

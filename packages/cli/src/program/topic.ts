@@ -1,17 +1,23 @@
 // Declares `tidemark topic ...`.
 import { Argument, type Command } from 'commander';
 import { OFFSET_GRAMMAR } from '../offset-spec.ts';
-import { collect, countArgument, runs, withCluster, type Host } from './command.ts';
+import {
+  collectRepeatedOption,
+  countArgument,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
 
 const load = () => import('../commands/topic/topic.ts');
 const topic = (): Argument => new Argument('<topic>', 'name of a topic');
 
-export function declareTopic(host: Host, program: Command): void {
+export function declareTopicCommands(host: ProgramHost, program: Command): void {
   const group = program.command('topic').description('Create, list, change and delete topics');
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('create'))
+    withClusterOptions(group.command('create'))
       .description('Create topics')
       .addArgument(new Argument('<name...>', 'names of the new topics'))
       .option(
@@ -27,59 +33,63 @@ export function declareTopic(host: Host, program: Command): void {
       .option(
         '-c, --topic-config <name=value>',
         'a topic setting, e.g. retention.ms=60000; repeat for more',
-        collect,
+        collectRepeatedOption,
       )
       .option('--if-not-exists', 'succeed if a topic already exists')
       .option('--dry-run', 'validate the request without creating anything'),
     async () => (await load()).createTopics,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('list').alias('ls'))
+    withClusterOptions(group.command('list').alias('ls'))
       .description('List topics with their size, traffic and lag')
       .addArgument(new Argument('[topic...]', 'show only these topics'))
       .option('--internal', 'include internal topics'),
     async () => (await load()).listTopics,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('describe'))
+    withClusterOptions(group.command('describe'))
       .description('Show the leader, replicas, offsets and size of every partition')
       .addArgument(topic())
       .option('--configs', 'include its settings and the source of each'),
     async () => (await load()).describeTopic,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('alter'))
+    withClusterOptions(group.command('alter'))
       .description("Change a topic's settings")
       .addArgument(topic())
-      .option('--set <name=value>', 'set it; repeat for more', collect)
-      .option('-c, --topic-config <name=value>', 'the same as --set, as in `topic create`', collect)
-      .option('--unset <name>', "reset it to the cluster's value; repeat for more", collect)
+      .option('--set <name=value>', 'set it; repeat for more', collectRepeatedOption)
+      .option(
+        '-c, --topic-config <name=value>',
+        'the same as --set, as in `topic create`',
+        collectRepeatedOption,
+      )
+      .option('--unset <name>', "reset it to the cluster's value; repeat for more", collectRepeatedOption)
       .option('--dry-run', 'validate the request without changing anything'),
     async () => (await load()).alterTopic,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('delete').alias('rm'))
+    withClusterOptions(group.command('delete').alias('rm'))
       .description('Delete topics and all their records')
       .addArgument(new Argument('<topic...>', 'names of topics'))
       .option('-y, --yes', 'skip the confirmation'),
     async () => (await load()).deleteTopics,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('add-partitions'))
+    withClusterOptions(group.command('add-partitions'))
       .description('Add partitions to a topic; keys may map to other partitions afterwards')
       .addArgument(topic())
       .requiredOption('-n, --num <count>', 'number of partitions to add', countArgument('--num', 1))
       .option('--dry-run', 'validate the request without changing anything'),
     async () => (await load()).addPartitions,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('producers'))
+    withClusterOptions(group.command('producers'))
       .description('List the idempotent producers that have written to a topic')
       .addArgument(topic()),
     async () => (await import('../commands/topic/producers.ts')).listProducers,
@@ -88,10 +98,10 @@ export function declareTopic(host: Host, program: Command): void {
   declareManifest(host, group);
 }
 
-function declareRecords(host: Host, group: Command): void {
-  runs(
+function declareRecords(host: ProgramHost, group: Command): void {
+  setLazyAction(
     host,
-    withCluster(group.command('delete-records'))
+    withClusterOptions(group.command('delete-records'))
       .description('Delete the oldest records of partitions permanently')
       .addArgument(new Argument('<topic[:partition]...>', 'e.g. orders or orders:0'))
       .requiredOption('--before <position>', `the first record to keep: ${OFFSET_GRAMMAR}`)
@@ -99,9 +109,9 @@ function declareRecords(host: Host, group: Command): void {
       .option('-y, --yes', 'skip the confirmation'),
     async () => (await import('../commands/topic/delete-records.ts')).deleteRecords,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('copy'), ['table', 'json', 'jsonl', 'yaml'])
+    withClusterOptions(group.command('copy'), ['table', 'json', 'jsonl', 'yaml'])
       .description('Copy records to another topic with keys, headers, timestamps and partitions')
       .addArgument(new Argument('<source>', 'topic to read'))
       .addArgument(new Argument('<target>', 'topic to write'))
@@ -111,7 +121,7 @@ function declareRecords(host: Host, group: Command): void {
         '--to <position>',
         'stop before this position (default: the end as of the start of the command)',
       )
-      .option('-p, --partition <number>', 'only this partition; repeat for more', collect)
+      .option('-p, --partition <number>', 'only this partition; repeat for more', collectRepeatedOption)
       .option(
         '--ignore-partitions',
         'distribute the records by their keys instead of keeping their partitions',
@@ -121,19 +131,19 @@ function declareRecords(host: Host, group: Command): void {
   );
 }
 
-function declareManifest(host: Host, group: Command): void {
+function declareManifest(host: ProgramHost, group: Command): void {
   const loadManifest = () => import('../commands/topic/manifest.ts');
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('export'), ['yaml', 'json'])
+    withClusterOptions(group.command('export'), ['yaml', 'json'])
       .description('Write topics, settings, ACLs and quotas to a YAML file for `topic apply`')
       .addArgument(new Argument('[topic...]', 'only these topics, without ACLs and quotas'))
       .option('-f, --file <path>', 'write to this file (default: standard output)'),
     async () => (await loadManifest()).exportManifest,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(group.command('apply'), ['table', 'json', 'yaml'])
+    withClusterOptions(group.command('apply'), ['table', 'json', 'yaml'])
       .description('Change topics, settings, ACLs and quotas to match a file; shows the changes first')
       .requiredOption(
         '-f, --file <path>',

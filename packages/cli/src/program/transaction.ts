@@ -1,18 +1,18 @@
 // Declares `tidemark transaction ...`.
 import { Argument, Option, type Command } from 'commander';
-import { durationArgument, runs, withCluster, type Host } from './command.ts';
+import { durationArgument, setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 
 const load = () => import('../commands/transaction/transaction.ts');
 
-export function declareTransaction(host: Host, program: Command): void {
+export function declareTransactionCommands(host: ProgramHost, program: Command): void {
   const transactions = program
     .command('transaction')
     .alias('txn')
     .description('List, inspect, commit and abort transactions of producers');
 
-  runs(
+  setLazyAction(
     host,
-    withCluster(transactions.command('list').alias('ls'))
+    withClusterOptions(transactions.command('list').alias('ls'))
       .description('List transactional IDs')
       .addOption(
         new Option('--state <state...>', 'only transactions in these states').choices([
@@ -27,27 +27,27 @@ export function declareTransaction(host: Host, program: Command): void {
       ),
     async () => (await load()).listTransactions,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(transactions.command('describe'))
+    withClusterOptions(transactions.command('describe'))
       .description('Show the producer, state and partitions of a transaction')
       .addArgument(new Argument('<transactional-id>', 'transactional.id of a producer')),
     async () => (await load()).describeTransaction,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(transactions.command('find-hanging'))
+    withClusterOptions(transactions.command('find-hanging'))
       .description('List transactions that have been open for a long time and delay read_committed consumers')
       .addOption(
         new Option('--longer-than <duration>', 'minimum duration, such as 90s or 1h')
           .argParser(durationArgument('--longer-than'))
           .default(900_000, '15m'),
       ),
-    async () => (await load()).findHanging,
+    async () => (await load()).findHangingTransactions,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(transactions.command('commit'))
+    withClusterOptions(transactions.command('commit'))
       .description('Commit a prepared transaction whose application cannot do it any more')
       .addArgument(new Argument('<transactional-id>', 'transactional.id of a producer'))
       .option('-y, --yes', 'skip the confirmation')
@@ -57,9 +57,9 @@ export function declareTransaction(host: Host, program: Command): void {
       ),
     async () => (await load()).commitTransaction,
   );
-  runs(
+  setLazyAction(
     host,
-    withCluster(transactions.command('abort'))
+    withClusterOptions(transactions.command('abort'))
       .description(
         'Abort the open or prepared transaction of a producer, and fence the producer of an open one',
       )

@@ -17,7 +17,7 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { LeaderCalls } from '../metadata/leader-calls.ts';
 import { lookUpOffsets, type FoundOffset, type LookupSpec } from '../metadata/offset-lookup.ts';
 import { adminSettings, quorumWaitMs, type AdminSettings } from '../settings/admin-settings.ts';
-import { wire, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
+import { createWiring, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
 import type {
   ClusterDescription,
   ConfigAlteration,
@@ -54,13 +54,6 @@ import type {
 import { GroupCalls } from './groups.ts';
 import { JobIdCalls } from './job-ids.ts';
 import { JobCalls } from './jobs.ts';
-import type {
-  LogDirsDescription,
-  TrafficByGrouping,
-  TrafficDescription,
-  TrafficOptions,
-} from './load-types.ts';
-import { describeLogDirsOf, describeTrafficOf } from './load.ts';
 import type { PartitionOutcome } from './partition-outcome.ts';
 import { partitionSituations, type PartitionSituation } from './partition-situation.ts';
 import type {
@@ -87,6 +80,13 @@ import {
   type TransactionInfo,
   type TransactionList,
 } from './transactions.ts';
+import type {
+  LogDirsDescription,
+  TrafficByGrouping,
+  TrafficDescription,
+  TrafficOptions,
+} from './usage-types.ts';
+import { describeLogDirsOf, describeTrafficOf } from './usage.ts';
 
 export interface AdminOptions extends ClientOptions {
   /** Settings by their Kafka names, e.g. `{ 'default.api.timeout.ms': 10_000 }`. */
@@ -141,7 +141,7 @@ export class Admin {
   /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: AdminOptions) {
     this.#settings = adminSettings(options.config);
-    this.#wiring = wire(options);
+    this.#wiring = createWiring(options);
     this.#any = new AnyBroker(this.#wiring, this.#settings);
     this.#calls = new LeaderCalls({ ...this.#wiring, ...this.#settings });
     this.#quorum = new QuorumCalls(this.#any, this.#settings);
@@ -288,7 +288,7 @@ export class Admin {
     topics: readonly NewTopicSpec[],
     options: ChangeOptions = {},
   ): Promise<readonly CreatedTopic[]> {
-    const answer = await this.#any.change(adminService.CreateTopics, {
+    const response = await this.#any.change(adminService.CreateTopics, {
       topics: topics.map(({ name, partitions, replicationFactor, assignments, configs }) => ({
         name,
         partitionCount: partitions ?? 0,
@@ -299,7 +299,7 @@ export class Admin {
       timeoutMs: quorumWaitMs(this.#settings),
       validateOnly: options.validateOnly ?? false,
     });
-    return answer.results.map(withError);
+    return response.results.map(withError);
   }
 
   /**
@@ -312,13 +312,13 @@ export class Admin {
 
   /** Deletes topics and their records, with a separate result for each topic. See `deleteTopic` for the errors. */
   async deleteTopics(topics: readonly TopicReference[]): Promise<readonly DeletedTopic[]> {
-    const answer = await this.#any.change(adminService.DeleteTopics, {
+    const response = await this.#any.change(adminService.DeleteTopics, {
       topics: topics.map((topic) =>
         typeof topic === 'string' ? { name: topic } : { topicId: topic.topicId },
       ),
       timeoutMs: quorumWaitMs(this.#settings),
     });
-    return answer.results.map(withError);
+    return response.results.map(withError);
   }
 
   /**
@@ -337,7 +337,7 @@ export class Admin {
     topics: readonly NewPartitionsSpec[],
     options: ChangeOptions = {},
   ): Promise<readonly ItemResult[]> {
-    const answer = await this.#any.change(adminService.CreatePartitions, {
+    const response = await this.#any.change(adminService.CreatePartitions, {
       topics: topics.map(({ name, totalCount, assignments }) => ({
         name,
         totalCount,
@@ -346,7 +346,7 @@ export class Admin {
       timeoutMs: quorumWaitMs(this.#settings),
       validateOnly: options.validateOnly ?? false,
     });
-    return answer.results.map(withError);
+    return response.results.map(withError);
   }
 
   /** Returns the effective configs. `keys` limits the result to these names. The `error` of an unknown topic is UNKNOWN_TOPIC_OR_PARTITION. */
@@ -354,11 +354,11 @@ export class Admin {
     resources: readonly ConfigResourceRef[],
     keys: readonly string[] = [],
   ): Promise<readonly ConfigDescription[]> {
-    const answer = await this.#any.read(adminService.DescribeConfigs, {
+    const response = await this.#any.read(adminService.DescribeConfigs, {
       resources: resources.map(wireResource),
       keys: [...keys],
     });
-    return answer.results.map(({ entries, error }, index) => ({
+    return response.results.map(({ entries, error }, index) => ({
       resource: resources[index]!,
       entries: entries.map((entry) => ({ ...entry, source: ORIGINS[entry.source] ?? 'unknown' })),
       error: errorFromDetail(error),
@@ -373,7 +373,7 @@ export class Admin {
     alterations: readonly ConfigAlteration[],
     options: ChangeOptions = {},
   ): Promise<readonly ConfigAltered[]> {
-    const answer = await this.#any.change(adminService.AlterConfigs, {
+    const response = await this.#any.change(adminService.AlterConfigs, {
       resources: alterations.map(({ resource, changes, expectedAbsent = [] }) => ({
         resource: wireResource(resource),
         expectedAbsent: [...expectedAbsent],
@@ -383,7 +383,7 @@ export class Admin {
       })),
       validateOnly: options.validateOnly ?? false,
     });
-    return answer.results.map(({ error }, index) => ({
+    return response.results.map(({ error }, index) => ({
       resource: alterations[index]!.resource,
       error: errorFromDetail(error),
     }));
@@ -438,9 +438,9 @@ export class Admin {
     const { brokers } = await this.describeCluster({ allowStale: true });
     const names = found.map(({ name }) => name);
     const holders = new Set(found.flatMap((topic) => topic.partitions.flatMap(({ replicas }) => replicas)));
-    const asked = brokers.filter(({ id }) => holders.has(id));
+    const requested = brokers.filter(({ id }) => holders.has(id));
     const [described, configs] = await Promise.all([
-      describeReplicasOf(this.#wiring.connections, asked, topics, timeoutMs),
+      describeReplicasOf(this.#wiring.connections, requested, topics, timeoutMs),
       names.length === 0
         ? []
         : this.describeConfigs(
@@ -448,7 +448,7 @@ export class Admin {
             ['min.insync.replicas', 'unclean.leader.election.enable'],
           ),
     ]);
-    return partitionSituations(found, asked, described, configs);
+    return partitionSituations(found, requested, described, configs);
   }
 
   /**
@@ -486,7 +486,7 @@ export class Admin {
           ? ends.find((each) => each.topic === topic && each.partition === partition)!.offset
           : beforeOffset,
     }));
-    const answers = await this.#calls.call<(typeof deletions)[number], DeleteRecordsResultOutput>(
+    const responses = await this.#calls.call<(typeof deletions)[number], DeleteRecordsResultOutput>(
       deletions,
       (channel, group, timeoutMs) =>
         channel.unary(
@@ -499,18 +499,18 @@ export class Admin {
         ),
       this.#settings.apiTimeoutMs,
     );
-    return answers.map(({ topic, partition, logStartOffset }) => ({ topic, partition, logStartOffset }));
+    return responses.map(({ topic, partition, logStartOffset }) => ({ topic, partition, logStartOffset }));
   }
 
   /** Lists the idempotent producers that have written to partitions, as the leaders know them. Throws the first error. */
   async describeProducers(partitions: readonly TopicPartition[]): Promise<readonly PartitionProducers[]> {
-    const answers = await this.#calls.call<TopicPartition, DescribeProducersResultOutput>(
+    const responses = await this.#calls.call<TopicPartition, DescribeProducersResultOutput>(
       partitions,
       (channel, group, timeoutMs) =>
         channel.unary(adminService.DescribeProducers, { partitions: [...group] }, { timeoutMs }),
       this.#settings.apiTimeoutMs,
     );
-    return answers.map(({ topic, partition, producers }) => ({ topic, partition, producers }));
+    return responses.map(({ topic, partition, producers }) => ({ topic, partition, producers }));
   }
 
   /**
@@ -602,9 +602,13 @@ export class Admin {
           topicId,
           offsets: [...offsets],
         }));
-        const answer = await channel.unary(logService.ShareRedeliver, { groupId, partitions }, { timeoutMs });
-        throwFromDetail(answer.error);
-        return answer;
+        const response = await channel.unary(
+          logService.ShareRedeliver,
+          { groupId, partitions },
+          { timeoutMs },
+        );
+        throwFromDetail(response.error);
+        return response;
       },
       this.#settings.apiTimeoutMs,
     );

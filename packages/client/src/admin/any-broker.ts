@@ -7,14 +7,14 @@ import { hostAndPort } from '@tidemark/config';
 import { errorTable, TidemarkError, type Timer } from '@tidemark/core';
 import { clusterService, type CallDefinition } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
-import { SLOW_ANSWER_MS } from '../connection/connections.ts';
+import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 
 /** An answer and the broker that sent it. It may carry an error if the time ran out. */
-export interface Answered<Answer> {
+export interface BrokerResponse<Response> {
   readonly address: string;
-  readonly answer: Answer;
+  readonly response: Response;
 }
 
 type Mode = 'read' | 'change';
@@ -34,26 +34,26 @@ export class AnyBroker {
     request: Request,
     timeoutMs?: number,
   ): Promise<Answer> {
-    return (await this.#call('read', method, request, timeoutMs)).answer;
+    return (await this.#call('read', method, request, timeoutMs)).response;
   }
 
   async change<Request, Answer>(method: CallDefinition<Request, Answer>, request: Request): Promise<Answer> {
-    return (await this.#call('change', method, request)).answer;
+    return (await this.#call('change', method, request)).response;
   }
 
-  async #call<Request, Answer>(
+  async #call<Request, Response>(
     mode: Mode,
-    method: CallDefinition<Request, Answer>,
+    method: CallDefinition<Request, Response>,
     request: Request,
     totalMs = this.#settings.apiTimeoutMs,
-  ): Promise<Answered<Answer>> {
+  ): Promise<BrokerResponse<Response>> {
     const { clock, metadata, random } = this.#wiring;
     const startedMs = clock.monotonicMs();
     const deadlineMs = startedMs + totalMs;
     /** The controller's address according to the last answer. */
     let hinted: string | undefined;
     /** The last answer, even if it was an error: it is more useful to the caller than a timeout or a connection error. */
-    let told: Answered<Answer> | undefined;
+    let lastResponse: BrokerResponse<Response> | undefined;
     const sleeper = new Sleeper(clock);
     const backoff = new Backoff(this.#settings.retryBackoff, random);
     for (;;) {
@@ -67,25 +67,26 @@ export class AnyBroker {
           isChangeSent = true;
         }
         const sentMs = clock.monotonicMs();
-        told = await (mode === 'read'
+        lastResponse = await (mode === 'read'
           ? this.#readFrom(address, method, request, deadlineMs)
           : this.#send(mode, address, method, request, deadlineMs));
-        const refusal = refusalIn(mode, told.answer);
-        if (refusal === undefined || late()) return told;
+        const error = errorIn(mode, lastResponse.response);
+        if (error === undefined || late()) return lastResponse;
         // If another attempt timed out, the outcome of the change would be unknown. Return this rejection if an equally slow attempt
         // would miss the deadline.
-        const answeredMs = clock.monotonicMs();
-        if (mode === 'change' && answeredMs + pauseMs + (answeredMs - sentMs) >= deadlineMs) return told;
-        const next = controllerAddress(refusal);
+        const respondedMs = clock.monotonicMs();
+        if (mode === 'change' && respondedMs + pauseMs + (respondedMs - sentMs) >= deadlineMs)
+          return lastResponse;
+        const next = controllerAddress(error);
         // Follow the first redirect at once. Pause before further ones, since nodes may disagree about the controller.
-        const isNews = next !== undefined && next !== told.address && hinted === undefined;
-        hinted = next === told.address ? undefined : next;
-        if (isNews) continue;
+        const isNew = next !== undefined && next !== lastResponse.address && hinted === undefined;
+        hinted = next === lastResponse.address ? undefined : next;
+        if (isNew) continue;
       } catch (error) {
         if (isChangeSent || !this.#passes(error)) throw error;
         this.#throwUnreachable(startedMs, late());
         if (late()) {
-          if (told !== undefined) return told;
+          if (lastResponse !== undefined) return lastResponse;
           throw error;
         }
         hinted = undefined;
@@ -95,39 +96,39 @@ export class AnyBroker {
   }
 
   /**
-   * Resolves with the first successful answer. Asks one more address every `SLOW_ANSWER_MS` until then. Errors count only when no request
+   * Resolves with the first successful answer. Asks one more address every `SLOW_RESPONSE_MS` until then. Errors count only when no request
    * is pending, so that a slow controller takes precedence over another node's NOT_CONTROLLER.
    */
-  #readFrom<Request, Answer>(
+  #readFrom<Request, Response>(
     first: string,
-    method: CallDefinition<Request, Answer>,
+    method: CallDefinition<Request, Response>,
     request: Request,
     deadlineMs: number,
-  ): Promise<Answered<Answer>> {
+  ): Promise<BrokerResponse<Response>> {
     const { clock, metadata } = this.#wiring;
     const rest = new AbortController();
-    const asked = new Set<string>();
+    const requested = new Set<string>();
     let open = 0;
     let late: Timer | undefined;
     return new Promise((resolve) => {
-      const end = (outcome: Promise<Answered<Answer>>): void => {
+      const end = (outcome: Promise<BrokerResponse<Response>>): void => {
         late?.cancel();
         resolve(outcome);
         rest.abort();
       };
-      const ask = (address: string): void => {
-        asked.add(address);
+      const send = (address: string): void => {
+        requested.add(address);
         open += 1;
-        late = clock.setTimer(SLOW_ANSWER_MS, () => {
+        late = clock.setTimer(SLOW_RESPONSE_MS, () => {
           metadata.avoid(address);
           const next = metadata.anyAddress();
-          if (!asked.has(next)) ask(next);
+          if (!requested.has(next)) send(next);
         });
         const sent = this.#send('read', address, method, request, deadlineMs, rest.signal);
         sent.then(
-          (answered) => {
+          (responded) => {
             open -= 1;
-            if (open === 0 || refusalIn('read', answered.answer) === undefined) end(sent);
+            if (open === 0 || errorIn('read', responded.response) === undefined) end(sent);
           },
           () => {
             open -= 1;
@@ -135,22 +136,22 @@ export class AnyBroker {
           },
         );
       };
-      ask(first);
+      send(first);
     });
   }
 
-  async #send<Request, Answer>(
+  async #send<Request, Response>(
     mode: Mode,
     address: string,
-    method: CallDefinition<Request, Answer>,
+    method: CallDefinition<Request, Response>,
     request: Request,
     deadlineMs: number,
     signal?: AbortSignal,
-  ): Promise<Answered<Answer>> {
+  ): Promise<BrokerResponse<Response>> {
     const leftMs = Math.max(1, deadlineMs - this.#wiring.clock.monotonicMs());
     const timeoutMs = mode === 'read' ? Math.min(this.#settings.requestTimeoutMs, leftMs) : leftMs;
-    const answer = await this.#wiring.connections.ask(address, method, request, { timeoutMs, signal });
-    return { address, answer };
+    const response = await this.#wiring.connections.ask(address, method, request, { timeoutMs, signal });
+    return { address, response };
   }
 
   /** Throws if the client has never reached a broker and discovered this since the call began. */
@@ -171,7 +172,7 @@ export class AnyBroker {
   }
 }
 
-interface MaybeRefused {
+interface MaybeRejected {
   readonly error?: ErrorDetailOutput | null;
   readonly results?: readonly { readonly error?: ErrorDetailOutput | null }[];
 }
@@ -179,13 +180,13 @@ interface MaybeRefused {
 const NOT_CONTROLLER = errorTable.NOT_CONTROLLER.code;
 
 /** Returns the error if the whole request should be retried: it had no effect, or it was a read. */
-function refusalIn(mode: Mode, answer: unknown): ErrorDetailOutput | undefined {
-  const { error, results = [] } = answer as MaybeRefused;
+function errorIn(mode: Mode, response: unknown): ErrorDetailOutput | undefined {
+  const { error, results = [] } = response as MaybeRejected;
   if (error != null) {
     return error.code === NOT_CONTROLLER || (mode === 'read' && error.retriable) ? error : undefined;
   }
-  const refused = results.filter((each) => each.error?.code === NOT_CONTROLLER);
-  return refused.length === results.length ? (refused[0]?.error ?? undefined) : undefined;
+  const rejected = results.filter((each) => each.error?.code === NOT_CONTROLLER);
+  return rejected.length === results.length ? (rejected[0]?.error ?? undefined) : undefined;
 }
 
 function controllerAddress({ controller }: ErrorDetailOutput): string | undefined {

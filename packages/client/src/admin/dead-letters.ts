@@ -33,7 +33,7 @@ export interface ClosedDeadLetters {
   readonly rejection: TidemarkError | undefined;
 }
 
-export const MAX_LISTED = 1_000;
+export const MAX_LISTED_JOBS = 1_000;
 
 /** The part of `Admin` that these calls use. */
 interface DeadLetterAdmin {
@@ -82,7 +82,7 @@ export class DeadLetterCalls {
    */
   listOpen(
     { groupId, topic, topicId = '', partition, sourceTopic }: DeadLetterPartition,
-    { fromOffset = 0, maxCount = MAX_LISTED, includeContent = false }: ListDeadLettersOptions = {},
+    { fromOffset = 0, maxCount = MAX_LISTED_JOBS, includeContent = false }: ListDeadLettersOptions = {},
   ): Promise<Omit<ListDeadLettersResponseOutput, 'error'>> {
     const request = { groupId, topic, topicId, partition, sourceTopic, fromOffset, maxCount, includeContent };
     return this.#calls.callOne(
@@ -105,7 +105,7 @@ export class DeadLetterCalls {
     let rejection: TidemarkError | undefined;
     for (let left = offsets.toSorted((one, other) => one - other); left.length > 0;) {
       const [sent, resend, requestId] = [
-        left.slice(0, MAX_LISTED),
+        left.slice(0, MAX_LISTED_JOBS),
         action === 'resend',
         newMemberId(this.#random),
       ];

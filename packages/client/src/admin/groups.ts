@@ -11,12 +11,12 @@ import {
   type Coordinator,
   type CoordinatorCallOptions,
 } from '../group/coordinator-calls.ts';
-import { describedGroup } from '../group/described-group.ts';
-import { wireOffset } from '../group/offset-commits.ts';
+import { fetchGroupDescription } from '../group/group-description.ts';
+import { toWireOffset } from '../group/offset-commits.ts';
 import type { BrokerInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
-import { askEveryBroker } from './every-broker.ts';
+import { callAllBrokers } from './call-all-brokers.ts';
 import type {
   CommittedOffset,
   GroupInfo,
@@ -65,13 +65,13 @@ export class GroupCalls {
   ): Promise<GroupList> {
     const groups = new Map<string, GroupListing>();
     const request = { states: [...states] };
-    const incomplete = await askEveryBroker(
+    const incomplete = await callAllBrokers(
       this.#wiring.connections,
       brokers,
       async (channel, coordinatorId) => {
-        const answer = await channel.unary(groupService.ListGroups, request, { timeoutMs });
-        for (const group of answer.groups) groups.set(group.groupId, { ...group, coordinatorId });
-        throwFromDetail(answer.error);
+        const response = await channel.unary(groupService.ListGroups, request, { timeoutMs });
+        for (const group of response.groups) groups.set(group.groupId, { ...group, coordinatorId });
+        throwFromDetail(response.error);
       },
     );
     const sorted = [...groups.values()].sort((one, other) => (one.groupId < other.groupId ? -1 : 1));
@@ -81,9 +81,9 @@ export class GroupCalls {
   /** Throws GROUP_ID_NOT_FOUND if the group does not exist. */
   async describe(groupId: string): Promise<GroupInfo> {
     return this.#coordinated(groupId, async (calls, options) => {
-      const answer = await describedGroup(calls, groupId, options);
-      throwFromDetail(answer.error);
-      return groupInfo(answer, calls.coordinator);
+      const response = await fetchGroupDescription(calls, groupId, options);
+      throwFromDetail(response.error);
+      return groupInfo(response, calls.coordinator);
     });
   }
 
@@ -91,7 +91,7 @@ export class GroupCalls {
     return Promise.all(
       groupIds.map(async (groupId) => {
         try {
-          const answer = await this.#coordinated(groupId, (calls, options) =>
+          const response = await this.#coordinated(groupId, (calls, options) =>
             calls.call(
               {
                 ...groupService.DeleteGroups,
@@ -103,7 +103,7 @@ export class GroupCalls {
               options,
             ),
           );
-          return { groupId, error: errorFromDetail(answer.error) };
+          return { groupId, error: errorFromDetail(response.error) };
         } catch (error) {
           if (error instanceof TidemarkError) return { groupId, error };
           throw error;
@@ -117,7 +117,7 @@ export class GroupCalls {
     groupId: string,
     partitions: readonly TopicPartition[] | undefined,
   ): Promise<readonly CommittedOffset[]> {
-    const answer = await this.#coordinated(groupId, (calls, options) =>
+    const response = await this.#coordinated(groupId, (calls, options) =>
       calls.call(
         groupService.FetchOffsets,
         () => ({
@@ -128,16 +128,16 @@ export class GroupCalls {
         options,
       ),
     );
-    throwFromDetail(answer.error);
-    return answer.offsets.map(committedOffset).filter((each) => each !== undefined);
+    throwFromDetail(response.error);
+    return response.offsets.map(committedOffset).filter((each) => each !== undefined);
   }
 
   async shareOffsets(groupId: string): Promise<readonly ShareGroupOffset[]> {
-    const answer = await this.#coordinated(groupId, (calls, options) =>
+    const response = await this.#coordinated(groupId, (calls, options) =>
       calls.call(groupService.DescribeShareGroupOffsets, () => ({ groupId }), options),
     );
-    throwFromDetail(answer.error);
-    return answer.offsets.map(({ topic, partition, startOffset, lag, error }) => ({
+    throwFromDetail(response.error);
+    return response.offsets.map(({ topic, partition, startOffset, lag, error }) => ({
       topic,
       partition,
       startOffset,
@@ -152,11 +152,11 @@ export class GroupCalls {
     starts: readonly ShareGroupStart[],
   ): Promise<readonly PartitionOutcome[]> {
     const partitions = starts.map(({ topic, partition, startOffset }) => ({ topic, partition, startOffset }));
-    const answer = await this.#coordinated(groupId, (calls, options) =>
+    const response = await this.#coordinated(groupId, (calls, options) =>
       calls.call(groupService.AlterShareGroupOffsets, () => ({ groupId, partitions }), options),
     );
-    throwFromDetail(answer.error);
-    return answer.results.map(partitionOutcome);
+    throwFromDetail(response.error);
+    return response.results.map(partitionOutcome);
   }
 
   /** The coordinator accepts this only for groups without members. */
@@ -164,7 +164,7 @@ export class GroupCalls {
     groupId: string,
     offsets: readonly OffsetToCommit[],
   ): Promise<readonly PartitionOutcome[]> {
-    const answer = await this.#coordinated(groupId, (calls, options) =>
+    const response = await this.#coordinated(groupId, (calls, options) =>
       calls.call(
         groupService.CommitOffsets,
         () => ({
@@ -172,13 +172,13 @@ export class GroupCalls {
           generationId: -1,
           memberId: '',
           groupInstanceId: '',
-          offsets: offsets.map(wireOffset),
+          offsets: offsets.map(toWireOffset),
         }),
         options,
       ),
     );
-    throwFromDetail(answer.error);
-    return answer.results.map(partitionOutcome);
+    throwFromDetail(response.error);
+    return response.results.map(partitionOutcome);
   }
 
   /** The coordinator accepts this only for topics without subscribed members. */
@@ -186,15 +186,15 @@ export class GroupCalls {
     groupId: string,
     partitions: readonly TopicPartition[],
   ): Promise<readonly PartitionOutcome[]> {
-    const answer = await this.#coordinated(groupId, (calls, options) =>
+    const response = await this.#coordinated(groupId, (calls, options) =>
       calls.call(
         groupService.DeleteOffsets,
         () => ({ groupId, partitions: partitions.map(({ topic, partition }) => ({ topic, partition })) }),
         options,
       ),
     );
-    throwFromDetail(answer.error);
-    return answer.results.map(partitionOutcome);
+    throwFromDetail(response.error);
+    return response.results.map(partitionOutcome);
   }
 
   #coordinated<T>(

@@ -3,14 +3,14 @@ import { inspect } from 'node:util';
 import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
 import { type Clock, failure, isFailure, TidemarkError } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
-import { JOB_ID_HEADER, jobIdFault } from '@tidemark/record';
+import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { DeadLetterCalls } from './dead-letters.ts';
 import type { JobLocation, StoredJob } from './job-types.ts';
 import type { JobCalls } from './jobs.ts';
 import type { FoundRecords, RecordSearchOptions } from './record-search.ts';
 import type { ScheduleCalls } from './schedules.ts';
-import { delayedJob } from './stored-jobs.ts';
+import { toDelayedJob } from './stored-jobs.ts';
 
 /**
  * - `cancelled`: the job will not start again, and its ID is free.
@@ -35,7 +35,7 @@ const DELIVERY_PAUSE_MS = 20;
 
 /** Throws INVALID_REQUEST. */
 export function requireJobId(id: unknown): void {
-  const fault = typeof id === 'string' ? jobIdFault(id) : `is ${inspect(id)}; pass a string`;
+  const fault = typeof id === 'string' ? validateJobId(id) : `is ${inspect(id)}; pass a string`;
   if (fault !== undefined) throw new TidemarkError('INVALID_REQUEST', `the job ID ${fault}`);
 }
 
@@ -81,7 +81,7 @@ export class JobIdCalls {
         maxCount: 1,
         includeContent: true,
       });
-      if (record?.offset === job.offset) return delayedJob(record, record.content!, record.deliverAtMs);
+      if (record?.offset === job.offset) return toDelayedJob(record, record.content!, record.deliverAtMs);
       const text = `job ${JSON.stringify(id)} is due, but its delivery to ${topic} has not finished`;
       return failure('REQUEST_TIMED_OUT', text);
     });

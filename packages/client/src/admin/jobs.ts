@@ -7,11 +7,11 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 import type { TopicDescription, TopicReadOptions } from './admin-types.ts';
-import { type DeadLetterCalls, type DeadLetterPartition, MAX_LISTED } from './dead-letters.ts';
+import { type DeadLetterCalls, type DeadLetterPartition, MAX_LISTED_JOBS } from './dead-letters.ts';
 import type { GroupInfo } from './group-types.ts';
 import { jobStates, type JobCounts, type JobLocation, type JobState, type StoredJob } from './job-types.ts';
 import type { ScheduleCalls } from './schedules.ts';
-import { deadJob, delayedJob, sizeOfJob, unfinishedJob, WIRE_STATES } from './stored-jobs.ts';
+import { toDeadJob, toDelayedJob, sizeOfJob, toUnfinishedJob, WIRE_JOB_STATES } from './stored-jobs.ts';
 
 export interface QueueStatus {
   readonly counts: JobCounts;
@@ -134,7 +134,7 @@ export class JobCalls {
           state,
           partition,
           offset,
-          Math.min(MAX_LISTED, limit - jobs.length),
+          Math.min(MAX_LISTED_JOBS, limit - jobs.length),
         );
         jobs.push(...page.jobs);
         sizeBytes = page.jobs.reduce((sum, job) => sum + sizeOfJob(job), sizeBytes);
@@ -224,7 +224,7 @@ export class JobCalls {
     if (state === 'delayed') return this.#delayed({ topic, partition }, fromOffset, maxCount);
     if (topic !== queue)
       return this.#dead({ groupId: queue, sourceTopic: queue, topic, partition }, fromOffset, maxCount);
-    return this.#unfinished({ topic, partition, state: WIRE_STATES[state], fromOffset, maxCount });
+    return this.#unfinished({ topic, partition, state: WIRE_JOB_STATES[state], fromOffset, maxCount });
   }
 
   async #unfinished(range: ListJobsRequest & TopicPartition): Promise<Page> {
@@ -235,7 +235,10 @@ export class JobCalls {
       this.#timeoutMs,
     );
     const nowMs = this.#wiring.clock.wallMs();
-    return { jobs: jobs.map((job) => unfinishedJob({ topic, topicId, partition }, job, nowMs)), nextOffset };
+    return {
+      jobs: jobs.map((job) => toUnfinishedJob({ topic, topicId, partition }, job, nowMs)),
+      nextOffset,
+    };
   }
 
   async #delayed(partition: TopicPartition, fromOffset: number, maxCount: number): Promise<Page> {
@@ -247,7 +250,7 @@ export class JobCalls {
     const jobs: StoredJob[] = [];
     for (const record of listed) {
       if (record.content === undefined) return { jobs, nextOffset: record.offset };
-      jobs.push(delayedJob(record, record.content, record.deliverAtMs));
+      jobs.push(toDelayedJob(record, record.content, record.deliverAtMs));
     }
     return { jobs, nextOffset: listed.length === 0 ? undefined : listed.at(-1)!.offset + 1 };
   }
@@ -258,7 +261,7 @@ export class JobCalls {
     const nowMs = this.#wiring.clock.wallMs();
     const last = records.at(-1)?.offset ?? offsets.at(-1);
     return {
-      jobs: records.map((record) => deadJob({ ...letters, topicId }, record, nowMs)),
+      jobs: records.map((record) => toDeadJob({ ...letters, topicId }, record, nowMs)),
       nextOffset: last === undefined ? undefined : last + 1,
     };
   }

@@ -42,8 +42,8 @@ export function partitionSituations(
     ]),
   );
   const causes = new Map(unreachable.map(({ brokerId, error }) => [brokerId, error.message]));
-  const asked = new Set(brokers.map(({ id }) => id));
-  const answerOf = (topic: string, partition: number, brokerId: number): ReplicaAnswer => {
+  const requested = new Set(brokers.map(({ id }) => id));
+  const responseOf = (topic: string, partition: number, brokerId: number): ReplicaAnswer => {
     const replica = described.get(`${partitionName(topic, partition)}@${brokerId}`);
     if (replica?.brokerId === brokerId) {
       if (replica.error === undefined) return { kind: 'described', brokerId, replica };
@@ -51,7 +51,7 @@ export function partitionSituations(
     }
     const cause = causes.get(brokerId);
     if (cause !== undefined) return { kind: 'unknown', brokerId, cause };
-    if (!asked.has(brokerId)) {
+    if (!requested.has(brokerId)) {
       return { kind: 'unknown', brokerId, cause: 'it is not registered with the cluster' };
     }
     return { kind: 'absent', brokerId };
@@ -66,7 +66,7 @@ export function partitionSituations(
       uncleanElection: entries.some(
         (entry) => entry.name === 'unclean.leader.election.enable' && entry.value === 'true',
       ),
-      answers: partition.replicas.map((brokerId) => answerOf(name, partition.partition, brokerId)),
+      answers: partition.replicas.map((brokerId) => responseOf(name, partition.partition, brokerId)),
     }));
   });
 }

@@ -61,8 +61,8 @@ export class QuorumCalls {
 
   async describeCluster({ allowStale = false, timeoutMs }: AdminReadOptions): Promise<ClusterDescription> {
     const request = { allowStale, timeoutMs: quorumWaitMs(this.#settings, timeoutMs) };
-    const answer = await this.#any.read(clusterService.DescribeCluster, request, timeoutMs);
-    const { error, nodes, ...rest } = answer;
+    const response = await this.#any.read(clusterService.DescribeCluster, request, timeoutMs);
+    const { error, nodes, ...rest } = response;
     return {
       ...rest,
       nodes: nodes.map((node) => ({
@@ -78,8 +78,8 @@ export class QuorumCalls {
 
   async describeQuorum({ allowStale = false, timeoutMs }: AdminReadOptions): Promise<QuorumDescription> {
     const request = { allowStale, timeoutMs: quorumWaitMs(this.#settings, timeoutMs) };
-    const answer = await this.#any.read(quorumService.DescribeQuorum, request, timeoutMs);
-    const { error, role, voters, observers, ...rest } = answer;
+    const response = await this.#any.read(quorumService.DescribeQuorum, request, timeoutMs);
+    const { error, role, voters, observers, ...rest } = response;
     throwFromDetail(error);
     return {
       ...rest,
@@ -103,9 +103,9 @@ export class QuorumCalls {
   async transferLeadership(to: number | undefined): Promise<number> {
     const timeoutMs = quorumWaitMs(this.#settings);
     const request = to === undefined ? { timeoutMs } : { nodeId: to, timeoutMs };
-    const answer = await this.#any.change(quorumService.TransferLeadership, request);
-    throwFromDetail(answer.error);
-    return answer.leaderId;
+    const response = await this.#any.change(quorumService.TransferLeadership, request);
+    throwFromDetail(response.error);
+    return response.leaderId;
   }
 
   /** Returns the active controller's assessment. If the controller is unreachable, reports that along with another node's assessment. */
@@ -116,23 +116,23 @@ export class QuorumCalls {
     } catch (error) {
       if (!(error instanceof TidemarkError) || !error.retriable) throw error;
       // If no node answers, this call throws: that differs from an unhealthy cluster.
-      const told = await this.#health({ ...options, allowStale: true });
-      if (told.controllerId < 0) return told;
+      const reported = await this.#health({ ...options, allowStale: true });
+      if (reported.controllerId < 0) return reported;
       const unreachable: HealthReasonInfo = {
         severity: 'critical',
         what: 'controller-unreachable',
-        detail: `the active controller (node ${told.controllerId}) does not respond: ${error.message}`,
+        detail: `the active controller (node ${reported.controllerId}) does not respond: ${error.message}`,
         remedy: 'wait for the next election, then check the leader',
         command: 'tidemark quorum status',
       };
-      return { ...told, healthy: false, reasons: [unreachable, ...told.reasons] };
+      return { ...reported, healthy: false, reasons: [unreachable, ...reported.reasons] };
     }
   }
 
   async #health({ allowStale = false, timeoutMs }: AdminReadOptions): Promise<ClusterHealth> {
     const request = { allowStale, timeoutMs: quorumWaitMs(this.#settings, timeoutMs) };
-    const answer = await this.#any.read(clusterService.DescribeClusterHealth, request, timeoutMs);
-    const { error, reasons, ...rest } = answer;
+    const response = await this.#any.read(clusterService.DescribeClusterHealth, request, timeoutMs);
+    const { error, reasons, ...rest } = response;
     throwFromDetail(error);
     return {
       ...rest,
@@ -167,13 +167,13 @@ export class QuorumCalls {
     type: 'preferred' | 'unclean',
     partitions: readonly TopicPartition[],
   ): Promise<readonly PartitionOutcome[]> {
-    const answer = await this.#any.change(adminService.ElectLeaders, {
+    const response = await this.#any.change(adminService.ElectLeaders, {
       type: type === 'preferred' ? 'ELECTION_TYPE_PREFERRED' : 'ELECTION_TYPE_UNCLEAN',
       partitions: partitions.map(({ topic, partition }) => ({ topic, partition })),
       timeoutMs: quorumWaitMs(this.#settings),
     });
-    throwFromDetail(answer.error);
-    return answer.results.map(partitionOutcome);
+    throwFromDetail(response.error);
+    return response.results.map(partitionOutcome);
   }
 
   async reassignPartitions(
@@ -185,7 +185,7 @@ export class QuorumCalls {
       const text = `${partitionName(empty.topic, empty.partition)}: the list of brokers is empty; use null to cancel a reassignment`;
       throw new TidemarkError('INVALID_REPLICA_ASSIGNMENT', text);
     }
-    const answer = await this.#any.change(adminService.ReassignPartitions, {
+    const response = await this.#any.change(adminService.ReassignPartitions, {
       partitions: moves.map(({ topic, partition, brokerIds }) => ({
         topic,
         partition,
@@ -194,15 +194,15 @@ export class QuorumCalls {
       keepReplicationFactor,
       timeoutMs: quorumWaitMs(this.#settings),
     });
-    throwFromDetail(answer.error);
-    return answer.results.map(partitionOutcome);
+    throwFromDetail(response.error);
+    return response.results.map(partitionOutcome);
   }
 
   async listPartitionReassignments(
     partitions: readonly TopicPartition[],
     { allowStale = false, timeoutMs }: AdminReadOptions,
   ): Promise<readonly OngoingMove[]> {
-    const answer = await this.#any.read(
+    const response = await this.#any.read(
       adminService.ListPartitionReassignments,
       {
         partitions: partitions.map(({ topic, partition }) => ({ topic, partition })),
@@ -211,7 +211,7 @@ export class QuorumCalls {
       },
       timeoutMs,
     );
-    throwFromDetail(answer.error);
-    return answer.reassignments;
+    throwFromDetail(response.error);
+    return response.reassignments;
   }
 }

@@ -48,7 +48,7 @@ export async function searchRecordsOf(
   timeoutMs: number,
 ): Promise<FoundRecords> {
   const { topic, partition, selectors, maxRecords = 0, isolationLevel = 'read_uncommitted' } = options;
-  const [answer] = await calls.call<RecordSearchOptions, SearchRecordsResponseOutput>(
+  const [response] = await calls.call<RecordSearchOptions, SearchRecordsResponseOutput>(
     [options],
     async (channel, _targets, requestTimeoutMs) => {
       const request = {
@@ -65,7 +65,7 @@ export async function searchRecordsOf(
     },
     timeoutMs,
   );
-  const { records, nextOffset, searchedRecords, searchedBytes, skippedBytes } = answer!;
+  const { records, nextOffset, searchedRecords, searchedBytes, skippedBytes } = response!;
   return {
     nextOffset,
     searchedRecords,

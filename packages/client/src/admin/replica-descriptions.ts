@@ -5,7 +5,7 @@ import type { FollowingStateOutput, ReplicaDescriptionOutput } from '@tidemark/m
 import type { Connections } from '../connection/connections.ts';
 import type { BrokerInfo } from '../metadata/cluster-info.ts';
 import type { ReplicaInfo, ReplicasDescription, ReplicaStanding } from './admin-types.ts';
-import { askEveryBroker } from './every-broker.ts';
+import { callAllBrokers } from './call-all-brokers.ts';
 
 const STATES: Readonly<
   Record<FollowingStateOutput, 'idle' | 'fetching' | 'truncating' | 'waiting' | 'unknown'>
@@ -24,9 +24,13 @@ export async function describeReplicasOf(
   timeoutMs: number,
 ): Promise<ReplicasDescription> {
   const replicas = new Map<string, ReplicaInfo>();
-  const unreachable = await askEveryBroker(connections, brokers, async (channel, id) => {
-    const answer = await channel.unary(adminService.DescribeReplicas, { topics: [...topics] }, { timeoutMs });
-    for (const replica of answer.replicas) {
+  const unreachable = await callAllBrokers(connections, brokers, async (channel, id) => {
+    const response = await channel.unary(
+      adminService.DescribeReplicas,
+      { topics: [...topics] },
+      { timeoutMs },
+    );
+    for (const replica of response.replicas) {
       const key = `${partitionName(replica.topic, replica.partition)}@${replica.brokerId}`;
       // Prefer the answer of the broker that hosts the replica.
       if (replica.brokerId !== id && replicas.has(key)) continue;
@@ -37,10 +41,10 @@ export async function describeReplicasOf(
 }
 
 function replicaInfo({ error, leader, follower, ...rest }: ReplicaDescriptionOutput): ReplicaInfo {
-  return { ...rest, standing: standingOf({ leader, follower }), error: errorFromDetail(error) };
+  return { ...rest, standing: roleStateOf({ leader, follower }), error: errorFromDetail(error) };
 }
 
-function standingOf({
+function roleStateOf({
   leader,
   follower,
 }: Pick<ReplicaDescriptionOutput, 'leader' | 'follower'>): ReplicaStanding {

@@ -105,7 +105,7 @@ export class ScheduleCalls {
   ): Promise<readonly ScheduledRecord[]> {
     const { topic, topicId = '', partition } = withFields(place, ['topic', 'partition']);
     const partitions = [{ topic, topicId, partition, fromOffset }];
-    const [answer] = await this.#calls.call(
+    const [response] = await this.#calls.call(
       [{ topic, partition }],
       (channel, _group, timeoutMs) =>
         channel.unary(
@@ -115,13 +115,13 @@ export class ScheduleCalls {
         ),
       this.#settings.apiTimeoutMs,
     );
-    return answer!.records.map(({ offset, deliverAtMs, sizeBytes, owner, content }) => ({
+    return response!.records.map(({ offset, deliverAtMs, sizeBytes, owner, content }) => ({
       topic,
       partition,
       offset,
       deliverAtMs,
       sizeBytes,
-      topicId: answer!.topicId,
+      topicId: response!.topicId,
       owner: owner || undefined,
       ...(content === null ? {} : { content: contentOf(content) }),
     }));
@@ -154,13 +154,13 @@ export class ScheduleCalls {
   /** Lists the recurring records of a partition, each with its next delivery time in milliseconds since the Unix epoch. */
   async listRecurring({ topic, partition }: TopicPartition): Promise<readonly RecurringRecord[]> {
     const partitions = [{ topic, partition }];
-    const [answer] = await this.#calls.call(
+    const [response] = await this.#calls.call(
       partitions,
       (channel, _group, timeoutMs) =>
         channel.unary(scheduleService.ListRecurringRecords, { partitions }, { timeoutMs }),
       this.#settings.apiTimeoutMs,
     );
-    return answer!.records.map(({ name, cron, timeZone, nextAtMs, owner, pauseReason }) => ({
+    return response!.records.map(({ name, cron, timeZone, nextAtMs, owner, pauseReason }) => ({
       topic,
       partition,
       name,
@@ -187,13 +187,13 @@ export class ScheduleCalls {
       ),
     };
     const records = [{ topic, partition, name, cron, timeZone, content }];
-    const [answer] = await this.#calls.call(
+    const [response] = await this.#calls.call(
       [{ topic, partition }],
       (channel, _group, timeoutMs) =>
         channel.unary(scheduleService.PutRecurringRecords, { records }, { timeoutMs }),
       this.#settings.apiTimeoutMs,
     );
-    return answer!.nextAtMs;
+    return response!.nextAtMs;
   }
 
   /** Removes the recurring record with this name. Resolves with NOT_FOUND if the partition has none. Needs the same permission as `cancel`. */
@@ -211,8 +211,8 @@ export class ScheduleCalls {
     partition: TopicPartition,
     request: Parameters<LeaderCalls['call']>[1],
   ): Promise<Outcome> {
-    const [answer] = await this.#calls.call([partition], request, this.#settings.apiTimeoutMs);
-    return (answer as unknown as ScheduleChangeOutput).result as Outcome;
+    const [response] = await this.#calls.call([partition], request, this.#settings.apiTimeoutMs);
+    return (response as unknown as ScheduleChangeOutput).result as Outcome;
   }
 }
 

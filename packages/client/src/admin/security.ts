@@ -113,9 +113,9 @@ export class SecurityCalls {
    */
   async rotatePassword({ user, password, overlapMs, mechanism }: PasswordRotation): Promise<void> {
     const request = { users: [user], includeSalts: true };
-    const answer = await this.#any.read(securityService.DescribeScramCredentials, request);
-    throwFromDetail(answer.error);
-    const current = answer.credentials.filter(
+    const response = await this.#any.read(securityService.DescribeScramCredentials, request);
+    throwFromDetail(response.error);
+    const current = response.credentials.filter(
       (each) => mechanism === undefined || each.mechanism === mechanism,
     );
     if (current.length === 0) {
@@ -143,9 +143,9 @@ export class SecurityCalls {
 
   /** Lists the credentials of these users. Default: of all users. */
   async describeCredentials(users: readonly string[] = []): Promise<readonly UserCredential[]> {
-    const answer = await this.#any.read(securityService.DescribeScramCredentials, { users: [...users] });
-    throwFromDetail(answer.error);
-    return answer.credentials.map(({ user, mechanism, iterations, previousExpiresAtMs }) => ({
+    const response = await this.#any.read(securityService.DescribeScramCredentials, { users: [...users] });
+    throwFromDetail(response.error);
+    return response.credentials.map(({ user, mechanism, iterations, previousExpiresAtMs }) => ({
       user,
       mechanism: mechanism as ScramMechanism,
       iterations,
@@ -158,9 +158,9 @@ export class SecurityCalls {
    * invalid; the other entries may have been created.
    */
   async createAcls(acls: readonly AclEntry[]): Promise<{ readonly unenforced: boolean }> {
-    const answer = await this.#any.change(securityService.CreateAcls, { acls: [...acls] });
-    for (const { error } of answer.results) throwFromDetail(error);
-    return { unenforced: answer.unenforced };
+    const response = await this.#any.change(securityService.CreateAcls, { acls: [...acls] });
+    for (const { error } of response.results) throwFromDetail(error);
+    return { unenforced: response.unenforced };
   }
 
   /**
@@ -168,12 +168,12 @@ export class SecurityCalls {
    * resource type.
    */
   async explainAccess(question: AccessQuestion): Promise<AccessAnswer> {
-    const answer = await this.#any.read(securityService.ExplainAccess, {
+    const response = await this.#any.read(securityService.ExplainAccess, {
       ...question,
       host: question.host ?? '',
     });
-    throwFromDetail(answer.error);
-    const { allowed, reason, acl, aclsWouldAllow, aclsReason } = answer;
+    throwFromDetail(response.error);
+    const { allowed, reason, acl, aclsWouldAllow, aclsReason } = response;
     return {
       allowed,
       reason,
@@ -188,8 +188,8 @@ export class SecurityCalls {
    * filter.
    */
   async deleteAcls(filter: Partial<AclEntry>): Promise<readonly AclEntry[]> {
-    const answer = await this.#any.change(securityService.DeleteAcls, { filters: [filter] });
-    return answer.results.flatMap(({ error, deleted }) => {
+    const response = await this.#any.change(securityService.DeleteAcls, { filters: [filter] });
+    return response.results.flatMap(({ error, deleted }) => {
       throwFromDetail(error);
       return deleted;
     });
@@ -197,9 +197,9 @@ export class SecurityCalls {
 
   /** Lists the ACLs that match the filter. An absent field matches any value. Rejects with INVALID_REQUEST for an invalid filter. */
   async describeAcls(filter: Partial<AclEntry> = {}): Promise<readonly AclEntry[]> {
-    const answer = await this.#any.read(securityService.DescribeAcls, { filter });
-    throwFromDetail(answer.error);
-    return answer.acls;
+    const response = await this.#any.read(securityService.DescribeAcls, { filter });
+    throwFromDetail(response.error);
+    return response.acls;
   }
 
   /**
@@ -213,17 +213,17 @@ export class SecurityCalls {
     const changes = Object.entries(values).map(([name, value]) =>
       value === undefined ? { name } : { name, value },
     );
-    const answer = await this.#any.change(securityService.AlterClientQuotas, {
+    const response = await this.#any.change(securityService.AlterClientQuotas, {
       alterations: [{ entity: entityOf(target), changes }],
     });
-    for (const { error } of answer.results) throwFromDetail(error);
+    for (const { error } of response.results) throwFromDetail(error);
   }
 
   /** Lists the quotas of all users, client IDs and IP addresses, by the names that `alterQuotas` uses. */
   async describeQuotas(): Promise<readonly QuotaDescription[]> {
-    const answer = await this.#any.read(securityService.DescribeClientQuotas, {});
-    throwFromDetail(answer.error);
-    return answer.quotas.map(({ entity, values }) => ({
+    const response = await this.#any.read(securityService.DescribeClientQuotas, {});
+    throwFromDetail(response.error);
+    return response.quotas.map(({ entity, values }) => ({
       ...entityOf(entity ?? {}),
       values: Object.fromEntries(values.map(({ name, value = 0 }) => [name, value])),
     }));
@@ -232,8 +232,8 @@ export class SecurityCalls {
   async #alter(
     request: Parameters<typeof securityService.AlterScramCredentials.requestSerialize>[0],
   ): Promise<void> {
-    const answer = await this.#any.change(securityService.AlterScramCredentials, request);
-    for (const { error } of answer.results) throwFromDetail(error);
+    const response = await this.#any.change(securityService.AlterScramCredentials, request);
+    for (const { error } of response.results) throwFromDetail(error);
   }
 }
 

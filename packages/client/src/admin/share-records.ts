@@ -55,7 +55,7 @@ export async function describeShareRecordOf(
   record: RecordReference,
   timeoutMs: number,
 ): Promise<ShareRecordInfo> {
-  const [answer] = await calls.call<RecordReference, ShareDescribeRecordsResultOutput>(
+  const [response] = await calls.call<RecordReference, ShareDescribeRecordsResultOutput>(
     [record],
     async (channel, partitions, requestTimeoutMs) => {
       const request = { groupId, partitions: [...partitions] };
@@ -74,7 +74,7 @@ export async function describeShareRecordOf(
     remainingMs,
     deadLetterError: error,
     pausedDeadLetters: count,
-  } = answer!;
+  } = response!;
   const info = { state: STATES[state] ?? 'unknown', deliveryCount, memberId, remainingMs };
   return error ? { ...info, pausedDeadLetters: { count, error: error.name, message: error.message } } : info;
 }

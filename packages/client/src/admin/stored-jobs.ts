@@ -12,7 +12,7 @@ type Content = {
 };
 type Listed = Content & { readonly offset: number; readonly timestampMs: number };
 
-export const WIRE_STATES = {
+export const WIRE_JOB_STATES = {
   waiting: 'JOB_STATE_WAITING',
   active: 'JOB_STATE_ACTIVE',
   retrying: 'JOB_STATE_RETRYING',
@@ -23,12 +23,12 @@ export const WIRE_STATES = {
 const CAUSE = /^(?:A consumer has rejected the record|The record was delivered \d+ times without success): /;
 
 /** Its worker has only a member ID. */
-export function unfinishedJob(partition: Partition, job: ListedJobOutput, nowMs: number): StoredJob {
+export function toUnfinishedJob(partition: Partition, job: ListedJobOutput, nowMs: number): StoredJob {
   const { deliveryCount, memberId, remainingMs, lastError } = job;
-  const states = Object.keys(WIRE_STATES) as (keyof typeof WIRE_STATES)[];
+  const states = Object.keys(WIRE_JOB_STATES) as (keyof typeof WIRE_JOB_STATES)[];
   return {
     ...storedJob(
-      states.find((state) => WIRE_STATES[state] === job.state)!,
+      states.find((state) => WIRE_JOB_STATES[state] === job.state)!,
       partition,
       job.record!,
       nowMs,
@@ -40,12 +40,12 @@ export function unfinishedJob(partition: Partition, job: ListedJobOutput, nowMs:
   };
 }
 
-export function delayedJob(location: JobLocation, content: Content, dueMs: number): StoredJob {
+export function toDelayedJob(location: JobLocation, content: Content, dueMs: number): StoredJob {
   const record = { ...content, offset: location.offset, timestampMs: dueMs };
   return { ...storedJob('delayed', location, record, dueMs), dueAt: new Date(dueMs) };
 }
 
-export function deadJob(partition: Partition, letter: Listed, nowMs: number): StoredJob {
+export function toDeadJob(partition: Partition, letter: Listed, nowMs: number): StoredJob {
   const job = storedJob('dead', partition, letter, nowMs);
   const { deliveryCount, message } = readDeadLetterHeaders(job.record.headers);
   return { ...job, attempts: deliveryCount || 0, lastError: message.replace(CAUSE, '') || undefined };

@@ -7,9 +7,9 @@ import type { BrokerInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 import { describeTransaction, endTransaction } from '../transaction/transaction-calls.ts';
-import { findTransactionCoordinator } from '../transaction/transaction-coordinator.ts';
+import { findTransactionCoordinator } from '../transaction/transaction-coordinator-client.ts';
 import type { UnreachableBroker } from './admin-types.ts';
-import { askEveryBroker } from './every-broker.ts';
+import { callAllBrokers } from './call-all-brokers.ts';
 
 export type TransactionStateName =
   | 'Empty'
@@ -71,9 +71,9 @@ export class TransactionCalls {
   ): Promise<TransactionList> {
     const transactions: TransactionListing[] = [];
     const request = { states: [...states], minDurationMs };
-    const incomplete = await askEveryBroker(this.#wiring.connections, brokers, async (channel, brokerId) => {
-      const answer = await channel.unary(transactionService.ListTransactions, request, { timeoutMs });
-      for (const each of answer.transactions) {
+    const incomplete = await callAllBrokers(this.#wiring.connections, brokers, async (channel, brokerId) => {
+      const response = await channel.unary(transactionService.ListTransactions, request, { timeoutMs });
+      for (const each of response.transactions) {
         const { transactionalId, state, startTimestampMs, preparedTimestampMs, producerId } = each;
         transactions.push({
           transactionalId,
@@ -84,7 +84,7 @@ export class TransactionCalls {
           coordinatorId: brokerId,
         });
       }
-      throwFromDetail(answer.error);
+      throwFromDetail(response.error);
     });
     transactions.sort((one, other) => (one.transactionalId < other.transactionalId ? -1 : 1));
     return { transactions, incomplete };
@@ -128,12 +128,12 @@ export class TransactionCalls {
     // The application of a prepared transaction finds out that it was aborted. Its producer can continue.
     if (state === 'Prepared') return;
     // A new producer of the ID fences the old one.
-    const answer = await calls.call(
+    const response = await calls.call(
       logService.InitProducerId,
       () => ({ transactionalId, transactionTimeoutMs: timeoutMs }),
       this.#untilDeadline,
     );
-    throwFromDetail(answer.error);
+    throwFromDetail(response.error);
   }
 
   async commit(transactionalId: string): Promise<void> {

@@ -5,7 +5,7 @@ import { isTopicName, TidemarkError } from '@tidemark/core';
 const MAX_TOPIC_NAME_LENGTH = 249;
 
 /** Throws INVALID_REQUEST unless the value is undefined or a whole number in the range. */
-export function requireWhole(option: string, value: number | undefined, min: number, max = Infinity): void {
+export function requireInteger(option: string, value: number | undefined, min: number, max = Infinity): void {
   if (value === undefined || (Number.isInteger(value) && value >= min && value <= max)) return;
   const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`;
   throw new TidemarkError(
@@ -28,7 +28,7 @@ export function requireHandler(handler: unknown, usage: string): void {
 }
 
 /** Throws INVALID_REQUEST. `usage` shows the order of the arguments. */
-export function requireText(what: string, value: unknown, usage: string): void {
+export function requireString(what: string, value: unknown, usage: string): void {
   if (typeof value === 'string') return;
   throw new TidemarkError('INVALID_REQUEST', `${what} is ${inspect(value)}, not a string; call ${usage}`);
 }

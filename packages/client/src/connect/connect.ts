@@ -4,10 +4,10 @@ import { inspect } from 'node:util';
 import { clientConfigs } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { jobHeaders } from '@tidemark/record';
-import { failureText } from '../handler-outcome.ts';
+import { errorMessageWithCauses } from '../handler-outcome.ts';
 import type { ClientOptions } from '../settings/client-settings.ts';
-import { configOf } from '../settings/config-values.ts';
-import { knownProperties, requireKnown } from '../settings/option-checks.ts';
+import { resolveClientConfig } from '../settings/config-values.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { Queue, type QueueOptions } from './queue.ts';
 import { SharedClients, type CloseOptions, type ErrorListener } from './shared-clients.ts';
 import { Topic, type TopicOptions } from './topic.ts';
@@ -21,7 +21,7 @@ export interface ConnectOptions extends Pick<
   readonly onError?: ErrorListener | undefined;
 }
 
-const connectOptions = knownProperties<ConnectOptions>({
+const connectOptions = createPropertyCheck<ConnectOptions>({
   config: true,
   onError: true,
   channel: true,
@@ -43,8 +43,8 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
       `brokers is ${given}; call for example connect('localhost:9290')`,
     );
   }
-  requireKnown('connect', connectOptions, options);
-  configOf(clientConfigs, options.config);
+  requireKnownProperties('connect', connectOptions, options);
+  resolveClientConfig(clientConfigs, options.config);
   const { onError = warnOfError, ...shared } = options;
   const addresses = typeof brokers === 'string' ? brokers.split(',').map((each) => each.trim()) : brokers;
   // A broker would create a deleted topic without its partitions and settings.
@@ -107,17 +107,20 @@ export class Tidemark {
 }
 
 const warnOfError: ErrorListener = (error, record) => {
-  const place = record === undefined ? '' : `${record.topic}:${record.partition}:${record.offset}: `;
+  const location = record === undefined ? '' : `${record.topic}:${record.partition}:${record.offset}: `;
   const id = record && jobHeaders(record.headers)?.id;
   const job = id === undefined ? '' : `job ${JSON.stringify(id)}: `;
-  process.emitWarning(place + job + failureText(error), 'TidemarkWarning');
+  process.emitWarning(location + job + errorMessageWithCauses(error), 'TidemarkWarning');
 };
 
 /** A failing logger must not stop a worker or change the outcome of a job. */
 function guarded(listener: (...args: Parameters<ErrorListener>) => unknown): ErrorListener {
   return (error, record) => {
     new Promise((resolve) => resolve(listener(error, record))).catch((thrown: unknown) =>
-      warnOfError(`onError has failed (${failureText(thrown)}) for: ${failureText(error)}`, record),
+      warnOfError(
+        `onError has failed (${errorMessageWithCauses(thrown)}) for: ${errorMessageWithCauses(error)}`,
+        record,
+      ),
     );
   };
 }

@@ -1,6 +1,6 @@
 // Converts the data of jobs and records to bytes and back. The default is JSON. `undefined` is a record without a value.
-import { thrownText } from '../handler-outcome.ts';
-import { notSerializable } from '../producer/record-serialization.ts';
+import { errorMessageOf } from '../handler-outcome.ts';
+import { serializationError } from '../producer/record-serialization.ts';
 import { jsonDeserializer, stringSerializer, type Deserializer, type Serializer } from '../serializers.ts';
 import { UnrecoverableError } from './retries.ts';
 
@@ -27,7 +27,7 @@ export class DataFormat<T> {
     try {
       return data === undefined ? null : this.#serializer(data, this.#topic);
     } catch (cause) {
-      throw notSerializable(this.#topic, cause);
+      throw serializationError(this.#topic, cause);
     }
   }
 
@@ -36,7 +36,7 @@ export class DataFormat<T> {
     try {
       return bytes === null ? (undefined as T) : this.#deserializer(bytes, this.#topic);
     } catch (cause) {
-      throw new UnrecoverableError(`the value cannot be deserialized: ${thrownText(cause)}`, { cause });
+      throw new UnrecoverableError(`the value cannot be deserialized: ${errorMessageOf(cause)}`, { cause });
     }
   }
 }

@@ -7,17 +7,17 @@ import {
   type RecordHeader,
 } from '@tidemark/record';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { failureText } from '../handler-outcome.ts';
+import { errorMessageWithCauses } from '../handler-outcome.ts';
 import { UnrecoverableError } from './retries.ts';
-import type { Write } from './transaction-buffer.ts';
+import type { BufferedWrite } from './transaction-buffer.ts';
 
 const MAX_MESSAGE_CHARACTERS = 1_000;
 
-export function deadLetter(
+export function buildDeadLetter(
   topic: string,
   record: ConsumerRecord<unknown, unknown>,
   { group, attempt, error }: { readonly group: string; readonly attempt: number; readonly error: unknown },
-): Write['record'] {
+): BufferedWrite['record'] {
   const origin = Object.entries({
     topic: record.topic,
     partition: record.partition,
@@ -25,7 +25,7 @@ export function deadLetter(
     group,
     'delivery.count': attempt,
     reason: error instanceof UnrecoverableError ? 'rejected' : 'deliveries exhausted',
-    message: failureText(error).slice(0, MAX_MESSAGE_CHARACTERS),
+    message: errorMessageWithCauses(error).slice(0, MAX_MESSAGE_CHARACTERS),
   }).map(([name, value]) => ({ key: PREFIX + name, value: encodeUtf8(String(value)) }));
   const own = record.headers.filter(({ key }) => !origin.some((header) => header.key === key));
   return {

@@ -1,6 +1,6 @@
 // What a queue reports about a job.
 import type { StoredJob } from '../admin/job-types.ts';
-import { thrownText } from '../handler-outcome.ts';
+import { errorMessageOf } from '../handler-outcome.ts';
 import type { DataFormat } from './data-format.ts';
 
 export interface JobInfo<T = unknown> extends StoredJob {
@@ -14,6 +14,6 @@ export function jobInfo<T>(job: StoredJob, format: DataFormat<T>): JobInfo<T> {
   try {
     return { ...job, data: format.decode(job.record.value) };
   } catch (error) {
-    return { ...job, data: undefined, dataError: thrownText(error) };
+    return { ...job, data: undefined, dataError: errorMessageOf(error) };
   }
 }

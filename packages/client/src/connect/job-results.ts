@@ -2,7 +2,7 @@
 // has the name of the error.
 import { decodeUtf8 } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { failureText, thrownText } from '../handler-outcome.ts';
+import { errorMessageWithCauses, errorMessageOf } from '../handler-outcome.ts';
 import { jsonSerializer } from '../serializers.ts';
 import { DataFormat } from './data-format.ts';
 
@@ -31,7 +31,7 @@ export class HandlerError extends Error {
   }
 }
 
-export interface Reply {
+export interface JobReply {
   readonly value: Uint8Array | null;
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -39,23 +39,26 @@ export interface Reply {
 export const replyTopicOf = (queue: string): string => `${queue}-replies`;
 
 /** Throws INVALID_RECORD if the result cannot be serialized. */
-export function resultReply(queue: string, result: unknown): Reply {
+export function resultReply(queue: string, result: unknown): JobReply {
   // The work is done, so a Map inside the result must not turn it into an error.
   return { value: new DataFormat(replyTopicOf(queue), { serializer: jsonSerializer }).encode(result) };
 }
 
-export function errorReply(queue: string, error: unknown): Reply {
+export function errorReply(queue: string, error: unknown): JobReply {
   const { value } = resultReply(
     queue,
-    (thrownText(error) || failureText(error)).slice(0, MAX_MESSAGE_CHARACTERS),
+    (errorMessageOf(error) || errorMessageWithCauses(error)).slice(0, MAX_MESSAGE_CHARACTERS),
   );
-  return { value, headers: { [ERROR_HEADER]: error instanceof Error ? thrownText(error.name) : 'Error' } };
+  return {
+    value,
+    headers: { [ERROR_HEADER]: error instanceof Error ? errorMessageOf(error.name) : 'Error' },
+  };
 }
 
 /** Throws HandlerError. */
-export function resultOf(reply: ConsumerRecord<Uint8Array, Uint8Array>): unknown {
+export function decodeJobResult(reply: ConsumerRecord<Uint8Array, Uint8Array>): unknown {
   const value = new DataFormat(reply.topic).decode(reply.valueBytes);
   const errorName = reply.header(ERROR_HEADER);
   if (errorName == null) return value;
-  throw new HandlerError(thrownText(value), decodeUtf8(errorName));
+  throw new HandlerError(errorMessageOf(value), decodeUtf8(errorName));
 }

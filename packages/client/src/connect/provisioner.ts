@@ -7,15 +7,15 @@ import type { ConfigAlteration, ConfigResourceRef, NewTopicSpec } from '../admin
 import { Admin } from '../admin/admin.ts';
 import { BrokersUnreachable } from '../connection/first-contact.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
-import { StalledWrites } from './stalled-writes.ts';
+import { WriteStallDetector } from './write-stall-detector.ts';
 
 /** Null removes a setting. */
-export type Settings = Readonly<Record<string, string | null>>;
+export type ProvisionedConfigs = Readonly<Record<string, string | null>>;
 
 /** The limit of the producers, and of topics for dead letters, which are larger than their records. Other topics have their own limit. */
 export const MAX_RECORD_BYTES = 8 * 1024 * 1024;
 const RETRY_FOR_MS = 30_000;
-const RETRY_PAUSE_MS = 200;
+const RETRY_BACKOFF_MS = 200;
 
 export const isDenied = (error: unknown): boolean =>
   error instanceof TidemarkError && error.error.endsWith('AUTHORIZATION_FAILED');
@@ -33,7 +33,7 @@ export function once<T>(work: () => Promise<T>): () => Promise<T> {
 export class Provisioner {
   readonly admin: Admin;
   /** A topic whose writes stall may have been deleted, so it is set up again. */
-  readonly writes: StalledWrites;
+  readonly writes: WriteStallDetector;
   readonly #clock: Clock;
   readonly #closing = new AbortController();
   readonly #topics = new Map<string, NewTopicSpec>();
@@ -42,7 +42,7 @@ export class Provisioner {
   constructor(options: ClientOptions) {
     this.admin = new Admin(options);
     this.#clock = clockOf(options);
-    this.writes = new StalledWrites(this.#clock, (topic) => void this.restoreTopic(topic));
+    this.writes = new WriteStallDetector(this.#clock, (topic) => void this.restoreTopic(topic));
     // Any number of queues can wait for a retry.
     setMaxListeners(0, this.#closing.signal);
   }
@@ -110,7 +110,7 @@ export class Provisioner {
   /** `wanted` gets the settings that the topic or group has. It is called again if another client adds one of them meanwhile. Only changed values are written. */
   configure(
     resource: ConfigResourceRef,
-    wanted: (own: ReadonlyMap<string, string>) => Settings | Promise<Settings>,
+    wanted: (own: ReadonlyMap<string, string>) => ProvisionedConfigs | Promise<ProvisionedConfigs>,
   ): Promise<void> {
     return this.#retried(async () => {
       const own = await this.#describe(resource);
@@ -128,7 +128,7 @@ export class Provisioner {
   }
 
   /** Writes the settings, also if they are unchanged. */
-  alter(resource: ConfigResourceRef, changes: Settings): Promise<void> {
+  alter(resource: ConfigResourceRef, changes: ProvisionedConfigs): Promise<void> {
     return this.#retried(() => this.#alter({ resource, changes }));
   }
 
@@ -167,7 +167,7 @@ export class Provisioner {
       (error.retriable || error.error === 'INVALID_UPDATE_VERSION') &&
       !(error instanceof BrokersUnreachable);
     const { signal } = this.#closing;
-    const policy = { ...fixedBackoff(RETRY_PAUSE_MS), timeoutMs: RETRY_FOR_MS, isRetriable, signal };
+    const policy = { ...fixedBackoff(RETRY_BACKOFF_MS), timeoutMs: RETRY_FOR_MS, isRetriable, signal };
     return retryOnThrow(this.#clock, policy, work);
   }
 }

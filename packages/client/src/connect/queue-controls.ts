@@ -8,11 +8,11 @@ import {
   RATE_LIMIT_WINDOW_CONFIG,
 } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
-import { MAX_PREFETCH_WAIT_MS } from '../queue/prefetch-window.ts';
-import { knownProperties, requireKnown } from '../settings/option-checks.ts';
-import { requireWhole } from './argument-checks.ts';
+import { MAX_PREFETCH_WAIT_MS } from '../queue/job-prefetch-window.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
+import { requireInteger } from './argument-checks.ts';
 import { durationMs, type Duration } from './duration.ts';
-import type { Provisioner, Settings } from './provisioner.ts';
+import type { Provisioner, ProvisionedConfigs } from './provisioner.ts';
 import type { SharedClients } from './shared-clients.ts';
 
 /** At most `max` attempts start within any period of `per`, over all workers and partitions. */
@@ -23,20 +23,20 @@ export interface RateLimit {
   readonly per: Duration;
 }
 
-const rateLimitOptions = knownProperties<RateLimit>({ max: true, per: true }, { duration: 'use per' });
+const rateLimitOptions = createPropertyCheck<RateLimit>({ max: true, per: true }, { duration: 'use per' });
 
 /** Null removes the limit. Throws INVALID_REQUEST. */
-export function rateLimitSettings(limit: RateLimit | null): Settings {
+export function rateLimitSettings(limit: RateLimit | null): ProvisionedConfigs {
   if (limit === null) return { [RATE_LIMIT_MAX_CONFIG]: null, [RATE_LIMIT_WINDOW_CONFIG]: null };
   // JavaScript callers may pass anything.
   const given: unknown = limit;
-  if (typeof given === 'object') requireKnown('rateLimit', rateLimitOptions, limit);
+  if (typeof given === 'object') requireKnownProperties('rateLimit', rateLimitOptions, limit);
   const { max, per } = (given ?? {}) as Partial<RateLimit>;
   if (max === undefined || per === undefined) {
     const text = `rateLimit is ${inspect(limit)}; use for example { max: 100, per: '1s' }, or null for no limit`;
     throw new TidemarkError('INVALID_REQUEST', text);
   }
-  requireWhole('rateLimit.max', max, 1, 2 ** 31 - 1);
+  requireInteger('rateLimit.max', max, 1, 2 ** 31 - 1);
   const perMs = durationMs('rateLimit.per', per);
   if (perMs < 1 || perMs > MAX_RATE_WINDOW_MS)
     throw new TidemarkError('INVALID_REQUEST', `rateLimit.per is ${inspect(per)}; it must be from 1ms to 7d`);

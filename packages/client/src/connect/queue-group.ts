@@ -3,11 +3,11 @@
 import { DEAD_LETTER_TOPIC_CONFIG, type RetryPolicy } from '@tidemark/config';
 import { chooseDeadLetterTopic } from './dead-letter-topic.ts';
 import { durationMs, type Duration } from './duration.ts';
-import { isDenied, type Provisioner, type Settings } from './provisioner.ts';
+import { isDenied, type Provisioner, type ProvisionedConfigs } from './provisioner.ts';
 import { rateLimitSettings, type RateLimit } from './queue-controls.ts';
 import { defaultDeadLetterTopic, retryPolicy, type RetryOptions } from './retries.ts';
 
-const DEFAULTS: Settings = {
+const DEFAULTS: ProvisionedConfigs = {
   'share.auto.offset.reset': 'earliest',
   'share.isolation.level': 'read_committed',
   'share.order': 'key',
@@ -105,7 +105,7 @@ export async function isUnusedQueue(provisioner: Provisioner, name: string): Pro
 }
 
 /** A group cannot have both kinds of delays. */
-function retrySettings(policy: RetryPolicy): Settings {
+function retrySettings(policy: RetryPolicy): ProvisionedConfigs {
   const isList = policy.kind === 'list';
   return {
     'share.retry.delays': isList ? policy.delaysMs.map((ms) => `${ms}ms`).join(',') : null,

@@ -4,7 +4,7 @@ import process from 'node:process';
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { NewTopicSpec } from '../admin/admin-types.ts';
-import { isDenied, type Provisioner, type Settings } from './provisioner.ts';
+import { isDenied, type Provisioner, type ProvisionedConfigs } from './provisioner.ts';
 
 /** Uses of a queue within this time share one check, in ms. */
 const CHECK_DELAY_MS = 1_000;
@@ -14,7 +14,7 @@ interface Watched {
   /** The queue was used after the last check had begun. */
   isDue: boolean;
   /** The user or the cluster cannot set it. Checks would repeat the warning, so they stop until the topic is recreated. */
-  isRefused: boolean;
+  isRejected: boolean;
   /** Set until its check has ended. */
   timer?: Timer | undefined;
 }
@@ -52,7 +52,7 @@ export class QueueRetention {
   /** Schedules a check in the background, so that jobs do not wait for the controller quorum. */
   used(name: string): void {
     const queue = this.#watched(name);
-    if (queue.isRefused || this.#isClosed) return;
+    if (queue.isRejected || this.#isClosed) return;
     queue.isDue = true;
     queue.timer ??= this.#clock.setTimer(CHECK_DELAY_MS, () => {
       queue.isDue = false;
@@ -71,7 +71,7 @@ export class QueueRetention {
       return undefined;
     }
     queue.topicId = topicId;
-    queue.isRefused = false;
+    queue.isRejected = false;
     return this.#check(name);
   }
 
@@ -85,7 +85,7 @@ export class QueueRetention {
 
   #watched(name: string): Watched {
     let queue = this.#queues.get(name);
-    if (queue === undefined) this.#queues.set(name, (queue = { isDue: false, isRefused: false }));
+    if (queue === undefined) this.#queues.set(name, (queue = { isDue: false, isRejected: false }));
     return queue;
   }
 
@@ -108,12 +108,12 @@ export class QueueRetention {
       if (isUnsupported(error)) warn(name, error);
       else if (isDenied(error)) void warnUnlessKept(provisioner, name, error);
       else throw error;
-      this.#watched(name).isRefused = true;
+      this.#watched(name).isRejected = true;
     }
   }
 }
 
-function changesFor(name: string, own: ReadonlyMap<string, string>): Settings {
+function changesFor(name: string, own: ReadonlyMap<string, string>): ProvisionedConfigs {
   const value = own.get(RETENTION_GROUPS_CONFIG);
   const groups = retentionGroupsOf(value);
   // An operator can switch it off with an empty list.

@@ -1,14 +1,14 @@
 // Implements `Queue.process` with a QueueConsumer.
 import { jobHeaders } from '@tidemark/record';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { failureText } from '../handler-outcome.ts';
+import { errorMessageWithCauses } from '../handler-outcome.ts';
 import type { Job } from '../queue/job.ts';
 import { QueueConsumer } from '../queue/queue-consumer.ts';
 import { replyAddress } from '../request/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
-import { CLEAN_UP_MS } from './closing.ts';
 import type { DataFormat } from './data-format.ts';
-import { errorReply, resultReply, type Reply } from './job-results.ts';
+import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
+import { errorReply, resultReply, type JobReply } from './job-results.ts';
 import { UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
@@ -110,7 +110,7 @@ export class QueueWorker<T> implements WorkerLoop {
 
   async close(timeout: AbortSignal): Promise<void> {
     this.#isClosed = true;
-    await this.#consumer.closeAfter(timeout, CLEAN_UP_MS);
+    await this.#consumer.closeAfter(timeout, CLEANUP_TIMEOUT_MS);
     this.#limit.close();
   }
 
@@ -131,7 +131,7 @@ export class QueueWorker<T> implements WorkerLoop {
       await this.#callHandler(job);
     } catch (error) {
       if (error instanceof TimeLimitExceeded) job.abandon(error.detail);
-      if (error instanceof UnrecoverableError) void job.reject({ reason: failureText(error) });
+      if (error instanceof UnrecoverableError) void job.reject({ reason: errorMessageWithCauses(error) });
       throw error;
     }
   }
@@ -147,11 +147,11 @@ export class QueueWorker<T> implements WorkerLoop {
       else if (job.wasInterrupted) throw error;
       this.#clients.onError(error, job.record);
       const isDelivered = await this.#reply(job, errorReply(queue, error)).catch(() => false);
-      void (isDelivered ? job.accept() : job.reject({ reason: failureText(error) }));
+      void (isDelivered ? job.accept() : job.reject({ reason: errorMessageWithCauses(error) }));
     }
   }
 
-  #reply(job: LockedJob, { value, headers }: Reply): Promise<boolean> {
+  #reply(job: LockedJob, { value, headers }: JobReply): Promise<boolean> {
     return this.#consumer.reply(job, value, { headers, evenIfLate: true });
   }
 }

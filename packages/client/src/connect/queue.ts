@@ -7,27 +7,31 @@ import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
 import type { Receipt } from '../producer/receipt.ts';
-import { knownProperties, requireKnown, type PropertyCheck } from '../settings/option-checks.ts';
+import {
+  createPropertyCheck,
+  requireKnownProperties,
+  type PropertyCheck,
+} from '../settings/option-checks.ts';
 import {
   requireDeadLetterTopic,
   requireHandler,
   requireName,
-  requireText,
-  requireWhole,
+  requireString,
+  requireInteger,
 } from './argument-checks.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { jobInfo, type JobInfo } from './job-info.ts';
-import { replyTopicOf, resultOf } from './job-results.ts';
+import { replyTopicOf, decodeJobResult } from './job-results.ts';
 import { once } from './provisioner.ts';
 import { isPaused, rateLimitSettings, setPaused, type RateLimit } from './queue-controls.ts';
 import { configureQueueGroup, isUnusedQueue, restoreQueueGroup, type GroupOptions } from './queue-group.ts';
 import { QueueWorker, type QueueJob } from './queue-worker.ts';
-import { encodedRecord, type SendOptions } from './record-options.ts';
+import { toProducerRecord, type SendOptions } from './record-options.ts';
 import { MAX_ATTEMPTS, retryPolicy } from './retries.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
-import type { Write } from './transaction-buffer.ts';
+import type { BufferedWrite } from './transaction-buffer.ts';
 
 /** `attempts`, `backoff`, `deadLetterTopic`, `rateLimit` and `deduplicationWindow` are stored in the cluster, and apply to all jobs and workers of the queue. */
 export interface QueueOptions<T> extends GroupOptions, FormatOptions<T> {
@@ -65,7 +69,7 @@ export interface ProcessOptions extends TimeLimitOptions {
 const PER_QUEUE = 'set it for the whole queue, in tidemark.queue(name, options)';
 const NO_REMOVAL = 'leave it out: retention deletes completed jobs, and dead ones stay until discard()';
 const NO_NAMES = 'jobs have no names; call add(data, options)';
-const queueOptions = knownProperties<QueueOptions<never>>(
+const queueOptions = createPropertyCheck<QueueOptions<never>>(
   {
     attempts: true,
     backoff: true,
@@ -83,7 +87,7 @@ const queueOptions = knownProperties<QueueOptions<never>>(
     concurrency: 'set it in process(handler, options)',
   },
 );
-const addOptions = knownProperties<AddOptions>(
+const addOptions = createPropertyCheck<AddOptions>(
   { id: true, key: true, headers: true, delay: true, at: true, priority: true, transaction: true },
   {
     attempts: PER_QUEUE,
@@ -96,18 +100,18 @@ const addOptions = knownProperties<AddOptions>(
     removeOnFail: NO_REMOVAL,
   },
 );
-const cronOptions = knownProperties<CronOptions>(
+const cronOptions = createPropertyCheck<CronOptions>(
   { headers: true, priority: true, timeZone: true },
   { tz: 'use timeZone' },
 );
-const requestOptions = knownProperties<QueueRequestOptions>({
+const requestOptions = createPropertyCheck<QueueRequestOptions>({
   headers: true,
   key: true,
   priority: true,
   timeout: true,
 });
-const listOptions = knownProperties<ListJobsOptions>({ limit: true, after: true });
-const processOptions = knownProperties<ProcessOptions>(
+const listOptions = createPropertyCheck<ListJobsOptions>({ limit: true, after: true });
+const processOptions = createPropertyCheck<ProcessOptions>(
   { concurrency: true, maxProcessingTime: true },
   {
     limiter: `use rateLimit, and ${PER_QUEUE}`,
@@ -150,17 +154,17 @@ export class Queue<T = unknown, R = unknown> {
   readonly #setUpToAdd: () => Promise<void>;
   readonly #setUpToProcess: () => Promise<void>;
   readonly #restore: () => Promise<void>;
-  readonly #onStored: NonNullable<Write['onStored']>;
+  readonly #onStored: NonNullable<BufferedWrite['onStored']>;
   #groupOptions: GroupOptions;
   #isInUse = false;
 
   /** @internal */
   constructor(clients: SharedClients, name: string, options: QueueOptions<T>) {
     requireName('queue', name, replyTopicOf(''));
-    requireKnown('queue', queueOptions, options);
+    requireKnownProperties('queue', queueOptions, options);
     const { attempts, backoff, deadLetterTopic, partitions, rateLimit, deduplicationWindow } = options;
-    requireWhole('attempts', attempts, 1, MAX_ATTEMPTS);
-    requireWhole('partitions', partitions, 1);
+    requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
+    requireInteger('partitions', partitions, 1);
     retryPolicy(backoff);
     if (rateLimit !== undefined) rateLimitSettings(rateLimit);
     if (deduplicationWindow !== undefined) durationMs('deduplicationWindow', deduplicationWindow);
@@ -197,7 +201,7 @@ export class Queue<T = unknown, R = unknown> {
       () => {
         if (third !== undefined)
           throw new TidemarkError('INVALID_REQUEST', `add has three arguments: ${NO_NAMES}`);
-        requireKnown('add', typeof data === 'string' ? addOptionsAfterText : addOptions, options);
+        requireKnownProperties('add', typeof data === 'string' ? addOptionsAfterText : addOptions, options);
         return { record: this.#record(data, options), setUp: this.#setUpToAdd, onStored: this.#onStored };
       },
       options.transaction,
@@ -225,8 +229,8 @@ export class Queue<T = unknown, R = unknown> {
    */
   cron(name: string, expression: string, data: T, options: CronOptions = {}): Promise<Date> {
     return this.#clients.call(async () => {
-      requireText('the expression', expression, 'cron(name, expression, data, options)');
-      requireKnown('cron', cronOptions, options);
+      requireString('the expression', expression, 'cron(name, expression, data, options)');
+      requireKnownProperties('cron', cronOptions, options);
       const { topic, value = null, headers } = this.#record(data, options);
       const { timeZone = 'UTC' } = options;
       await this.#setUpToAdd();
@@ -258,7 +262,7 @@ export class Queue<T = unknown, R = unknown> {
    * repeated. After REQUEST_TIMED_OUT, the job does not start any more, but it may have started.
    */
   async request(data: T, options: QueueRequestOptions = {}): Promise<R> {
-    requireKnown('request', requestOptions, options);
+    requireKnownProperties('request', requestOptions, options);
     const timeoutMs = durationMs('timeout', options.timeout ?? '30s');
     const record = this.#record(data, options);
     const requester = this.#clients.requester(replyTopicOf(this.name));
@@ -277,7 +281,7 @@ export class Queue<T = unknown, R = unknown> {
     this.#clients.retention.used(this.name);
     const reply = requester.request(record, { timeoutMs: leftMs });
     reply.catch(() => this.#clients.provisioner.restoreTopic(this.name));
-    return resultOf(await reply) as R;
+    return decodeJobResult(await reply) as R;
   }
 
   /**
@@ -287,9 +291,9 @@ export class Queue<T = unknown, R = unknown> {
    */
   process(handler: (job: QueueJob<T>) => R | PromiseLike<R>, options: ProcessOptions = {}): Worker {
     requireHandler(handler, 'process(handler, options)');
-    requireKnown('process', processOptions, options);
+    requireKnownProperties('process', processOptions, options);
     const { concurrency = 1 } = options;
-    requireWhole('concurrency', concurrency, 1);
+    requireInteger('concurrency', concurrency, 1);
     const maxProcessingMs = timeLimitMs(options);
     const worker = {
       queue: this.name,
@@ -339,8 +343,8 @@ export class Queue<T = unknown, R = unknown> {
   /** Lists jobs by partition, the oldest first. A list also ends after about 32 MiB: continue with `after` until it is empty. */
   async list(state: JobState, options: ListJobsOptions = {}): Promise<JobInfo<T>[]> {
     requireJobState(state);
-    requireKnown('list', listOptions, options);
-    requireWhole('limit', options.limit, 1);
+    requireKnownProperties('list', listOptions, options);
+    requireInteger('limit', options.limit, 1);
     const listed = await this.#ifUsed(({ jobs }) => jobs.list(this.name, state, options), []);
     return listed.map((job) => jobInfo(job, this.#format));
   }
@@ -391,15 +395,15 @@ export class Queue<T = unknown, R = unknown> {
     return call.finally(() => this.#clients.retention.used(this.name));
   }
 
-  #record(data: T, options: AddOptions): Write['record'] {
+  #record(data: T, options: AddOptions): BufferedWrite['record'] {
     const { priority, id } = options;
-    requireWhole('priority', priority, 0, 9);
+    requireInteger('priority', priority, 0, 9);
     const added: RecordHeader[] =
       priority === undefined ? [] : [{ key: 'JMSPriority', value: encodeUtf8(`${priority}`) }];
     if (id !== undefined) {
       requireJobId(id);
       added.push({ key: JOB_ID_HEADER, value: encodeUtf8(id) });
     }
-    return encodedRecord(this.name, this.#format.encode(data), options, added);
+    return toProducerRecord(this.name, this.#format.encode(data), options, added);
   }
 }

@@ -5,7 +5,7 @@ import { JOB_ID_HEADER, JOB_OWNER_HEADER, type RecordHeader } from '@tidemark/re
 import { recordHeaders, type HeadersInput } from '../producer/producer-record.ts';
 import { withoutRequestHeaders } from '../request/request-headers.ts';
 import { durationMs, type Duration } from './duration.ts';
-import type { TransactionBuffer, Write } from './transaction-buffer.ts';
+import type { TransactionBuffer, BufferedWrite } from './transaction-buffer.ts';
 
 export interface SendOptions {
   /** Jobs and records with the same key are processed one after the other. */
@@ -21,12 +21,12 @@ export interface SendOptions {
 }
 
 /** Throws INVALID_REQUEST. */
-export function encodedRecord(
+export function toProducerRecord(
   topic: string,
   value: Uint8Array | null,
   { key, headers, delay, at }: SendOptions,
   added: readonly RecordHeader[] = [],
-): Write['record'] {
+): BufferedWrite['record'] {
   if (key !== undefined && typeof key !== 'string') throw invalid(`key is ${inspect(key)}; pass a string`);
   if (at !== undefined && !(at instanceof Date)) throw invalid(`at is ${inspect(at)}; pass a Date`);
   if (at !== undefined && delay !== undefined) throw invalid('both delay and at are set; set only one');

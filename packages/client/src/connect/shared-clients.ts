@@ -7,12 +7,12 @@ import { Producer } from '../producer/producer.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { Requester } from '../request/requester.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
-import { knownProperties, requireKnown } from '../settings/option-checks.ts';
-import { CLEAN_UP_MS, Closing } from './closing.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { durationMs, type Duration } from './duration.ts';
+import { CLEANUP_TIMEOUT_MS, GracefulClose } from './graceful-close.ts';
 import { MAX_RECORD_BYTES, Provisioner } from './provisioner.ts';
 import { QueueRetention } from './queue-retention.ts';
-import { TransactionBuffer, type Write } from './transaction-buffer.ts';
+import { TransactionBuffer, type BufferedWrite } from './transaction-buffer.ts';
 import { TransactionWriter } from './transaction-writer.ts';
 
 /** `record` is set if the error concerns a job or record. */
@@ -37,7 +37,7 @@ export interface WorkerLoop {
   close(timeout: AbortSignal): Promise<void>;
 }
 
-const closeOptions = knownProperties<CloseOptions>({ timeout: true });
+const closeOptions = createPropertyCheck<CloseOptions>({ timeout: true });
 const RESTART_BACKOFF = { firstMs: 500, maxMs: 10_000 };
 
 export class SharedClients {
@@ -48,10 +48,10 @@ export class SharedClients {
   readonly retention: QueueRetention;
   readonly #transactions: TransactionWriter;
   readonly #requesters = new Map<string, Requester>();
-  readonly #workers = new Set<Closing>();
+  readonly #workers = new Set<GracefulClose>();
   /** Calls that `close` waits for. */
   readonly #calls = new Set<Promise<unknown>>();
-  readonly #closing: Closing;
+  readonly #closing: GracefulClose;
   #producer: Producer | undefined;
   /** The workers have ended. */
   #isClosed = false;
@@ -64,12 +64,12 @@ export class SharedClients {
     this.provisioner = new Provisioner(options);
     this.retention = new QueueRetention(this.provisioner, this.clock, onError);
     this.#transactions = new TransactionWriter(options, 'tidemark', this.provisioner.writes);
-    this.#closing = new Closing(this.clock, (timeout) => this.#close(timeout));
+    this.#closing = new GracefulClose(this.clock, (timeout) => this.#close(timeout));
   }
 
   /** Serializes the record at once. Records are sent in the order of the calls. `resultOf` gets no receipt in a transaction. */
   write<T>(
-    create: () => Write,
+    create: () => BufferedWrite,
     transaction: TransactionBuffer | undefined,
     resultOf: (receipt?: Receipt) => T,
   ): Promise<T> {
@@ -129,7 +129,7 @@ export class SharedClients {
     if (this.#closing.hasBegun) throw closedError();
     const loop = create();
     const stop = new AbortController();
-    const closing: Closing = new Closing(this.clock, async (timeout) => {
+    const closing: GracefulClose = new GracefulClose(this.clock, async (timeout) => {
       stop.abort();
       await loop.close(timeout);
       this.#workers.delete(closing);
@@ -171,16 +171,18 @@ export class SharedClients {
     await settledUntil(this.#calls, timeout);
     this.#areClientsClosed = true;
     await Promise.all([
-      settledWithin(this.clock, [this.retention.close()], CLEAN_UP_MS).then(() => this.provisioner.close()),
-      this.#producer?.close({ timeoutMs: CLEAN_UP_MS }),
-      this.#transactions.close(CLEAN_UP_MS),
+      settledWithin(this.clock, [this.retention.close()], CLEANUP_TIMEOUT_MS).then(() =>
+        this.provisioner.close(),
+      ),
+      this.#producer?.close({ timeoutMs: CLEANUP_TIMEOUT_MS }),
+      this.#transactions.close(CLEANUP_TIMEOUT_MS),
       ...[...this.#requesters.values()].map((requester) => requester.close()),
     ]);
   }
 }
 
 function closeTimeoutMs(options: CloseOptions): number {
-  requireKnown('close', closeOptions, options);
+  requireKnownProperties('close', closeOptions, options);
   return durationMs('timeout', options.timeout ?? '30s');
 }
 

@@ -1,7 +1,7 @@
 // Implements `Topic.process`: reads records, calls the handler for each, and commits its writes together with the offsets, several records at a time.
 //
 // Contract: the offset of a record is committed only together with the writes of a successful attempt, or with its dead letter. A record that waits
-// for its next attempt stops only its own partition. Attempts outlast the process; see offset-notes.ts.
+// for its next attempt stops only its own partition. Attempts outlast the process; see retry-metadata.ts.
 import { settledUntil } from '@tidemark/async';
 import { retryDelayMs, type RetryPolicy } from '@tidemark/config';
 import { MAX_TIMER_MS, TidemarkError } from '@tidemark/core';
@@ -9,16 +9,16 @@ import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { Consumer } from '../consumer/consumer.ts';
 import { CommitFailed, type OffsetToCommit } from '../group/offset-commits.ts';
 import { stringDeserializer } from '../serializers.ts';
-import { CLEAN_UP_MS } from './closing.ts';
 import type { DataFormat } from './data-format.ts';
-import { deadLetter } from './dead-letter.ts';
-import { noted, noteOf, type OffsetNote } from './offset-notes.ts';
+import { buildDeadLetter } from './dead-letter.ts';
+import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { once } from './provisioner.ts';
 import { UnrecoverableError } from './retries.ts';
+import { withRetryMetadata, parseRetryMetadata, type RetryMetadata } from './retry-metadata.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
 import { TopicEvent } from './topic-event.ts';
-import { MAX_TRANSACTION_BYTES, type Write } from './transaction-buffer.ts';
+import { MAX_TRANSACTION_BYTES, type BufferedWrite } from './transaction-buffer.ts';
 import { TransactionWriter } from './transaction-writer.ts';
 
 type SourceRecord = ConsumerRecord<string, Uint8Array>;
@@ -45,7 +45,7 @@ interface Failure {
 /** The records of a transaction. */
 interface Round {
   readonly records: SourceRecord[];
-  readonly writes: Write[];
+  readonly writes: BufferedWrite[];
   /** For the records that wait for another attempt. */
   readonly notes: OffsetToCommit[];
   sizeBytes: number;
@@ -130,10 +130,10 @@ export class TopicProcessor<T> implements WorkerLoop {
     await settledUntil([this.#round], timeout);
     this.#limit.close();
     // The writer commits nothing after this call, so the handler may stop early.
-    const writerClosed = this.#writer.close(CLEAN_UP_MS);
+    const writerClosed = this.#writer.close(CLEANUP_TIMEOUT_MS);
     this.#running?.abort(new TidemarkError('INVALID_REQUEST', 'the worker is closed'));
     await writerClosed;
-    await this.#consumer.close({ timeoutMs: CLEAN_UP_MS });
+    await this.#consumer.close({ timeoutMs: CLEANUP_TIMEOUT_MS });
   }
 
   async #poll(signal: AbortSignal): Promise<readonly SourceRecord[]> {
@@ -221,11 +221,11 @@ export class TopicProcessor<T> implements WorkerLoop {
     if (ranges.size === 0) return waiting;
     const taken = [...ranges.values()];
     const committed = await this.#consumer.committed(taken.map(({ first }) => first));
-    const notes = taken.map(({ first }, at) => noteOf(first, committed[at]));
+    const notes = taken.map(({ first }, at) => parseRetryMetadata(first, committed[at]));
     const unnoted = taken.filter((_, at) => notes[at] === undefined);
     await this.#write(
       [],
-      unnoted.map(({ first, lastOffset }) => noted(first, { suspectsTo: lastOffset })),
+      unnoted.map(({ first, lastOffset }) => withRetryMetadata(first, { suspectsTo: lastOffset })),
     );
     for (const [at, { first }] of taken.entries()) {
       const delayMs = this.#adopt(first, notes[at]);
@@ -240,7 +240,7 @@ export class TopicProcessor<T> implements WorkerLoop {
   /** Returns the time until the record is due, in ms. */
   #adopt(
     record: SourceRecord,
-    { suspectsTo, attempts = 0, retryAtMs }: OffsetNote = { suspectsTo: -1 },
+    { suspectsTo, attempts = 0, retryAtMs }: RetryMetadata = { suspectsTo: -1 },
   ): number {
     const { partition, offset } = record;
     this.#suspectsTo.set(partition, suspectsTo);
@@ -261,7 +261,7 @@ export class TopicProcessor<T> implements WorkerLoop {
     const failure = this.#failureOf(record);
     if (failure !== undefined && this.#isFinal(failure)) return;
     const suspectsTo = this.#suspectsTo.get(record.partition)!;
-    await this.#write([], [noted(record, { suspectsTo, attempts: (failure?.attempt ?? 0) + 1 })]);
+    await this.#write([], [withRetryMetadata(record, { suspectsTo, attempts: (failure?.attempt ?? 0) + 1 })]);
   }
 
   /** Returns false if the record needs another attempt. */
@@ -287,7 +287,7 @@ export class TopicProcessor<T> implements WorkerLoop {
       }
     }
     if (this.#isFinal(failure)) {
-      const letter = deadLetter(deadLetterTopic, record, {
+      const letter = buildDeadLetter(deadLetterTopic, record, {
         group,
         attempt: failure.attempt,
         error: failure.error,
@@ -299,7 +299,9 @@ export class TopicProcessor<T> implements WorkerLoop {
     const delayMs = retryDelayMs(retries, failure.attempt);
     this.#pause(record, delayMs);
     const retryAtMs = Math.ceil(this.#clients.clock.wallMs() + delayMs);
-    round.notes.push(noted(record, { suspectsTo: record.offset, attempts: failure.attempt, retryAtMs }));
+    round.notes.push(
+      withRetryMetadata(record, { suspectsTo: record.offset, attempts: failure.attempt, retryAtMs }),
+    );
     return false;
   }
 
@@ -320,7 +322,7 @@ export class TopicProcessor<T> implements WorkerLoop {
     }
   }
 
-  async #write(writes: readonly Write[], offsets: readonly OffsetToCommit[]): Promise<void> {
+  async #write(writes: readonly BufferedWrite[], offsets: readonly OffsetToCommit[]): Promise<void> {
     if (offsets.length > 0) await this.#writer.commit(writes, { consumer: this.#consumer, offsets });
   }
 

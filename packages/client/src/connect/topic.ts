@@ -1,9 +1,9 @@
 // A topic whose records are processed in order and exactly once. It is created on first use.
-import { knownProperties, requireKnown } from '../settings/option-checks.ts';
-import { requireDeadLetterTopic, requireHandler, requireName, requireWhole } from './argument-checks.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
+import { requireDeadLetterTopic, requireHandler, requireName, requireInteger } from './argument-checks.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
 import { once } from './provisioner.ts';
-import { encodedRecord, type SendOptions } from './record-options.ts';
+import { toProducerRecord, type SendOptions } from './record-options.ts';
 import { defaultDeadLetterTopic, MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
@@ -17,19 +17,19 @@ export interface TopicOptions<T> extends FormatOptions<T> {
 
 export interface TopicProcessOptions extends RetryOptions, TimeLimitOptions {}
 
-const topicOptions = knownProperties<TopicOptions<never>>({
+const topicOptions = createPropertyCheck<TopicOptions<never>>({
   partitions: true,
   serializer: true,
   deserializer: true,
 });
-const sendOptions = knownProperties<SendOptions>({
+const sendOptions = createPropertyCheck<SendOptions>({
   key: true,
   headers: true,
   delay: true,
   at: true,
   transaction: true,
 });
-const processOptions = knownProperties<TopicProcessOptions>({
+const processOptions = createPropertyCheck<TopicProcessOptions>({
   attempts: true,
   backoff: true,
   deadLetterTopic: true,
@@ -54,9 +54,9 @@ export class Topic<T = unknown> {
   /** @internal */
   constructor(clients: SharedClients, name: string, options: TopicOptions<T>) {
     requireName('topic', name);
-    requireKnown('topic', topicOptions, options);
+    requireKnownProperties('topic', topicOptions, options);
     const { partitions } = options;
-    requireWhole('partitions', partitions, 1);
+    requireInteger('partitions', partitions, 1);
     this.name = name;
     this.#clients = clients;
     this.#format = new DataFormat(name, options);
@@ -70,8 +70,11 @@ export class Topic<T = unknown> {
   send(data: T, options: SendOptions = {}): Promise<void> {
     return this.#clients.write(
       () => {
-        requireKnown('send', sendOptions, options);
-        return { record: encodedRecord(this.name, this.#format.encode(data), options), setUp: this.#setUp };
+        requireKnownProperties('send', sendOptions, options);
+        return {
+          record: toProducerRecord(this.name, this.#format.encode(data), options),
+          setUp: this.#setUp,
+        };
       },
       options.transaction,
       () => undefined,
@@ -95,9 +98,9 @@ export class Topic<T = unknown> {
   ): Worker {
     requireHandler(handler, 'process(group, handler, options)');
     requireName('group', group, defaultDeadLetterTopic(''));
-    requireKnown('process', processOptions, options);
+    requireKnownProperties('process', processOptions, options);
     const { attempts = 5, backoff, deadLetterTopic = defaultDeadLetterTopic(group) } = options;
-    requireWhole('attempts', attempts, 1, MAX_ATTEMPTS);
+    requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
     requireDeadLetterTopic(deadLetterTopic, this.name);
     const processor = {
       topic: this.name,

@@ -5,7 +5,7 @@ import type { RecordHeader } from '@tidemark/record';
 import type { ProducerRecord } from '../producer/producer-record.ts';
 
 /** A serialized record. */
-export interface Write {
+export interface BufferedWrite {
   readonly record: ProducerRecord<Uint8Array, Uint8Array> & { readonly headers: readonly RecordHeader[] };
   /** Resolves when the topic can be written. */
   readonly setUp: () => Promise<unknown>;
@@ -29,7 +29,7 @@ const WRITE_BYTES = 128;
  * });
  */
 export class TransactionBuffer {
-  readonly #writes: Write[] = [];
+  readonly #writes: BufferedWrite[] = [];
   #sizeBytes = 0;
   #hasEnded = false;
   #failure: { readonly error: unknown } | undefined;
@@ -40,7 +40,7 @@ export class TransactionBuffer {
   }
 
   /** If `create` throws, the whole transaction fails, so the application need not await the result. @internal */
-  add<T>(create: () => Write, result: T): Promise<T> {
+  add<T>(create: () => BufferedWrite, result: T): Promise<T> {
     if (this.#hasEnded) {
       const text = 'the transaction has ended; add its records before its function returns';
       return Promise.reject(new TidemarkError('INVALID_TXN_STATE', text));
@@ -61,7 +61,7 @@ export class TransactionBuffer {
   /** Resolves with the result of `work` and the records. Rejects if `work` or one of the records has failed. @internal */
   async collect<T>(
     work: () => T,
-  ): Promise<{ readonly result: Awaited<T>; readonly writes: readonly Write[] }> {
+  ): Promise<{ readonly result: Awaited<T>; readonly writes: readonly BufferedWrite[] }> {
     try {
       const result = await work();
       if (this.#failure !== undefined) throw this.#failure.error;
@@ -71,7 +71,7 @@ export class TransactionBuffer {
     }
   }
 
-  #push(write: Write): void {
+  #push(write: BufferedWrite): void {
     const { key, value, headers } = write.record;
     this.#sizeBytes += WRITE_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
     for (const header of headers) this.#sizeBytes += header.key.length + (header.value?.length ?? 0);

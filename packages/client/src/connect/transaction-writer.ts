@@ -11,8 +11,8 @@ import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import type { OffsetSource } from '../transaction/group-metadata.ts';
 import { ProducerFenced, TransactionOutcomeUnknown } from '../transaction/transaction-errors.ts';
 import { MAX_RECORD_BYTES } from './provisioner.ts';
-import type { StalledWrites } from './stalled-writes.ts';
-import type { Write } from './transaction-buffer.ts';
+import type { BufferedWrite } from './transaction-buffer.ts';
+import type { WriteStallDetector } from './write-stall-detector.ts';
 
 export interface ConsumedOffsets {
   readonly consumer: OffsetSource;
@@ -24,7 +24,8 @@ const TRANSACTION_TIMEOUT_MS = 10_000;
 const REPEAT_FOR_MS = 60_000;
 const REPEAT_BACKOFF = { firstMs: 20, maxMs: 500 };
 
-const hasJobId = ({ record }: Write): boolean => record.headers.some(({ key }) => key === JOB_ID_HEADER);
+const hasJobId = ({ record }: BufferedWrite): boolean =>
+  record.headers.some(({ key }) => key === JOB_ID_HEADER);
 
 /** The transactional ID was not used for `transactional.id.expiration.ms`. Nothing was committed, and another producer can repeat the transaction. */
 const hasExpired = (error: unknown): boolean =>
@@ -35,19 +36,19 @@ const hasExpired = (error: unknown): boolean =>
 export class TransactionWriter {
   readonly #options: ClientOptions;
   readonly #idPrefix: string;
-  readonly #stalled: StalledWrites;
+  readonly #stalled: WriteStallDetector;
   #producer: Producer | undefined;
   readonly #mutex = new Mutex();
   #isClosed = false;
 
-  constructor(options: ClientOptions, idPrefix: string, stalled: StalledWrites) {
+  constructor(options: ClientOptions, idPrefix: string, stalled: WriteStallDetector) {
     this.#options = options;
     this.#idPrefix = idPrefix;
     this.#stalled = stalled;
   }
 
   /** Rejects like `Producer.transaction`. The next commit works after any error. */
-  commit(writes: readonly Write[], consumed?: ConsumedOffsets): Promise<void> {
+  commit(writes: readonly BufferedWrite[], consumed?: ConsumedOffsets): Promise<void> {
     return this.#mutex.run(async () => {
       try {
         await this.#commitWithRetries(writes, consumed);
@@ -64,7 +65,7 @@ export class TransactionWriter {
   }
 
   /** Of two transactions that wait for each other's job IDs, a broker aborts one. The records are still here, so it is repeated. */
-  #commitWithRetries(writes: readonly Write[], consumed: ConsumedOffsets | undefined): Promise<void> {
+  #commitWithRetries(writes: readonly BufferedWrite[], consumed: ConsumedOffsets | undefined): Promise<void> {
     const { random = Math.random } = this.#options;
     const isRetriable = (error: unknown): boolean =>
       error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE' && writes.some(hasJobId);
@@ -72,13 +73,13 @@ export class TransactionWriter {
     return retryOnThrow(clockOf(this.#options), policy, () => this.#commit(writes, consumed));
   }
 
-  async #commit(writes: readonly Write[], consumed: ConsumedOffsets | undefined): Promise<void> {
+  async #commit(writes: readonly BufferedWrite[], consumed: ConsumedOffsets | undefined): Promise<void> {
     await Promise.all(writes.map(({ setUp }) => setUp()));
     if (this.#isClosed) throw new TidemarkError('INVALID_REQUEST', 'the client is closed');
     const producer = (this.#producer ??= this.#newProducer());
     const topics = new Set(writes.map(({ record }) => record.topic));
     for (const topic of topics) this.#stalled.began(topic);
-    const stored = new Map<NonNullable<Write['onStored']>, Promise<Receipt>>();
+    const stored = new Map<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>();
     try {
       await producer.transaction(async (transaction) => {
         for (const { record, onStored } of writes) {

@@ -28,7 +28,7 @@ function channelCredentials(config: ClientConfig): Pick<ChannelOptions, 'credent
     truststore: config.get('ssl.truststore.location'),
     versions: config.get('ssl.enabled.protocols'),
   };
-  let known = readOrRefuse(files);
+  let known = readOrReject(files);
   const material = (): TlsMaterial => {
     try {
       known = readTlsMaterial(files);
@@ -42,7 +42,7 @@ function channelCredentials(config: ClientConfig): Pick<ChannelOptions, 'credent
   return { credentials: tlsCredentials({ material, verifyHostname }) };
 }
 
-function readOrRefuse(files: TlsFiles): TlsMaterial {
+function readOrReject(files: TlsFiles): TlsMaterial {
   try {
     return readTlsMaterial(files);
   } catch (error) {

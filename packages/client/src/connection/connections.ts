@@ -8,7 +8,7 @@ import type { Connection, Transport } from './transport.ts';
  * If a broker has not answered after this time, the client also asks others. Longer than an append on several disks takes, but shorter than
  * a broker's session timeout.
  */
-export const SLOW_ANSWER_MS = 1_500;
+export const SLOW_RESPONSE_MS = 1_500;
 
 export interface ConnectionsOptions {
   readonly transport: Transport;

@@ -2,7 +2,7 @@
 // address is more likely than an outage: if no address in `brokers` accepts a gRPC connection, all waiting calls fail with the cause for
 // each address. An address that accepts connections but is slow is never reported.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
-import { grpcStatusOf, USE_GRPC_LISTENER, type AddressFinding, type AddressState } from '@tidemark/grpc';
+import { grpcStatusOf, WRONG_LISTENER_HINT, type AddressFinding, type AddressState } from '@tidemark/grpc';
 
 export interface UnreachableAddress {
   /** `host:port`. */
@@ -28,10 +28,12 @@ export class BrokersUnreachable extends TidemarkError {
   readonly addresses: readonly UnreachableAddress[];
 
   /** @internal */
-  constructor(judged: readonly Judged[], tried: string) {
-    const refusal = judged.every(({ refusal }) => refusal !== undefined) ? judged[0]?.refusal : undefined;
-    super(refusal?.error ?? 'NETWORK_EXCEPTION', `${describe(judged)}${tried}`, { cause: refusal });
-    this.addresses = judged.map(({ address, state, cause }) => ({ address, state, cause }));
+  constructor(evaluated: readonly ProbedAddress[], tried: string) {
+    const error = evaluated.every(({ rejection }) => rejection !== undefined)
+      ? evaluated[0]?.rejection
+      : undefined;
+    super(error?.error ?? 'NETWORK_EXCEPTION', `${describe(evaluated)}${tried}`, { cause: error });
+    this.addresses = evaluated.map(({ address, state, cause }) => ({ address, state, cause }));
   }
 }
 
@@ -44,14 +46,14 @@ export interface FirstContactOptions {
   readonly probe: (address: string) => Promise<AddressFinding>;
 }
 
-interface Judged extends AddressFinding {
+interface ProbedAddress extends AddressFinding {
   readonly address: string;
   /** The server speaks gRPC, but permanently rejects the client's calls. */
-  readonly refusal?: TidemarkError;
+  readonly rejection?: TidemarkError;
 }
 
 /** Delay of the first probe. It detects servers of other protocols, where waiting longer would not help. */
-const FIRST_LOOK_MS = 1_500;
+const FIRST_CHECK_MS = 1_500;
 
 export class FirstContact {
   readonly #options: FirstContactOptions;
@@ -62,11 +64,11 @@ export class FirstContact {
   #calls = new AbortController();
   #state: 'idle' | 'trying' | 'made' | 'closed' = 'idle';
   #triedSinceMs = 0;
-  #looks = 0;
+  #checks = 0;
   #timer: Timer | undefined;
   #soFar: BrokersUnreachable | undefined;
   #last: { readonly error: BrokersUnreachable; readonly atMs: number } | undefined;
-  #untold: BrokersUnreachable | undefined;
+  #unreported: BrokersUnreachable | undefined;
 
   constructor(options: FirstContactOptions) {
     this.#options = options;
@@ -85,9 +87,9 @@ export class FirstContact {
     this.#begin();
     const ends = signal === undefined ? [this.#calls.signal] : [signal, this.#calls.signal];
     try {
-      const answer = await call(AbortSignal.any(ends));
+      const response = await call(AbortSignal.any(ends));
       this.#end('made');
-      return answer;
+      return response;
     } catch (error) {
       const named = ofAnotherListener(error) ?? error;
       if (named instanceof TidemarkError) this.#failures.set(address, named);
@@ -108,8 +110,8 @@ export class FirstContact {
 
   /** Returns each failure once. For consumers, whose reads are not requests. */
   takeFailure(): BrokersUnreachable | undefined {
-    const error = this.#untold;
-    this.#untold = undefined;
+    const error = this.#unreported;
+    this.#unreported = undefined;
     return error;
   }
 
@@ -128,7 +130,7 @@ export class FirstContact {
     this.#timer?.cancel();
     this.#soFar = undefined;
     this.#last = undefined;
-    this.#untold = undefined;
+    this.#unreported = undefined;
     this.#failures.clear();
     this.#listeners.clear();
   }
@@ -139,32 +141,32 @@ export class FirstContact {
     this.#state = 'trying';
     this.#triedSinceMs = clock.monotonicMs();
     // With a timeout of 0, as in the CLI, the first probe runs at once. Delay later probes to avoid flooding the server.
-    this.#lookIn(this.#looks === 0 ? Math.min(FIRST_LOOK_MS, timeoutMs) : FIRST_LOOK_MS);
+    this.#scheduleCheck(this.#checks === 0 ? Math.min(FIRST_CHECK_MS, timeoutMs) : FIRST_CHECK_MS);
   }
 
-  #lookIn(delayMs: number): void {
-    this.#timer = this.#options.clock.setTimer(delayMs, () => void this.#look());
+  #scheduleCheck(delayMs: number): void {
+    this.#timer = this.#options.clock.setTimer(delayMs, () => void this.#check());
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { bootstrap, clock, timeoutMs } = this.#options;
-    this.#looks += 1;
-    const judged = await Promise.all([...new Set(bootstrap)].map((address) => this.#judge(address)));
+    this.#checks += 1;
+    const evaluated = await Promise.all([...new Set(bootstrap)].map((address) => this.#evaluate(address)));
     if (!this.#isTrying()) return;
     const triedMs = clock.monotonicMs() - this.#triedSinceMs;
-    const isHopeless = judged.every(({ state }) => state === 'mismatch');
-    const isReachable = judged.some(({ state }) => state === 'http2' || state === 'silent');
-    if (!isHopeless && triedMs < timeoutMs) {
-      this.#soFar = isReachable ? undefined : new BrokersUnreachable(judged, '');
-      this.#lookIn(timeoutMs - triedMs);
+    const isPermanent = evaluated.every(({ state }) => state === 'mismatch');
+    const isReachable = evaluated.some(({ state }) => state === 'http2' || state === 'silent');
+    if (!isPermanent && triedMs < timeoutMs) {
+      this.#soFar = isReachable ? undefined : new BrokersUnreachable(evaluated, '');
+      this.#scheduleCheck(timeoutMs - triedMs);
       return;
     }
     // The next call starts a new attempt.
     this.#state = 'idle';
     this.#soFar = undefined;
     if (isReachable) return;
-    const tried = isHopeless || timeoutMs === 0 ? '' : `; tried for ${timeoutMs} ms (bootstrap.timeout.ms)`;
-    this.#report(new BrokersUnreachable(judged, tried));
+    const tried = isPermanent || timeoutMs === 0 ? '' : `; tried for ${timeoutMs} ms (bootstrap.timeout.ms)`;
+    this.#report(new BrokersUnreachable(evaluated, tried));
   }
 
   /** A method prevents the compiler from narrowing the value across an `await`. */
@@ -172,19 +174,19 @@ export class FirstContact {
     return this.#state === 'trying';
   }
 
-  async #judge(address: string): Promise<Judged> {
+  async #evaluate(address: string): Promise<ProbedAddress> {
     const finding = await this.#options.probe(address);
     const failure = this.#failures.get(address);
     if (finding.state !== 'http2' || failure === undefined || failure.retriable) {
       return { ...finding, address };
     }
     const cause = `rejects the client: ${failure.detail.replace(`${address}: `, '')}`;
-    return { address, state: 'mismatch', cause, refusal: failure };
+    return { address, state: 'mismatch', cause, rejection: failure };
   }
 
   #report(error: BrokersUnreachable): void {
     this.#last = { error, atMs: this.#options.clock.monotonicMs() };
-    this.#untold = error;
+    this.#unreported = error;
     const calls = this.#calls;
     this.#calls = new AbortController();
     calls.abort(error);
@@ -192,9 +194,9 @@ export class FirstContact {
   }
 }
 
-function describe(judged: readonly Judged[]): string {
-  const isAbsent = judged.every(({ state }) => state === 'unreachable');
-  const each = judged.map(({ address, state, cause }) =>
+function describe(evaluated: readonly ProbedAddress[]): string {
+  const isAbsent = evaluated.every(({ state }) => state === 'unreachable');
+  const each = evaluated.map(({ address, state, cause }) =>
     state === 'unreachable' ? `${address} (${cause})` : `${address} ${cause}`,
   );
   if (isAbsent) return `no broker listens at ${each.join(', ')}`;
@@ -206,7 +208,7 @@ function ofAnotherListener(error: unknown): TidemarkError | undefined {
   if (!(error instanceof TidemarkError) || grpcStatusOf(error) !== 'UNIMPLEMENTED') return undefined;
   const remedy = error.detail.includes('StartAuthentication')
     ? 'this listener has no SASL; set security.protocol to PLAINTEXT or SSL'
-    : `this may be the PEER listener; ${USE_GRPC_LISTENER}`;
+    : `this may be the PEER listener; ${WRONG_LISTENER_HINT}`;
   const text = `${error.detail}: ${remedy}`;
   return new TidemarkError(error.error, text, { cause: error });
 }

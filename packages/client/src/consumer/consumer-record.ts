@@ -3,7 +3,7 @@ import { inspect, type InspectOptionsStylized } from 'node:util';
 import type { SpanContext } from '@opentelemetry/api';
 import { decodeUtf8Strict, partitionName, TidemarkError } from '@tidemark/core';
 import type { RecordCursor, RecordHeader } from '@tidemark/record';
-import { thrownText } from '../handler-outcome.ts';
+import { errorMessageOf } from '../handler-outcome.ts';
 import { bytesDeserializer, type Deserializer } from '../serializers.ts';
 import { traceContextIn } from '../trace-context.ts';
 
@@ -106,7 +106,7 @@ export class ConsumerRecord<K, V> {
     try {
       return deserializer(bytes, this.topic);
     } catch (cause) {
-      const reason = thrownText(cause);
+      const reason = errorMessageOf(cause);
       const at = `${partitionName(this.topic, this.partition)}@${this.offset}`;
       throw new TidemarkError('INVALID_RECORD', `the ${what} of ${at} cannot be deserialized: ${reason}`, {
         cause,

@@ -5,7 +5,7 @@ import type { RecordCursor } from '@tidemark/record';
 import type { Fetcher } from '../fetch/fetcher.ts';
 import type { ConsumerGroup } from '../group/consumer-group.ts';
 import type { HandlerResult } from '../handler-outcome.ts';
-import { knownProperties, requireKnown } from '../settings/option-checks.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import type { ConsumerBatch } from './consumer-batch.ts';
 import type { ConsumerRecord } from './consumer-record.ts';
 import { batchCursor, type ReadBatch, type RecordReader } from './record-reader.ts';
@@ -28,7 +28,7 @@ export interface RunOptions<K, V> {
   readonly signal?: AbortSignal | undefined;
 }
 
-const runOptions = knownProperties<RunOptions<never, never>>(
+const runOptions = createPropertyCheck<RunOptions<never, never>>(
   { eachMessage: true, eachBatch: true, concurrency: true, signal: true },
   {
     partitionsConsumedConcurrently: 'use concurrency',
@@ -43,10 +43,10 @@ export interface RunSource<K, V> {
   /** Throws errors that must end the run. */
   readonly check: () => void;
   /** Reports partition errors. Other partitions continue. */
-  readonly tellErrors: () => void;
+  readonly reportErrors: () => void;
   /** Resolves when there may be new work. */
   readonly wait: () => Promise<void>;
-  readonly onNews: () => void;
+  readonly onUpdate: () => void;
 }
 
 export class ConsumerRun<K, V> {
@@ -61,7 +61,7 @@ export class ConsumerRun<K, V> {
   #isStopped = false;
 
   constructor(options: RunOptions<K, V>, source: RunSource<K, V>) {
-    requireKnown('run', runOptions, options);
+    requireKnownProperties('run', runOptions, options);
     if ((options.eachMessage === undefined) === (options.eachBatch === undefined)) {
       throw new TidemarkError('INVALID_REQUEST', 'run: specify either eachMessage or eachBatch');
     }
@@ -80,17 +80,17 @@ export class ConsumerRun<K, V> {
   /** Starts no new work. Resolves when the handlers have finished. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#source.onNews();
+    this.#source.onUpdate();
     await this.done.catch(() => undefined);
   }
 
   async #run(concurrency: number): Promise<void> {
-    const { check, tellErrors, wait } = this.#source;
+    const { check, reportErrors, wait } = this.#source;
     try {
-      while (!this.#isOver()) {
+      while (!this.#shouldStop()) {
         check();
         const begun = this.#tasks.size < concurrency && this.#begin();
-        tellErrors();
+        reportErrors();
         if (!begun) await wait();
       }
     } catch (error) {
@@ -101,7 +101,7 @@ export class ConsumerRun<K, V> {
     if (this.#failure !== undefined && !this.#isStopped) throw this.#failure.error;
   }
 
-  #isOver(): boolean {
+  #shouldStop(): boolean {
     return this.#isStopped || this.#failure !== undefined || this.#options.signal?.aborted === true;
   }
 
@@ -113,11 +113,11 @@ export class ConsumerRun<K, V> {
       return false;
     }
     read.partition.inProcess = true;
-    this.#source.group?.gave(read.partition, read.batch.firstOffset, read.batch.lastOffset + 1);
+    this.#source.group?.onDelivered(read.partition, read.batch.firstOffset, read.batch.lastOffset + 1);
     const task = this.#process(read).finally(() => {
       this.#cursors.push(cursor);
       this.#tasks.delete(task);
-      this.#source.onNews();
+      this.#source.onUpdate();
     });
     this.#tasks.add(task);
     return true;

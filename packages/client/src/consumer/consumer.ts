@@ -20,25 +20,25 @@ import { LeaderCalls } from '../metadata/leader-calls.ts';
 import {
   checkPosition,
   lookUpOffsets,
-  positionProblem,
+  validatePosition,
   type FoundOffset,
   type LookupSpec,
   type OffsetSpec,
 } from '../metadata/offset-lookup.ts';
 import { UnknownTopics } from '../metadata/unknown-topics.ts';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
-import { Replies, type ReplyOptions } from '../request/replies.ts';
+import { ReplySender, type ReplyOptions } from '../request/reply-sender.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
-import { wire, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
+import { createWiring, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
 import { consumerSettings, type ConsumerSettings } from '../settings/consumer-settings.ts';
-import { refuseText } from '../settings/option-checks.ts';
+import { rejectStringAsList } from '../settings/option-checks.ts';
 import type { GroupMetadata, OffsetSource } from '../transaction/group-metadata.ts';
-import { ApplicationReads, type PollOptions } from './application-reads.ts';
+import { AllPartitionsAssigner, type AssignAllOptions } from './all-partitions-assigner.ts';
 import type { ConsumerBatch } from './consumer-batch.ts';
+import { ConsumerPoller, type PollOptions } from './consumer-poller.ts';
 import { deserializersOf, type ConsumerRecord } from './consumer-record.ts';
 import type { RunOptions } from './consumer-run.ts';
 import { RecordReader } from './record-reader.ts';
-import { WholeTopics, type AssignAllOptions } from './whole-topics.ts';
 
 export interface ConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientOptions {
   /** Settings by their Kafka names, e.g. `{ 'fetch.max.wait.ms': 100 }`. */
@@ -119,23 +119,23 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   readonly #calls: LeaderCalls;
   readonly #fetcher: Fetcher;
   readonly #reader: RecordReader<K, V>;
-  readonly #reads: ApplicationReads<K, V>;
+  readonly #reads: ConsumerPoller<K, V>;
   readonly #group: ConsumerGroup | undefined;
   readonly #onError: (error: unknown) => void;
   readonly #unknown: UnknownTopics;
-  readonly #replies: Replies;
-  #whole: WholeTopics | undefined;
+  readonly #replies: ReplySender;
+  #whole: AllPartitionsAssigner | undefined;
   #closing: Promise<void> | undefined;
 
   /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: ConsumerOptions<K, V>) {
     this.#settings = consumerSettings(options.config, options.groupId);
-    this.#wiring = wire(options);
+    this.#wiring = createWiring(options);
     this.#onError = options.onError ?? ((): void => undefined);
     const { clock, random, connections, metadata } = this.#wiring;
     const { requestTimeoutMs, retryBackoff, group } = this.#settings;
     this.#calls = new LeaderCalls({ connections, metadata, clock, random, requestTimeoutMs, retryBackoff });
-    this.#replies = new Replies(options, this.#calls);
+    this.#replies = new ReplySender(options, this.#calls);
     this.#fetcher = new Fetcher({
       settings: this.#settings,
       clock,
@@ -147,12 +147,12 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       readerId: options.readerId,
       committed: group === undefined ? undefined : (at) => this.#group!.find(at),
       onGroupStart: (partition) => this.#group?.began(partition),
-      onNews: () => this.#reads.news(),
+      onUpdate: () => this.#reads.wakeReaders(),
       onTruncation: options.onTruncation ?? warnOfTruncation,
       onDeletion: options.onDeletion ?? warnOfDeletion,
     });
     this.#reader = new RecordReader(this.#fetcher, deserializersOf(options));
-    this.#reads = new ApplicationReads({
+    this.#reads = new ConsumerPoller({
       clock,
       maxPollRecords: this.#settings.maxPollRecords,
       fetcher: this.#fetcher,
@@ -161,11 +161,11 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       takeUnreachable: () => connections.firstContact.takeFailure(),
       onPartitionError: options.onError ?? warnOfPartitionError,
     });
-    connections.firstContact.onUnreachable(() => this.#reads.news());
+    connections.firstContact.onUnreachable(() => this.#reads.wakeReaders());
     this.#unknown = new UnknownTopics({
       metadata,
       requestTimeoutMs,
-      tell: (error) => this.#fetcher.tell(error),
+      reportError: (error) => this.#fetcher.reportError(error),
     });
     if (group === undefined) return;
     this.#group = new ConsumerGroup({
@@ -175,7 +175,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       reader: this.#reader,
       onEvent: options.onGroupEvent ?? ((): void => undefined),
       onError: this.#onError,
-      onNews: () => this.#reads.news(),
+      onUpdate: () => this.#reads.wakeReaders(),
     });
   }
 
@@ -211,7 +211,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
    * created later. Replaces the previous subscription. Throws INVALID_CONFIG if `topics` is a string instead of a list.
    */
   subscribe(topics: readonly string[] | RegExp, listener: RebalanceListener = {}): void {
-    refuseText('subscribe', topics);
+    rejectStringAsList('subscribe', topics);
     const group = this.#requireGroup();
     this.#endWholeTopics();
     group.subscribe(topics, listener);
@@ -297,18 +297,18 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     wanted: readonly string[] | RegExp,
     options: AssignAllOptions = {},
   ): Promise<readonly TopicPartition[]> {
-    refuseText('assignAll', wanted);
+    rejectStringAsList('assignAll', wanted);
     this.#checkAssignable();
     this.#endWholeTopics();
     this.#assign([]);
-    const whole = new WholeTopics({
+    const whole = new AllPartitionsAssigner({
       ...options,
       wanted,
       directory: this.#wiring.metadata,
       timeoutMs: this.#settings.requestTimeoutMs,
       add: (at, position) => this.#addOfTopic(at, position),
       remove: (at) => this.#remove(at),
-      onRefused: (error) => this.#fetcher.tell(error),
+      onRefused: (error) => this.#fetcher.reportError(error),
       onError: this.#onError,
     });
     this.#whole = whole;
@@ -333,7 +333,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       const partition = this.#assigned(at);
       this.#reader.putBack(partition);
       partition.paused = true;
-      this.#fetcher.makeRoom(partition);
+      this.#fetcher.freeUpSpace(partition);
       this.#fetcher.refresh(partition);
     }
   }
@@ -345,7 +345,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       partition.paused = false;
       this.#fetcher.refresh(partition);
     }
-    this.#reads.news();
+    this.#reads.wakeReaders();
   }
 
   /**
@@ -475,7 +475,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
 
   /** The partition is added in the background, so an invalid position is reported by the next read. */
   #addOfTopic(at: TopicPartition, position: OffsetSpec | undefined): void {
-    const wrong = position === undefined ? undefined : positionProblem(at, position);
+    const wrong = position === undefined ? undefined : validatePosition(at, position);
     const partition = this.#add(at, wrong === undefined ? position : undefined, true);
     if (wrong !== undefined) this.#fetcher.fail(partition, wrong);
   }
@@ -518,7 +518,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     this.#fetcher.close();
     this.#wiring.metadata.close();
     this.#wiring.connections.close();
-    this.#reads.news();
+    this.#reads.wakeReaders();
   }
 
   #requireGroup(): ConsumerGroup {

@@ -89,7 +89,7 @@ export class RecordReader<K, V> {
     this.#current = undefined;
     partition.inReading = false;
     // The broker may have rejected the next offset in the meantime.
-    if (partition.refused !== undefined) this.#fetcher.schedule();
+    if (partition.rejection !== undefined) this.#fetcher.schedule();
   }
 
   /** Whether the current batch belongs to the partition and is still valid. */

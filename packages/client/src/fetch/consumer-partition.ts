@@ -14,7 +14,7 @@ import type { OffsetSpec } from '../metadata/offset-lookup.ts';
 import type { FetchConnection } from './fetch-connection.ts';
 import type { PrefetchWindow } from './prefetch-window.ts';
 
-export interface Chunk {
+export interface FetchedChunk {
   readonly bytes: Uint8Array;
   /** Index of the next batch in `bytes`. */
   at: number;
@@ -67,7 +67,7 @@ export class ConsumerPartition {
   connection: FetchConnection | undefined;
   positionId = 0;
   /** When the partition was added to `connection`, in monotonic time. */
-  askedMs = 0;
+  requestedMs = 0;
   /** The leader epoch that the partition is fetched with. */
   pushEpoch = -1;
   /** A position lookup or validation is in progress. Fetching is suspended. */
@@ -79,7 +79,7 @@ export class ConsumerPartition {
   /** Reading cannot continue from the current position. The partition waits for a seek. */
   needsSeek = false;
   /** The broker rejected the fetch position or the topic, or found corrupt data. Handled after the fetched records are delivered. */
-  refused: TidemarkError | undefined;
+  rejection: TidemarkError | undefined;
   /** Leader epoch at `fetchPosition`, from the last fetched batch or the position lookup; -1 if unknown. */
   epoch = -1;
   /** The leader epoch for which the position was last validated. */
@@ -92,7 +92,7 @@ export class ConsumerPartition {
   topicId = '';
   highWatermark = -1;
   logStartOffset = -1;
-  readonly #chunks: Chunk[] = [];
+  readonly #chunks: FetchedChunk[] = [];
   /** Positions in former topics of the same name, by topic id. */
   readonly #left = new Map<string, LeftPlace>();
 
@@ -105,7 +105,7 @@ export class ConsumerPartition {
     return partitionName(this.topic, this.partition);
   }
 
-  get chunk(): Chunk | undefined {
+  get chunk(): FetchedChunk | undefined {
     return this.#chunks[0];
   }
 
@@ -118,7 +118,7 @@ export class ConsumerPartition {
   }
 
   /** A chunk may contain batches of several leader epochs. The last one applies to the next fetch. */
-  push(chunk: Chunk): void {
+  push(chunk: FetchedChunk): void {
     this.#chunks.push(chunk);
     const batchAt = lastBatchIn(chunk.bytes, chunk.at);
     if (batchAt >= 0) this.epoch = batchLeaderEpoch(chunk.bytes, batchAt);
@@ -156,7 +156,7 @@ export class ConsumerPartition {
   /** Resets the fetch state after `clear`, so that fetching resumes after the remaining batches. */
   rewound(): void {
     // The error applied to the old fetch position.
-    this.refused = undefined;
+    this.rejection = undefined;
     const last = this.#chunks.at(-1);
     const batchAt = last === undefined ? -1 : lastBatchIn(last.bytes, last.at);
     this.epoch = last === undefined || batchAt < 0 ? this.takenEpoch : batchLeaderEpoch(last.bytes, batchAt);
@@ -183,7 +183,7 @@ export class ConsumerPartition {
     this.detach();
     this.needsSeek = false;
     this.isGroupStart = false;
-    this.refused = undefined;
+    this.rejection = undefined;
     this.inReading = false;
     this.busy = false;
     this.backoff.cancel();

@@ -38,7 +38,7 @@ export interface FetchConnectionOptions {
 /** After this period of silence, the broker is probed. */
 const SILENT_MS = 1_500;
 /** How long the broker may take to answer a probe. */
-const PROBE_ANSWER_MS = 500;
+const PROBE_RESPONSE_MS = 500;
 
 interface Reference {
   readonly topic: string;
@@ -80,7 +80,7 @@ export class FetchConnection {
   }
 
   /** Returns credit for bytes that the application has taken or the client has discarded. */
-  giveCredit(bytes: number): void {
+  grantCredit(bytes: number): void {
     this.#owedBytes += bytes;
     if (this.#owedBytes * 4 >= this.#options.windowBytes) this.#schedule();
   }
@@ -162,7 +162,7 @@ export class FetchConnection {
     // Do not send another probe while one is unanswered.
     if (this.#probedMs <= this.#heardMs) this.#stream?.write({ probe: true });
     this.#probedMs = clock.monotonicMs();
-    this.#timer = clock.setTimer(PROBE_ANSWER_MS, () => {
+    this.#timer = clock.setTimer(PROBE_RESPONSE_MS, () => {
       if (this.#heardMs >= this.#probedMs) {
         this.#listen();
         return;

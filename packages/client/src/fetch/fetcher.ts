@@ -21,15 +21,15 @@ import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { LeaderBackoff } from '../metadata/leader-backoff.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { OffsetSpec } from '../metadata/offset-lookup.ts';
-import { provesMetadataStale } from '../metadata/stale-metadata.ts';
+import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
 import type { ConsumerSettings } from '../settings/consumer-settings.ts';
 import type { ConsumerMetrics } from './consumer-metrics.ts';
 import type { ConsumerPartition } from './consumer-partition.ts';
 import type { UnreadDeletion } from './deleted-records.ts';
 import { FetchConnection } from './fetch-connection.ts';
 import type { ResumedTruncation } from './log-truncation.ts';
-import { PartitionErrors, isOfTopic } from './partition-errors.ts';
-import { PositionKeeper, type CommittedLookup } from './position-keeper.ts';
+import { PartitionErrors, isTopicLevelError } from './partition-errors.ts';
+import { PositionManager, type CommittedOffsetLookup } from './position-manager.ts';
 import { PrefetchWindow } from './prefetch-window.ts';
 
 export interface FetcherOptions {
@@ -43,11 +43,11 @@ export interface FetcherOptions {
   /** See `ConsumerOptions.readerId`. */
   readonly readerId?: string | undefined;
   /** Looks up the group's committed offsets. Undefined without a group. */
-  readonly committed?: CommittedLookup | undefined;
+  readonly committed?: CommittedOffsetLookup | undefined;
   /** Called when a group starts reading the partition at its position. */
   readonly onGroupStart?: ((partition: ConsumerPartition) => void) | undefined;
   /** Called when a batch, an error or a position becomes available. */
-  readonly onNews: () => void;
+  readonly onUpdate: () => void;
   /** Called when records that were already read were truncated. The partition resumes at the point of divergence. */
   readonly onTruncation: (truncation: ResumedTruncation) => void;
   /** Called when records were deleted before they were read. The partition resumes at the log start offset. */
@@ -55,13 +55,13 @@ export interface FetcherOptions {
 }
 
 /** A broker rejects a partition immediately, so it counts as accepted after this time. */
-const REFUSAL_MS = 1_000;
+const REJECTION_MS = 1_000;
 
 /** A partition whose handler takes longer than this leaves the prefetch window to the other partitions. */
 const SLOW_HANDLER_MS = 1_000;
 
 /** A complete, validated batch. */
-export interface TakenBatch {
+export interface FetchedBatch {
   readonly partition: ConsumerPartition;
   readonly bytes: Uint8Array;
   /** The application's position before the batch was taken. */
@@ -78,7 +78,7 @@ export class Fetcher {
   readonly #connections = new Map<number, FetchConnection>();
   readonly #windows = new Map<number, PrefetchWindow>();
   readonly #brokerBackoffs = new Map<number, LeaderBackoff>();
-  readonly #positions: PositionKeeper;
+  readonly #positions: PositionManager;
   readonly #errors: PartitionErrors;
   readonly #stopListening: () => void;
   #scheduled = false;
@@ -89,15 +89,15 @@ export class Fetcher {
     this.#options = options;
     this.#errors = new PartitionErrors(options.metrics);
     this.#timer = new DeadlineTimer(options.clock, () => this.schedule());
-    this.#positions = new PositionKeeper({
+    this.#positions = new PositionManager({
       settings: options.settings,
       calls: options.calls,
       committed: options.committed,
       wallMs: () => options.clock.wallMs(),
       topicId: (topic) => options.metadata.topic(topic)?.id,
       onGroupStart: options.onGroupStart ?? ((): void => undefined),
-      onFound: (partition) => this.#calm(partition),
-      onTrouble: (partition, error) => this.#give(partition, error),
+      onFound: (partition) => this.#resetBackoff(partition),
+      onProblem: (partition, error) => this.#backOff(partition, error),
       fail: (partition, error) => this.fail(partition, error),
       moveTo: (partition, spec) => this.moveTo(partition, spec),
       onTruncation: (truncation) => {
@@ -148,13 +148,13 @@ export class Fetcher {
     partition.busy = false;
     partition.detach();
     this.#clear(partition);
-    this.#options.onNews();
+    this.#options.onUpdate();
   }
 
   /** Makes the application's next call throw this error. */
-  tell(error: TidemarkError): void {
-    this.#errors.tell(error);
-    this.#options.onNews();
+  reportError(error: TidemarkError): void {
+    this.#errors.reportError(error);
+    this.#options.onUpdate();
   }
 
   /** Runs `reconcile` after the current task. */
@@ -178,7 +178,7 @@ export class Fetcher {
    * Stops fetching a paused partition. Its batches are discarded if paused partitions hold more than half of a broker's window, because
    * they would withhold credit that other partitions need. They are fetched again after `resume`.
    */
-  makeRoom(partition: ConsumerPartition): void {
+  freeUpSpace(partition: ConsumerPartition): void {
     partition.detach();
     const paused = [...this.#partitions.values()].filter((each) => each.paused);
     const isCrowded = [...this.#windows.values()].some((window) => {
@@ -199,7 +199,7 @@ export class Fetcher {
    * Returns the next batch with records for the application, or with `withSkipped` the next one of any kind. Undefined if there is none or
    * `nextError` has an error.
    */
-  take(withSkipped = false): TakenBatch | undefined {
+  take(withSkipped = false): FetchedBatch | undefined {
     for (const partition of this.#ready) {
       if (partition.inProcess && partition.blockedSinceMs === undefined) {
         partition.blockedSinceMs = this.#options.clock.monotonicMs();
@@ -210,7 +210,7 @@ export class Fetcher {
       if (taken !== undefined) return taken;
       this.#ready.delete(partition);
       // The broker may have rejected the next offset in the meantime.
-      if (partition.refused !== undefined) this.schedule();
+      if (partition.rejection !== undefined) this.schedule();
     }
     return undefined;
   }
@@ -224,7 +224,7 @@ export class Fetcher {
     this.#ready.clear();
   }
 
-  #takeFrom(partition: ConsumerPartition, withSkipped: boolean): TakenBatch | undefined {
+  #takeFrom(partition: ConsumerPartition, withSkipped: boolean): FetchedBatch | undefined {
     for (let chunk = partition.chunk; chunk !== undefined; chunk = partition.chunk) {
       const { bytes, at, window, filter } = chunk;
       const sizeBytes = this.#checkedSize(partition, bytes, at);
@@ -301,7 +301,7 @@ export class Fetcher {
       this.#timer.setAt(pausedUntilMs);
       return;
     }
-    if (partition.refused !== undefined) {
+    if (partition.rejection !== undefined) {
       // Deliver all records that have already arrived first. The reset triggers another pass.
       const isUsedUp = partition.chunk === undefined && !partition.inReading && !partition.inProcess;
       if (isUsedUp) this.#positions.reset(partition);
@@ -357,7 +357,7 @@ export class Fetcher {
     if (partition.topicId === '') partition.topicId = present;
     if (partition.topicId === present) return false;
     partition.detach();
-    partition.refused = new TidemarkError('UNKNOWN_TOPIC_ID', 'the topic was deleted and created again');
+    partition.rejection = new TidemarkError('UNKNOWN_TOPIC_ID', 'the topic was deleted and created again');
     this.schedule();
     return true;
   }
@@ -373,10 +373,10 @@ export class Fetcher {
     const { generation } = partition;
     metadata.waitForPartition(partition, settings.requestTimeoutMs).then(
       () => {
-        if (partition.generation === generation) this.#calm(partition);
+        if (partition.generation === generation) this.#resetBackoff(partition);
       },
       (error: unknown) => {
-        if (partition.generation === generation) this.#give(partition, error);
+        if (partition.generation === generation) this.#backOff(partition, error);
       },
     );
   }
@@ -392,7 +392,7 @@ export class Fetcher {
     partition.connection = this.#connection(leader);
     partition.positionId = (partition.positionId + 1) & 0x7fffffff;
     partition.pushEpoch = leaderEpoch;
-    partition.askedMs = now;
+    partition.requestedMs = now;
     partition.connection.add({
       topic: partition.topic,
       topicId: metadata.topic(partition.topic)?.id ?? '',
@@ -449,22 +449,22 @@ export class Fetcher {
     const partition = this.partition(result);
     if (partition?.connection !== connection || partition.positionId !== result.positionId) {
       // The push belongs to an earlier position.
-      connection.giveCredit(batches.length);
+      connection.grantCredit(batches.length);
       return;
     }
     const failed = failureFromDetail(result.error);
     if (failed !== undefined) {
       const hint = result.currentLeader;
-      connection.giveCredit(batches.length);
+      connection.grantCredit(batches.length);
       partition.detach();
       const learned = hint !== null && metadata.learnLeader(result, hint);
       // The metadata change has triggered `reconcile`, which asks the new leader at once.
       if (learned) return;
       // As in Kafka, CORRUPT_MESSAGE stops the fetch despite its retriable code, because reading damaged data again does not help.
       if (failed.error === 'OFFSET_OUT_OF_RANGE' || failed.error === 'CORRUPT_MESSAGE') {
-        partition.refused = TidemarkError.from(failed);
+        partition.rejection = TidemarkError.from(failed);
         this.schedule();
-      } else this.#give(partition, TidemarkError.from(failed));
+      } else this.#backOff(partition, TidemarkError.from(failed));
       return;
     }
     this.#brokerBackoffs.delete(connection.brokerId);
@@ -481,15 +481,15 @@ export class Fetcher {
     metrics.prefetchedBytes += batches.length;
     if (partition.paused) return;
     this.#ready.add(partition);
-    this.#options.onNews();
+    this.#options.onUpdate();
   }
 
   /** The broker is responsive. Partitions that it has not rejected by now are readable, even if they have no new records. */
   #heard(connection: FetchConnection): void {
     if (this.#options.metrics.partitionsInError === 0) return;
-    const askedBeforeMs = this.#options.clock.monotonicMs() - REFUSAL_MS;
+    const requestedBeforeMs = this.#options.clock.monotonicMs() - REJECTION_MS;
     for (const partition of this.#partitions.values()) {
-      if (partition.connection === connection && partition.askedMs <= askedBeforeMs) {
+      if (partition.connection === connection && partition.requestedMs <= requestedBeforeMs) {
         this.#errors.clear(partition);
       }
     }
@@ -511,12 +511,12 @@ export class Fetcher {
       // The channel re-authenticates when a session expires. This error means that the login failed, e.g. after a password change.
       if (error.error === 'SASL_AUTHENTICATION_FAILED') this.#report(partition, error);
     }
-    if (provesMetadataStale(error.error)) metadata.doubt(connection.brokerId);
+    if (isStaleMetadataError(error.error)) metadata.doubt(connection.brokerId);
     this.schedule();
   }
 
   /** Retries the partition after a pause. Non-retriable errors are also reported, since their cause may be fixed later. */
-  #give(partition: ConsumerPartition, thrown: unknown): void {
+  #backOff(partition: ConsumerPartition, thrown: unknown): void {
     const { settings, metadata } = this.#options;
     const error = TidemarkError.wrap(thrown);
     partition.busy = false;
@@ -527,20 +527,20 @@ export class Fetcher {
     const learnedAt = metadata.learnedAt(partition.topic, partition.partition);
     partition.backoff.resetIfNewLeader(learnedAt);
     partition.backoff.begin(settings.retryBackoff, this.#options);
-    if (provesMetadataStale(error.error)) metadata.refreshSoon();
+    if (isStaleMetadataError(error.error)) metadata.refreshSoon();
     this.schedule();
   }
 
   #report(partition: ConsumerPartition, error: TidemarkError): void {
-    const text = `${isOfTopic(error) ? partition.topic : partition.name}: ${error.detail}`;
-    const told = new TidemarkError(error.error, text, { cause: error });
-    if (this.#errors.report(partition, told)) this.#options.onNews();
+    const text = `${isTopicLevelError(error) ? partition.topic : partition.name}: ${error.detail}`;
+    const reported = new TidemarkError(error.error, text, { cause: error });
+    if (this.#errors.report(partition, reported)) this.#options.onUpdate();
   }
 
-  #calm(partition: ConsumerPartition): void {
+  #resetBackoff(partition: ConsumerPartition): void {
     partition.busy = false;
     this.schedule();
-    this.#options.onNews();
+    this.#options.onUpdate();
   }
 
   #closeUnused(): void {

@@ -8,7 +8,7 @@ import type { ConsumerPartition } from './consumer-partition.ts';
 export class PartitionErrors {
   readonly #metrics: ConsumerMetrics;
   readonly #inError = new Set<ConsumerPartition>();
-  readonly #untold = new Set<ConsumerPartition>();
+  readonly #unreported = new Set<ConsumerPartition>();
   /** Errors that do not belong to a partition. */
   readonly #others: TidemarkError[] = [];
 
@@ -22,16 +22,16 @@ export class PartitionErrors {
    */
   report(partition: ConsumerPartition, error: TidemarkError): boolean {
     const isKnown = partition.error?.error === error.error;
-    const isNews = !isKnown && !(isOfTopic(error) && this.#same(partition, error) !== undefined);
+    const isNew = !isKnown && !(isTopicLevelError(error) && this.#same(partition, error) !== undefined);
     partition.error = error;
     this.#inError.add(partition);
     this.#metrics.partitionsInError = this.#inError.size;
-    if (isNews) this.#untold.add(partition);
-    return isNews;
+    if (isNew) this.#unreported.add(partition);
+    return isNew;
   }
 
   /** Reports an error that does not belong to a partition. */
-  tell(error: TidemarkError): void {
+  reportError(error: TidemarkError): void {
     this.#others.push(error);
   }
 
@@ -41,17 +41,17 @@ export class PartitionErrors {
     if (error === undefined) return;
     partition.error = undefined;
     this.#inError.delete(partition);
-    const wasUntold = this.#untold.delete(partition);
-    const heir = wasUntold && isOfTopic(error) ? this.#same(partition, error) : undefined;
-    if (heir !== undefined) this.#untold.add(heir);
+    const wasUnreported = this.#unreported.delete(partition);
+    const successor = wasUnreported && isTopicLevelError(error) ? this.#same(partition, error) : undefined;
+    if (successor !== undefined) this.#unreported.add(successor);
     this.#metrics.partitionsInError = this.#inError.size;
   }
 
   /** Returns the next unreported error. Errors of paused or withheld partitions are postponed. */
   next(): TidemarkError | undefined {
-    for (const partition of this.#untold) {
+    for (const partition of this.#unreported) {
       if (partition.paused || partition.withheld) continue;
-      this.#untold.delete(partition);
+      this.#unreported.delete(partition);
       return partition.error;
     }
     return this.#others.shift();
@@ -67,7 +67,7 @@ export class PartitionErrors {
 }
 
 /** Whether the error affects all partitions of the topic. */
-export function isOfTopic({ error }: TidemarkError): boolean {
+export function isTopicLevelError({ error }: TidemarkError): boolean {
   return error === 'TOPIC_AUTHORIZATION_FAILED' || error === 'SASL_AUTHENTICATION_FAILED';
 }
 

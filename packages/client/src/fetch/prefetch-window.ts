@@ -28,6 +28,6 @@ export class PrefetchWindow {
   /** The application has taken the bytes, or they were discarded. Returns the credit to the current connection. */
   left(bytes: number): void {
     this.#heldBytes -= bytes;
-    this.#connection?.giveCredit(bytes);
+    this.#connection?.grantCredit(bytes);
   }
 }

@@ -24,7 +24,7 @@ const assignors: readonly Assignor[] = [
   cooperativeStickyAssignor,
 ];
 
-export interface Ownership {
+export interface PartitionOwnership {
   /** Partitions that the member currently owns. */
   readonly owned: readonly TopicPartition[];
   /** Partitions of the member's last assignment, including those it no longer owns. */
@@ -34,21 +34,27 @@ export interface Ownership {
 }
 
 /** Converts plain partition numbers to the branded ones of `group`, which validates them when reading. */
-const places = (partitions: readonly TopicPartition[]): readonly GroupPlace[] =>
+const partitions = (partitions: readonly TopicPartition[]): readonly GroupPlace[] =>
   partitions as readonly GroupPlace[];
 
 /** The member's metadata for each assignor, in order of preference. */
 export function joinProtocols(
   names: readonly string[],
   topics: readonly string[],
-  { owned, before, generation }: Ownership,
+  { owned, before, generation }: PartitionOwnership,
 ): { readonly name: string; readonly metadata: Uint8Array }[] {
   return names.map((name) => {
     const userData =
       name === 'sticky' && generation >= 0
-        ? encodeStickyUserData({ ownedPartitions: places(before), generation })
+        ? encodeStickyUserData({ ownedPartitions: partitions(before), generation })
         : undefined;
-    const subscription = { topics, userData, ownedPartitions: places(owned), generation, rack: undefined };
+    const subscription = {
+      topics,
+      userData,
+      ownedPartitions: partitions(owned),
+      generation,
+      rack: undefined,
+    };
     return { name, metadata: encodeSubscription(subscription) };
   });
 }
@@ -71,7 +77,7 @@ export function subscriptionsOf(members: readonly GroupMember[]): readonly Assig
   return read.members;
 }
 
-export function topicsOf(members: readonly AssignorMember[]): readonly string[] {
+export function subscribedTopicsOf(members: readonly AssignorMember[]): readonly string[] {
   return [...new Set(members.flatMap(({ topics }) => topics))].sort();
 }
 
@@ -91,9 +97,11 @@ export function computeAssignments(
     protocol,
   });
   return [...assignor.assign(counts, members)].map(([memberId, partitions]) => {
-    const news = partitions.filter((each) => isNew.has(nameOf(each)));
+    const newPartitions = partitions.filter((each) => isNew.has(topicPartitionKey(each)));
     const userData =
-      news.length === 0 ? undefined : encodeAssignment({ partitions: news, userData: undefined });
+      newPartitions.length === 0
+        ? undefined
+        : encodeAssignment({ partitions: newPartitions, userData: undefined });
     return { memberId, assignment: encodeAssignment({ partitions, userData }) };
   });
 }
@@ -108,21 +116,26 @@ export function assignedPartitions(bytes: Uint8Array): readonly AssignedPartitio
   const decoded = decodeAssignment(bytes);
   if (!decoded.ok) throw TidemarkError.from(decoded);
   const { partitions, userData } = decoded.assignment;
-  const told = userData === undefined ? undefined : decodeAssignment(userData);
-  const news = new Set(told?.ok === true ? told.assignment.partitions.map(nameOf) : []);
+  const reported = userData === undefined ? undefined : decodeAssignment(userData);
+  const newPartitions = new Set(
+    reported?.ok === true ? reported.assignment.partitions.map(topicPartitionKey) : [],
+  );
   return partitions.map(({ topic, partition }) => {
-    const place = { topic, partition };
-    return news.has(nameOf(place)) ? { ...place, isNew: true } : place;
+    const topicPartition = { topic, partition };
+    return newPartitions.has(topicPartitionKey(topicPartition))
+      ? { ...topicPartition, isNew: true }
+      : topicPartition;
   });
 }
 
-export const nameOf = ({ topic, partition }: TopicPartition): string => partitionName(topic, partition);
+export const topicPartitionKey = ({ topic, partition }: TopicPartition): string =>
+  partitionName(topic, partition);
 
 /** The elements of `all` that are not in `others`. */
-export function without<T extends TopicPartition>(
+export function subtractPartitions<T extends TopicPartition>(
   all: readonly T[],
   others: readonly TopicPartition[],
 ): readonly T[] {
-  const names = new Set(others.map(nameOf));
-  return all.filter((each) => !names.has(nameOf(each)));
+  const names = new Set(others.map(topicPartitionKey));
+  return all.filter((each) => !names.has(topicPartitionKey(each)));
 }

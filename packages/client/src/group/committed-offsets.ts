@@ -3,7 +3,7 @@ import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { CommittedOffsetOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { nameOf } from './assignment.ts';
+import { topicPartitionKey } from './assignment.ts';
 import type { CoordinatorCalls, CoordinatorCallOptions } from './coordinator-calls.ts';
 
 export interface CommittedOffset extends TopicPartition {
@@ -15,18 +15,18 @@ export interface CommittedOffset extends TopicPartition {
   readonly commitTimestampMs: number;
 }
 
-export function committedOffset(answer: CommittedOffsetOutput): CommittedOffset | undefined {
-  if (answer.offset < 0) return undefined;
-  const { topic, partition, offset, metadata, commitTimestampMs } = answer;
-  return { topic, partition, offset, leaderEpoch: answer.leaderEpoch ?? -1, metadata, commitTimestampMs };
+export function committedOffset(response: CommittedOffsetOutput): CommittedOffset | undefined {
+  if (response.offset < 0) return undefined;
+  const { topic, partition, offset, metadata, commitTimestampMs } = response;
+  return { topic, partition, offset, leaderEpoch: response.leaderEpoch ?? -1, metadata, commitTimestampMs };
 }
 
 /** A partition with its topic id, so that offsets of another topic with the same name are excluded. `topicId` is empty if unknown. */
-export interface OffsetPlace extends TopicPartition {
+export interface OffsetPartition extends TopicPartition {
   readonly topicId: string;
 }
 
-export interface FoundOffset {
+export interface CommittedOffsetResult {
   readonly committed: CommittedOffset | undefined;
   /** The topic that the coordinator looked up. Empty if it does not know the topic. */
   readonly topicId: string;
@@ -38,9 +38,9 @@ export interface FoundOffset {
 const fetchStable = {
   ...groupService.FetchOffsets,
   responseDeserialize: (bytes: Buffer) => {
-    const answer = groupService.FetchOffsets.responseDeserialize(bytes);
-    const unstable = answer.offsets.find(({ error }) => error?.name === 'UNSTABLE_OFFSET_COMMIT');
-    return unstable === undefined ? answer : { ...answer, error: unstable.error };
+    const response = groupService.FetchOffsets.responseDeserialize(bytes);
+    const unstable = response.offsets.find(({ error }) => error?.name === 'UNSTABLE_OFFSET_COMMIT');
+    return unstable === undefined ? response : { ...response, error: unstable.error };
   },
 };
 
@@ -50,8 +50,8 @@ export class CommittedOffsets {
   readonly #callOptions: () => CoordinatorCallOptions;
   #next:
     | {
-        readonly partitions: OffsetPlace[];
-        readonly answer: Promise<Map<string, CommittedOffsetOutput | TidemarkError>>;
+        readonly partitions: OffsetPartition[];
+        readonly response: Promise<Map<string, CommittedOffsetOutput | TidemarkError>>;
       }
     | undefined;
 
@@ -65,19 +65,19 @@ export class CommittedOffsets {
    * Returns the committed offset, if there is one, and its topic. Rejects with UNKNOWN_TOPIC_ID if the coordinator does not know the
    * topic.
    */
-  async find(at: OffsetPlace): Promise<FoundOffset> {
+  async find(at: OffsetPartition): Promise<CommittedOffsetResult> {
     let next = this.#next;
     if (next === undefined) {
-      const partitions: OffsetPlace[] = [];
-      const answer = Promise.resolve().then(() => {
+      const partitions: OffsetPartition[] = [];
+      const response = Promise.resolve().then(() => {
         this.#next = undefined;
-        return this.#askEach(partitions);
+        return this.#queryEach(partitions);
       });
-      next = { partitions, answer };
+      next = { partitions, response };
       this.#next = next;
     }
     next.partitions.push({ topic: at.topic, partition: at.partition, topicId: at.topicId });
-    const found = (await next.answer).get(nameOf(at));
+    const found = (await next.response).get(topicPartitionKey(at));
     if (found instanceof TidemarkError) throw found;
     const error = errorFromDetail(found?.error);
     if (error !== undefined) throw error;
@@ -93,30 +93,30 @@ export class CommittedOffsets {
   async fetchEach(
     partitions: readonly TopicPartition[],
   ): Promise<Map<string, CommittedOffset | TidemarkError>> {
-    const asked = await this.#askEach(
+    const requested = await this.#queryEach(
       partitions.map(({ topic, partition }) => ({ topic, partition, topicId: '' })),
     );
     const found = new Map<string, CommittedOffset | TidemarkError>();
-    for (const [name, answer] of asked) {
-      const offset = answer instanceof TidemarkError ? answer : committedOffset(answer);
+    for (const [name, response] of requested) {
+      const offset = response instanceof TidemarkError ? response : committedOffset(response);
       if (offset !== undefined) found.set(name, offset);
     }
     return found;
   }
 
   /** Brokers reject the whole request if the client may not describe one of the topics. Ask for each topic separately in that case. */
-  async #askEach(
-    partitions: readonly OffsetPlace[],
+  async #queryEach(
+    partitions: readonly OffsetPartition[],
   ): Promise<Map<string, CommittedOffsetOutput | TidemarkError>> {
     try {
-      return await this.#ask(partitions);
+      return await this.#send(partitions);
     } catch (error) {
       if (!(error instanceof TidemarkError) || error.error !== 'TOPIC_AUTHORIZATION_FAILED') throw error;
       const topics = [...new Set(partitions.map(({ topic }) => topic))];
-      if (topics.length === 1) return new Map(partitions.map((each) => [nameOf(each), error]));
+      if (topics.length === 1) return new Map(partitions.map((each) => [topicPartitionKey(each), error]));
       const found = new Map<string, CommittedOffsetOutput | TidemarkError>();
       for (const topic of topics) {
-        const ofTopic = await this.#askEach(partitions.filter((each) => each.topic === topic));
+        const ofTopic = await this.#queryEach(partitions.filter((each) => each.topic === topic));
         for (const [name, offset] of ofTopic) found.set(name, offset);
       }
       return found;
@@ -125,18 +125,18 @@ export class CommittedOffsets {
 
   /** Returns offsets by partition name, without partitions that have no commit. */
   async fetch(partitions: readonly TopicPartition[]): Promise<Map<string, CommittedOffset>> {
-    const asked = await this.#ask(
+    const requested = await this.#send(
       partitions.map(({ topic, partition }) => ({ topic, partition, topicId: '' })),
     );
-    const found = [...asked.values()].map(committedOffset).filter((each) => each !== undefined);
-    return new Map(found.map((each) => [nameOf(each), each]));
+    const found = [...requested.values()].map(committedOffset).filter((each) => each !== undefined);
+    return new Map(found.map((each) => [topicPartitionKey(each), each]));
   }
 
-  async #ask(partitions: readonly OffsetPlace[]): Promise<Map<string, CommittedOffsetOutput>> {
+  async #send(partitions: readonly OffsetPartition[]): Promise<Map<string, CommittedOffsetOutput>> {
     const request = { groupId: this.#groupId, partitions: [...partitions], requireStable: true };
-    const answer = await this.#calls.call(fetchStable, () => request, this.#callOptions());
-    const error = errorFromDetail(answer.error);
+    const response = await this.#calls.call(fetchStable, () => request, this.#callOptions());
+    const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
-    return new Map(answer.offsets.map((each) => [nameOf(each), each]));
+    return new Map(response.offsets.map((each) => [topicPartitionKey(each), each]));
   }
 }

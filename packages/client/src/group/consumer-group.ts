@@ -1,4 +1,4 @@
-// Connects a consumer to its group: assigns and revokes partitions, commits offsets and notifies the application. `Membership` decides
+// Connects a consumer to its group: assigns and revokes partitions, commits offsets and notifies the application. `ClassicMembership` decides
 // when these steps happen.
 //
 // Contract: once a partition's revocation starts, none of its records are delivered. After `onRevoked`, none of its offsets are
@@ -11,8 +11,10 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 import type { ConsumerSettings, GroupSettings } from '../settings/consumer-settings.ts';
-import { nameOf, type AssignedPartition } from './assignment.ts';
+import type { AssignmentHandler } from './assignment-handler.ts';
+import { topicPartitionKey, type AssignedPartition } from './assignment.ts';
 import { AutoCommit } from './auto-commit.ts';
+import { ClassicMembership, type GroupMembership } from './classic-membership.ts';
 import { CommittedOffsets, type CommittedOffset } from './committed-offsets.ts';
 import { ConsumerMembership } from './consumer-membership.ts';
 import { CoordinatorCalls, transportOf, type GroupTransport } from './coordinator-calls.ts';
@@ -21,12 +23,14 @@ import { GroupPartitions } from './group-partitions.ts';
 import { GroupPositions } from './group-positions.ts';
 import { InFlightRecords } from './in-flight-records.ts';
 import { NO_MEMBER, type MemberIdentity } from './member-identity.ts';
-import { Membership, type GroupMembership } from './membership.ts';
 import { OffsetCommits, type CommitOptions, type Committer, type OffsetToCommit } from './offset-commits.ts';
 import { OffsetRefresh } from './offset-refresh.ts';
-import type { PartitionHolder } from './partition-holder.ts';
 import { PollInterval } from './poll-interval.ts';
-import { callBack, type RebalanceCallback, type RebalanceListener } from './rebalance-listener.ts';
+import {
+  invokeRebalanceListener,
+  type RebalanceCallback,
+  type RebalanceListener,
+} from './rebalance-listener.ts';
 import { Subscription } from './subscription.ts';
 import { TransactionalOffsets } from './transactional-offsets.ts';
 
@@ -47,10 +51,10 @@ export interface ConsumerGroupOptions {
   /** Receives errors that no call can throw. */
   readonly onError: (error: unknown) => void;
   /** Called when records or an error become available. */
-  readonly onNews: () => void;
+  readonly onUpdate: () => void;
 }
 
-export class ConsumerGroup implements PartitionHolder, Committer {
+export class ConsumerGroup implements AssignmentHandler, Committer {
   readonly inFlight = new InFlightRecords();
   readonly #options: ConsumerGroupOptions;
   readonly #settings: GroupSettings;
@@ -83,8 +87,8 @@ export class ConsumerGroup implements PartitionHolder, Committer {
       random,
       requestTimeoutMs,
       retryBackoff,
-      onTrouble: (error) => this.#tell({ type: 'retrying', error }),
-      onFound: (coordinator) => this.#tell({ type: 'coordinator-found', ...coordinator }),
+      onProblem: (error) => this.#emit({ type: 'retrying', error }),
+      onFound: (coordinator) => this.#emit({ type: 'coordinator-found', ...coordinator }),
     });
     this.#commits = new OffsetCommits({
       settings: this.#settings,
@@ -92,7 +96,7 @@ export class ConsumerGroup implements PartitionHolder, Committer {
       random,
       calls: this.#calls,
       committer: this,
-      onCommitted: (offsets) => this.#tell({ type: 'committed', offsets }),
+      onCommitted: (offsets) => this.#emit({ type: 'committed', offsets }),
     });
     const { fetcher, reader } = options;
     const commits = this.#commits;
@@ -142,7 +146,7 @@ export class ConsumerGroup implements PartitionHolder, Committer {
       inFlight: this.inFlight,
       onExpired: () => this.#membership?.applicationIsLate(),
     });
-    this.#stopListening = options.wiring.metadata.onChange(() => this.#partitions.lookForOtherTopics());
+    this.#stopListening = options.wiring.metadata.onChange(() => this.#partitions.checkRecreatedTopics());
   }
 
   get isSubscribed(): boolean {
@@ -165,11 +169,11 @@ export class ConsumerGroup implements PartitionHolder, Committer {
     return this.#membership?.isClosing ?? false;
   }
 
-  refused(error: TidemarkError, identity: MemberIdentity): void {
-    this.#membership?.refused(error, identity);
+  onRejected(error: TidemarkError, identity: MemberIdentity): void {
+    this.#membership?.onRejected(error, identity);
   }
 
-  tenure(at: TopicPartition): ConsumerPartition | undefined {
+  ownershipEpoch(at: TopicPartition): ConsumerPartition | undefined {
     return this.#options.fetcher.partition(at);
   }
 
@@ -186,7 +190,7 @@ export class ConsumerGroup implements PartitionHolder, Committer {
       clock: wiring.clock,
       timeoutMs: this.#settings.requestTimeoutMs,
       committed: this.#beginsAnywhere ? (partitions) => this.#committed.fetchEach(partitions) : undefined,
-      onRefused: (error) => fetcher.tell(error),
+      onRefused: (error) => fetcher.reportError(error),
       onChange: (reason) => this.#membership?.requestRejoin(reason),
     });
     if (this.#membership !== undefined) {
@@ -198,7 +202,7 @@ export class ConsumerGroup implements PartitionHolder, Committer {
     this.#failure = undefined;
     this.#pollInterval.start();
     this.#startAutoCommit();
-    const Member = this.#settings.protocol === 'consumer' ? ConsumerMembership : Membership;
+    const Member = this.#settings.protocol === 'consumer' ? ConsumerMembership : ClassicMembership;
     this.#membership = new Member({
       settings: this.#settings,
       clock: wiring.clock,
@@ -206,10 +210,10 @@ export class ConsumerGroup implements PartitionHolder, Committer {
       calls: this.#calls,
       subscription,
       holder: this,
-      onEvent: (event) => this.#tell(event),
+      onEvent: (event) => this.#emit(event),
       onFailed: (error) => {
         this.#failure = error;
-        this.#options.onNews();
+        this.#options.onUpdate();
       },
     });
   }
@@ -231,10 +235,10 @@ export class ConsumerGroup implements PartitionHolder, Committer {
   }
 
   /** The application gets the records from `offset` to `endOffset`, exclusive. */
-  gave(partition: ConsumerPartition, offset: number, endOffset: number): void {
+  onDelivered(partition: ConsumerPartition, offset: number, endOffset: number): void {
     partition.deliveredEnd = endOffset;
     const now = this.#options.wiring.clock.monotonicMs();
-    this.inFlight.give(partition, offset, now);
+    this.inFlight.markDelivered(partition, offset, now);
     this.#pollInterval.handedOut(now);
   }
 
@@ -264,7 +268,7 @@ export class ConsumerGroup implements PartitionHolder, Committer {
     const isUnmoved = partition !== undefined && partition.generation === generation;
     if (isUnmoved && present === '' && topicId !== '') {
       partition.topicId = topicId;
-      this.#partitions.lookForOtherTopics();
+      this.#partitions.checkRecreatedTopics();
     }
     // A topic that does not exist now will be created after the partition was assigned.
     if (isUnmoved && (startsAtBeginning || topicId === '')) partition.isNew = true;
@@ -290,15 +294,15 @@ export class ConsumerGroup implements PartitionHolder, Committer {
   /** Returns committed offsets in the order of `partitions`; undefined for partitions without one. */
   async committed(partitions: readonly TopicPartition[]): Promise<(CommittedOffset | undefined)[]> {
     const found = await this.#committed.fetch(partitions);
-    return partitions.map((each) => found.get(nameOf(each)));
+    return partitions.map((each) => found.get(topicPartitionKey(each)));
   }
 
   /** Without `offsets`, commits all delivered records except those that `run` is still processing. */
   async commit(offsets: readonly OffsetToCommit[] | undefined, options: CommitOptions): Promise<void> {
-    const asked = offsets ?? this.#positions.all((partition) => partition.inProcess);
-    await this.#commits.commit(asked, options);
+    const requested = offsets ?? this.#positions.all((partition) => partition.inProcess);
+    await this.#commits.commit(requested, options);
     // Later automatic commits continue from these offsets instead of the start of the records in progress.
-    for (const { offset, leaderEpoch = -1, ...at } of asked) {
+    for (const { offset, leaderEpoch = -1, ...at } of requested) {
       const partition = this.#options.fetcher.partition(at);
       if (partition !== undefined) this.inFlight.place(partition, { offset, leaderEpoch });
     }
@@ -355,11 +359,11 @@ export class ConsumerGroup implements PartitionHolder, Committer {
   async revoke(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void> {
     const given = this.#partitions.withhold(partitions);
     await this.inFlight.whenReleased(given, signal);
-    await this.#giveUp(given, signal);
+    await this.#release(given, signal);
   }
 
-  async surrender(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void> {
-    await this.#giveUp(this.#partitions.withhold(partitions), signal);
+  async revokeOnClose(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void> {
+    await this.#release(this.#partitions.withhold(partitions), signal);
   }
 
   async lose(reason: string): Promise<void> {
@@ -369,13 +373,13 @@ export class ConsumerGroup implements PartitionHolder, Committer {
     this.#transactional.abandon(lost);
     await this.#callBack('onLost', partitions);
     this.#partitions.drop(lost);
-    this.#tell({ type: 'lost', partitions, reason });
+    this.#emit({ type: 'lost', partitions, reason });
   }
 
   async assign(assigned: readonly AssignedPartition[], generation: number): Promise<void> {
-    const { fetcher, onNews } = this.#options;
+    const { fetcher, onUpdate } = this.#options;
     const added = assigned.map(({ topic, partition }) => ({ topic, partition }));
-    const news = assigned.map((each) => {
+    const newPartitions = assigned.map((each) => {
       const taken = this.#partitions.create(each);
       taken.isNew = each.isNew === true;
       taken.withheld = true;
@@ -383,13 +387,13 @@ export class ConsumerGroup implements PartitionHolder, Committer {
       return taken;
     });
     await this.#callBack('onAssigned', added);
-    for (const partition of news) {
+    for (const partition of newPartitions) {
       partition.withheld = false;
       fetcher.refresh(partition);
     }
-    this.#partitions.lookForOtherTopics();
-    this.#tell({ type: 'assigned', generation, assigned: this.owned(), added });
-    onNews();
+    this.#partitions.checkRecreatedTopics();
+    this.#emit({ type: 'assigned', generation, assigned: this.owned(), added });
+    onUpdate();
   }
 
   async whenReleased(signal: AbortSignal): Promise<void> {
@@ -404,14 +408,14 @@ export class ConsumerGroup implements PartitionHolder, Committer {
     return this.#options.wiring.metadata.topic(topic)?.id;
   }
 
-  async #giveUp(given: readonly ConsumerPartition[], signal: AbortSignal): Promise<void> {
+  async #release(given: readonly ConsumerPartition[], signal: AbortSignal): Promise<void> {
     if (this.#settings.autoCommit) await this.#commitDone(given, this.#settings.apiTimeoutMs, signal);
     await unlessAborted(this.#commits.settled(), signal);
     const partitions = given.map(({ topic, partition }) => ({ topic, partition }));
     await this.#callBack('onRevoked', partitions);
     this.#transactional.abandon(given);
     this.#partitions.drop(given);
-    this.#tell({ type: 'revoked', partitions });
+    this.#emit({ type: 'revoked', partitions });
   }
 
   /** A failed commit does not delay the revocation. The next owner reads the uncommitted records again. */
@@ -431,14 +435,14 @@ export class ConsumerGroup implements PartitionHolder, Committer {
   }
 
   async #callBack(name: RebalanceCallback, partitions: readonly TopicPartition[]): Promise<void> {
-    const { wiring, onError, onNews } = this.#options;
-    await callBack(this.#listener, name, partitions, {
+    const { wiring, onError, onUpdate } = this.#options;
+    await invokeRebalanceListener(this.#listener, name, partitions, {
       clock: wiring.clock,
       timeoutMs: this.#settings.maxPollIntervalMs,
       onError: (error) => {
         onError(error);
         this.#thrown.push(error);
-        onNews();
+        onUpdate();
       },
     });
   }
@@ -459,7 +463,7 @@ export class ConsumerGroup implements PartitionHolder, Committer {
     });
   }
 
-  #tell(event: GroupEvent): void {
+  #emit(event: GroupEvent): void {
     try {
       this.#options.onEvent(event);
     } catch (error) {

@@ -1,17 +1,17 @@
 // A group member with the new protocol (KIP-848): the coordinator assigns the partitions, and the member only sends heartbeats. One loop sends
 // them. Another one brings the partitions of the consumer in line with the assignment, which may have to wait for the application.
 //
-// Contract: that of `Membership`. A response can take as long as the heartbeat interval of the broker, unless the assignment changes.
+// Contract: that of `ClassicMembership`. A response can take as long as the heartbeat interval of the broker, unless the assignment changes.
 import { Backoff, Interrupted, sleep, unlessAborted } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { ConsumerGroupHeartbeatResponseOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { nameOf, without } from './assignment.ts';
-import { describedGroup } from './described-group.ts';
-import { MEMBER_REMOVED, type MemberIdentity, newMemberId, NO_MEMBER } from './member-identity.ts';
-import type { GroupMembership, MembershipOptions } from './membership.ts';
-import { surrenderAll } from './partition-holder.ts';
+import { revokeAll } from './assignment-handler.ts';
+import { topicPartitionKey, subtractPartitions } from './assignment.ts';
+import type { GroupMembership, MembershipOptions } from './classic-membership.ts';
+import { fetchGroupDescription } from './group-description.ts';
+import { MEMBER_REMOVED_ERRORS, type MemberIdentity, newMemberId, NO_MEMBER } from './member-identity.ts';
 import type { Subscription } from './subscription.ts';
 
 /** How long a response may wait for a new assignment, in ms. The broker waits at most for its heartbeat interval. */
@@ -33,11 +33,11 @@ export class ConsumerMembership implements GroupMembership {
    * What the coordinator knows of this member. Undefined if the next heartbeat must contain everything. `owned` is undefined after a new assignment,
    * which the member always confirms, because the coordinator cannot know whether it has taken the partitions.
    */
-  #told: { readonly owned: string | undefined; readonly topics: string } | undefined;
+  #reported: { readonly owned: string | undefined; readonly topics: string } | undefined;
   /** Why the member lost its partitions. Undefined once the application was notified. */
   #lost: string | undefined;
   #isWaitingForApplication = false;
-  #isOver = false;
+  #isClosed = false;
   /** Ends the current heartbeat, or the pause after it. */
   #beat = new AbortController();
   /** Ends the current step of the other loop. */
@@ -63,32 +63,32 @@ export class ConsumerMembership implements GroupMembership {
   }
 
   get isClosing(): boolean {
-    return this.#isOver;
+    return this.#isClosed;
   }
 
   resubscribe(subscription: Subscription): void {
     this.#subscription.close();
     this.#subscription = subscription;
     subscription.watch();
-    if (this.#isOver) subscription.close();
+    if (this.#isClosed) subscription.close();
     else this.requestRejoin();
   }
 
   /** Reports the topics again. */
   requestRejoin(): void {
-    this.#told = undefined;
+    this.#reported = undefined;
     this.#beat.abort(new Interrupted());
   }
 
-  refused(error: TidemarkError, identity: MemberIdentity): void {
-    if (this.#isOver || identity !== this.#identity) return;
-    if (MEMBER_REMOVED.has(error.error)) this.#lose(error.detail);
+  onRejected(error: TidemarkError, identity: MemberIdentity): void {
+    if (this.#isClosed || identity !== this.#identity) return;
+    if (MEMBER_REMOVED_ERRORS.has(error.error)) this.#lose(error.detail);
     else if (error.error === 'FENCED_INSTANCE_ID') this.#fail(error);
     else this.requestRejoin();
   }
 
   applicationIsLate(): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     const { maxPollIntervalMs } = this.#options.settings;
     const reason = `the application has not polled for ${maxPollIntervalMs} ms (max.poll.interval.ms)`;
     this.#isWaitingForApplication = true;
@@ -99,12 +99,12 @@ export class ConsumerMembership implements GroupMembership {
 
   async close(reason: string, timeoutMs: number, isFinal = false): Promise<void> {
     const { clock, holder } = this.#options;
-    if (!this.#isOver) {
-      this.#isOver = true;
+    if (!this.#isClosed) {
+      this.#isClosed = true;
       this.#interrupt();
       this.#subscription.close();
     }
-    await surrenderAll(holder, this.#loops, clock, timeoutMs);
+    await revokeAll(holder, this.#loops, clock, timeoutMs);
     this.#identity = NO_MEMBER;
     if (this.#epoch > JOIN_EPOCH) await this.#leave(reason, timeoutMs, isFinal);
   }
@@ -113,7 +113,7 @@ export class ConsumerMembership implements GroupMembership {
     // Let the constructor return first, so that the caller has a reference to this object.
     await Promise.resolve();
     const backoff = new Backoff(this.#options.settings.retryBackoff, this.#options.random);
-    while (!this.#isOver) {
+    while (!this.#isClosed) {
       this.#beat = new AbortController();
       const { signal } = this.#beat;
       try {
@@ -122,9 +122,9 @@ export class ConsumerMembership implements GroupMembership {
         }
         const intervalMs = await this.#heartbeat(signal);
         backoff.reset();
-        if (!this.#hasNews()) await sleep(this.#options.clock, intervalMs, signal);
+        if (!this.#hasUpdates()) await sleep(this.#options.clock, intervalMs, signal);
       } catch (error) {
-        this.#told = undefined;
+        this.#reported = undefined;
         if (error instanceof Interrupted) continue;
         await this.#failed(error, backoff);
       }
@@ -137,10 +137,10 @@ export class ConsumerMembership implements GroupMembership {
     // A new member also gets GROUP_ID_NOT_FOUND while the group cannot change from the classic protocol. It has to try again.
     const isOtherType =
       known.error === 'GROUP_ID_NOT_FOUND' && this.#epoch === JOIN_EPOCH && (await this.#isShareGroup());
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     // The permission may return before the session ends. Afterwards, the join fails with this error.
     const isRevoked = known.error === 'TOPIC_AUTHORIZATION_FAILED' && this.#epoch > JOIN_EPOCH;
-    if (MEMBER_REMOVED.has(known.error) && !isOtherType) this.#lose(known.detail);
+    if (MEMBER_REMOVED_ERRORS.has(known.error) && !isOtherType) this.#lose(known.detail);
     else if (known.retriable || isRevoked) {
       onEvent({ type: 'retrying', error: known });
     } else {
@@ -158,25 +158,25 @@ export class ConsumerMembership implements GroupMembership {
     const { calls, settings } = this.#options;
     const options = { timeoutMs: settings.requestTimeoutMs, signal: this.#beat.signal };
     try {
-      return (await describedGroup(calls, settings.groupId, options)).type === 'share';
+      return (await fetchGroupDescription(calls, settings.groupId, options)).type === 'share';
     } catch {
       return false;
     }
   }
 
   /** Whether the coordinator does not know yet what the member owns. */
-  #hasNews(): boolean {
-    return this.#told?.owned !== this.#ownedNames();
+  #hasUpdates(): boolean {
+    return this.#reported?.owned !== this.#ownedNames();
   }
 
   /** The partitions that the member has, or can take at any time. */
   #claimed(): readonly TopicPartition[] {
     const owned = this.#options.holder.owned();
-    return [...owned, ...without(this.#target ?? [], owned)];
+    return [...owned, ...subtractPartitions(this.#target ?? [], owned)];
   }
 
   #ownedNames(): string {
-    return this.#claimed().map(nameOf).sort().join();
+    return this.#claimed().map(topicPartitionKey).sort().join();
   }
 
   /** Returns when to send the next heartbeat. */
@@ -184,29 +184,29 @@ export class ConsumerMembership implements GroupMembership {
     const { calls, settings, onEvent } = this.#options;
     const epoch = this.#epoch;
     if (epoch === JOIN_EPOCH) onEvent({ type: 'joining', reason: 'the consumer has subscribed' });
-    if (this.#told === undefined) await unlessAborted(this.#subscription.ready(), signal);
+    if (this.#reported === undefined) await unlessAborted(this.#subscription.ready(), signal);
     let attempts = 0;
-    const answer = await calls.call(
+    const response = await calls.call(
       groupService.ConsumerGroupHeartbeat,
       // After a lost response, the coordinator must send the whole assignment again.
       () => this.#request(epoch, attempts++ > 0),
       { timeoutMs: Math.max(settings.requestTimeoutMs, 2 * MAX_WAIT_MS), signal },
     );
-    const error = errorFromDetail(answer.error);
+    const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
-    this.#received(answer);
-    return answer.heartbeatIntervalMs;
+    this.#received(response);
+    return response.heartbeatIntervalMs;
   }
 
   #request(epoch: number, isRepeated: boolean) {
     const { settings } = this.#options;
-    const topics = this.#subscription.tell();
+    const topics = this.#subscription.topicsToSend();
     const owned = this.#claimed();
-    const telling = { owned: this.#ownedNames(), topics: topics.join() };
-    const isFull = isRepeated || this.#told === undefined || epoch === JOIN_EPOCH;
-    const isSame = !isFull && this.#told?.owned === telling.owned;
-    const hasSameTopics = !isFull && this.#told?.topics === telling.topics;
-    this.#told = telling;
+    const reporting = { owned: this.#ownedNames(), topics: topics.join() };
+    const isFull = isRepeated || this.#reported === undefined || epoch === JOIN_EPOCH;
+    const isSame = !isFull && this.#reported?.owned === reporting.owned;
+    const hasSameTopics = !isFull && this.#reported?.topics === reporting.topics;
+    this.#reported = reporting;
     return {
       groupId: settings.groupId,
       memberId: this.#memberId,
@@ -235,21 +235,22 @@ export class ConsumerMembership implements GroupMembership {
       onEvent({ type: 'joined', generation: memberEpoch, memberId, protocol, isLeader: false });
     }
     if (assignment === null) return;
-    if (this.#told !== undefined) this.#told = { ...this.#told, owned: undefined };
+    if (this.#reported !== undefined) this.#reported = { ...this.#reported, owned: undefined };
     this.#target = assignment.partitions.map(({ topic, partition }) => ({ topic, partition }));
     this.#wake?.();
   }
 
   async #reconcile(): Promise<void> {
     await Promise.resolve();
-    while (!this.#isOver) {
+    while (!this.#isClosed) {
       this.#step = new AbortController();
       try {
         await this.#nextStep(this.#step.signal);
       } catch (error) {
         // The member was removed during the step, for example while it committed its last offsets.
         if (error instanceof Interrupted || this.#lost !== undefined) continue;
-        if (error instanceof TidemarkError && MEMBER_REMOVED.has(error.error)) this.#lose(error.detail);
+        if (error instanceof TidemarkError && MEMBER_REMOVED_ERRORS.has(error.error))
+          this.#lose(error.detail);
         else if (error instanceof TidemarkError && error.retriable)
           this.#options.onEvent({ type: 'retrying', error });
         else this.#fail(new TidemarkError('UNKNOWN_SERVER_ERROR', String(error), { cause: error }));
@@ -266,8 +267,8 @@ export class ConsumerMembership implements GroupMembership {
     }
     const owned = holder.owned();
     const target = this.#target ?? owned;
-    const revoked = without(owned, target);
-    const added = without(target, owned);
+    const revoked = subtractPartitions(owned, target);
+    const added = subtractPartitions(target, owned);
     if (revoked.length > 0) await holder.revoke(revoked, signal);
     else if (added.length > 0) {
       const assigned = await unlessAborted(this.#subscription.markNew(added), signal);
@@ -277,7 +278,7 @@ export class ConsumerMembership implements GroupMembership {
       return;
     }
     // Others may be waiting for what this member has given up.
-    if (this.#hasNews()) this.#beat.abort(new Interrupted());
+    if (this.#hasUpdates()) this.#beat.abort(new Interrupted());
   }
 
   async #recover(signal: AbortSignal): Promise<void> {
@@ -308,14 +309,14 @@ export class ConsumerMembership implements GroupMembership {
     this.#epoch = JOIN_EPOCH;
     this.#identity = { memberId: this.#memberId, generation: -1 };
     this.#target = undefined;
-    this.#told = undefined;
+    this.#reported = undefined;
     this.#lost = reason;
     this.#interrupt();
   }
 
   #fail(error: TidemarkError): void {
     const { onEvent, onFailed } = this.#options;
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#lost = error.detail;
     this.#epoch = JOIN_EPOCH;
     this.#identity = NO_MEMBER;

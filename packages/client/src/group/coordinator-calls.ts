@@ -10,12 +10,12 @@ import type { Wiring } from '../settings/client-settings.ts';
 export interface GroupTransport {
   /** The address of any broker. Rotates with each call. */
   anyAddress(): string;
-  unary<Request, Answer>(
+  unary<Request, Response>(
     address: string,
-    method: CallDefinition<Request, Answer>,
+    method: CallDefinition<Request, Response>,
     request: Request,
     options: CallOptions,
-  ): Promise<Answer>;
+  ): Promise<Response>;
   /**
    * The error if the client has found since `startedMs` that it cannot reach any broker and never could. If absent, this is not detected.
    */
@@ -57,7 +57,7 @@ export interface CoordinatorCallsOptions {
   readonly requestTimeoutMs: number;
   readonly retryBackoff: BackoffRange;
   /** Called for each error that is retried. */
-  readonly onTrouble?: (error: TidemarkError) => void;
+  readonly onProblem?: (error: TidemarkError) => void;
   readonly onFound?: (coordinator: Coordinator) => void;
 }
 
@@ -75,7 +75,7 @@ export interface CoordinatorCallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-interface GroupAnswer {
+interface GroupResponse {
   readonly error: ErrorDetailOutput | null;
 }
 
@@ -105,20 +105,20 @@ export class CoordinatorCalls {
   }
 
   /** Returns the answer unless its error is retriable. Rejects with the last retriable error at the deadline. */
-  async call<Request, Answer extends GroupAnswer>(
-    method: CallDefinition<Request, Answer>,
+  async call<Request, Response extends GroupResponse>(
+    method: CallDefinition<Request, Response>,
     request: () => Request,
     options: CoordinatorCallOptions = {},
-  ): Promise<Answer> {
+  ): Promise<Response> {
     return this.#persist(options, async (timeoutMs) => {
       const coordinator = this.#coordinator ?? (await this.#find(options.signal, timeoutMs));
       this.#coordinator = coordinator;
       const { transport } = this.#options;
       const attempt = { timeoutMs: options.timeoutMs ?? timeoutMs, signal: options.signal };
       try {
-        const answer = await transport.unary(coordinator.address, method, request(), attempt);
-        const error = errorFromDetail(answer.error);
-        if (error?.retriable !== true) return answer;
+        const response = await transport.unary(coordinator.address, method, request(), attempt);
+        const error = errorFromDetail(response.error);
+        if (error?.retriable !== true) return response;
         throw error;
       } catch (error) {
         if (error instanceof TidemarkError && ELSEWHERE.has(error.error)) this.#leave(coordinator);
@@ -145,7 +145,7 @@ export class CoordinatorCalls {
       if (unreachable !== undefined) throw unreachable;
       return true;
     };
-    const onRetry = (error: unknown): void => this.#options.onTrouble?.(TidemarkError.wrap(error));
+    const onRetry = (error: unknown): void => this.#options.onProblem?.(TidemarkError.wrap(error));
     return retryOnThrow(clock, { ...retryBackoff, random, deadlineMs, signal, isRetriable, onRetry }, () =>
       attempt(Math.max(1, Math.min(requestTimeoutMs, deadlineMs - clock.monotonicMs()))),
     );
@@ -154,12 +154,12 @@ export class CoordinatorCalls {
   async #find(signal: AbortSignal | undefined, timeoutMs: number): Promise<Coordinator> {
     const { groupId, transport, onFound, find = findGroupCoordinator } = this.#options;
     const address = transport.anyAddress();
-    const answer = await find(transport, address, groupId, { timeoutMs, signal });
-    const error = errorFromDetail(answer?.error);
+    const response = await find(transport, address, groupId, { timeoutMs, signal });
+    const error = errorFromDetail(response?.error);
     if (error !== undefined) throw error;
-    if (answer === undefined)
+    if (response === undefined)
       throw new TidemarkError('UNKNOWN_SERVER_ERROR', `${address}: the response is empty`);
-    const { nodeId, host, port } = answer;
+    const { nodeId, host, port } = response;
     const found = { nodeId, address: `${host.includes(':') ? `[${host}]` : host}:${port}` };
     onFound?.(found);
     return found;

@@ -59,7 +59,7 @@ export class GroupPartitions {
    * Positions of a deleted topic do not apply to its replacement. The replacement was created while this member owned the partition, so
    * no other member has read it. Read it from the start, regardless of offsets committed for the old topic.
    */
-  lookForOtherTopics(): void {
+  checkRecreatedTopics(): void {
     const { fetcher, positions, presentTopicId, putBack, mayReset } = this.#options;
     for (const partition of [...fetcher.partitions]) {
       if (!partition.goesWithTopic || partition.withheld) continue;
@@ -68,13 +68,13 @@ export class GroupPartitions {
       putBack(partition);
       partition.interrupt?.();
       this.drop([partition]);
-      const anew = this.create(partition);
-      anew.paused = partition.paused;
+      const recreated = this.create(partition);
+      recreated.paused = partition.paused;
       if (mayReset) {
-        anew.wanted = 'start';
-        anew.isGroupStart = true;
+        recreated.wanted = 'start';
+        recreated.isGroupStart = true;
       }
-      fetcher.add(anew);
+      fetcher.add(recreated);
     }
   }
 }

@@ -3,13 +3,13 @@
 import { unlessAborted } from '@tidemark/async';
 import type { ConsumerPartition } from '../fetch/consumer-partition.ts';
 
-export interface Place {
+export interface OffsetAndEpoch {
   readonly offset: number;
   /** Leader epoch of the record before the offset, or of the first record from the offset on; -1 if unknown. */
   readonly leaderEpoch: number;
 }
 
-interface Held extends Place {
+interface Held extends OffsetAndEpoch {
   readonly sinceMs: number;
   /** Id of the topic that the records belong to. The partition may have moved to a new topic with the same name. */
   readonly topicId: string;
@@ -20,7 +20,7 @@ export class InFlightRecords {
   readonly #waiting = new Set<() => void>();
 
   /** Records from `offset` on are delivered. The first unprocessed offset stays if there is one. */
-  give(partition: ConsumerPartition, offset: number, nowMs: number): void {
+  markDelivered(partition: ConsumerPartition, offset: number, nowMs: number): void {
     if (this.#held.has(partition)) return;
     const { takenEpoch: leaderEpoch, topicId } = partition;
     this.#held.set(partition, { offset, leaderEpoch, sinceMs: nowMs, topicId });
@@ -34,7 +34,7 @@ export class InFlightRecords {
   }
 
   /** The application has committed this position explicitly. */
-  place(partition: ConsumerPartition, at: Place): void {
+  place(partition: ConsumerPartition, at: OffsetAndEpoch): void {
     const held = this.#held.get(partition);
     if (held !== undefined) this.#held.set(partition, { ...held, ...at });
   }
@@ -49,7 +49,7 @@ export class InFlightRecords {
     this.#wake();
   }
 
-  of(partition: ConsumerPartition): Place | undefined {
+  of(partition: ConsumerPartition): OffsetAndEpoch | undefined {
     return this.#held.get(partition);
   }
 

@@ -1,5 +1,5 @@
 // One rebalance round of a member: join with the member id from the coordinator (KIP-394), compute the assignment as the leader, and
-// sync. Rejects with the first non-retriable error. `Membership` decides how to continue.
+// sync. Rejects with the first non-retriable error. `ClassicMembership` decides how to continue.
 import { unlessAborted } from '@tidemark/async';
 import { TidemarkError, MAX_TIMER_MS } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from '@tidemark/group';
@@ -11,12 +11,12 @@ import {
   computeAssignments,
   joinProtocols,
   subscriptionsOf,
-  topicsOf,
+  subscribedTopicsOf,
   type AssignedPartition,
-  type Ownership,
+  type PartitionOwnership,
 } from './assignment.ts';
 import type { CoordinatorCalls } from './coordinator-calls.ts';
-import { standingAssignment } from './standing-assignment.ts';
+import { fetchCurrentAssignment } from './current-assignment.ts';
 import type { Subscription } from './subscription.ts';
 
 export interface JoinRoundOptions {
@@ -25,7 +25,7 @@ export interface JoinRoundOptions {
   readonly subscription: Subscription;
   /** The current member id, or an empty string. */
   readonly memberId: () => string;
-  readonly ownership: Ownership;
+  readonly ownership: PartitionOwnership;
   /** The coordinator has assigned a member id. */
   readonly onMemberId: (memberId: string) => void;
 }
@@ -46,7 +46,7 @@ export class JoinRound {
   async join(reason: string, signal: AbortSignal): Promise<JoinGroupResponseOutput> {
     const { settings, calls, subscription, memberId, ownership, onMemberId } = this.#options;
     const { groupId, instanceId, clientId, sessionTimeoutMs, maxPollIntervalMs, assignors } = settings;
-    const topics = subscription.tell();
+    const topics = subscription.topicsToSend();
     const protocols = joinProtocols(assignors, topics, ownership);
     const request = () => ({
       groupId,
@@ -60,16 +60,19 @@ export class JoinRound {
       reason,
     });
     for (;;) {
-      const answer = await calls.call(groupService.JoinGroup, request, { timeoutMs: this.#parkedMs, signal });
-      const error = errorFromDetail(answer.error);
-      if (error === undefined) return answer;
+      const response = await calls.call(groupService.JoinGroup, request, {
+        timeoutMs: this.#parkedMs,
+        signal,
+      });
+      const error = errorFromDetail(response.error);
+      if (error === undefined) return response;
       if (error.error !== 'MEMBER_ID_REQUIRED') throw error;
-      if (answer.memberId === '')
+      if (response.memberId === '')
         throw new TidemarkError(
           'UNKNOWN_SERVER_ERROR',
           `${groupId}: the coordinator requires a member ID but did not send one`,
         );
-      onMemberId(answer.memberId);
+      onMemberId(response.memberId);
     }
   }
 
@@ -89,13 +92,13 @@ export class JoinRound {
       protocolName,
       assignments,
     };
-    const answer = await calls.call(groupService.SyncGroup, () => request, {
+    const response = await calls.call(groupService.SyncGroup, () => request, {
       timeoutMs: this.#parkedMs,
       signal,
     });
-    const error = errorFromDetail(answer.error);
+    const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
-    return assignedPartitions(answer.assignment);
+    return assignedPartitions(response.assignment);
   }
 
   async #lead(joined: JoinGroupResponseOutput, signal: AbortSignal) {
@@ -103,10 +106,13 @@ export class JoinRound {
     const members = subscriptionsOf(joined.members);
     const { generationId, skipAssignment } = joined;
     // The leader is a returning static member. The assignment stays valid, and the leader only watches the topics (KIP-814).
-    const standing = skipAssignment
-      ? await standingAssignment(calls, settings.groupId, generationId, { signal })
+    const currentAssignment = skipAssignment
+      ? await fetchCurrentAssignment(calls, settings.groupId, generationId, { signal })
       : undefined;
-    const counts = await unlessAborted(subscription.lead(topicsOf(members), standing), signal);
+    const counts = await unlessAborted(
+      subscription.lead(subscribedTopicsOf(members), currentAssignment),
+      signal,
+    );
     return skipAssignment
       ? []
       : computeAssignments(joined.protocolName, members, counts, subscription.newPartitions);

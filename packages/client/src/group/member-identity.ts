@@ -16,7 +16,7 @@ export const newMemberId = (random: () => number): string =>
   topicIdFromBytes(Uint8Array.from({ length: 16 }, () => Math.floor(random() * 256)));
 
 /** Heartbeat errors of consumer and share groups: the coordinator has removed the member and given its partitions to others. */
-export const MEMBER_REMOVED: ReadonlySet<ErrorName> = new Set([
+export const MEMBER_REMOVED_ERRORS: ReadonlySet<ErrorName> = new Set([
   'UNKNOWN_MEMBER_ID',
   'FENCED_MEMBER_EPOCH',
   'GROUP_ID_NOT_FOUND',

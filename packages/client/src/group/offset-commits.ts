@@ -8,7 +8,7 @@ import { errorFromDetail, groupService, transactionService } from '@tidemark/grp
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
 import type { GroupSettings } from '../settings/consumer-settings.ts';
-import { nameOf } from './assignment.ts';
+import { topicPartitionKey } from './assignment.ts';
 import type { CoordinatorCalls } from './coordinator-calls.ts';
 import type { MemberIdentity } from './member-identity.ts';
 
@@ -21,7 +21,7 @@ export interface OffsetToCommit extends TopicPartition {
   readonly metadata?: string | undefined;
 }
 
-export function wireOffset({ topic, partition, offset, leaderEpoch = -1, metadata = '' }: OffsetToCommit) {
+export function toWireOffset({ topic, partition, offset, leaderEpoch = -1, metadata = '' }: OffsetToCommit) {
   return { topic, partition, offset, ...(leaderEpoch < 0 ? {} : { leaderEpoch }), metadata };
 }
 
@@ -35,7 +35,7 @@ export class CommitFailed extends TidemarkError {
   readonly offsets: readonly OffsetToCommit[];
 
   constructor(offsets: readonly OffsetToCommit[], cause: TidemarkError) {
-    const names = offsets.map((each) => `${nameOf(each)}@${each.offset}`);
+    const names = offsets.map((each) => `${topicPartitionKey(each)}@${each.offset}`);
     const shown = names.length > 5 ? [...names.slice(0, 5), `${names.length - 5} more`] : names;
     super(cause.error, `the commit of ${shown.join(', ')} failed: ${cause.detail}`, { cause });
     this.offsets = offsets;
@@ -51,10 +51,10 @@ export interface Committer {
   /** The member is leaving and will not join another generation. */
   readonly isClosing: boolean;
   /** Returns a new object each time the partition is assigned. Undefined if it is not assigned. */
-  tenure(at: TopicPartition): object | undefined;
+  ownershipEpoch(at: TopicPartition): object | undefined;
   /** Id of the topic that the consumer reads; empty if unknown. The coordinator rejects offsets of a deleted topic. */
   topicId(at: TopicPartition): string;
-  refused(error: TidemarkError, identity: MemberIdentity): void;
+  onRejected(error: TidemarkError, identity: MemberIdentity): void;
 }
 
 export interface OffsetCommitsOptions {
@@ -75,7 +75,7 @@ export interface CommitOptions {
 /** An offset to commit, with the assignment and topic under which it was read. */
 interface Due {
   readonly offset: OffsetToCommit;
-  readonly tenure: object | undefined;
+  readonly ownershipEpoch: object | undefined;
   readonly topicId: string;
 }
 
@@ -84,7 +84,7 @@ interface KnownOffset {
   readonly topicId: string;
 }
 
-interface Asked {
+interface PendingRequest {
   readonly due: readonly Due[];
   /** The offsets are committed with the producer's transaction. */
   readonly producer: TransactionalProducer | undefined;
@@ -103,7 +103,7 @@ const PRODUCER_ERRORS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'TRANSACTION_ABORTABLE',
 ]);
 
-type Commit = Pick<Asked, 'deadlineMs' | 'due' | 'producer' | 'signal'>;
+type Commit = Pick<PendingRequest, 'deadlineMs' | 'due' | 'producer' | 'signal'>;
 
 /** Maximum number of partitions in a merged request, far below the coordinator's limit. */
 const MAX_TOGETHER = 1_000;
@@ -116,7 +116,7 @@ const CLOSING_MS = 1_000;
 export class OffsetCommits {
   readonly #options: OffsetCommitsOptions;
   readonly #last = new Map<string, KnownOffset>();
-  #waiting: Asked[] = [];
+  #waiting: PendingRequest[] = [];
   #isWorking = false;
   /** Settles with the most recent commit. */
   #latest: Promise<unknown> = Promise.resolve();
@@ -127,19 +127,19 @@ export class OffsetCommits {
 
   /** The last offset that this consumer committed or fetched for the topic; undefined if unknown. */
   last(at: TopicPartition, topicId = ''): number | undefined {
-    const known = this.#last.get(nameOf(at));
+    const known = this.#last.get(topicPartitionKey(at));
     const isOther =
       known !== undefined && known.topicId !== '' && topicId !== '' && known.topicId !== topicId;
     return isOther ? undefined : known?.offset;
   }
 
   learn(at: TopicPartition, offset: number, topicId = ''): void {
-    this.#last.set(nameOf(at), { offset, topicId });
+    this.#last.set(topicPartitionKey(at), { offset, topicId });
   }
 
   /** Another member may commit offsets for this partition from now on. */
   forget(at: TopicPartition): void {
-    this.#last.delete(nameOf(at));
+    this.#last.delete(topicPartitionKey(at));
   }
 
   /** Resolves when all commits requested so far have succeeded or failed. */
@@ -156,7 +156,7 @@ export class OffsetCommits {
     const { clock, settings, committer } = this.#options;
     const due = offsets.map((offset) => ({
       offset,
-      tenure: committer.tenure(offset),
+      ownershipEpoch: committer.ownershipEpoch(offset),
       topicId: committer.topicId(offset),
     }));
     const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? settings.apiTimeoutMs);
@@ -178,13 +178,14 @@ export class OffsetCommits {
       const together = this.#take();
       // If the merged request fails, commit each one separately, so that only the invalid ones fail.
       if (together.length > 1 && (await this.#commitTogether(together))) continue;
-      for (const asked of together) await this.#commit(asked).then(asked.resolve, asked.reject);
+      for (const requested of together)
+        await this.#commit(requested).then(requested.resolve, requested.reject);
     }
     this.#isWorking = false;
   }
 
   /** Takes the next commit and those that can share its request. */
-  #take(): readonly Asked[] {
+  #take(): readonly PendingRequest[] {
     let count = 0;
     let partitions = 0;
     for (const { due, signal, producer } of this.#waiting) {
@@ -198,9 +199,9 @@ export class OffsetCommits {
     return this.#waiting.splice(0, count);
   }
 
-  async #commitTogether(together: readonly Asked[]): Promise<boolean> {
+  async #commitTogether(together: readonly PendingRequest[]): Promise<boolean> {
     const last = new Map<string, Due>();
-    for (const { due } of together) for (const each of due) last.set(nameOf(each.offset), each);
+    for (const { due } of together) for (const each of due) last.set(topicPartitionKey(each.offset), each);
     const deadlineMs = Math.min(...together.map((each) => each.deadlineMs));
     try {
       await this.#commit({ due: [...last.values()], deadlineMs, signal: undefined, producer: undefined });
@@ -213,19 +214,19 @@ export class OffsetCommits {
     return true;
   }
 
-  async #commit(asked: Commit): Promise<void> {
-    const { due, deadlineMs, signal, producer } = asked;
+  async #commit(requested: Commit): Promise<void> {
+    const { due, deadlineMs, signal, producer } = requested;
     if (due.length === 0) return;
     const offsets = due.map(({ offset }) => offset);
     const { clock, random, settings, committer, onCommitted } = this.#options;
     const beganMs = clock.monotonicMs();
     const backoff = new Backoff(settings.retryBackoff, random);
     for (;;) {
-      const error = await this.#attempt(asked);
+      const error = await this.#attempt(requested);
       if (error === undefined) {
-        for (const { offset, tenure, topicId } of due) {
+        for (const { offset, ownershipEpoch, topicId } of due) {
           // The offset is outdated if the partition was reassigned in the meantime.
-          if (committer.tenure(offset) === tenure) this.learn(offset, offset.offset, topicId);
+          if (committer.ownershipEpoch(offset) === ownershipEpoch) this.learn(offset, offset.offset, topicId);
         }
         if (producer === undefined) onCommitted(offsets);
         return;
@@ -254,12 +255,12 @@ export class OffsetCommits {
         generationId: identity.generation,
         memberId: identity.memberId,
         groupInstanceId: committer.isMember ? (settings.instanceId ?? '') : '',
-        offsets: due.map(({ offset, topicId }) => ({ ...wireOffset(offset), topicId })),
+        offsets: due.map(({ offset, topicId }) => ({ ...toWireOffset(offset), topicId })),
       };
     };
-    let answer;
+    let response;
     try {
-      answer =
+      response =
         producer === undefined
           ? await calls.call(groupService.CommitOffsets, request, { deadlineMs, signal })
           : await calls.call(
@@ -272,15 +273,15 @@ export class OffsetCommits {
         throw new CommitFailed(offsets, error);
       throw error;
     }
-    const error = errorFromDetail(answer.error);
+    const error = errorFromDetail(response.error);
     if (error !== undefined) {
       if (identity !== committer.identity && error.error === 'ILLEGAL_GENERATION') {
         return new TidemarkError('REBALANCE_IN_PROGRESS', error.detail, { cause: error });
       }
-      if (!committer.isInRound && !PRODUCER_ERRORS.has(error.error)) committer.refused(error, identity);
+      if (!committer.isInRound && !PRODUCER_ERRORS.has(error.error)) committer.onRejected(error, identity);
       return error;
     }
-    const failed = answer.results
+    const failed = response.results
       .map(({ error: detail }, at) => ({ error: errorFromDetail(detail), offset: offsets[at]! }))
       .filter((each) => each.error !== undefined);
     const [first] = failed;
@@ -300,10 +301,13 @@ export class OffsetCommits {
       throw new CommitFailed(offsets, new TidemarkError('UNKNOWN_MEMBER_ID', text));
     }
     const foreign = due
-      .filter(({ offset, tenure }) => tenure === undefined || tenure !== committer.tenure(offset))
+      .filter(
+        ({ offset, ownershipEpoch }) =>
+          ownershipEpoch === undefined || ownershipEpoch !== committer.ownershipEpoch(offset),
+      )
       .map(({ offset }) => offset);
     if (foreign.length === 0) return;
-    const text = `${foreign.map(nameOf).join(', ')} is not assigned to the consumer in generation ${identity.generation}, or was assigned again`;
+    const text = `${foreign.map(topicPartitionKey).join(', ')} is not assigned to the consumer in generation ${identity.generation}, or was assigned again`;
     throw new CommitFailed(offsets, new TidemarkError('ILLEGAL_GENERATION', text));
   }
 }

@@ -7,7 +7,7 @@
 import { DeadlineTimer, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
-import { nameOf } from './assignment.ts';
+import { topicPartitionKey } from './assignment.ts';
 import type { CoordinatorCalls } from './coordinator-calls.ts';
 
 export interface OffsetRefreshOptions {
@@ -78,17 +78,17 @@ export class OffsetRefresh {
   ): Promise<number> {
     const { groupId, calls } = this.#options;
     const request = { groupId, partitions: [...partitions] };
-    const answer = await calls.call(groupService.RefreshOffsets, () => request, { signal });
-    const refused = errorFromDetail(answer.error);
-    if (refused !== undefined) throw refused;
-    for (const [at, { error }] of answer.results.entries()) {
+    const response = await calls.call(groupService.RefreshOffsets, () => request, { signal });
+    const error = errorFromDetail(response.error);
+    if (error !== undefined) throw error;
+    for (const [at, { error }] of response.results.entries()) {
       const failed = errorFromDetail(error);
       if (failed === undefined) continue;
-      const text = `the offset of ${nameOf(partitions[at]!)} may expire although it is in use: ${failed.detail}`;
+      const text = `the offset of ${topicPartitionKey(partitions[at]!)} may expire although it is in use: ${failed.detail}`;
       this.#report(new TidemarkError(failed.error, text, { cause: failed }));
       break;
     }
-    return Math.max(FIRST_MS, answer.refreshAfterMs);
+    return Math.max(FIRST_MS, response.refreshAfterMs);
   }
 
   #report(error: unknown): void {

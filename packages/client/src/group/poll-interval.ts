@@ -23,7 +23,7 @@ export class PollInterval {
 
   constructor(options: PollIntervalOptions) {
     this.#options = options;
-    this.#timer = new DeadlineTimer(options.clock, () => this.#look());
+    this.#timer = new DeadlineTimer(options.clock, () => this.#check());
   }
 
   get isExpired(): boolean {
@@ -35,7 +35,7 @@ export class PollInterval {
     this.#isWatching = true;
     this.#isExpired = false;
     if (this.#inside === 0) this.#awaySinceMs = this.#options.clock.monotonicMs();
-    this.#look();
+    this.#check();
   }
 
   stop(): void {
@@ -72,7 +72,7 @@ export class PollInterval {
     return new Promise((resolve) => this.#arrivals.push(resolve));
   }
 
-  #look(): void {
+  #check(): void {
     if (!this.#isWatching || this.#isExpired) return;
     const { clock, intervalMs, inFlight, onExpired } = this.#options;
     const sinceMs = Math.min(this.#awaySinceMs ?? Infinity, inFlight.oldestMs ?? Infinity);

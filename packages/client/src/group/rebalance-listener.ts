@@ -15,18 +15,18 @@ export interface RebalanceListener {
 
 export type RebalanceCallback = 'onAssigned' | 'onRevoked' | 'onLost';
 
-export interface CallbackOptions {
+export interface RebalanceCallbackOptions {
   readonly clock: Clock;
   readonly timeoutMs: number;
   readonly onError: (error: unknown) => void;
 }
 
 /** Calls one of the callbacks. Never rejects. */
-export async function callBack(
+export async function invokeRebalanceListener(
   listener: RebalanceListener,
   name: RebalanceCallback,
   partitions: readonly TopicPartition[],
-  { clock, timeoutMs, onError }: CallbackOptions,
+  { clock, timeoutMs, onError }: RebalanceCallbackOptions,
 ): Promise<void> {
   const callback = name === 'onLost' ? (listener.onLost ?? listener.onRevoked) : listener[name];
   if (callback === undefined) return;

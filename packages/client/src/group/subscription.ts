@@ -5,12 +5,10 @@
 // rejoin.
 import type { Clock, TidemarkError, Timer } from '@tidemark/core';
 import type { TopicInfo, TopicPartition } from '../metadata/cluster-info.ts';
-import { nameOf } from './assignment.ts';
-import type { AssignedPartition } from './assignment.ts';
-import { NewPartitions } from './new-partitions.ts';
-import type { CommittedByName } from './new-partitions.ts';
-import { RefusedTopics } from '../metadata/refused-topics.ts';
-import { topicPattern, topicsLike } from '../metadata/topic-pattern.ts';
+import { topicPattern, topicsMatching } from '../metadata/topic-pattern.ts';
+import { UnauthorizedTopics } from '../metadata/unauthorized-topics.ts';
+import { topicPartitionKey, type AssignedPartition } from './assignment.ts';
+import { NewPartitionTracker, type CommittedByName } from './new-partition-tracker.ts';
 
 /** The part of the cluster metadata that subscriptions use. */
 export interface TopicDirectory {
@@ -43,12 +41,12 @@ export interface SubscriptionOptions {
 export class Subscription {
   readonly #options: SubscriptionOptions;
   readonly #pattern: RegExp | undefined;
-  readonly #news: NewPartitions;
-  readonly #refused: RefusedTopics;
+  readonly #newPartitions: NewPartitionTracker;
+  readonly #unauthorized: UnauthorizedTopics;
   /** Names of partitions that were created after the group started reading, as of the last `lead`. */
   newPartitions: ReadonlySet<string> = new Set();
   /** The topics last sent to the coordinator. Undefined before the first join. */
-  #told: readonly string[] | undefined;
+  #sentTopics: readonly string[] | undefined;
   /** Partition counts that the assignment is based on. Undefined if another member leads. */
   #assignedFor: ReadonlyMap<string, number> | undefined;
   #watched: readonly string[] = [];
@@ -60,11 +58,11 @@ export class Subscription {
     this.#options = options;
     const { wanted, directory } = options;
     this.#pattern = topicPattern(wanted);
-    this.#news = new NewPartitions(options.committed);
-    this.#refused = new RefusedTopics(directory, options.onRefused);
+    this.#newPartitions = new NewPartitionTracker(options.committed);
+    this.#unauthorized = new UnauthorizedTopics(directory, options.onRefused);
     directory.track(wanted instanceof RegExp ? 'all' : wanted);
     this.#stops = [
-      directory.onChange(() => this.#look()),
+      directory.onChange(() => this.#check()),
       directory.keepTopics(() => (wanted instanceof RegExp ? this.#watched : [...wanted, ...this.#watched])),
     ];
     if (!(wanted instanceof RegExp)) void this.#lookUp(wanted);
@@ -81,7 +79,7 @@ export class Subscription {
     } catch {
       return;
     }
-    this.#news.seeNamed(names, this.#existing(names));
+    this.#newPartitions.seeNamed(names, this.#existing(names));
   }
 
   #existing(names: readonly string[]): Pick<TopicInfo, 'name' | 'id' | 'partitions'>[] {
@@ -92,7 +90,7 @@ export class Subscription {
   topics(): readonly string[] {
     const { wanted, directory } = this.#options;
     if (!(wanted instanceof RegExp)) return [...new Set(wanted)].sort();
-    return topicsLike(this.#pattern!, directory.topics)
+    return topicsMatching(this.#pattern!, directory.topics)
       .map(({ name }) => name)
       .sort();
   }
@@ -105,35 +103,35 @@ export class Subscription {
     const { directory, timeoutMs } = this.#options;
     if (this.#pattern === undefined) return;
     await directory.refreshed(timeoutMs);
-    this.#news.see(directory.topics, true);
+    this.#newPartitions.see(directory.topics, true);
   }
 
   /** Returns the topics to send to the coordinator. */
-  tell(): readonly string[] {
-    this.#told = this.topics();
+  topicsToSend(): readonly string[] {
+    this.#sentTopics = this.topics();
     this.#assignedFor = undefined;
     this.#settling?.cancel();
     this.#settling = undefined;
-    return this.#told;
+    return this.#sentTopics;
   }
 
   /**
    * Called when this member is the leader. Returns fresh partition counts of the group's topics, without topics that do not exist.
-   * `standing` contains the assigned partition counts if the assignment is kept; a difference triggers a rebalance.
+   * `currentAssignment` contains the assigned partition counts if the assignment is kept; a difference triggers a rebalance.
    */
   async lead(
     topics: readonly string[],
-    standing?: ReadonlyMap<string, number>,
+    currentAssignment?: ReadonlyMap<string, number>,
   ): Promise<ReadonlyMap<string, number>> {
     const { directory, timeoutMs } = this.#options;
     directory.track(topics);
     await directory.refreshed(timeoutMs);
     this.#watched = topics;
     const counts = this.#counts();
-    this.#assignedFor = standing ?? counts;
+    this.#assignedFor = currentAssignment ?? counts;
     this.#stopWatching ??= directory.watchTopics(this.#pattern === undefined ? 'tracked' : 'all');
-    this.#look();
-    this.newPartitions = await this.#news.among(topics, this.#existing(topics));
+    this.#check();
+    this.newPartitions = await this.#newPartitions.among(topics, this.#existing(topics));
     return counts;
   }
 
@@ -157,9 +155,9 @@ export class Subscription {
     const unknown = new Set(
       added.filter(({ topic, partition }) => partition >= (directory.topic(topic)?.partitions.length ?? 0)),
     );
-    const news = await this.#news.among(topics, this.#existing(topics));
+    const newPartitions = await this.#newPartitions.among(topics, this.#existing(topics));
     return added.map((each) =>
-      unknown.has(each) || news.has(nameOf(each)) ? { ...each, isNew: true } : each,
+      unknown.has(each) || newPartitions.has(topicPartitionKey(each)) ? { ...each, isNew: true } : each,
     );
   }
 
@@ -185,11 +183,11 @@ export class Subscription {
     return counts;
   }
 
-  #look(): void {
+  #check(): void {
     const { wanted } = this.#options;
     if (!(wanted instanceof RegExp)) {
-      this.#refused.look(wanted);
-      this.#news.see(this.#existing(wanted));
+      this.#unauthorized.check(wanted);
+      this.#newPartitions.see(this.#existing(wanted));
     }
     if (this.#settling !== undefined || this.#change() === undefined) return;
     this.#settling = this.#options.clock.setTimer(SETTLE_MS, () => {
@@ -205,11 +203,11 @@ export class Subscription {
   }
 
   #otherMatches(): string | undefined {
-    const told = this.#told;
-    if (this.#pattern === undefined || told === undefined) return undefined;
+    const sentTopics = this.#sentTopics;
+    if (this.#pattern === undefined || sentTopics === undefined) return undefined;
     const now = this.topics();
-    const come = now.filter((name) => !told.includes(name)).map((name) => `+${name}`);
-    const gone = told.filter((name) => !now.includes(name)).map((name) => `-${name}`);
+    const come = now.filter((name) => !sentTopics.includes(name)).map((name) => `+${name}`);
+    const gone = sentTopics.filter((name) => !now.includes(name)).map((name) => `-${name}`);
     if (come.length + gone.length === 0) return undefined;
     return `the topics that match the pattern have changed: ${[...come, ...gone].join(' ')}`;
   }

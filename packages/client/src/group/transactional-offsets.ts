@@ -6,7 +6,7 @@ import { TidemarkError } from '@tidemark/core';
 import type { ConsumerPartition } from '../fetch/consumer-partition.ts';
 import type { Fetcher } from '../fetch/fetcher.ts';
 import type { TransactionalProducer } from '../producer/producer-identity.ts';
-import { nameOf } from './assignment.ts';
+import { topicPartitionKey } from './assignment.ts';
 import type { GroupPositions } from './group-positions.ts';
 import { CommitFailed } from './offset-commits.ts';
 import type { OffsetCommits, OffsetToCommit } from './offset-commits.ts';
@@ -72,7 +72,7 @@ export class TransactionalOffsets {
     if (this.#options.autoCommit) return;
     const given = new Set(partitions.map(({ name }) => name));
     for (const each of this.#options.positions.unsaved()) {
-      if (given.has(nameOf(each))) this.#abandoned.set(nameOf(each), each);
+      if (given.has(topicPartitionKey(each))) this.#abandoned.set(topicPartitionKey(each), each);
     }
   }
 
@@ -89,7 +89,7 @@ export class TransactionalOffsets {
   #notCommitted(offset: OffsetToCommit, partition: ConsumerPartition | undefined): void {
     const { fetcher, commits, isMember } = this.#options;
     if (partition === fetcher.partition(offset)) commits.forget(offset);
-    else if (isMember()) this.#abandoned.set(nameOf(offset), offset);
+    else if (isMember()) this.#abandoned.set(topicPartitionKey(offset), offset);
   }
 
   #abandonedError(): CommitFailed {

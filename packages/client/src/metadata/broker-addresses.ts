@@ -3,15 +3,15 @@ import type { Clock } from '@tidemark/core';
 import type { BrokerInfo } from './cluster-info.ts';
 
 /** How long a broker that failed to answer is asked only after all others. */
-const DOUBTED_MS = 10_000;
+const SUSPECT_MS = 10_000;
 
 export class BrokerAddresses {
   readonly #bootstrap: readonly string[];
   readonly #clock: Clock;
   #brokers: ReadonlyMap<number, BrokerInfo> = new Map();
-  #turn = 0;
+  #nextIndex = 0;
   /** By address: the time until which other brokers are preferred. */
-  readonly #doubted = new Map<string, number>();
+  readonly #suspectedUntil = new Map<string, number>();
 
   constructor(bootstrap: readonly string[], clock: Clock) {
     this.#bootstrap = bootstrap;
@@ -31,7 +31,7 @@ export class BrokerAddresses {
   /** Without brokers that recently failed to answer. */
   get trusted(): readonly string[] {
     const nowMs = this.#clock.monotonicMs();
-    return this.all.filter((address) => (this.#doubted.get(address) ?? -Infinity) <= nowMs);
+    return this.all.filter((address) => (this.#suspectedUntil.get(address) ?? -Infinity) <= nowMs);
   }
 
   learn(brokers: readonly BrokerInfo[]): void {
@@ -44,22 +44,22 @@ export class BrokerAddresses {
   }
 
   avoid(address: string): void {
-    this.#doubted.set(address, this.#clock.monotonicMs() + DOUBTED_MS);
+    this.#suspectedUntil.set(address, this.#clock.monotonicMs() + SUSPECT_MS);
   }
 
   /** Rotates with each call. */
   next(): string {
     const { trusted } = this;
     const addresses = trusted.length > 0 ? trusted : this.all;
-    return addresses[this.#turn++ % addresses.length]!;
+    return addresses[this.#nextIndex++ % addresses.length]!;
   }
 
   /** All addresses. Each call starts with another one. */
-  inTurn(): string[] {
+  roundRobin(): string[] {
     const { trusted } = this;
-    const first = this.#turn++ % Math.max(1, trusted.length);
-    const doubted = this.all.filter((address) => !trusted.includes(address));
-    return [...trusted.slice(first), ...trusted.slice(0, first), ...doubted];
+    const first = this.#nextIndex++ % Math.max(1, trusted.length);
+    const suspectedUntil = this.all.filter((address) => !trusted.includes(address));
+    return [...trusted.slice(first), ...trusted.slice(0, first), ...suspectedUntil];
   }
 }
 

@@ -5,7 +5,7 @@
 import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { partitionName, TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { clusterService, errorFromDetail, type RequestOf, type ResponseOf } from '@tidemark/grpc';
-import { SLOW_ANSWER_MS, type Connections } from '../connection/connections.ts';
+import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
 import { BrokerAddresses } from './broker-addresses.ts';
 import {
   checkPartitionNumber,
@@ -15,11 +15,16 @@ import {
   type TopicInfo,
   type TopicPartition,
 } from './cluster-info.ts';
-import { KnownTopics, type AnsweredPartition, type LeaderHint, type TopicAnswer } from './known-topics.ts';
 import { MetadataWatch } from './metadata-watch.ts';
+import {
+  TopicMetadataCache,
+  type AnsweredPartition,
+  type LeaderHint,
+  type TopicMetadataResponse,
+} from './topic-metadata-cache.ts';
 import { TrackedTopics } from './tracked-topics.ts';
 
-type MetadataAnswer = ResponseOf<typeof clusterService.GetMetadata>;
+type MetadataResponse = ResponseOf<typeof clusterService.GetMetadata>;
 
 export interface MetadataOptions {
   readonly connections: Connections;
@@ -63,7 +68,7 @@ export class ClusterMetadata {
   #tracksAll = false;
   /** Settled by the next successful refresh that starts after they were added. */
   #fresh: FreshWaiter[] = [];
-  readonly #topics = new KnownTopics();
+  readonly #topics = new TopicMetadataCache();
   readonly #addresses: BrokerAddresses;
   readonly #listeners = new Set<() => void>();
   readonly #waiters = new Set<Waiter>();
@@ -76,7 +81,7 @@ export class ClusterMetadata {
   #wanted = false;
   #failures = 0;
   /** Consecutive refreshes that found no new leader while one was in doubt. */
-  #vain = 0;
+  #fruitlessRefreshes = 0;
   #timer: Timer | undefined;
   #timerDueMs = Infinity;
   #refreshedMs = -Infinity;
@@ -162,13 +167,13 @@ export class ClusterMetadata {
    */
   track(names: readonly string[] | 'all'): boolean {
     if (names === 'all') {
-      const isNews = !this.#tracksAll;
+      const isNew = !this.#tracksAll;
       this.#tracksAll = true;
-      return isNews;
+      return isNew;
     }
-    const isNews = this.#tracked.use(names, this.#options.clock.monotonicMs());
-    if (isNews) this.#watch.topicsChanged();
-    return isNews && !this.#tracksAll;
+    const isNew = this.#tracked.use(names, this.#options.clock.monotonicMs());
+    if (isNew) this.#watch.topicsChanged();
+    return isNew && !this.#tracksAll;
   }
 
   /** Keeps the topics that `topics` returns, even if they are idle. Returns a function that stops this. */
@@ -178,7 +183,7 @@ export class ClusterMetadata {
 
   /** Marks the topic as used. If it was forgotten while idle, its metadata is requested again. */
   use(topic: string): void {
-    if (this.track([topic])) this.#askSoon();
+    if (this.track([topic])) this.#scheduleRequest();
   }
 
   /**
@@ -213,7 +218,7 @@ export class ClusterMetadata {
       };
       this.#fresh.push(waiter);
       // No leader is in doubt, so no watch is needed.
-      this.#askSoon();
+      this.#scheduleRequest();
     });
   }
 
@@ -263,7 +268,7 @@ export class ClusterMetadata {
         isLate: false,
       };
       this.#waiters.add(waiter);
-      this.#askSoon();
+      this.#scheduleRequest();
     });
   }
 
@@ -278,10 +283,10 @@ export class ClusterMetadata {
   refreshSoon(): void {
     if (this.#closed) return;
     this.#watch.keep();
-    this.#askSoon();
+    this.#scheduleRequest();
   }
 
-  #askSoon(): void {
+  #scheduleRequest(): void {
     if (this.#refreshing) {
       this.#wanted = true;
       return;
@@ -364,45 +369,49 @@ export class ClusterMetadata {
     const request = all
       ? { allTopics: true }
       : { topics: this.#tracked.names.map((name) => ({ name })), skipTopicCreation };
-    const asked = [...this.#fresh];
+    const requested = [...this.#fresh];
     const waiting = [...this.#waiters];
-    const answer = await this.#ask(request);
+    const response = await this.#send(request);
     this.#refreshing = false;
     if (this.#isClosed()) return;
     const before = this.#topics.leadersLearned;
-    if (answer !== undefined) {
-      this.#noteUnknown(waiting, answer);
+    if (response !== undefined) {
+      this.#noteUnknown(waiting, response);
       // The watch would not repeat what an older answer replaces.
-      const isOutdated = this.#watch.covers(all) && answer.metadataOffset < this.#watchedOffset;
+      const isOutdated = this.#watch.covers(all) && response.metadataOffset < this.#watchedOffset;
       if (isOutdated) this.#settleWaiters();
-      else this.#learn(answer, all);
-      this.#fresh = this.#fresh.filter((each) => !asked.includes(each));
-      for (const { settle } of asked) settle();
+      else this.#learn(response, all);
+      this.#fresh = this.#fresh.filter((each) => !requested.includes(each));
+      for (const { settle } of requested) settle();
     }
     this.#refreshedMs = clock.monotonicMs();
-    const settled = answer !== undefined && this.#waiters.size === 0 && this.#fresh.length === 0;
+    const settled = response !== undefined && this.#waiters.size === 0 && this.#fresh.length === 0;
     this.#failures = settled ? 0 : this.#failures + 1;
     // A leader is still in doubt. Usually the watch reports the new leader, but the watched broker may not know it either.
-    const inVain = this.#watch.isWanted && this.#topics.leadersLearned === before;
-    this.#vain = inVain ? this.#vain + 1 : 0;
+    const wasFruitless = this.#watch.isWanted && this.#topics.leadersLearned === before;
+    this.#fruitlessRefreshes = wasFruitless ? this.#fruitlessRefreshes + 1 : 0;
     // A refresh requested during this one must still run, since this answer may predate the change.
-    const soon = !settled || (inVain && !this.#watch.isLive) || this.#wantsMore();
-    const attempts = Math.max(this.#failures, this.#vain);
-    const nextMs = soon ? backoffMs(retryBackoff, attempts, random) : inVain ? WATCHED_POLL_MS : maxAgeMs;
+    const soon = !settled || (wasFruitless && !this.#watch.isLive) || this.#wantsMore();
+    const attempts = Math.max(this.#failures, this.#fruitlessRefreshes);
+    const nextMs = soon
+      ? backoffMs(retryBackoff, attempts, random)
+      : wasFruitless
+        ? WATCHED_POLL_MS
+        : maxAgeMs;
     this.#refreshIn(nextMs);
   }
 
   /** Asks one address after another until one answers. A slow broker keeps its chance while the next one is asked. */
-  #ask(request: RequestOf<typeof clusterService.GetMetadata>): Promise<MetadataAnswer | undefined> {
+  #send(request: RequestOf<typeof clusterService.GetMetadata>): Promise<MetadataResponse | undefined> {
     const { connections, clock, requestTimeoutMs } = this.#options;
-    const addresses = this.#addresses.inTurn();
+    const addresses = this.#addresses.roundRobin();
     const rest = new AbortController();
     return new Promise((resolve) => {
       let open = 0;
       let late: Timer | undefined;
-      const done = (answer: MetadataAnswer | undefined): void => {
+      const done = (response: MetadataResponse | undefined): void => {
         late?.cancel();
-        resolve(answer);
+        resolve(response);
         rest.abort();
       };
       const next = (): void => {
@@ -414,7 +423,7 @@ export class ClusterMetadata {
           return;
         }
         open += 1;
-        if (addresses.length > 0) late = clock.setTimer(SLOW_ANSWER_MS, next);
+        if (addresses.length > 0) late = clock.setTimer(SLOW_RESPONSE_MS, next);
         connections
           .ask(address, clusterService.GetMetadata, request, {
             timeoutMs: requestTimeoutMs,
@@ -451,16 +460,16 @@ export class ClusterMetadata {
     return this.#closed;
   }
 
-  #learn(answer: MetadataAnswer, all: boolean): void {
-    this.#clusterId = answer.clusterId;
-    this.#controllerId = answer.controllerId;
-    this.#addresses.learn(answer.brokers);
-    for (const topic of answer.topics) {
+  #learn(response: MetadataResponse, all: boolean): void {
+    this.#clusterId = response.clusterId;
+    this.#controllerId = response.controllerId;
+    this.#addresses.learn(response.brokers);
+    for (const topic of response.topics) {
       // Skip topics that were forgotten during the request. They are no longer refreshed, so their leaders would become stale.
       if (all || this.#tracked.has(topic.name)) this.#topics.learn(topic);
     }
     if (all) {
-      const present = new Set(answer.topics.map(({ name }) => name));
+      const present = new Set(response.topics.map(({ name }) => name));
       this.#topics.keepOnly(present);
       for (const { topic } of this.#waiters) if (!present.has(topic)) this.#topics.markUnknown(topic);
     }
@@ -469,13 +478,13 @@ export class ClusterMetadata {
   }
 
   /** `waiting` contains only waiters that were added before the request. */
-  #noteUnknown(waiting: readonly Waiter[], { brokers, topics }: MetadataAnswer): void {
+  #noteUnknown(waiting: readonly Waiter[], { brokers, topics }: MetadataResponse): void {
     // A broker that reports no brokers has not loaded the cluster's metadata yet.
     if (brokers.length === 0) return;
-    const isThere = ({ error }: TopicAnswer): boolean =>
+    const isPresent = ({ error }: TopicMetadataResponse): boolean =>
       errorFromDetail(error)?.error !== 'UNKNOWN_TOPIC_OR_PARTITION';
-    const there = new Set(topics.filter(isThere).map(({ name }) => name));
-    for (const waiter of waiting) waiter.isUnknown = !there.has(waiter.topic);
+    const existing = new Set(topics.filter(isPresent).map(({ name }) => name));
+    for (const waiter of waiting) waiter.isUnknown = !existing.has(waiter.topic);
   }
 
   #settleWaiters(): void {
@@ -483,12 +492,12 @@ export class ClusterMetadata {
       const { topic, partition } = waiter;
       const info = this.#topics.get(topic);
       const error = this.#topics.error(topic);
-      const isThere = info !== undefined && partition < info.partitions.length;
+      const isPresent = info !== undefined && partition < info.partitions.length;
       const isUnknown =
-        waiter.isLate && waiter.isUnknown && error?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && !isThere;
-      if (!isThere && !isUnknown && (error === undefined || error.retriable)) continue;
+        waiter.isLate && waiter.isUnknown && error?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && !isPresent;
+      if (!isPresent && !isUnknown && (error === undefined || error.retriable)) continue;
       this.#endWait(waiter);
-      if (isThere) waiter.resolve(info);
+      if (isPresent) waiter.resolve(info);
       else if (isUnknown) waiter.reject(this.missingError(waiter, this.#options.unknownTopicTimeoutMs));
       else waiter.reject(error!);
     }
@@ -512,8 +521,8 @@ export class ClusterMetadata {
       return new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', text, { cause: error });
     }
     const cause = error ?? this.#lastError;
-    const asked = this.#addresses.all.join(', ');
-    const text = `no metadata for topic "${name}" within ${waitedMs} ms from ${asked}${cause === undefined ? '' : `: ${cause.message}`}`;
+    const requested = this.#addresses.all.join(', ');
+    const text = `no metadata for topic "${name}" within ${waitedMs} ms from ${requested}${cause === undefined ? '' : `: ${cause.message}`}`;
     return new TidemarkError('REQUEST_TIMED_OUT', text, { cause });
   }
 

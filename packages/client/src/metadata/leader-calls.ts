@@ -5,11 +5,11 @@ import { Backoff, type BackoffRange } from '@tidemark/async';
 import { partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { ErrorDetailOutput } from '@tidemark/messages';
-import { SLOW_ANSWER_MS, type Connections } from '../connection/connections.ts';
+import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
 import type { Connection } from '../connection/transport.ts';
 import type { TopicPartition } from './cluster-info.ts';
 import type { ClusterMetadata } from './cluster-metadata.ts';
-import { provesMetadataStale } from './stale-metadata.ts';
+import { isStaleMetadataError } from './stale-metadata.ts';
 
 interface PartitionAnswer extends TopicPartition {
   readonly error: ErrorDetailOutput | null;
@@ -54,28 +54,28 @@ export class LeaderCalls {
   ): Promise<A[]> {
     const { clock, metadata, connections, retryBackoff, random } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    const answers = new Map<T, A>();
+    const responses = new Map<T, A>();
     let lastError: TidemarkError | undefined;
     await Promise.all(targets.map((target) => metadata.waitForPartition(target, timeoutMs)));
     const backoff = new Backoff(retryBackoff, random);
     for (;;) {
-      const open = targets.filter((target) => !answers.has(target));
+      const open = targets.filter((target) => !responses.has(target));
       const { leadersLearned } = metadata;
-      const isCutOff = deadlineMs - clock.monotonicMs() < SLOW_ANSWER_MS;
-      const error = await this.#round(open, request, answers, deadlineMs);
+      const isCutOff = deadlineMs - clock.monotonicMs() < SLOW_RESPONSE_MS;
+      const error = await this.#round(open, request, responses, deadlineMs);
       // If the deadline has ended the request, an earlier answer says more.
       if (!(isCutOff && error?.error === 'REQUEST_TIMED_OUT')) lastError = error ?? lastError;
       else lastError ??= error;
-      if (answers.size === targets.length) return targets.map((target) => answers.get(target)!);
+      if (responses.size === targets.length) return targets.map((target) => responses.get(target)!);
       const pauseMs = backoff.next();
       if (connections.closed || clock.monotonicMs() + pauseMs >= deadlineMs) {
         const names = targets
-          .filter((target) => !answers.has(target))
+          .filter((target) => !responses.has(target))
           .map(({ topic, partition }) => partitionName(topic, partition));
         const why = lastError === undefined ? 'they have no leader' : lastError.message;
         throw new TidemarkError('REQUEST_TIMED_OUT', `${names.join(', ')}: ${why}`, { cause: lastError });
       }
-      await this.#pause(pauseMs, targets, answers, leadersLearned);
+      await this.#pause(pauseMs, targets, responses, leadersLearned);
     }
   }
 
@@ -97,25 +97,25 @@ export class LeaderCalls {
   #pause<T extends TopicPartition, A>(
     pauseMs: number,
     targets: readonly T[],
-    answers: ReadonlyMap<T, A>,
+    responses: ReadonlyMap<T, A>,
     leadersLearned: number,
   ): Promise<void> {
     const { clock, metadata } = this.#options;
-    const hasNews = (): boolean =>
+    const hasUpdates = (): boolean =>
       targets.some(
         (target) =>
-          !answers.has(target) && metadata.learnedAt(target.topic, target.partition) > leadersLearned,
+          !responses.has(target) && metadata.learnedAt(target.topic, target.partition) > leadersLearned,
       );
-    if (hasNews()) return Promise.resolve();
+    if (hasUpdates()) return Promise.resolve();
     return new Promise((resolve) => {
-      const over = (): void => {
+      const finish = (): void => {
         timer.cancel();
         stop();
         resolve();
       };
-      const timer = clock.setTimer(pauseMs, over);
+      const timer = clock.setTimer(pauseMs, finish);
       const stop = metadata.onChange(() => {
-        if (hasNews()) over();
+        if (hasUpdates()) finish();
       });
     });
   }
@@ -124,7 +124,7 @@ export class LeaderCalls {
   async #round<T extends TopicPartition, A extends PartitionAnswer>(
     targets: readonly T[],
     request: LeaderRequest<T, A>,
-    answers: Map<T, A>,
+    responses: Map<T, A>,
     deadlineMs: number,
   ): Promise<TidemarkError | undefined> {
     const { metadata, connections, clock, requestTimeoutMs } = this.#options;
@@ -139,24 +139,24 @@ export class LeaderCalls {
       }
     }
     const timeoutMs = Math.max(1, Math.min(requestTimeoutMs, deadlineMs - clock.monotonicMs()));
-    let passing: TidemarkError | undefined;
+    let retriableError: TidemarkError | undefined;
     const settle = (error: TidemarkError): void => {
       if (!error.retriable) throw error;
-      if (provesMetadataStale(error.error)) metadata.refreshSoon();
-      passing = error;
+      if (isStaleMetadataError(error.error)) metadata.refreshSoon();
+      retriableError = error;
     };
     await Promise.all(
       [...byLeader].map(async ([leaderId, { address, group }]) => {
         try {
-          const asked = request(connections.channel(address), group, timeoutMs);
-          const { results } = await this.#whileLed(leaderId, group, asked);
+          const requested = request(connections.channel(address), group, timeoutMs);
+          const { results } = await this.#whileLed(leaderId, group, requested);
           for (const target of group) {
-            const answer = results.find(
+            const response = results.find(
               ({ topic, partition }) => topic === target.topic && partition === target.partition,
             );
-            const error = errorFromDetail(answer?.error);
+            const error = errorFromDetail(response?.error);
             if (error !== undefined) settle(error);
-            else if (answer !== undefined) answers.set(target, answer);
+            else if (response !== undefined) responses.set(target, response);
           }
         } catch (error) {
           if (!(error instanceof TidemarkError)) throw error;
@@ -164,36 +164,36 @@ export class LeaderCalls {
         }
       }),
     );
-    return passing;
+    return retriableError;
   }
 
   /** Returns the answer, but rejects if the broker is slow and no longer leads any of the partitions. */
-  #whileLed<A>(leaderId: number, group: readonly TopicPartition[], asked: Promise<A>): Promise<A> {
+  #whileLed<A>(leaderId: number, group: readonly TopicPartition[], requested: Promise<A>): Promise<A> {
     const { metadata, clock } = this.#options;
     return new Promise((resolve, reject) => {
       let isLate = false;
-      const look = (): void => {
+      const check = (): void => {
         const isLed = group.some(
           ({ topic, partition }) => metadata.partition(topic, partition)?.leaderId === leaderId,
         );
         if (!isLate || isLed) return;
         stop();
-        const text = `broker ${leaderId} did not respond within ${SLOW_ANSWER_MS} ms and is no longer the leader`;
+        const text = `broker ${leaderId} did not respond within ${SLOW_RESPONSE_MS} ms and is no longer the leader`;
         reject(new TidemarkError('REQUEST_TIMED_OUT', text));
       };
       const late = (): void => {
         isLate = true;
-        timer = clock.setTimer(SLOW_ANSWER_MS, late);
+        timer = clock.setTimer(SLOW_RESPONSE_MS, late);
         metadata.doubt(leaderId);
-        look();
+        check();
       };
-      let timer = clock.setTimer(SLOW_ANSWER_MS, late);
-      const stopListening = metadata.onChange(look);
+      let timer = clock.setTimer(SLOW_RESPONSE_MS, late);
+      const stopListening = metadata.onChange(check);
       const stop = (): void => {
         timer.cancel();
         stopListening();
       };
-      asked.finally(stop).then(resolve, reject);
+      requested.finally(stop).then(resolve, reject);
     });
   }
 }

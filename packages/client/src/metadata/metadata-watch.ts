@@ -8,8 +8,8 @@ import type { Connections } from '../connection/connections.ts';
 import type { CallStream } from '../connection/transport.ts';
 
 type WatchRequest = RequestOf<typeof clusterService.WatchMetadata>;
-type WatchAnswer = ResponseOf<typeof clusterService.WatchMetadata>;
-export type WatchedMetadata = NonNullable<WatchAnswer['metadata']>;
+type WatchResponse = ResponseOf<typeof clusterService.WatchMetadata>;
+export type WatchedMetadata = NonNullable<WatchResponse['metadata']>;
 
 export interface MetadataWatchOptions {
   readonly connections: Connections;
@@ -27,16 +27,16 @@ export interface MetadataWatchOptions {
 /** How long the watch continues after the last doubt about a leader. Clients that wait for a leader report doubts more often than that. */
 const LASTS_MS = 10_000;
 /** The broker sends its current metadata at once. If nothing arrives within this time, it is unavailable. */
-const FIRST_ANSWER_MS = 1_500;
+const FIRST_RESPONSE_MS = 1_500;
 const BACKOFF = { firstMs: 50, maxMs: 1_000 };
 /** Backoff while no leader is in doubt and the watch is less urgent. */
 const HELD_BACKOFF = { firstMs: 50, maxMs: 10_000 };
 
-const method: CallDefinition<WatchRequest, WatchAnswer> = clusterService.WatchMetadata;
+const method: CallDefinition<WatchRequest, WatchResponse> = clusterService.WatchMetadata;
 
 export class MetadataWatch {
   readonly #options: MetadataWatchOptions;
-  #stream: CallStream<WatchRequest, WatchAnswer> | undefined;
+  #stream: CallStream<WatchRequest, WatchResponse> | undefined;
   /** Address of the watched broker. */
   #address: string | undefined;
   #untilMs = -Infinity;
@@ -135,7 +135,7 @@ export class MetadataWatch {
     };
     stream.on('error', ended);
     stream.on('end', ended);
-    stream.on('data', ({ metadata }: WatchAnswer) => {
+    stream.on('data', ({ metadata }: WatchResponse) => {
       if (stream !== this.#stream || metadata === null) return;
       if (!this.#live) {
         this.#live = true;
@@ -146,7 +146,7 @@ export class MetadataWatch {
     });
     stream.write(all ? { allTopics: true } : { topics: topics().map((name) => ({ name })) });
     stream.end();
-    this.#timer = clock.setTimer(FIRST_ANSWER_MS, ended);
+    this.#timer = clock.setTimer(FIRST_RESPONSE_MS, ended);
   }
 
   /** Tries the next address at once. Pauses when all addresses have failed. */

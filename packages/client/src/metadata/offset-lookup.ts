@@ -23,7 +23,7 @@ export interface FoundOffset extends TopicPartition {
 const isWhole = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 
 /** Returns INVALID_REQUEST for an invalid position. -1 or NaN would otherwise wait forever or be taken for a special value. */
-export function positionProblem(at: TopicPartition, position: OffsetSpec): TidemarkError | undefined {
+export function validatePosition(at: TopicPartition, position: OffsetSpec): TidemarkError | undefined {
   const isOne =
     typeof position === 'number'
       ? isWhole(position)
@@ -34,9 +34,9 @@ export function positionProblem(at: TopicPartition, position: OffsetSpec): Tidem
   return new TidemarkError('INVALID_REQUEST', text);
 }
 
-/** Throws the error that `positionProblem` returns. */
+/** Throws the error that `validatePosition` returns. */
 export function checkPosition(at: TopicPartition, position: OffsetSpec): void {
-  const wrong = positionProblem(at, position);
+  const wrong = validatePosition(at, position);
   if (wrong !== undefined) throw wrong;
 }
 
@@ -64,7 +64,7 @@ export async function lookUpOffsets(
   isolationLevel: IsolationLevel = 'read_uncommitted',
 ): Promise<FoundOffset[]> {
   type Target = (typeof targets)[number];
-  const answers = await calls.call<Target, ListOffsetsResultOutput>(
+  const responses = await calls.call<Target, ListOffsetsResultOutput>(
     targets,
     (channel, group, groupTimeoutMs) =>
       channel.unary(
@@ -82,7 +82,7 @@ export async function lookUpOffsets(
       ),
     timeoutMs,
   );
-  return answers.map(({ topic, partition, offset, timestampMs, leaderEpoch }, index) => {
+  return responses.map(({ topic, partition, offset, timestampMs, leaderEpoch }, index) => {
     const spec = targets[index]!.spec;
     return {
       topic,

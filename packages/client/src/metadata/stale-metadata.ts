@@ -15,6 +15,6 @@ const STALE_METADATA: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_LEADER_EPOCH',
 ]);
 
-export function provesMetadataStale(error: ErrorName): boolean {
+export function isStaleMetadataError(error: ErrorName): boolean {
   return STALE_METADATA.has(error);
 }

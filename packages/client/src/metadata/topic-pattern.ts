@@ -8,7 +8,7 @@ export function topicPattern(wanted: readonly string[] | RegExp): RegExp | undef
 }
 
 /** Excludes internal topics, as in Kafka. */
-export function topicsLike<T extends Pick<TopicInfo, 'name' | 'internal'>>(
+export function topicsMatching<T extends Pick<TopicInfo, 'name' | 'internal'>>(
   pattern: RegExp,
   topics: Iterable<T>,
 ): T[] {

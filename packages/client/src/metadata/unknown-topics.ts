@@ -7,7 +7,7 @@ export interface UnknownTopicsOptions {
   readonly metadata: Pick<ClusterMetadata, 'waitForTopic'>;
   /** Timeout of one lookup, which is repeated until a broker answers. */
   readonly requestTimeoutMs: number;
-  readonly tell: (error: TidemarkError) => void;
+  readonly reportError: (error: TidemarkError) => void;
 }
 
 export class UnknownTopics {
@@ -22,11 +22,11 @@ export class UnknownTopics {
   want(topics: readonly string[] | RegExp): void {
     const wanted = new Set(topics instanceof RegExp ? [] : topics);
     this.#wanted = wanted;
-    for (const name of wanted) void this.#look(name, wanted);
+    for (const name of wanted) void this.#check(name, wanted);
   }
 
-  async #look(name: string, wanted: ReadonlySet<string>): Promise<void> {
-    const { metadata, requestTimeoutMs, tell } = this.#options;
+  async #check(name: string, wanted: ReadonlySet<string>): Promise<void> {
+    const { metadata, requestTimeoutMs, reportError } = this.#options;
     while (this.#wanted === wanted) {
       try {
         await metadata.waitForTopic(name, requestTimeoutMs);
@@ -34,7 +34,7 @@ export class UnknownTopics {
       } catch (error) {
         if (!(error instanceof TidemarkError)) throw error;
         if (this.#wanted !== wanted) return;
-        if (error.error === 'UNKNOWN_TOPIC_OR_PARTITION') tell(error);
+        if (error.error === 'UNKNOWN_TOPIC_OR_PARTITION') reportError(error);
         // Other errors are reported when the topic is read. Without an answer from a broker, try again.
         if (error.error !== 'REQUEST_TIMED_OUT' && error.error !== 'NETWORK_EXCEPTION') return;
       }

@@ -35,9 +35,9 @@ export function knownHighWatermark({
   leaderId,
 }: PartitionSituation): KnownHighWatermark | undefined {
   let known: KnownHighWatermark | undefined;
-  for (const answer of answers) {
-    if (answer.kind !== 'described') continue;
-    const { brokerId, replica } = answer;
+  for (const response of answers) {
+    if (response.kind !== 'described') continue;
+    const { brokerId, replica } = response;
     const fromLeader = brokerId === leaderId && replica.isLeader;
     if (fromLeader) return { offset: replica.highWatermark, brokerId, fromLeader };
     if (known === undefined || replica.highWatermark > known.offset) {
@@ -48,40 +48,40 @@ export function knownHighWatermark({
 }
 
 export function leaderOf({ answers, leaderId }: PartitionSituation) {
-  const answer = answers.find(({ brokerId }) => brokerId === leaderId);
-  return answer?.kind === 'described' && answer.replica.isLeader ? answer.replica : undefined;
+  const response = answers.find(({ brokerId }) => brokerId === leaderId);
+  return response?.kind === 'described' && response.replica.isLeader ? response.replica : undefined;
 }
 
-export function explainReplica(situation: PartitionSituation, answer: ReplicaAnswer): ExplainedReplica {
-  const { brokerId } = answer;
+export function explainReplica(situation: PartitionSituation, response: ReplicaAnswer): ExplainedReplica {
+  const { brokerId } = response;
   const leader = leaderOf(situation);
   const followers = leader?.standing.role === 'leader' ? leader.standing.followers : [];
-  const told = followers.find((follower) => follower.brokerId === brokerId);
+  const reported = followers.find((follower) => follower.brokerId === brokerId);
   const fenced = situation.offlineReplicas.includes(brokerId);
   const membership = situation.inSyncReplicas.includes(brokerId)
     ? 'in-sync'
     : situation.eligibleLeaderReplicas.includes(brokerId)
       ? 'eligible'
       : 'out-of-sync';
-  const replica = answer.kind === 'described' ? answer.replica : undefined;
-  const logEndOffset = replica?.logEndOffset ?? told?.logEndOffset ?? -1;
+  const replica = response.kind === 'described' ? response.replica : undefined;
+  const logEndOffset = replica?.logEndOffset ?? reported?.logEndOffset ?? -1;
   const behind = leader !== undefined && logEndOffset >= 0 ? leader.logEndOffset - logEndOffset : -1;
   return {
     brokerId,
-    role: answer.kind === 'described' ? roleOf(answer.replica) : answer.kind,
+    role: response.kind === 'described' ? roleOf(response.replica) : response.kind,
     membership,
     fenced,
     logStartOffset: replica?.logStartOffset ?? -1,
     highWatermark: replica?.highWatermark ?? -1,
     logEndOffset,
-    acknowledgedOffset: told?.acknowledgedOffset ?? -1,
+    acknowledgedOffset: reported?.acknowledgedOffset ?? -1,
     flushedOffset: replica?.flushedOffset ?? -1,
     leaderEpoch: replica?.leaderEpoch ?? -1,
     leaderEpochs: replica?.leaderEpochs ?? [],
     // The two end offsets were read at different times, so a follower may appear to be ahead.
     lag: leader !== undefined && logEndOffset >= 0 ? Math.max(0, behind) : -1,
-    lagMs: brokerId === situation.leaderId ? 0 : (told?.lagMs ?? -1),
-    note: noteOf(situation, answer, fenced),
+    lagMs: brokerId === situation.leaderId ? 0 : (reported?.lagMs ?? -1),
+    note: noteOf(situation, response, fenced),
   };
 }
 
@@ -89,21 +89,21 @@ function roleOf({ standing, isLeader }: Extract<ReplicaAnswer, { kind: 'describe
   return standing.role === 'changing' && isLeader ? 'leader' : standing.role;
 }
 
-function noteOf(situation: PartitionSituation, answer: ReplicaAnswer, fenced: boolean): string {
+function noteOf(situation: PartitionSituation, response: ReplicaAnswer, fenced: boolean): string {
   const notes: string[] = [];
   if (fenced) {
-    const mayBeFull = answer.kind === 'unknown' ? '' : ', or its disk is full';
+    const mayBeFull = response.kind === 'unknown' ? '' : ', or its disk is full';
     notes.push(`fenced: the controller receives no heartbeats from it${mayBeFull}`);
   }
-  if (situation.addingReplicas.includes(answer.brokerId)) notes.push('being added by a reassignment');
-  if (situation.removingReplicas.includes(answer.brokerId)) notes.push('being removed by a reassignment');
-  if (answer.kind === 'unknown') notes.push(`state unknown: ${answer.cause}`);
-  if (answer.kind === 'absent') {
+  if (situation.addingReplicas.includes(response.brokerId)) notes.push('being added by a reassignment');
+  if (situation.removingReplicas.includes(response.brokerId)) notes.push('being removed by a reassignment');
+  if (response.kind === 'unknown') notes.push(`state unknown: ${response.cause}`);
+  if (response.kind === 'absent') {
     notes.push('its broker does not have the replica: it is still being created, or its directory was lost');
   }
-  if (answer.kind === 'unopened') notes.push(`log not opened: ${answer.cause}`);
-  if (answer.kind === 'described') {
-    const { standing, isLeader, damage } = answer.replica;
+  if (response.kind === 'unopened') notes.push(`log not opened: ${response.cause}`);
+  if (response.kind === 'described') {
+    const { standing, isLeader, damage } = response.replica;
     if (damage !== '') notes.push('has a damaged batch');
     if (standing.role === 'leader' && standing.isolated) {
       notes.push('isolated: it has lost its connection to the controller and rejects writes');
@@ -120,7 +120,7 @@ function noteOf(situation: PartitionSituation, answer: ReplicaAnswer, fenced: bo
     if (standing.role === 'changing' && !isLeader) {
       notes.push(situation.leaderId < 0 ? 'has no leader to follow' : 'changing roles');
     }
-    if (isLeader && answer.brokerId !== situation.leaderId) {
+    if (isLeader && response.brokerId !== situation.leaderId) {
       notes.push('acts as leader, but is not the leader in the cluster metadata');
     }
   }

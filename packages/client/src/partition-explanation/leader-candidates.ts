@@ -37,7 +37,7 @@ export interface LeaderCandidate {
  * Returns the current leader first if it may lead, followed by the other replicas in assignment order. An unclean election chooses the
  * first available replica, not the one with the most records.
  */
-export function candidatesOf(
+export function leaderCandidatesOf(
   situation: PartitionSituation,
   replicas: readonly ExplainedReplica[],
   highWatermark: KnownHighWatermark | undefined,

@@ -20,53 +20,53 @@ export function nextSteps(
   state: PartitionState,
 ): readonly NextStep[] {
   const steps: NextStep[] = [];
-  const say = (text: string, command = ''): void => void steps.push({ text, command });
+  const addStep = (text: string, command = ''): void => void steps.push({ text, command });
   const name = `${situation.topic}:${situation.partition}`;
   const leader = replicas.find(({ brokerId }) => brokerId === situation.leaderId);
-  if (state === 'offline' && situation.leaderId < 0) offlineSteps(situation, candidates, name, say);
+  if (state === 'offline' && situation.leaderId < 0) offlineSteps(situation, candidates, name, addStep);
   else if (leader?.note.includes('isolated') === true) {
-    say(
+    addStep(
       `Broker ${leader.brokerId} is the leader, but cannot reach the controller. Check its network. When its session expires, the controller elects another in-sync replica.`,
       'tidemark quorum status',
     );
   } else if (leader?.role === 'unknown') {
-    say(
+    addStep(
       `Broker ${leader.brokerId} is the leader, but does not respond. Check that its process is running and reachable. If it is down, the controller fences it and elects another leader.`,
       'tidemark cluster info',
     );
   }
   for (const { brokerId, note } of replicas.filter(({ role }) => role === 'unopened')) {
-    say(
+    addStep(
       `Broker ${brokerId} could not open the log. If its disk is full, free up space. Otherwise, check the file permissions, or restore lost files. The broker retries automatically; after any other repair, restart it.`,
     );
     if (brokerId === situation.leaderId) {
-      say(
+      addStep(
         `Broker ${brokerId} remains the leader, because no other available replica is known to have all committed records. Start the brokers of the other in-sync or eligible replicas, if there are any.`,
       );
       if (note.includes(ACCEPT_LOSS_FILE)) {
         const directory = `LOG_DIR/${situation.topic}-${situation.partition}`;
-        say(
+        addStep(
           `Accept the loss only if neither another replica nor a backup has the records. Run this on broker ${brokerId}, with the value of log.dirs for LOG_DIR. The broker then serves the remaining records, and may use the offsets of lost ones again.`,
           `mkdir -p ${directory} && touch ${directory}/${ACCEPT_LOSS_FILE}`,
         );
       }
     }
   }
-  for (const answer of situation.answers) {
-    if (answer.kind !== 'described' || answer.replica.damage === '') continue;
-    say(`Check the disk of broker ${answer.brokerId}. ${answer.replica.damage}`);
+  for (const response of situation.answers) {
+    if (response.kind !== 'described' || response.replica.damage === '') continue;
+    addStep(`Check the disk of broker ${response.brokerId}. ${response.replica.damage}`);
   }
   const behind = replicas.filter(({ membership }) => membership !== 'in-sync');
-  for (const replica of state === 'offline' ? [] : behind) stepFor(replica, say);
+  for (const replica of state === 'offline' ? [] : behind) stepFor(replica, addStep);
   if (state === 'under-min-isr') {
-    say(
+    addStep(
       `Writes with acks=all are rejected until ${situation.minInsyncReplicas} replicas are in sync. Lowering min.insync.replicas would allow them, but new records would be stored on fewer brokers.`,
     );
   }
   if (state !== 'offline' && situation.replicas[0] !== situation.leaderId) {
     const preferred = replicas[0];
     if (preferred?.membership === 'in-sync' && !preferred.fenced) {
-      say(
+      addStep(
         `Broker ${preferred.brokerId} is the preferred leader and in sync. It can be elected now.`,
         `tidemark partition elect-leader ${name}`,
       );
@@ -75,23 +75,24 @@ export function nextSteps(
   return steps;
 }
 
-type Say = (text: string, command?: string) => void;
+type AddStep = (text: string, command?: string) => void;
 
-function stepFor({ brokerId, role, fenced, note }: ExplainedReplica, say: Say): void {
-  if (fenced) say(`Start broker ${brokerId}. It catches up and rejoins the in-sync replicas automatically.`);
+function stepFor({ brokerId, role, fenced, note }: ExplainedReplica, addStep: AddStep): void {
+  if (fenced)
+    addStep(`Start broker ${brokerId}. It catches up and rejoins the in-sync replicas automatically.`);
   else if (role === 'unopened') return;
   else if (role === 'absent') {
-    say(
+    addStep(
       `Wait until broker ${brokerId} has created its replica. If this takes minutes, check the broker's log.`,
     );
   } else if (role === 'unknown') {
-    say(`Broker ${brokerId} does not respond. Check that it is reachable.`, 'tidemark cluster info');
+    addStep(`Broker ${brokerId} does not respond. Check that it is reachable.`, 'tidemark cluster info');
   } else if (note.includes('waiting')) {
-    say(
+    addStep(
       `Broker ${brokerId} has stopped fetching (${note}). It resumes automatically once the cause is fixed.`,
     );
   } else {
-    say(`Broker ${brokerId} is out of sync and catching up. Its lag should decrease.`);
+    addStep(`Broker ${brokerId} is out of sync and catching up. Its lag should decrease.`);
   }
 }
 
@@ -99,12 +100,12 @@ function offlineSteps(
   { inSyncReplicas, eligibleLeaderReplicas, lastKnownLeaderReplicas }: PartitionSituation,
   candidates: readonly LeaderCandidate[],
   name: string,
-  say: Say,
+  addStep: AddStep,
 ): void {
   const clean = candidates.filter(({ by }) => by === 'in-sync' || by === 'eligible');
   const ready = clean.find(({ available }) => available);
   if (ready !== undefined) {
-    say(
+    addStep(
       `Broker ${ready.brokerId} is available and can lead. The controller elects it automatically. Check again in a few seconds.`,
     );
     return;
@@ -112,11 +113,11 @@ function offlineSteps(
   const ids = inSyncReplicas.length > 0 ? inSyncReplicas : eligibleLeaderReplicas;
   if (ids.length > 0) {
     const which = ids.length === 1 ? `broker ${ids[0]}` : `one of the brokers ${ids.join(', ')}`;
-    say(
+    addStep(
       `Start ${which}. It has all committed records and becomes the leader automatically. Records that were only acknowledged with acks=1 may be lost.`,
     );
   } else if (lastKnownLeaderReplicas.length > 0) {
-    say(
+    addStep(
       `Start broker ${lastKnownLeaderReplicas.join(', ')}. It was the last leader, and no other replica is known to have more records.`,
     );
   }
@@ -124,10 +125,10 @@ function offlineSteps(
   // The replica that the controller would elect, regardless of how many records the others have.
   const chosen = candidates.find(({ by, available }) => by === 'unclean' && available);
   if (chosen === undefined) {
-    say('All replicas are on unavailable brokers. Start one of them first.');
+    addStep('All replicas are on unavailable brokers. Start one of them first.');
     return;
   }
-  say(
+  addStep(
     `Run an unclean election only if ${lost.length === 1 ? 'that broker is' : 'those brokers are'} permanently lost. It elects broker ${chosen.brokerId}, which ${chosen.loss.text}.`,
     `tidemark partition elect-leader ${name} --unclean`,
   );

@@ -8,11 +8,11 @@ import {
   type ExplainedReplica,
   type KnownHighWatermark,
 } from './explained-replica.ts';
-import { candidatesOf, type LeaderCandidate } from './leader-candidates.ts';
+import { leaderCandidatesOf, type LeaderCandidate } from './leader-candidates.ts';
 import { nextSteps, type NextStep } from './next-steps.ts';
 import {
-  acksAllReasons,
-  acksOneReasons,
+  acksAllBlockers,
+  acksOneBlockers,
   partitionState,
   type PartitionState,
   type Writability,
@@ -53,10 +53,10 @@ export interface PartitionExplanation {
 /** Explains a result of `Admin.describePartitions`: whether the partition accepts writes, which replicas can lead it, and what to do next. */
 export function explainPartition(situation: PartitionSituation): PartitionExplanation {
   const highWatermark = knownHighWatermark(situation);
-  const replicas = situation.answers.map((answer) => explainReplica(situation, answer));
-  const candidates = candidatesOf(situation, replicas, highWatermark);
-  const acksOne = acksOneReasons(situation);
-  const acksAll = acksAllReasons(situation, acksOne);
+  const replicas = situation.answers.map((response) => explainReplica(situation, response));
+  const candidates = leaderCandidatesOf(situation, replicas, highWatermark);
+  const acksOne = acksOneBlockers(situation);
+  const acksAll = acksAllBlockers(situation, acksOne);
   const state = partitionState(situation, acksAll.length === 0);
   const { inSyncReplicas, replicas: replicaIds } = situation;
   return {

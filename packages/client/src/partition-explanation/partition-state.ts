@@ -28,28 +28,30 @@ export function partitionState(
   if (leaderId < 0 || isUnopened) return 'offline';
   if (isr.length < minimum) return 'under-min-isr';
   if (!isWritable) return 'not-writable';
-  if (answers.some((answer) => answer.kind === 'described' && answer.replica.damage !== '')) return 'damaged';
+  if (answers.some((response) => response.kind === 'described' && response.replica.damage !== ''))
+    return 'damaged';
   if (isr.length === replicas.length) return 'healthy';
   return isr.length === minimum ? 'at-min-isr' : 'under-replicated';
 }
 
-export function acksOneReasons(situation: PartitionSituation): string[] {
+export function acksOneBlockers(situation: PartitionSituation): string[] {
   const { leaderId, answers } = situation;
   if (leaderId < 0) return ['the partition has no leader'];
-  const answer = answers.find(({ brokerId }) => brokerId === leaderId);
-  if (answer === undefined) return [`the leader, broker ${leaderId}, is not one of the replicas`];
-  if (answer.kind === 'unknown') return [`the leader, broker ${leaderId}, does not respond: ${answer.cause}`];
-  if (answer.kind === 'unopened')
-    return [`the leader, broker ${leaderId}, cannot open the log: ${answer.cause}`];
-  if (answer.kind === 'absent' || !answer.replica.isLeader) {
+  const response = answers.find(({ brokerId }) => brokerId === leaderId);
+  if (response === undefined) return [`the leader, broker ${leaderId}, is not one of the replicas`];
+  if (response.kind === 'unknown')
+    return [`the leader, broker ${leaderId}, does not respond: ${response.cause}`];
+  if (response.kind === 'unopened')
+    return [`the leader, broker ${leaderId}, cannot open the log: ${response.cause}`];
+  if (response.kind === 'absent' || !response.replica.isLeader) {
     return [`broker ${leaderId} was elected, but does not lead yet`];
   }
-  const { standing } = answer.replica;
+  const { standing } = response.replica;
   if (standing.role !== 'leader' || !standing.isolated) return [];
   return [`the leader, broker ${leaderId}, has lost its connection to the controller`];
 }
 
-export function acksAllReasons(situation: PartitionSituation, acksOne: readonly string[]): string[] {
+export function acksAllBlockers(situation: PartitionSituation, acksOne: readonly string[]): string[] {
   const reasons = [...acksOne];
   const { inSyncReplicas: isr, minInsyncReplicas: minimum } = situation;
   if (situation.leaderId >= 0 && isr.length < minimum) {

@@ -3,13 +3,13 @@ import { invariant } from '@tidemark/core';
 import { RecordCursor } from '@tidemark/record';
 import type { Codecs } from '@tidemark/record';
 import type { DeliveryCallback } from './receipt.ts';
-import type { BatchPlace, ProducerBatch } from './producer-batch.ts';
+import type { BatchPosition, ProducerBatch } from './producer-batch.ts';
 
 /** `newBatch` creates an empty batch. The batch to split must be built and contain at least two records. */
 export function splitBatch(
   batch: ProducerBatch,
   codecs: Codecs,
-  newBatch: (place: BatchPlace, capacityBytes: number) => ProducerBatch,
+  newBatch: (position: BatchPosition, capacityBytes: number) => ProducerBatch,
 ): readonly ProducerBatch[] {
   const half = Math.ceil(batch.recordCount / 2);
   const callbacks = new Map<number, DeliveryCallback>();

@@ -39,9 +39,9 @@ export class MissingPartitions {
   async #failIfMissing(queue: PartitionQueue): Promise<void> {
     const { clock, metadata } = this.#wiring;
     if (!this.#seemsMissing(queue)) return;
-    const askedMs = clock.monotonicMs();
+    const requestedMs = clock.monotonicMs();
     if ((await this.#isConfirmed(queue)) && this.#seemsMissing(queue))
-      this.#undelivered.failPartition(queue, askedMs, metadata.missingError(queue, this.#waitMs));
+      this.#undelivered.failPartition(queue, requestedMs, metadata.missingError(queue, this.#waitMs));
   }
 
   async #isConfirmed({ topic: name, partition }: PartitionQueue): Promise<boolean> {

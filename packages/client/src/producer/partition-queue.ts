@@ -46,7 +46,7 @@ export class PartitionQueue {
   #resetFrom: number | undefined;
   /** Whether a leader has stored a batch with the current producer id and epoch. */
   #isKnown = false;
-  #refusedProducerId = -1;
+  #rejectedProducerId = -1;
   /** The in-flight batches were sent to a former topic of the same name. */
   #isElsewhere = false;
   /** Id of the topic that batches are sent to. Empty until the first one is sent. */
@@ -147,7 +147,7 @@ export class PartitionQueue {
   }
 
   /** Queues the batch for a retry once nothing is in flight. */
-  giveBack(batch: ProducerBatch): void {
+  reenqueue(batch: ProducerBatch): void {
     this.#land(batch);
     this.#returned.push(batch);
     this.#settleDown();
@@ -171,7 +171,7 @@ export class PartitionQueue {
    * They are therefore resent unchanged, and the sequence is reset only if the leader reports a gap. If no batch was sent after it, the
    * sequence is reset now, because the batch's sequence numbers may be missing forever. Returns true if this started a reset.
    */
-  giveUpSequence(given: ProducerBatch): boolean {
+  abandonSequence(given: ProducerBatch): boolean {
     const { ordinal } = given;
     const wereSentBehind = [...this.#inFlight, ...this.#returned, ...this.#closed].some(
       (batch) => batch.ordinal > ordinal && batch.identity !== undefined,
@@ -186,15 +186,15 @@ export class PartitionQueue {
   }
 
   /** Whether this partition can no longer use the producer id, so that `take` needs another one. */
-  refuses(producerId: number): boolean {
-    return this.#producerId < 0 && producerId === this.#refusedProducerId;
+  rejects(producerId: number): boolean {
+    return this.#producerId < 0 && producerId === this.#rejectedProducerId;
   }
 
   /** The next batch starts a transaction with another epoch. Nothing may be waiting or in flight. */
   beginEpoch(): void {
     invariant(this.isIdle, 'a transaction begins after the previous one', { topic: this.topic });
     this.#producerId = -1;
-    this.#refusedProducerId = -1;
+    this.#rejectedProducerId = -1;
     this.#resetFrom = undefined;
   }
 
@@ -209,7 +209,7 @@ export class PartitionQueue {
     this.#closed = this.#closed.filter((batch) => !isOld(batch));
     const sent = expired.filter((batch) => batch.identity !== undefined);
     const [last] = sent.sort((a, b) => b.ordinal - a.ordinal);
-    if (last !== undefined) this.giveUpSequence(last);
+    if (last !== undefined) this.abandonSequence(last);
     this.#settleDown();
     return expired;
   }
@@ -243,10 +243,10 @@ export class PartitionQueue {
 
   #resetFromOrdinal(ordinal: number): boolean {
     if (this.#producerId < 0) return false;
-    const isNews = this.#resetFrom === undefined;
+    const isNew = this.#resetFrom === undefined;
     this.#resetFrom = Math.min(this.#resetFrom ?? Infinity, ordinal);
     this.#settleDown();
-    return isNews;
+    return isNew;
   }
 
   #noneOpen(): void {
@@ -278,7 +278,7 @@ export class PartitionQueue {
     if (this.#producerEpoch < MAX_EPOCH) {
       this.#producerEpoch += 1;
     } else {
-      this.#refusedProducerId = this.#producerId;
+      this.#rejectedProducerId = this.#producerId;
       this.#producerId = -1;
     }
     for (const batch of this.#closed) batch.forgetIdentity();

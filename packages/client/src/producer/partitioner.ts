@@ -23,11 +23,11 @@ export type Partitioner = (input: PartitionerInput) => number | undefined;
 
 /** Distributes records over the available partitions in turn, regardless of their keys. */
 export function roundRobinPartitioner(): Partitioner {
-  const turns = new Map<string, number>();
+  const nextIndexes = new Map<string, number>();
   return ({ topic, partitionCount, available }) => {
-    const turn = turns.get(topic) ?? 0;
-    turns.set(topic, turn + 1);
-    return available.length > 0 ? available[turn % available.length]! : turn % partitionCount;
+    const nextIndex = nextIndexes.get(topic) ?? 0;
+    nextIndexes.set(topic, nextIndex + 1);
+    return available.length > 0 ? available[nextIndex % available.length]! : nextIndex % partitionCount;
   };
 }
 
@@ -36,7 +36,7 @@ export function availablePartitions(info: TopicInfo): number[] {
 }
 
 /** Validates a partitioner's choice. Throws INVALID_PARTITIONS if the partition does not exist. */
-export function checkedChoice(info: TopicInfo, partition: number): number {
+export function checkChosenPartition(info: TopicInfo, partition: number): number {
   const { length: count } = info.partitions;
   if (Number.isInteger(partition) && partition >= 0 && partition < count) return partition;
   const text = `the partitioner chose partition ${partition} of topic "${info.name}", which has partitions 0 to ${count - 1}`;

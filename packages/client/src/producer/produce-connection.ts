@@ -10,12 +10,12 @@ import {
   type ResponseOf,
 } from '@tidemark/grpc';
 import { THROTTLE_CORRELATION_ID } from '@tidemark/messages';
-import { SLOW_ANSWER_MS } from '../connection/connections.ts';
+import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 import type { CallStream, Connection } from '../connection/transport.ts';
 
-type StreamAnswer = ResponseOf<typeof logService.ProduceStream>;
-export type ProduceAnswer = NonNullable<StreamAnswer['response']>;
-type Stream = CallStream<ProduceStreamMessage, StreamAnswer>;
+type StreamResponse = ResponseOf<typeof logService.ProduceStream>;
+export type ProduceResponse = NonNullable<StreamResponse['response']>;
+type Stream = CallStream<ProduceStreamMessage, StreamResponse>;
 
 export interface ProduceConnectionOptions<Request> {
   readonly channel: Connection;
@@ -25,8 +25,8 @@ export interface ProduceConnectionOptions<Request> {
   readonly requestTimeoutMs: number;
   /** Maximum number of requests in flight. */
   readonly window: number;
-  /** `answer` is undefined with acks=0; the request has been written. */
-  readonly onAnswer: (request: Request, answer: ProduceAnswer | undefined) => void;
+  /** `response` is undefined with acks=0; the request has been written. */
+  readonly onResponse: (request: Request, response: ProduceResponse | undefined) => void;
   /** The stream has failed. The outcome of these requests is unknown. */
   readonly onBroken: (requests: readonly Request[], error: TidemarkError) => void;
   /** The oldest request has waited so long that the broker may be down. Called repeatedly while this lasts. */
@@ -44,7 +44,7 @@ interface Pending<Request> {
   readonly deadlineMs: number;
 }
 
-const method: CallDefinition<ProduceStreamMessage, StreamAnswer> = {
+const method: CallDefinition<ProduceStreamMessage, StreamResponse> = {
   path: logService.ProduceStream.path,
   requestSerialize: (message) => message.asBuffer(),
   responseDeserialize: logService.ProduceStream.responseDeserialize,
@@ -72,15 +72,20 @@ export class ProduceConnection<Request> {
   /** The oldest request has waited so long that the broker may be down. */
   get isSlow(): boolean {
     const [oldest] = this.#pending.values();
-    return oldest !== undefined && this.#options.clock.monotonicMs() - oldest.sentMs >= SLOW_ANSWER_MS;
+    return oldest !== undefined && this.#options.clock.monotonicMs() - oldest.sentMs >= SLOW_RESPONSE_MS;
   }
 
-  get hasRoom(): boolean {
+  get hasSpace(): boolean {
     return this.#pending.size < this.#options.window;
   }
 
-  /** Sends a request. `message` contains `correlationId`. Requires `hasRoom`. */
-  send(correlationId: number, message: ProduceStreamMessage, request: Request, expectAnswer: boolean): void {
+  /** Sends a request. `message` contains `correlationId`. Requires `hasSpace`. */
+  send(
+    correlationId: number,
+    message: ProduceStreamMessage,
+    request: Request,
+    expectResponse: boolean,
+  ): void {
     const { clock, requestTimeoutMs } = this.#options;
     const nowMs = clock.monotonicMs();
     const deadlineMs = nowMs + requestTimeoutMs;
@@ -89,13 +94,13 @@ export class ProduceConnection<Request> {
       message,
       sentMs: nowMs,
       deadlineMs,
-      slowMs: nowMs + SLOW_ANSWER_MS,
+      slowMs: nowMs + SLOW_RESPONSE_MS,
     });
     this.#watch();
     const stream = (this.#stream ??= this.#open());
-    if (expectAnswer) message.useFrames(this.#options.frames);
+    if (expectResponse) message.useFrames(this.#options.frames);
     stream.write(message, () => {
-      if (!expectAnswer && stream === this.#stream) this.#answered(correlationId, undefined);
+      if (!expectResponse && stream === this.#stream) this.#onResponse(correlationId, undefined);
     });
   }
 
@@ -112,7 +117,7 @@ export class ProduceConnection<Request> {
   }
 
   /** Closes the stream as if it had failed. The outcome of in-flight requests is unknown. */
-  giveUp(error: TidemarkError): void {
+  abandon(error: TidemarkError): void {
     this.#break(error);
   }
 
@@ -132,11 +137,11 @@ export class ProduceConnection<Request> {
     const broken = (error: unknown): void => {
       if (stream === this.#stream) this.#break(errorFromStatus(error, this.#options.channel.address));
     };
-    stream.on('data', (answer: StreamAnswer) => {
-      if (stream !== this.#stream || answer.response === null) return;
-      const { correlationId, response } = answer;
+    stream.on('data', (result: StreamResponse) => {
+      if (stream !== this.#stream || result.response === null) return;
+      const { correlationId, response } = result;
       if (correlationId === THROTTLE_CORRELATION_ID) this.#options.onThrottle(response.throttleMs);
-      else this.#answered(correlationId, response);
+      else this.#onResponse(correlationId, response);
     });
     stream.on('error', broken);
     stream.on('end', () => {
@@ -147,12 +152,12 @@ export class ProduceConnection<Request> {
     return stream;
   }
 
-  #answered(correlationId: number, answer: ProduceAnswer | undefined): void {
+  #onResponse(correlationId: number, response: ProduceResponse | undefined): void {
     const pending = this.#pending.get(correlationId);
     if (pending === undefined) return;
     this.#pending.delete(correlationId);
     pending.message.releaseFrame();
-    this.#options.onAnswer(pending.request, answer);
+    this.#options.onResponse(pending.request, response);
   }
 
   #break(error: TidemarkError): void {
@@ -180,7 +185,7 @@ export class ProduceConnection<Request> {
         return;
       }
       if (first.slowMs <= nowMs) {
-        first.slowMs = nowMs + SLOW_ANSWER_MS;
+        first.slowMs = nowMs + SLOW_RESPONSE_MS;
         onSlow();
       }
       this.#watch();

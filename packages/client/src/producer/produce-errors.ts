@@ -2,7 +2,7 @@
 import type { ErrorName } from '@tidemark/core';
 import { errorTable } from '@tidemark/core';
 
-export type ProduceVerdict =
+export type ProduceErrorAction =
   /** The batch was stored earlier. Its offset is no longer known. */
   | 'stored'
   /** Resend the batch unchanged. */
@@ -26,7 +26,7 @@ const RESETS: ReadonlySet<ErrorName> = new Set<ErrorName>([
  * `retriable` is the broker's classification, for errors unknown to this version. `isFirst` means that all earlier batches were stored,
  * so a sequence gap is permanent. Otherwise, an earlier batch will be resent and fill the gap.
  */
-export function judgeProduceError(
+export function classifyProduceError(
   error: ErrorName,
   batch: {
     readonly idempotent: boolean;
@@ -36,7 +36,7 @@ export function judgeProduceError(
     readonly recordCount: number;
     readonly retriable: boolean;
   },
-): ProduceVerdict {
+): ProduceErrorAction {
   if (batch.idempotent) {
     if (error === 'DUPLICATE_SEQUENCE_NUMBER') return 'stored';
     if (error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && !batch.isFirst) return 'retry';

@@ -8,7 +8,7 @@ import type { BatchReceipt, DeliveryCallback } from './receipt.ts';
 import { traceParentIn } from '../trace-context.ts';
 
 /** The callback of a record. */
-export interface Thunk {
+export interface RecordCallback {
   readonly index: number;
   readonly timestampMs: number;
   readonly callback: DeliveryCallback;
@@ -21,7 +21,7 @@ export interface BatchIdentity {
   readonly baseSequence: number;
 }
 
-export interface BatchPlace {
+export interface BatchPosition {
   readonly topic: string;
   readonly partition: number;
   /** Position of the batch within its partition's order. */
@@ -32,7 +32,7 @@ export interface BatchPlace {
   readonly createdAtMs: number;
 }
 
-export class ProducerBatch implements BatchPlace {
+export class ProducerBatch implements BatchPosition {
   readonly topic: string;
   readonly partition: number;
   readonly ordinal: number;
@@ -49,11 +49,11 @@ export class ProducerBatch implements BatchPlace {
   lastError: TidemarkError | undefined;
   #identity: BatchIdentity | undefined;
   #bytes: Uint8Array | undefined;
-  #thunks: Thunk[] | undefined;
+  #thunks: RecordCallback[] | undefined;
   #traceParent = '';
   #settled = false;
 
-  constructor(init: BatchPlace & { readonly builder: BatchBuilder; readonly reservedBytes: number }) {
+  constructor(init: BatchPosition & { readonly builder: BatchBuilder; readonly reservedBytes: number }) {
     this.topic = init.topic;
     this.partition = init.partition;
     this.ordinal = init.ordinal;
@@ -168,7 +168,7 @@ export class ProducerBatch implements BatchPlace {
   }
 
   /** Passes the callbacks to the batches that replace this one, and marks this batch as complete. */
-  handOver(): readonly Thunk[] {
+  handOver(): readonly RecordCallback[] {
     this.#settle();
     return this.#thunks ?? [];
   }

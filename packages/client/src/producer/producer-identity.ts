@@ -27,7 +27,7 @@ export interface ProducerIdSource {
   /** Undefined if nothing can be sent now. The sender is woken when that changes. */
   current(): ProducerId | undefined;
   /** Discards a rejected id, unless it was already replaced. */
-  replace(refused: ProducerId): void;
+  replace(rejected: ProducerId): void;
   close(): void;
 }
 
@@ -57,7 +57,7 @@ export class ProducerIdentity implements ProducerIdSource {
   readonly #options: ProducerIdentityOptions;
   #current: ProducerId | undefined;
   #lastError: TidemarkError | undefined;
-  #asking = false;
+  #pending = false;
   #failures = 0;
   #timer: Timer | undefined;
   #closed = false;
@@ -72,12 +72,13 @@ export class ProducerIdentity implements ProducerIdSource {
 
   /** Returns the id, or requests one and returns undefined. `onReady` or `onRefused` is called later. */
   current(): ProducerId | undefined {
-    if (this.#current === undefined && !this.#asking && this.#timer === undefined) void this.#ask();
+    if (this.#current === undefined && !this.#pending && this.#timer === undefined)
+      void this.#requestProducerId();
     return this.#current;
   }
 
-  replace(refused: ProducerId): void {
-    if (this.#current?.producerId === refused.producerId) this.#current = undefined;
+  replace(rejected: ProducerId): void {
+    if (this.#current?.producerId === rejected.producerId) this.#current = undefined;
   }
 
   close(): void {
@@ -86,46 +87,46 @@ export class ProducerIdentity implements ProducerIdSource {
   }
 
   /** Never rejects. */
-  async #ask(): Promise<void> {
+  async #requestProducerId(): Promise<void> {
     const { connections, metadata, clock, random, requestTimeoutMs, retryBackoff, onReady, onRefused } =
       this.#options;
-    this.#asking = true;
-    let refusal: TidemarkError | undefined;
+    this.#pending = true;
+    let rejection: TidemarkError | undefined;
     try {
       const channel = connections.channel(metadata.anyAddress());
-      const answer = await channel.unary(logService.InitProducerId, {}, { timeoutMs: requestTimeoutMs });
-      const error = errorFromDetail(answer.error);
+      const response = await channel.unary(logService.InitProducerId, {}, { timeoutMs: requestTimeoutMs });
+      const error = errorFromDetail(response.error);
       if (error !== undefined) throw error;
-      this.#current = { producerId: answer.producerId, producerEpoch: answer.producerEpoch };
+      this.#current = { producerId: response.producerId, producerEpoch: response.producerEpoch };
       this.#failures = 0;
       this.#lastError = undefined;
     } catch (error) {
       const failed = TidemarkError.wrap(error);
       this.#lastError = failed;
       this.#failures += 1;
-      if (!failed.retriable && !OTHER_BROKERS_CAN.has(failed.error)) refusal = failed;
+      if (!failed.retriable && !OTHER_BROKERS_CAN.has(failed.error)) rejection = failed;
     }
-    this.#asking = false;
+    this.#pending = false;
     if (this.#closed) return;
     if (this.#current !== undefined) {
       onReady();
       return;
     }
-    if (refusal !== undefined) {
-      onRefused(refusal);
+    if (rejection !== undefined) {
+      onRefused(rejection);
       return;
     }
     this.#timer = clock.setTimer(backoffMs(retryBackoff, this.#failures, random), () => {
       this.#timer = undefined;
-      void this.#ask();
+      void this.#requestProducerId();
     });
   }
 }
 
 /** Without a producer ID no batch can be sent. Brokers assign one to all clients that may write to at least one topic. */
-export function withoutProducerId(topic: string, refusal: TidemarkError): TidemarkError {
+export function noProducerIdError(topic: string, rejection: TidemarkError): TidemarkError {
   const error =
-    refusal.error === 'CLUSTER_AUTHORIZATION_FAILED' ? 'TOPIC_AUTHORIZATION_FAILED' : refusal.error;
-  const text = `cannot write to topic ${topic}: ${refusal.detail}`;
-  return new TidemarkError(error, text, { cause: refusal });
+    rejection.error === 'CLUSTER_AUTHORIZATION_FAILED' ? 'TOPIC_AUTHORIZATION_FAILED' : rejection.error;
+  const text = `cannot write to topic ${topic}: ${rejection.detail}`;
+  return new TidemarkError(error, text, { cause: rejection });
 }

@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
 import { DELAY_HEADER, DELIVER_AT_HEADER, type RecordHeader } from '@tidemark/record';
-import { knownProperties } from '../settings/option-checks.ts';
+import { createPropertyCheck } from '../settings/option-checks.ts';
 
 export type HeaderValue = Uint8Array | string | null;
 type HeaderList = readonly { readonly key: string; readonly value: HeaderValue }[];
@@ -28,7 +28,7 @@ export interface ProducerRecord<K, V> {
 }
 
 /** A misspelled `value` would otherwise store a tombstone. */
-export const unknownRecordProperty = knownProperties<ProducerRecord<never, never>>(
+export const unknownRecordProperty = createPropertyCheck<ProducerRecord<never, never>>(
   {
     topic: true,
     key: true,

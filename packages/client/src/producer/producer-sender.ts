@@ -1,4 +1,4 @@
-// Sends queued batches, using one stream per leader. `BatchOutcomes` handles the answers. Event-driven: new batches, answers, metadata
+// Sends queued batches, using one stream per leader. `ProduceResponseHandler` handles the answers. Event-driven: new batches, answers, metadata
 // changes and expired pauses call `wake`, and a single pass then sends everything that may be sent. A new leader ends the backoff of its
 // partition and of the leading broker.
 import { BufferPool, DeadlineTimer, TidemarkError, type Timer } from '@tidemark/core';
@@ -7,12 +7,16 @@ import type { BuildOptions, Codecs } from '@tidemark/record';
 import type { Connections } from '../connection/connections.ts';
 import type { Leader } from '../metadata/cluster-info.ts';
 import { LeaderBackoff } from '../metadata/leader-backoff.ts';
-import { BatchOutcomes, type BatchOutcomesOptions, type SentBatches } from './batch-outcomes.ts';
 import type { PartitionQueue } from './partition-queue.ts';
-import { ProduceConnection, type ProduceAnswer } from './produce-connection.ts';
+import { ProduceConnection, type ProduceResponse } from './produce-connection.ts';
+import {
+  ProduceResponseHandler,
+  type ProduceResponseHandlerOptions,
+  type SentBatches,
+} from './produce-response-handler.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 
-export interface SenderOptions extends Omit<BatchOutcomesOptions, 'onGivenBack'> {
+export interface SenderOptions extends Omit<ProduceResponseHandlerOptions, 'onGivenBack'> {
   readonly codecs: Codecs;
   readonly connections: Connections;
 }
@@ -41,16 +45,16 @@ const MAX_IDLE_FRAME_BYTES = 4 * 1024 * 1024;
  * How long a former leader may take to answer for its batches. A live broker rejects them as soon as it learns about the election. A
  * frozen or disconnected one would hold them until request.timeout.ms.
  */
-const DEPOSED_ANSWER_MS = 500;
+const DEPOSED_RESPONSE_MS = 500;
 /** The same limit for a broker that was already slow when the new leader became known. */
-const SLOW_DEPOSED_ANSWER_MS = 100;
+const SLOW_DEPOSED_RESPONSE_MS = 100;
 
 /** Upper estimate of the request bytes per partition in addition to batches and topic name. */
 const ENTRY_OVERHEAD_BYTES = 96;
 
 export class ProducerSender {
   readonly #options: SenderOptions;
-  readonly #outcomes: BatchOutcomes;
+  readonly #outcomes: ProduceResponseHandler;
   readonly #build: BuildOptions;
   readonly #ready = new Set<PartitionQueue>();
   readonly #brokers = new Map<number, Broker>();
@@ -64,7 +68,10 @@ export class ProducerSender {
     this.#options = options;
     const { compression, transactionalId } = options.settings;
     this.#build = { compression, codecs: options.codecs, isTransactional: transactionalId !== '' };
-    this.#outcomes = new BatchOutcomes({ ...options, onGivenBack: (queue) => this.markReady(queue) });
+    this.#outcomes = new ProduceResponseHandler({
+      ...options,
+      onGivenBack: (queue) => this.markReady(queue),
+    });
     this.#timer = new DeadlineTimer(options.clock, () => this.wake());
   }
 
@@ -149,7 +156,7 @@ export class ProducerSender {
         }
         const broker = this.#route(queue, now);
         if (broker === undefined || queue.inFlight >= settings.maxInFlight) continue;
-        if (id !== undefined && queue.refuses(id.producerId)) {
+        if (id !== undefined && queue.rejects(id.producerId)) {
           identity?.replace(id);
           this.wake();
           continue;
@@ -216,7 +223,7 @@ export class ProducerSender {
     const broker = this.#broker(leader);
     broker.backoff.resetIfNewLeader(learnedAt);
     const notBeforeMs = Math.max(broker.backoff.endsAt(now, learnedAt) ?? 0, broker.throttledUntilMs);
-    if (notBeforeMs <= now && broker.connection.hasRoom) return broker;
+    if (notBeforeMs <= now && broker.connection.hasSpace) return broker;
     if (notBeforeMs > now) this.#timer.setAt(notBeforeMs);
     stuck(broker, now);
     return undefined;
@@ -243,7 +250,7 @@ export class ProducerSender {
         frames: this.#frames,
         requestTimeoutMs: settings.requestTimeoutMs,
         window: settings.maxInFlight,
-        onAnswer: (sent, answer) => this.#answered(broker, sent, answer),
+        onResponse: (sent, response) => this.#onResponse(broker, sent, response),
         onBroken: (requests, error) => this.#broken(broker, requests, error),
         onSlow: () => this.#options.metadata.doubt(id),
         onThrottle: (throttleMs) => {
@@ -263,7 +270,7 @@ export class ProducerSender {
   #take(
     queue: PartitionQueue,
     id: { readonly producerId: number; readonly producerEpoch: number } | undefined,
-    roomBytes: number,
+    freeBytes: number,
   ): readonly ProducerBatch[] {
     const { settings, metrics } = this.#options;
     const taken: ProducerBatch[] = [];
@@ -277,7 +284,7 @@ export class ProducerSender {
       bytes += batch.bytes.length;
       const { next } = queue;
       if (next === undefined || batch.attempts > 1 || next.attempts > 0 || settings.retries === 0) break;
-      if (queue.inFlight >= settings.maxInFlight || bytes + next.builder.sizeBytes > roomBytes) break;
+      if (queue.inFlight >= settings.maxInFlight || bytes + next.builder.sizeBytes > freeBytes) break;
     }
     return taken;
   }
@@ -315,15 +322,15 @@ export class ProducerSender {
     broker.connection.send(correlationId, message, sent, settings.acks !== 0);
   }
 
-  #answered(broker: Broker, sent: readonly SentBatches[], answer: ProduceAnswer | undefined): void {
+  #onResponse(broker: Broker, sent: readonly SentBatches[], response: ProduceResponse | undefined): void {
     const { metrics, clock } = this.#options;
     metrics.requestsInFlight -= 1;
     broker.backoff.reset();
     broker.stuckSinceMs = undefined;
-    if (answer !== undefined && answer.throttleMs > 0) {
-      broker.throttledUntilMs = clock.monotonicMs() + answer.throttleMs;
+    if (response !== undefined && response.throttleMs > 0) {
+      broker.throttledUntilMs = clock.monotonicMs() + response.throttleMs;
     }
-    this.#outcomes.answered(sent, answer);
+    this.#outcomes.onResponse(sent, response);
     this.wake();
   }
 
@@ -339,13 +346,13 @@ export class ProducerSender {
       sent.some(({ queue }) => this.#outcomes.leadsElsewhere(queue));
     const foreign = [...broker.connection.requests].filter(isForeign);
     if (foreign.length === 0) return;
-    const graceMs = broker.connection.isSlow ? SLOW_DEPOSED_ANSWER_MS : DEPOSED_ANSWER_MS;
+    const graceMs = broker.connection.isSlow ? SLOW_DEPOSED_RESPONSE_MS : DEPOSED_RESPONSE_MS;
     broker.deposedTimer = clock.setTimer(graceMs, () => {
       broker.deposedTimer = undefined;
       const left = new Set(broker.connection.requests);
       if (foreign.some((sent) => left.has(sent))) {
         const text = `${broker.address} did not respond within ${graceMs} ms for a partition that it no longer leads`;
-        broker.connection.giveUp(new TidemarkError('REQUEST_TIMED_OUT', text));
+        broker.connection.abandon(new TidemarkError('REQUEST_TIMED_OUT', text));
       }
       this.#watchDeposed(broker);
     });
@@ -360,16 +367,16 @@ export class ProducerSender {
     stuck(broker, clock.monotonicMs());
     broker.backoff.begin(settings.reconnectBackoff, this.#options);
     metadata.doubt(broker.id);
-    const refused = error.error === 'MESSAGE_TOO_LARGE' ? largestOf(requests) : undefined;
-    if (refused !== undefined) {
-      broker.maxRequestBytes = Math.min(broker.maxRequestBytes, Math.floor(bytesOf(refused) / 2));
+    const rejected = error.error === 'MESSAGE_TOO_LARGE' ? largestOf(requests) : undefined;
+    if (rejected !== undefined) {
+      broker.maxRequestBytes = Math.min(broker.maxRequestBytes, Math.floor(bytesOf(rejected) / 2));
     }
     const unknown = new TidemarkError('NETWORK_EXCEPTION', error.detail, { cause: error });
     for (const sent of requests) {
       // The largest request was certainly rejected. If it contains a single batch, that batch is too large. The other requests may have
       // been stored.
-      const isIt = sent === refused && sent.length === 1 && sent[0]!.batches.length === 1;
-      this.#outcomes.lost(sent, refused === undefined || isIt ? error : unknown);
+      const isIt = sent === rejected && sent.length === 1 && sent[0]!.batches.length === 1;
+      this.#outcomes.lost(sent, rejected === undefined || isIt ? error : unknown);
     }
     this.wake();
   }

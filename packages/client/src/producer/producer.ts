@@ -9,7 +9,7 @@ import { requestedDelivery, type Codecs, type RecordHeader } from '@tidemark/rec
 import { UnsentRecords } from './close-report.ts';
 import type { CloseReport } from './close-report.ts';
 import { splitBatch } from './batch-splitter.ts';
-import { wire } from '../settings/client-settings.ts';
+import { createWiring } from '../settings/client-settings.ts';
 import type { ClientOptions, Wiring } from '../settings/client-settings.ts';
 import type { ProducerConfigOptions } from '../generated/client-config.ts';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
@@ -20,7 +20,7 @@ import type { PartitionQueue } from './partition-queue.ts';
 import { PendingFlushes } from './pending-flushes.ts';
 import type { Partitioner } from './partitioner.ts';
 import type { ProducerBatch } from './producer-batch.ts';
-import { ProducerIdentity, withoutProducerId } from './producer-identity.ts';
+import { ProducerIdentity, noProducerIdError } from './producer-identity.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
 import { newProducerMetrics } from './producer-metrics.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
@@ -32,7 +32,7 @@ import type { ProducerSettings } from '../settings/producer-settings.ts';
 import type { BatchReceipt, DeliveryCallback, Receipt } from './receipt.ts';
 import { RecordAccumulator } from './record-accumulator.ts';
 import { RecordClock } from './record-clock.ts';
-import { notSerializable, serialized } from './record-serialization.ts';
+import { serializationError, serializeOrThrow } from './record-serialization.ts';
 import type { GroupMetadata, OffsetSource } from '../transaction/group-metadata.ts';
 import type { OutcomeCallback, PreparedTransaction } from '../transaction/prepared-transaction.ts';
 import type { CommitTransactionOptions, Transaction } from '../transaction/transaction.ts';
@@ -93,19 +93,19 @@ export class Producer<K = Bytes, V = Bytes> {
   readonly #onError: (error: unknown) => void;
   readonly #traceHeaders: boolean;
   readonly #flushes = new PendingFlushes();
-  readonly #onRoom = new Set<() => void>();
+  readonly #onSpaceAvailable = new Set<() => void>();
   readonly #recordClock: RecordClock;
   readonly #undelivered: UndeliveredBatches;
   #closing: Promise<CloseReport> | undefined;
   /** Returns why no record is accepted now. Undefined while a producer without transactions is open. */
-  #refusal: (() => TidemarkError | undefined) | undefined;
+  #rejectionReason: (() => TidemarkError | undefined) | undefined;
   /** `close` has failed all records that were left. */
   #hasEnded = false;
 
   /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: ProducerOptions<K, V>) {
     this.#settings = producerSettings(options.config);
-    this.#wiring = wire(options);
+    this.#wiring = createWiring(options);
     const { clock, random, connections, metadata } = this.#wiring;
     const settings = this.#settings;
     this.#clock = clock;
@@ -130,8 +130,8 @@ export class Producer<K = Bytes, V = Bytes> {
       partitioner: options.partitioner,
       isUnavailable: (brokerId) => this.#sender.isUnavailable(brokerId),
       onReady: (queue) => this.#ready(queue),
-      onNothingWaits: () => this.#checkRoom(),
-      onRefused: (callback, error) => this.#refused(callback, error),
+      onNothingWaits: () => this.#checkSpace(),
+      onRefused: (callback, error) => this.#onRejected(callback, error),
     });
     if (settings.transactionalId !== '') {
       const records = {
@@ -145,7 +145,7 @@ export class Producer<K = Bytes, V = Bytes> {
       const transactions = new Transactions(settings, this.#wiring, records, outcomes);
       this.#transactions = transactions;
       this.#identity = transactions.manager;
-      this.#refusal = () => transactions.manager.refusal();
+      this.#rejectionReason = () => transactions.manager.rejection();
     } else if (settings.idempotence) {
       const { requestTimeoutMs, retryBackoff } = settings;
       const onReady = (): void => this.#sender.wake();
@@ -157,7 +157,7 @@ export class Producer<K = Bytes, V = Bytes> {
         requestTimeoutMs,
         retryBackoff,
         onReady,
-        onRefused: (error) => this.#undelivered.failBatches(({ topic }) => withoutProducerId(topic, error)),
+        onRefused: (error) => this.#undelivered.failBatches(({ topic }) => noProducerIdError(topic, error)),
       });
     }
     this.#sender = new ProducerSender({
@@ -247,8 +247,8 @@ export class Producer<K = Bytes, V = Bytes> {
     headers: readonly RecordHeader[] = NO_HEADERS,
     timestampMs: number = this.#recordClock.wallMs(),
   ): boolean {
-    const refused = this.#refusal?.();
-    if (refused !== undefined) throw refused;
+    const error = this.#rejectionReason?.();
+    if (error !== undefined) throw error;
     this.#metrics.recordsAccepted += 1;
     return this.#accumulator.add(topic, partition, key, value, headers, timestampMs, undefined);
   }
@@ -256,7 +256,7 @@ export class Producer<K = Bytes, V = Bytes> {
   /** Resolves when no records wait for memory or metadata. */
   ready(): Promise<void> {
     if (this.#metrics.recordsWaiting === 0) return Promise.resolve();
-    return new Promise((resolve) => this.#onRoom.add(resolve));
+    return new Promise((resolve) => this.#onSpaceAvailable.add(resolve));
   }
 
   /**
@@ -350,7 +350,7 @@ export class Producer<K = Bytes, V = Bytes> {
    */
   close(options: { readonly timeoutMs?: number } = {}): Promise<CloseReport> {
     this.#closing ??= this.#close(options.timeoutMs);
-    this.#refusal = closedError;
+    this.#rejectionReason = closedError;
     return this.#closing;
   }
 
@@ -360,10 +360,10 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   #take(record: ProducerRecord<K, V>, callback: DeliveryCallback | undefined): boolean {
-    const refused = this.#refusal?.();
-    if (refused !== undefined) {
-      if (callback === undefined) throw refused;
-      callback(refused, undefined);
+    const error = this.#rejectionReason?.();
+    if (error !== undefined) {
+      if (callback === undefined) throw error;
+      callback(error, undefined);
       return false;
     }
     let present = record;
@@ -379,18 +379,21 @@ export class Producer<K = Bytes, V = Bytes> {
     const { topic } = present;
     const unknown = unknownRecordProperty(record);
     if (unknown !== undefined) {
-      this.#refused(done, new TidemarkError('INVALID_RECORD', `a record for topic "${topic}": ${unknown}`));
+      this.#onRejected(
+        done,
+        new TidemarkError('INVALID_RECORD', `a record for topic "${topic}": ${unknown}`),
+      );
       return false;
     }
     let key: Uint8Array | null;
     let value: Uint8Array | null;
     let given: readonly RecordHeader[];
     try {
-      key = serialized(this.#keySerializer, present.key, topic, 'key');
-      value = serialized(this.#valueSerializer, present.value, topic, 'value');
+      key = serializeOrThrow(this.#keySerializer, present.key, topic, 'key');
+      value = serializeOrThrow(this.#valueSerializer, present.value, topic, 'value');
       given = scheduledHeaders(present);
     } catch (cause) {
-      this.#refused(done, notSerializable(topic, cause));
+      this.#onRejected(done, serializationError(topic, cause));
       return false;
     }
     if (present.delayMs !== undefined || present.deliverAtMs !== undefined) {
@@ -398,7 +401,7 @@ export class Producer<K = Bytes, V = Bytes> {
       const delivery = requestedDelivery(given, this.#recordClock.wallMs());
       if (!delivery.ok) {
         const text = `a record for topic "${topic}" cannot be scheduled: ${delivery.message}`;
-        this.#refused(done, new TidemarkError(delivery.error, text));
+        this.#onRejected(done, new TidemarkError(delivery.error, text));
         return false;
       }
     }
@@ -434,12 +437,12 @@ export class Producer<K = Bytes, V = Bytes> {
   }
 
   /** The record failed before it was added to a batch. */
-  #refused(callback: DeliveryCallback | undefined, error: TidemarkError): void {
+  #onRejected(callback: DeliveryCallback | undefined, error: TidemarkError): void {
     this.#transactions?.manager.fail(error);
     this.#metrics.recordsFailed += 1;
     if (callback !== undefined) callback(error, undefined);
     else this.#onError(error);
-    this.#checkRoom();
+    this.#checkSpace();
   }
 
   #settled(batch: ProducerBatch, receipt: BatchReceipt | undefined, error: TidemarkError | undefined): void {
@@ -459,15 +462,15 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#flushes.released(batch);
   }
 
-  #checkRoom(): void {
+  #checkSpace(): void {
     if (this.#metrics.recordsWaiting > 0) return;
-    for (const resolve of this.#onRoom) resolve();
-    this.#onRoom.clear();
+    for (const resolve of this.#onSpaceAvailable) resolve();
+    this.#onSpaceAvailable.clear();
   }
 
   #split(batch: ProducerBatch): readonly ProducerBatch[] {
-    const parts = splitBatch(batch, this.#codecs, (place, capacityBytes) =>
-      this.#accumulator.newBatch({ ...place, capacityBytes }),
+    const parts = splitBatch(batch, this.#codecs, (topicPartition, capacityBytes) =>
+      this.#accumulator.newBatch({ ...topicPartition, capacityBytes }),
     );
     this.#flushes.split(batch, parts);
     return parts;

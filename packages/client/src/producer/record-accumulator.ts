@@ -4,25 +4,25 @@
 // always preserved.
 import { TidemarkError, invariant, type Clock, type Timer } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, BatchBuilder, type RecordHeader } from '@tidemark/record';
-import { thrownText } from '../handler-outcome.ts';
+import { errorMessageOf } from '../handler-outcome.ts';
 import { type TopicInfo, checkPartitionNumber } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
+import { FlushGenerations } from './flush-generations.ts';
 import { PartitionQueue } from './partition-queue.ts';
 import {
   StickyPartition,
   availablePartitions,
-  checkedChoice,
+  checkChosenPartition,
   partitionForKey,
   type Partitioner,
   type PartitionerInput,
 } from './partitioner.ts';
-import { ProducerBatch, type BatchPlace } from './producer-batch.ts';
+import { ProducerBatch, type BatchPosition } from './producer-batch.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
 import type { DeliveryCallback } from './receipt.ts';
-import { UnplacedRecords } from './unplaced-records.ts';
-import { WaitingCohorts } from './waiting-cohorts.ts';
-import { WaitingLine, type WaitingRecord } from './waiting-line.ts';
+import { RecordsAwaitingMetadata } from './records-awaiting-metadata.ts';
+import { WaitingRecordQueue, type WaitingRecord } from './waiting-record-queue.ts';
 
 export interface AccumulatorOptions {
   readonly settings: ProducerSettings;
@@ -66,9 +66,9 @@ export class RecordAccumulator {
   readonly #free: BatchBuilder[] = [];
   /** All batches that occupy memory. */
   readonly #batches = new Set<ProducerBatch>();
-  readonly #line: WaitingLine;
-  readonly #unplaced: UnplacedRecords;
-  readonly #cohorts = new WaitingCohorts();
+  readonly #line: WaitingRecordQueue;
+  readonly #unplaced: RecordsAwaitingMetadata;
+  readonly #cohorts = new FlushGenerations();
   readonly #maxRecordBytes: number;
   #usedBytes = 0;
   #waitingBytes = 0;
@@ -84,15 +84,15 @@ export class RecordAccumulator {
     const mostBytes =
       compression === 'none' ? Math.min(maxRequestBytes, bufferMemoryBytes) : bufferMemoryBytes;
     this.#maxRecordBytes = mostBytes - BATCH_HEADER_BYTES;
-    this.#line = new WaitingLine(options.clock, (records) => this.#blockedTooLong(records));
-    this.#unplaced = new UnplacedRecords({
+    this.#line = new WaitingRecordQueue(options.clock, (records) => this.#blockedTooLong(records));
+    this.#unplaced = new RecordsAwaitingMetadata({
       clock: options.clock,
       metadata: options.metadata,
       maxBlockMs: options.settings.maxBlockMs,
       unknownTopicTimeoutMs: options.settings.unknownTopicTimeoutMs,
       onFound: (info) => this.#learn(this.#topics.get(info.name) ?? this.#addTopic(info.name), info),
       onFailed: (records, error) => {
-        for (const record of records) this.#giveUp(record, error);
+        for (const record of records) this.#abandon(record, error);
         const [first] = records;
         const topic = first === undefined ? undefined : this.#topics.get(first.topic);
         if (topic?.info === undefined && topic !== undefined && !this.#unplaced.has(topic.name)) {
@@ -136,12 +136,12 @@ export class RecordAccumulator {
   ): boolean {
     const bytes = recordBytes(key, value, headers);
     if (bytes > this.#maxRecordBytes) {
-      this.#refuse(callback, this.#tooLarge(topicName, bytes));
+      this.#reject(callback, this.#tooLarge(topicName, bytes));
       return false;
     }
     if (!Number.isSafeInteger(timestampMs) || timestampMs < -1) {
       const text = `a record for topic "${topicName}" has the timestamp ${timestampMs}; it must be in whole milliseconds since 1970, or -1 for none`;
-      this.#refuse(callback, new TidemarkError('INVALID_TIMESTAMP', text));
+      this.#reject(callback, new TidemarkError('INVALID_TIMESTAMP', text));
       return false;
     }
     const topic = this.#topics.get(topicName) ?? this.#addTopic(topicName);
@@ -154,14 +154,14 @@ export class RecordAccumulator {
           return true;
         }
       } catch (error) {
-        this.#refuse(callback, error);
+        this.#reject(callback, error);
         return false;
       }
     }
     try {
       if (partition !== undefined) checkPartitionNumber(topicName, partition);
     } catch (error) {
-      this.#refuse(callback, error);
+      this.#reject(callback, error);
       return false;
     }
     this.#wait(topic, { topic: topicName, partition, key, value, headers, timestampMs, callback, bytes });
@@ -187,8 +187,11 @@ export class RecordAccumulator {
   }
 
   /** Creates a batch that is not in a queue yet. Splitting a batch may briefly exceed buffer.memory. */
-  newBatch(place: BatchPlace & { readonly capacityBytes: number }, recycled?: BatchBuilder): ProducerBatch {
-    const { topic, partition, ordinal, span, createdAtMs, capacityBytes } = place;
+  newBatch(
+    topicPartition: BatchPosition & { readonly capacityBytes: number },
+    recycled?: BatchBuilder,
+  ): ProducerBatch {
+    const { topic, partition, ordinal, span, createdAtMs, capacityBytes } = topicPartition;
     this.#usedBytes += capacityBytes;
     this.#options.metrics.bufferedBytes = this.#usedBytes;
     const builder = recycled ?? new BatchBuilder({ capacityBytes });
@@ -236,7 +239,7 @@ export class RecordAccumulator {
     const dropped: { topic: string; partition: number; records: number }[] = [];
     for (const record of [...this.#line.takeAll(), ...this.#unplaced.takeAll()]) {
       dropped.push({ topic: record.topic, partition: record.partition ?? -1, records: 1 });
-      this.#giveUp(record, error);
+      this.#abandon(record, error);
     }
     return dropped;
   }
@@ -323,7 +326,7 @@ export class RecordAccumulator {
     if (partitioner !== undefined) {
       const { available, name } = topic;
       const chosen = chosenBy(partitioner, { topic: name, key, value, partitionCount, available });
-      if (chosen !== undefined) return checkedChoice(info, chosen);
+      if (chosen !== undefined) return checkChosenPartition(info, chosen);
     }
     return key === null ? -1 : partitionForKey(key, partitionCount);
   }
@@ -375,7 +378,7 @@ export class RecordAccumulator {
    * A record waits for memory. Batches being sent will release some. Close the open batches only if they hold all of the memory. Closing
    * them earlier would lead to small batches for as long as memory is exhausted.
    */
-  #makeRoom(): void {
+  #freeUpSpace(): void {
     for (const queue of this.#due) if (!queue.isDue) this.#due.delete(queue);
     if (this.#open.size + this.#due.size === this.#batches.size) this.#closeAll();
   }
@@ -404,7 +407,7 @@ export class RecordAccumulator {
     const { bufferMemoryBytes } = settings;
     if (this.#waitingBytes + waiting.bytes > bufferMemoryBytes) {
       const text = `buffer.memory (${bufferMemoryBytes}) is full, and as many bytes are waiting for it; await ready() between sends`;
-      this.#refuse(waiting.callback, new TidemarkError('REQUEST_TIMED_OUT', text));
+      this.#reject(waiting.callback, new TidemarkError('REQUEST_TIMED_OUT', text));
       return;
     }
     const record = { cohort: this.#cohorts.join(), ...waiting };
@@ -414,7 +417,7 @@ export class RecordAccumulator {
     else if (isMissing(topic.info, record.partition)) this.#unplaced.add(record, record.partition);
     else {
       this.#line.push(record, this.#options.clock.monotonicMs(), settings.maxBlockMs);
-      this.#makeRoom();
+      this.#freeUpSpace();
     }
   }
 
@@ -442,13 +445,13 @@ export class RecordAccumulator {
       try {
         const queue = this.#queueFor(topic, topic.info, head.partition, head.key, head.value, head.bytes);
         if (queue === undefined) {
-          this.#makeRoom();
+          this.#freeUpSpace();
           return;
         }
         queue.open!.append(head.timestampMs, head.key, head.value, head.headers, head.callback);
         this.#appended(queue);
       } catch (error) {
-        this.#refuse(head.callback, error);
+        this.#reject(head.callback, error);
       }
       this.#line.shift();
       this.#left(head);
@@ -458,12 +461,12 @@ export class RecordAccumulator {
   #blockedTooLong(records: readonly WaitingRecord[]): void {
     const { maxBlockMs, bufferMemoryBytes } = this.#options.settings;
     const text = `buffer.memory (${bufferMemoryBytes}) was full for ${maxBlockMs} ms (max.block.ms)`;
-    for (const record of records) this.#giveUp(record, new TidemarkError('REQUEST_TIMED_OUT', text));
+    for (const record of records) this.#abandon(record, new TidemarkError('REQUEST_TIMED_OUT', text));
   }
 
-  #giveUp(record: WaitingRecord, error: TidemarkError): void {
+  #abandon(record: WaitingRecord, error: TidemarkError): void {
     this.#left(record);
-    this.#refuse(record.callback, error);
+    this.#reject(record.callback, error);
   }
 
   #left(record: WaitingRecord): void {
@@ -473,7 +476,7 @@ export class RecordAccumulator {
     if (this.#options.metrics.recordsWaiting === 0) this.#options.onNothingWaits();
   }
 
-  #refuse(callback: DeliveryCallback | undefined, error: unknown): void {
+  #reject(callback: DeliveryCallback | undefined, error: unknown): void {
     if (!(error instanceof TidemarkError)) throw error;
     this.#options.onRefused(callback, error);
   }
@@ -492,7 +495,7 @@ function chosenBy(partitioner: Partitioner, input: PartitionerInput): number | u
   try {
     return partitioner(input);
   } catch (cause) {
-    const reason = thrownText(cause);
+    const reason = errorMessageOf(cause);
     const text = `the partitioner failed for a record of topic "${input.topic}": ${reason}`;
     throw new TidemarkError('INVALID_RECORD', text, { cause });
   }

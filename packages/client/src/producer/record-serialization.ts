@@ -1,9 +1,9 @@
 // Calls the serializers of the application, which may throw anything.
 import { TidemarkError } from '@tidemark/core';
-import { thrownText } from '../handler-outcome.ts';
+import { errorMessageOf } from '../handler-outcome.ts';
 import type { Serializer } from '../serializers.ts';
 
-export function serialized<T>(
+export function serializeOrThrow<T>(
   serializer: Serializer<T>,
   data: T | null | undefined,
   topic: string,
@@ -17,8 +17,8 @@ export function serialized<T>(
   throw new TypeError(text);
 }
 
-export function notSerializable(topic: string, cause: unknown): TidemarkError {
-  const why = thrownText(cause);
+export function serializationError(topic: string, cause: unknown): TidemarkError {
+  const why = errorMessageOf(cause);
   const text = `a record for topic "${topic}" cannot be serialized: ${why}`;
   return new TidemarkError('INVALID_RECORD', text, { cause });
 }

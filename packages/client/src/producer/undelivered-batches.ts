@@ -48,14 +48,14 @@ export class UndeliveredBatches {
   failBatches(errorFor: (batch: ProducerBatch) => TidemarkError): void {
     const { accumulator, sender } = this.#options;
     for (const queue of accumulator.queues()) {
-      this.#giveUp(queue, () => true, errorFor);
+      this.#abandon(queue, () => true, errorFor);
       sender.forget(queue);
     }
   }
 
   /** Fails the batches of one partition that were created until `untilMs` and are not in flight. */
   failPartition(queue: PartitionQueue, untilMs: number, error: TidemarkError): void {
-    this.#giveUp(
+    this.#abandon(
       queue,
       ({ createdAtMs }) => createdAtMs <= untilMs,
       () => error,
@@ -81,7 +81,7 @@ export class UndeliveredBatches {
     let oldestMs: number | undefined;
     for (const queue of accumulator.queues()) {
       for (const batch of queue.overdue(isOld)) onFailed(batch, this.#tooLate(batch));
-      this.#giveUp(queue, isOld, (batch) => this.#tooLate(batch));
+      this.#abandon(queue, isOld, (batch) => this.#tooLate(batch));
       const oldest = queue.oldestMs;
       if (oldest !== undefined && (oldestMs === undefined || oldest < oldestMs)) oldestMs = oldest;
     }
@@ -89,7 +89,7 @@ export class UndeliveredBatches {
     sender.wake();
   }
 
-  #giveUp(
+  #abandon(
     queue: PartitionQueue,
     matches: (batch: ProducerBatch) => boolean,
     errorFor: (batch: ProducerBatch) => TidemarkError,

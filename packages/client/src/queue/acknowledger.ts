@@ -6,12 +6,12 @@ import { Backoff, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { ShareAcknowledgement, ShareAcknowledgeTypeOutput } from '@tidemark/messages';
-import { SLOW_ANSWER_MS } from '../connection/connections.ts';
+import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 import type { Leader } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
-import { provesMetadataStale } from '../metadata/stale-metadata.ts';
+import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
-import { nameOfLocked, type LockedRecords } from './locked-records.ts';
+import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
 import type { ShareCalls } from './share-calls.ts';
 
 export type AcknowledgeType = 'accept' | 'fail' | 'release' | 'reject' | 'renew' | 'start' | 'gap';
@@ -115,7 +115,7 @@ export class Acknowledger {
     const { calls, settings } = this.#options;
     const request = { groupId: settings.groupId, memberId: this.#memberId, leaving: true };
     // A broker that does not answer would only delay the end of the application.
-    const limitMs = Math.max(1, Math.min(timeoutMs, SLOW_ANSWER_MS));
+    const limitMs = Math.max(1, Math.min(timeoutMs, SLOW_RESPONSE_MS));
     await Promise.allSettled([...addresses].map((address) => calls.acknowledge(address, request, limitMs)));
   }
 
@@ -165,7 +165,7 @@ export class Acknowledger {
   #isLate({ records, settle }: Acknowledgement): boolean {
     const why = this.#lateness(records);
     if (why === undefined) return false;
-    const text = `${nameOfLocked(records)}: the acknowledgement had no effect: ${why}`;
+    const text = `${formatLockedRecords(records)}: the acknowledgement had no effect: ${why}`;
     settle(new TidemarkError('INVALID_RECORD_STATE', text));
     return true;
   }
@@ -212,21 +212,21 @@ export class Acknowledger {
     let isDone = true;
     try {
       const sentMs = this.#options.clock.monotonicMs();
-      const answer = await calls.acknowledge(leader.address, request, timeoutMs);
-      const refused = errorFromDetail(answer.error);
-      if (refused !== undefined) throw refused;
+      const response = await calls.acknowledge(leader.address, request, timeoutMs);
+      const error = errorFromDetail(response.error);
+      if (error !== undefined) throw error;
       for (const [at, part] of parts.entries()) {
-        const error = errorFromDetail(answer.results[at]?.error);
-        if (error === undefined) this.#stored(part, sentMs, answer.lockDurationMs);
+        const error = errorFromDetail(response.results[at]?.error);
+        if (error === undefined) this.#stored(part, sentMs, response.lockDurationMs);
         else if (part.length > 1 && SPOILED.has(error.error)) {
           const half = part.length >> 1;
           const isFirstDone = await this.#request(leader, [part.slice(0, half)]);
           isDone = (await this.#request(leader, [part.slice(half)])) && isFirstDone && isDone;
-        } else isDone = this.#refused(part, error) && isDone;
+        } else isDone = this.#onRejected(part, error) && isDone;
       }
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      for (const part of parts) isDone = this.#refused(part, error) && isDone;
+      for (const part of parts) isDone = this.#onRejected(part, error) && isDone;
     }
     return isDone;
   }
@@ -243,8 +243,8 @@ export class Acknowledger {
   }
 
   /** Returns false if the acknowledgements have to be sent again. */
-  #refused(part: readonly Acknowledgement[], error: TidemarkError): boolean {
-    if (provesMetadataStale(error.error)) this.#options.metadata.refreshSoon();
+  #onRejected(part: readonly Acknowledgement[], error: TidemarkError): boolean {
+    if (isStaleMetadataError(error.error)) this.#options.metadata.refreshSoon();
     let isDone = true;
     for (const each of part) {
       const { records, type, settle } = each;
@@ -252,7 +252,7 @@ export class Acknowledger {
         this.#wait(each);
         isDone = false;
       } else {
-        const text = `${nameOfLocked(records)}: ${error.detail}`;
+        const text = `${formatLockedRecords(records)}: ${error.detail}`;
         settle(new TidemarkError(error.error, text, { cause: error }));
       }
     }

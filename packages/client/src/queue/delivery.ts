@@ -4,9 +4,9 @@ import { TidemarkError } from '@tidemark/core';
 import type { AcquiredRecordsOutput, ShareStartRuleOutput } from '@tidemark/messages';
 import { RecordCursor } from '@tidemark/record';
 import { ConsumerRecord, type RecordDeserializers } from '../consumer/consumer-record.ts';
-import { lockedRecords, nameOfLocked, type LockedRecords, type RecordLock } from './locked-records.ts';
+import { lockedRecords, formatLockedRecords, type LockedRecords, type RecordLock } from './locked-records.ts';
 
-export interface DeliveryOptions<K, V> {
+export interface ShareDeliveryOptions<K, V> {
   readonly locked: RecordLock;
   /** The broker that has locked them. */
   readonly brokerId: number;
@@ -28,11 +28,11 @@ export interface DeliveredRecord<K, V> {
   readonly locked: LockedRecords;
 }
 
-export class Delivery<K, V> {
+export class ShareDelivery<K, V> {
   readonly brokerId: number;
   readonly sizeBytes: number;
   readonly start: ShareStartRuleOutput;
-  readonly #options: DeliveryOptions<K, V>;
+  readonly #options: ShareDeliveryOptions<K, V>;
   /** Index of the range in `acquired` with the next record to read. */
   #at = 0;
   /** Offset of the next record to read. Infinity after the last one. */
@@ -40,7 +40,7 @@ export class Delivery<K, V> {
   #recordCount = 0;
   #cursor: RecordCursor | undefined;
 
-  constructor(options: DeliveryOptions<K, V>) {
+  constructor(options: ShareDeliveryOptions<K, V>) {
     this.#options = options;
     this.brokerId = options.brokerId;
     this.start = options.start;
@@ -79,7 +79,7 @@ export class Delivery<K, V> {
     for (const records of this.takeRest()) {
       if (failure === undefined) onGap(records);
       else {
-        const text = `${nameOfLocked(records)}: ${failure.message}`;
+        const text = `${formatLockedRecords(records)}: ${failure.message}`;
         this.#options.onCorrupt(records, new TidemarkError(failure.error, text));
       }
     }

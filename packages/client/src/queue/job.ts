@@ -1,11 +1,11 @@
 // A record of a share group that this consumer has locked (KIP-932). The client renews the lock until the application has acknowledged the job.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { thrownText } from '../handler-outcome.ts';
-import { knownProperties, requireKnown } from '../settings/option-checks.ts';
+import { errorMessageOf } from '../handler-outcome.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import type { AcknowledgeType, Acknowledger, FailureDetails } from './acknowledger.ts';
 import type { DeliveredRecord } from './delivery.ts';
-import { nameOfLocked, type LockedRecords } from './locked-records.ts';
+import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
 
 export interface JobContext<K, V> {
   readonly clock: Clock;
@@ -28,8 +28,8 @@ export interface FailOptions extends RejectOptions {
   readonly delayMs?: number | undefined;
 }
 
-const rejectOptions = knownProperties<RejectOptions>({ reason: true });
-const failOptions = knownProperties<FailOptions>({ reason: true, delayMs: true });
+const rejectOptions = createPropertyCheck<RejectOptions>({ reason: true });
+const failOptions = createPropertyCheck<FailOptions>({ reason: true, delayMs: true });
 
 /** The limit of the brokers. */
 const MAX_DELAY_MS = 7 * 24 * 60 * 60_000;
@@ -114,7 +114,7 @@ export class Job<K, V> {
    * INVALID_REQUEST unless `delayMs` is a whole number of milliseconds from 0 to 7 days.
    */
   fail(options: FailOptions = {}): Promise<boolean> {
-    requireKnown('fail', failOptions, options);
+    requireKnownProperties('fail', failOptions, options);
     const { delayMs, reason } = options;
     if (delayMs !== undefined && !(Number.isInteger(delayMs) && delayMs >= 0 && delayMs <= MAX_DELAY_MS)) {
       const text = `delayMs is ${delayMs}; it must be a whole number from 0 to ${MAX_DELAY_MS} (7 days)`;
@@ -130,7 +130,7 @@ export class Job<K, V> {
 
   /** The record cannot be processed. It becomes a dead letter at once. */
   reject(options: RejectOptions = {}): Promise<boolean> {
-    requireKnown('reject', rejectOptions, options);
+    requireKnownProperties('reject', rejectOptions, options);
     return this.#end('reject', options);
   }
 
@@ -149,16 +149,16 @@ export class Job<K, V> {
   /** Stops renewing the lock and aborts the signal. @internal */
   abandon(why: string): void {
     if (this.#result !== undefined) return;
-    this.#lose(new TidemarkError('INVALID_RECORD_STATE', `${nameOfLocked(this.#locked)}: ${why}`));
+    this.#lose(new TidemarkError('INVALID_RECORD_STATE', `${formatLockedRecords(this.#locked)}: ${why}`));
   }
 
   #end(type: AcknowledgeType, { retryDelayMs, reason }: FailureDetails = {}): Promise<boolean> {
     if (this.#result !== undefined) {
-      const text = `${nameOfLocked(this.#locked)}: ${type}() was called after ${this.#result}()`;
+      const text = `${formatLockedRecords(this.#locked)}: ${type}() was called after ${this.#result}()`;
       throw new TidemarkError('INVALID_REQUEST', text);
     }
     // JavaScript callers may pass anything, such as an error.
-    const text = reason === undefined ? undefined : thrownText(reason).slice(0, MAX_REASON);
+    const text = reason === undefined ? undefined : errorMessageOf(reason).slice(0, MAX_REASON);
     this.#result = type;
     this.#timer?.cancel();
     return this.#send(type, { retryDelayMs, reason: text });

@@ -45,5 +45,5 @@ export function lockedRecords(
 }
 
 /** For example `orders-3@17`. */
-export const nameOfLocked = ({ topic, partition, firstOffset, lastOffset }: LockedRecords): string =>
+export const formatLockedRecords = ({ topic, partition, firstOffset, lastOffset }: LockedRecords): string =>
   `${partitionName(topic, partition)}@${firstOffset}${lastOffset === firstOffset ? '' : `-${lastOffset}`}`;

@@ -6,18 +6,18 @@ import type { TidemarkError } from '@tidemark/core';
 import { deserializersOf } from '../consumer/consumer-record.ts';
 import type { QueueConsumerConfigOptions } from '../generated/client-config.ts';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
-import { thrownText } from '../handler-outcome.ts';
+import { errorMessageOf } from '../handler-outcome.ts';
 import { LeaderCalls } from '../metadata/leader-calls.ts';
-import { RefusedTopics } from '../metadata/refused-topics.ts';
+import { UnauthorizedTopics } from '../metadata/unauthorized-topics.ts';
 import { UnknownTopics } from '../metadata/unknown-topics.ts';
-import { Replies, type ReplyOptions } from '../request/replies.ts';
+import { ReplySender, type ReplyOptions } from '../request/reply-sender.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
-import { wire, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
-import { requireItems } from '../settings/option-checks.ts';
+import { createWiring, type ClientOptions, type Wiring } from '../settings/client-settings.ts';
+import { requireNonEmptyList } from '../settings/option-checks.ts';
 import { queueSettings, type QueueSettings } from '../settings/queue-settings.ts';
 import { Acknowledger } from './acknowledger.ts';
+import { JobPrefetchWindow } from './job-prefetch-window.ts';
 import { Job, type JobContext } from './job.ts';
-import { PrefetchWindow } from './prefetch-window.ts';
 import { runJobs, type JobHandler, type QueueRunOptions } from './queue-run.ts';
 import { ShareCalls } from './share-calls.ts';
 import { ShareFetcher } from './share-fetcher.ts';
@@ -81,7 +81,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #onError: (error: unknown, job?: Job<K, V>) => void;
   /** Jobs that the application has not acknowledged yet. */
   readonly #open = new Set<Job<K, V>>();
-  readonly #replies: Replies;
+  readonly #replies: ReplySender;
   readonly #calls: ShareCalls;
   readonly #runs = new Set<Promise<void>>();
   /** Iterations that wait for a job. */
@@ -94,17 +94,17 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
 
   /** Does not connect yet. Throws INVALID_CONFIG. */
   constructor(options: QueueConsumerOptions<K, V>) {
-    requireItems('topics', options.topics, 'topic');
+    requireNonEmptyList('topics', options.topics, 'topic');
     this.#options = options;
     this.#settings = queueSettings(options.config, options.groupId);
-    this.#wiring = wire(options);
+    this.#wiring = createWiring(options);
     this.#onError = options.onError ?? warnOfError;
     this.#calls = new ShareCalls(this.#wiring);
-    this.#replies = new Replies(options, new LeaderCalls({ ...this.#wiring, ...this.#settings }));
+    this.#replies = new ReplySender(options, new LeaderCalls({ ...this.#wiring, ...this.#settings }));
     const parts = { settings: this.#settings, ...this.#wiring, calls: this.#calls };
     this.#acknowledger = new Acknowledger(parts);
     const prefetch =
-      options.prefetchesShortJobs === true ? new PrefetchWindow(this.#settings.maxRecords) : undefined;
+      options.prefetchesShortJobs === true ? new JobPrefetchWindow(this.#settings.maxRecords) : undefined;
     this.#fetcher = new ShareFetcher<K, V>({
       ...parts,
       acknowledger: this.#acknowledger,
@@ -112,7 +112,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
       inProgress: () => this.#open.size,
       prefetch,
       forwardsJobs: options.forwardsJobs ?? false,
-      onNews: () => this.#wake(),
+      onUpdate: () => this.#wake(),
       onError: this.#onError,
     });
     const { maxProcessingMs = MAX_PROCESSING_MS, onLate = warnOfLateness } = options;
@@ -132,7 +132,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     };
     const { metadata } = this.#wiring;
     const { requestTimeoutMs } = this.#settings;
-    this.#unknown = new UnknownTopics({ metadata, requestTimeoutMs, tell: this.#onError });
+    this.#unknown = new UnknownTopics({ metadata, requestTimeoutMs, reportError: this.#onError });
   }
 
   /** Same as `jobs()`. */
@@ -169,8 +169,8 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
       handler,
       options,
       onError: this.#onError,
-      jobs: (isOver) => this.#jobs(isOver),
-      onOver: () => this.#wake(),
+      jobs: (shouldStop) => this.#jobs(shouldStop),
+      onStop: () => this.#wake(),
     });
     this.#runs.add(run);
     await run.finally(() => this.#runs.delete(run));
@@ -215,8 +215,8 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     await this.close();
   }
 
-  async *#jobs(isOver: () => boolean): AsyncGenerator<Job<K, V>, void, undefined> {
-    while (this.#closing === undefined && !isOver()) {
+  async *#jobs(shouldStop: () => boolean): AsyncGenerator<Job<K, V>, void, undefined> {
+    while (this.#closing === undefined && !shouldStop()) {
       this.#join();
       this.#throwFailure();
       const job = this.#next();
@@ -278,8 +278,8 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     metadata.keepTopics(() => topics);
     // Reports new leaders at once.
     metadata.watchTopics('tracked');
-    const refused = new RefusedTopics(metadata, this.#onError);
-    metadata.onChange(() => refused.look(topics));
+    const unauthorized = new UnauthorizedTopics(metadata, this.#onError);
+    metadata.onChange(() => unauthorized.check(topics));
     this.#unknown.want(topics);
   }
 
@@ -303,10 +303,10 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
 }
 
 function warnOfError(error: unknown, job?: Job<unknown, unknown>): void {
-  const text = thrownText(error);
+  const text = errorMessageOf(error);
   const { topic, partition, offset } = job?.record ?? {};
-  const place = job === undefined ? '' : `the handler failed for ${topic}:${partition}:${offset}: `;
-  process.emitWarning(place + text, 'QueueConsumerWarning');
+  const location = job === undefined ? '' : `the handler failed for ${topic}:${partition}:${offset}: `;
+  process.emitWarning(location + text, 'QueueConsumerWarning');
 }
 
 function warnOfLateness(_job: unknown, { message }: TidemarkError): void {

@@ -1,7 +1,7 @@
 // Implements `queue.run`: passes jobs to a handler, several at the same time.
 import { TidemarkError } from '@tidemark/core';
-import { type HandlerResult, failureText } from '../handler-outcome.ts';
-import { knownProperties, requireKnown } from '../settings/option-checks.ts';
+import { type HandlerResult, errorMessageWithCauses } from '../handler-outcome.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import type { Job } from './job.ts';
 
 export interface QueueRunOptions {
@@ -11,16 +11,16 @@ export interface QueueRunOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const runOptions = knownProperties<QueueRunOptions>({ concurrency: true, signal: true });
+const runOptions = createPropertyCheck<QueueRunOptions>({ concurrency: true, signal: true });
 
 export type JobHandler<K, V> = (job: Job<K, V>) => HandlerResult;
 
 export interface JobRun<K, V> {
-  readonly jobs: (isOver: () => boolean) => AsyncIterable<Job<K, V>>;
+  readonly jobs: (shouldStop: () => boolean) => AsyncIterable<Job<K, V>>;
   readonly handler: JobHandler<K, V>;
   readonly options: QueueRunOptions;
-  /** Called when `isOver` has become true. */
-  readonly onOver: () => void;
+  /** Called when `shouldStop` has become true. */
+  readonly onStop: () => void;
   readonly onError: (error: unknown, job: Job<K, V>) => void;
 }
 
@@ -29,28 +29,28 @@ export async function runJobs<K, V>({
   jobs,
   handler,
   options,
-  onOver,
+  onStop,
   onError,
 }: JobRun<K, V>): Promise<void> {
-  requireKnown('run', runOptions, options);
+  requireKnownProperties('run', runOptions, options);
   const { concurrency = 1, signal } = options;
   if (!Number.isInteger(concurrency) || concurrency < 1) {
     const text = `run: concurrency is ${concurrency}; it must be a whole number of at least 1`;
     throw new TidemarkError('INVALID_REQUEST', text);
   }
   let failure: { readonly error: unknown } | undefined;
-  const isOver = (): boolean => failure !== undefined || signal?.aborted === true;
+  const shouldStop = (): boolean => failure !== undefined || signal?.aborted === true;
   const work = async (): Promise<void> => {
     try {
-      for await (const job of jobs(isOver)) await handle(job, handler, onError);
+      for await (const job of jobs(shouldStop)) await handle(job, handler, onError);
     } catch (error) {
       failure ??= { error };
-      onOver();
+      onStop();
     }
   };
-  signal?.addEventListener('abort', onOver);
+  signal?.addEventListener('abort', onStop);
   await Promise.all(Array.from({ length: concurrency }, work));
-  signal?.removeEventListener('abort', onOver);
+  signal?.removeEventListener('abort', onStop);
   if (isFailed(failure)) throw failure.error;
 }
 
@@ -68,7 +68,7 @@ async function handle<K, V>(
     // Not awaited, so that the results of several jobs are sent together.
     if (!job.isAcknowledged && !job.wasInterrupted) void job.accept();
   } catch (error) {
-    if (!job.isAcknowledged) void job.fail({ reason: failureText(error) });
+    if (!job.isAcknowledged) void job.fail({ reason: errorMessageWithCauses(error) });
     onError(error, job);
   }
 }

@@ -20,7 +20,7 @@ type Stream = CallStream<ShareStreamRequest, ShareStreamResponseOutput>;
 
 interface Pending {
   readonly timer: Timer;
-  readonly resolve: (answer: ShareStreamResponseOutput) => void;
+  readonly resolve: (response: ShareStreamResponseOutput) => void;
   readonly reject: (error: TidemarkError) => void;
 }
 
@@ -29,7 +29,7 @@ interface OpenStream {
   readonly address: string;
   readonly stream: Stream;
   readonly pending: Map<number, Pending>;
-  hasAnswered: boolean;
+  hasResponded: boolean;
 }
 
 export class ShareCalls {
@@ -55,8 +55,8 @@ export class ShareCalls {
     fetch: ShareFetchRequest,
     timeoutMs: number,
   ): Promise<ShareFetchResponseOutput> {
-    const answer = await this.#call(address, { fetch }, timeoutMs);
-    return answer.fetch ?? unexpected(address);
+    const response = await this.#call(address, { fetch }, timeoutMs);
+    return response.fetch ?? unexpected(address);
   }
 
   /** Rejects like `fetch`. */
@@ -65,8 +65,8 @@ export class ShareCalls {
     acknowledge: ShareAcknowledgeRequest,
     timeoutMs: number,
   ): Promise<ShareAcknowledgeResponseOutput> {
-    const answer = await this.#call(address, { acknowledge }, timeoutMs);
-    return answer.acknowledge ?? unexpected(address);
+    const response = await this.#call(address, { acknowledge }, timeoutMs);
+    return response.acknowledge ?? unexpected(address);
   }
 
   /** Fails the pending calls. Idempotent. */
@@ -94,19 +94,19 @@ export class ShareCalls {
   /** Throws NETWORK_EXCEPTION if the consumer is closed. */
   #open(address: string): OpenStream {
     const stream: Stream = this.#connections.channel(address).stream(logService.ShareStream);
-    const open: OpenStream = { address, stream, pending: new Map(), hasAnswered: false };
+    const open: OpenStream = { address, stream, pending: new Map(), hasResponded: false };
     this.#streams.set(address, open);
-    stream.on('data', (answer) => {
-      open.hasAnswered = true;
-      const pending = open.pending.get(answer.correlationId);
-      open.pending.delete(answer.correlationId);
+    stream.on('data', (response) => {
+      open.hasResponded = true;
+      const pending = open.pending.get(response.correlationId);
+      open.pending.delete(response.correlationId);
       pending?.timer.cancel();
-      pending?.resolve(answer);
+      pending?.resolve(response);
     });
     stream.on('error', (cause) => {
       const error = errorFromStatus(cause, address);
       // The session has expired. The next stream logs in again, and fails with this error if it cannot.
-      const isExpired = open.hasAnswered && error.error === 'SASL_AUTHENTICATION_FAILED';
+      const isExpired = open.hasResponded && error.error === 'SASL_AUTHENTICATION_FAILED';
       this.#end(open, isExpired ? new TidemarkError('NETWORK_EXCEPTION', error.detail, { cause }) : error);
     });
     stream.on('end', () =>

@@ -1,23 +1,23 @@
 // Fetches records of a share group ahead of the application, with one long poll to each broker that leads assigned partitions.
 //
-// Contract: records that the application does not take within half of their lock time, or with a `PrefetchWindow` within moments, are returned to
+// Contract: records that the application does not take within half of their lock time, or with a `JobPrefetchWindow` within moments, are returned to
 // the group. Nothing is fetched then until the application asks again.
 import { Backoff, settledWithin, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
 import type { ShareFetchResultOutput, ShareStartRuleOutput } from '@tidemark/messages';
-import { SLOW_ANSWER_MS } from '../connection/connections.ts';
+import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 import type { RecordDeserializers } from '../consumer/consumer-record.ts';
 import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
-import { provesMetadataStale } from '../metadata/stale-metadata.ts';
+import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 import type { Acknowledger } from './acknowledger.ts';
-import { Delivery, type DeliveredRecord } from './delivery.ts';
+import { ShareDelivery, type DeliveredRecord } from './delivery.ts';
+import { MAX_PREFETCH_WAIT_MS, type JobPrefetchWindow } from './job-prefetch-window.ts';
+import { JobStartReporter } from './job-start-reporter.ts';
 import type { RecordLock } from './locked-records.ts';
-import { MAX_PREFETCH_WAIT_MS, type PrefetchWindow } from './prefetch-window.ts';
 import type { ShareCalls } from './share-calls.ts';
-import { StartReports } from './start-reports.ts';
 
 export interface ShareFetcherOptions<K, V> {
   readonly settings: QueueSettings;
@@ -29,11 +29,11 @@ export interface ShareFetcherOptions<K, V> {
   readonly deserializers: RecordDeserializers<K, V>;
   /** Number of records that the application has taken, but not acknowledged yet. */
   readonly inProgress: () => number;
-  /** See `StartReportsOptions`. */
+  /** See `JobStartReporterOptions`. */
   readonly forwardsJobs: boolean;
   /** Raises an exact limit while jobs are short. */
-  readonly prefetch?: PrefetchWindow | undefined;
-  readonly onNews: () => void;
+  readonly prefetch?: JobPrefetchWindow | undefined;
+  readonly onUpdate: () => void;
   /** Called once for each error of a partition that cannot be retried, and for unreadable records. */
   readonly onError: (error: TidemarkError) => void;
 }
@@ -50,13 +50,13 @@ const RETRIABLE_FOR_FETCH: ReadonlySet<string> = new Set(['FENCED_STATE_EPOCH', 
 
 export class ShareFetcher<K, V> {
   readonly #options: ShareFetcherOptions<K, V>;
-  readonly #deliveries = new Set<Delivery<K, V>>();
-  readonly #starts: StartReports<K, V>;
+  readonly #deliveries = new Set<ShareDelivery<K, V>>();
+  readonly #starts: JobStartReporter<K, V>;
   /** The long polls, by broker. */
   readonly #polls = new Map<number, Promise<void>>();
   /** Partitions with an error, and when to ask for them again. */
   readonly #pausedUntilMs = new Map<string, number>();
-  readonly #toldErrors = new Map<string, string>();
+  readonly #reportedErrors = new Map<string, string>();
   readonly #closing = new AbortController();
   readonly #stopListening: () => void;
   /** For records that wait too long, and for partitions with an error. */
@@ -73,7 +73,7 @@ export class ShareFetcher<K, V> {
   constructor(options: ShareFetcherOptions<K, V>) {
     this.#options = options;
     this.#backoff = new Backoff(options.settings.retryBackoff, options.random);
-    this.#starts = new StartReports(options);
+    this.#starts = new JobStartReporter(options);
     this.#stopListening = options.metadata.onChange(() => this.#poll());
     this.#timer = new DeadlineTimer(options.clock, () => this.#tick());
   }
@@ -138,16 +138,16 @@ export class ShareFetcher<K, V> {
     this.#starts.flush();
     // An aborted request could leave records locked that the broker has just sent.
     const { clock, settings } = this.#options;
-    await settledWithin(clock, this.#polls.values(), settings.maxWaitMs + SLOW_ANSWER_MS);
+    await settledWithin(clock, this.#polls.values(), settings.maxWaitMs + SLOW_RESPONSE_MS);
     for (const delivery of [...this.#deliveries]) this.#release(delivery);
   }
 
-  #releaseStale(delivery: Delivery<K, V>): void {
+  #releaseStale(delivery: ShareDelivery<K, V>): void {
     this.#options.prefetch?.reset();
     this.#release(delivery);
   }
 
-  #release(delivery: Delivery<K, V>): void {
+  #release(delivery: ShareDelivery<K, V>): void {
     this.#deliveries.delete(delivery);
     for (const records of delivery.takeRest()) void this.#options.acknowledger.send(records, 'release');
   }
@@ -232,18 +232,18 @@ export class ShareFetcher<K, V> {
     try {
       const timeoutMs = maxWaitMs + requestTimeoutMs;
       const sentMs = clock.monotonicMs();
-      const answer = await calls.fetch(address, request, timeoutMs);
-      const refused = errorFromDetail(answer.error);
-      if (refused !== undefined) throw refused;
+      const response = await calls.fetch(address, request, timeoutMs);
+      const error = errorFromDetail(response.error);
+      if (error !== undefined) throw error;
       this.#backoff.reset();
       this.usedAddresses.add(address);
-      this.#starts.isUrgent = answer.rateLimited;
-      const { lockDurationMs: lockMs, waitedMs } = answer;
+      this.#starts.isUrgent = response.rateLimited;
+      const { lockDurationMs: lockMs, waitedMs } = response;
       const lock = { memberId, lockMs, lockedUntilMs: sentMs + waitedMs + lockMs };
-      for (const result of answer.results) this.#received(id, result, lock);
+      for (const result of response.results) this.#received(id, result, lock);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      if (provesMetadataStale(error.error)) metadata.refreshSoon();
+      if (isStaleMetadataError(error.error)) metadata.refreshSoon();
       // The heartbeats find out whether the group has removed the member.
       await sleep(clock, this.#backoff.next(), this.#closing.signal).catch(() => undefined);
     }
@@ -254,7 +254,7 @@ export class ShareFetcher<K, V> {
     result: ShareFetchResultOutput,
     lock: Pick<RecordLock, 'memberId' | 'lockMs' | 'lockedUntilMs'>,
   ): void {
-    const { onNews, onError, deserializers, acknowledger } = this.#options;
+    const { onUpdate, onError, deserializers, acknowledger } = this.#options;
     const { topic, topicId, partition, acquired, batches } = result;
     const name = partitionName(topic, partition);
     const error = errorFromDetail(result.error);
@@ -262,13 +262,13 @@ export class ShareFetcher<K, V> {
       this.#failed(name, error);
       return;
     }
-    this.#toldErrors.delete(name);
+    this.#reportedErrors.delete(name);
     if (acquired.length === 0 || lock.memberId !== this.#memberId) return;
     const locked = { topic, topicId, partition, ...lock };
     // Suspects may have to wait while the other records are taken.
     const deliveries = [...new Set(acquired.map(({ start }) => start))].map(
       (start) =>
-        new Delivery<K, V>({
+        new ShareDelivery<K, V>({
           locked,
           brokerId,
           acquired: acquired.filter((range) => range.start === start),
@@ -288,7 +288,7 @@ export class ShareFetcher<K, V> {
       else {
         this.#deliveries.add(delivery);
         this.#timer.setAt(delivery.staleAtMs);
-        onNews();
+        onUpdate();
       }
     }
   }
@@ -305,7 +305,7 @@ export class ShareFetcher<K, V> {
   }
 
   /** Another broker was faster. Other consumers should get these records at once, unless this one finishes them within moments. */
-  #isSurplus({ recordCount }: Delivery<K, V>): boolean {
+  #isSurplus({ recordCount }: ShareDelivery<K, V>): boolean {
     const { settings, inProgress, prefetch } = this.#options;
     if (!settings.isExact) return false;
     const free = settings.maxRecords - inProgress() - this.#recordCount;
@@ -329,14 +329,14 @@ export class ShareFetcher<K, V> {
 
   #failed(name: string, error: TidemarkError): void {
     const { clock, metadata, onError, settings } = this.#options;
-    if (provesMetadataStale(error.error)) metadata.refreshSoon();
+    if (isStaleMetadataError(error.error)) metadata.refreshSoon();
     const passes = error.retriable || RETRIABLE_FOR_FETCH.has(error.error);
     const { firstMs, maxMs } = settings.retryBackoff;
     const untilMs = clock.monotonicMs() + (passes ? firstMs : maxMs);
     this.#pausedUntilMs.set(name, untilMs);
     this.#timer.setAt(untilMs);
-    if (passes || this.#toldErrors.get(name) === error.error) return;
-    this.#toldErrors.set(name, error.error);
+    if (passes || this.#reportedErrors.get(name) === error.error) return;
+    this.#reportedErrors.set(name, error.error);
     onError(new TidemarkError(error.error, `${name}: ${error.detail}`, { cause: error }));
   }
 }

@@ -6,7 +6,7 @@ import { TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type { ShareGroupHeartbeatResponseOutput } from '@tidemark/messages';
 import type { CoordinatorCalls } from '../group/coordinator-calls.ts';
-import { MEMBER_REMOVED, newMemberId } from '../group/member-identity.ts';
+import { MEMBER_REMOVED_ERRORS, newMemberId } from '../group/member-identity.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 
@@ -37,7 +37,7 @@ export class ShareMembership {
   #memberId: string;
   #epoch = JOIN_EPOCH;
   /** The coordinator may know the member. */
-  #hasAsked = false;
+  #hasRequested = false;
 
   constructor(options: ShareMembershipOptions) {
     this.#options = options;
@@ -50,7 +50,7 @@ export class ShareMembership {
     const { calls, clock, settings } = this.#options;
     this.#closing.abort(new Error('the consumer is closing'));
     await this.#loop;
-    if (!this.#hasAsked) return;
+    if (!this.#hasRequested) return;
     // The coordinator may have received a request that was interrupted. If it did not, there is no need to wait for it.
     const limitMs = this.#epoch === JOIN_EPOCH ? UNCERTAIN_LEAVE_MS : settings.requestTimeoutMs;
     const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, limitMs);
@@ -77,8 +77,8 @@ export class ShareMembership {
         // A new member creates the group, so this is a group of another type.
         const isOtherType = known.error === 'GROUP_ID_NOT_FOUND' && this.#epoch === JOIN_EPOCH;
         this.#epoch = JOIN_EPOCH;
-        this.#hasAsked = false;
-        if (!MEMBER_REMOVED.has(known.error) || isOtherType) {
+        this.#hasRequested = false;
+        if (!MEMBER_REMOVED_ERRORS.has(known.error) || isOtherType) {
           onFailed(known);
           return;
         }
@@ -99,8 +99,8 @@ export class ShareMembership {
   async #heartbeat(signal: AbortSignal): Promise<number> {
     const { calls, settings, topics } = this.#options;
     let attempts = 0;
-    this.#hasAsked = true;
-    const answer = await calls.call(
+    this.#hasRequested = true;
+    const response = await calls.call(
       groupService.ShareGroupHeartbeat,
       () => ({
         groupId: settings.groupId,
@@ -113,10 +113,10 @@ export class ShareMembership {
       }),
       { timeoutMs: Math.max(settings.requestTimeoutMs, 2 * MAX_WAIT_MS), signal },
     );
-    const error = errorFromDetail(answer.error);
+    const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
-    this.#received(answer);
-    return answer.heartbeatIntervalMs;
+    this.#received(response);
+    return response.heartbeatIntervalMs;
   }
 
   #received({ memberEpoch, assignment }: ShareGroupHeartbeatResponseOutput): void {

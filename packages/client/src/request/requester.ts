@@ -11,7 +11,7 @@ import { Producer, type ProducerOptions } from '../producer/producer.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
 import { requireClientProperties } from '../settings/client-properties.ts';
 import { sharedOptions, clockOf, type ClientOptions } from '../settings/client-settings.ts';
-import { knownProperties, requireKnown } from '../settings/option-checks.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { CORRELATION_ID, requestHeaders } from './request-headers.ts';
 
 export interface RequesterOptions<K = Bytes, V = Bytes, R = Uint8Array>
@@ -35,7 +35,7 @@ interface Pending<R> {
   readonly timer: Timer;
 }
 
-const requestOptions = knownProperties<RequestOptions>({ timeoutMs: true });
+const requestOptions = createPropertyCheck<RequestOptions>({ timeoutMs: true });
 
 const TIMEOUT_MS = 30_000;
 /** Requests have timed out long before. */
@@ -86,7 +86,7 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
     record: ProducerRecord<K, V>,
     options: RequestOptions = {},
   ): Promise<ConsumerRecord<Uint8Array, R>> {
-    requireKnown('request', requestOptions, options);
+    requireKnownProperties('request', requestOptions, options);
     const { timeoutMs = TIMEOUT_MS } = options;
     if (this.#closing !== undefined) throw closed();
     const id = newMemberId(this.#options.random ?? Math.random);

@@ -2,7 +2,7 @@
 import type { BackoffRange } from '@tidemark/async';
 import { adminConfigs } from '@tidemark/config';
 import type { AdminConfigOptions } from '../generated/client-config.ts';
-import { configOf } from './config-values.ts';
+import { resolveClientConfig } from './config-values.ts';
 
 export interface AdminSettings {
   readonly requestTimeoutMs: number;
@@ -12,7 +12,7 @@ export interface AdminSettings {
 
 /** Throws INVALID_CONFIG if a setting is unknown or invalid. */
 export function adminSettings(options: AdminConfigOptions | undefined): AdminSettings {
-  const config = configOf(adminConfigs, options);
+  const config = resolveClientConfig(adminConfigs, options);
   return {
     requestTimeoutMs: config.getInt('request.timeout.ms'),
     apiTimeoutMs: config.getInt('default.api.timeout.ms'),

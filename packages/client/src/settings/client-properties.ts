@@ -1,8 +1,8 @@
 // Rejects properties that no client class has, such as typos or those of kafkajs. Those of another class are allowed, so that several clients can
 // share one object.
 import { TidemarkError } from '@tidemark/core';
-import { refuseMisplaced } from './misplaced-settings.ts';
-import { knownProperties } from './option-checks.ts';
+import { rejectMisplacedSettings } from './misplaced-settings.ts';
+import { createPropertyCheck } from './option-checks.ts';
 
 const setting = (name: string): string => `use config: { '${name}': ... }`;
 
@@ -42,7 +42,7 @@ const properties = {
 
 export type ClientProperty = keyof typeof properties;
 
-const check = knownProperties<typeof properties>(properties, {
+const check = createPropertyCheck<typeof properties>(properties, {
   concurrency: 'pass it to run()',
   connectionTimeout: setting('socket.connection.setup.timeout.ms'),
   createPartitioner: 'use partitioner',
@@ -57,7 +57,7 @@ const check = knownProperties<typeof properties>(properties, {
 
 /** Throws INVALID_CONFIG. */
 export function requireClientProperties(options: object): void {
-  refuseMisplaced(options);
+  rejectMisplacedSettings(options);
   const problem = check(options);
   if (problem !== undefined) throw new TidemarkError('INVALID_CONFIG', `client options: ${problem}`);
 }

@@ -8,9 +8,9 @@ import { grpcTransport, type Transport } from '../connection/transport.ts';
 import type { ClientConfigOptions } from '../generated/client-config.ts';
 import { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { requireClientProperties } from './client-properties.ts';
-import { configOf } from './config-values.ts';
+import { resolveClientConfig } from './config-values.ts';
 import type { MisplacedSettings } from './misplaced-settings.ts';
-import { requireItems } from './option-checks.ts';
+import { requireNonEmptyList } from './option-checks.ts';
 
 export interface ClientOptions extends MisplacedSettings {
   /** Bootstrap addresses as `host:port`, tried in turn. List at least two to tolerate a failed broker. */
@@ -59,14 +59,14 @@ export function sharedOptions(options: ClientOptions): ClientOptions {
   };
 }
 
-export function wire(options: ClientOptions): Wiring {
+export function createWiring(options: ClientOptions): Wiring {
   requireClientProperties(options);
-  requireItems('brokers', options.brokers, 'host:port');
+  requireNonEmptyList('brokers', options.brokers, 'host:port');
   const bootstrap = options.brokers.map(checkedAddress);
   const clock = clockOf(options);
   const random = options.random ?? Math.random;
   // Only settings common to all clients. Each client validates its complete config itself.
-  const config = configOf(clientConfigs, sharedOptions(options).config);
+  const config = resolveClientConfig(clientConfigs, sharedOptions(options).config);
   const requestTimeoutMs = config.getInt('request.timeout.ms');
   const transport =
     options.transport ??

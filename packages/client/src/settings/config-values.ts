@@ -24,7 +24,10 @@ export interface UnknownSetting<Hint extends string> {
 export type ConfigOptions = Readonly<Record<string, ConfigValue | undefined>>;
 
 /** Resolves the settings. Throws INVALID_CONFIG with all problems and their fixes. */
-export function configOf<S extends ConfigSpecs>(table: ConfigTable<S>, options: object = {}): Config<S> {
+export function resolveClientConfig<S extends ConfigSpecs>(
+  table: ConfigTable<S>,
+  options: object = {},
+): Config<S> {
   const resolved = resolveConfig(table, { options: options as ConfigOptions });
   if (!resolved.ok) throw new TidemarkError('INVALID_CONFIG', describeProblems(resolved.problems));
   return resolved.config;

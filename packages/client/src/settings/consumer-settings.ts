@@ -9,7 +9,7 @@ import {
 } from '@tidemark/config';
 import { invariant, TidemarkError, type IsolationLevel } from '@tidemark/core';
 import type { ConsumerConfigOptions } from '../generated/client-config.ts';
-import { configOf } from './config-values.ts';
+import { resolveClientConfig } from './config-values.ts';
 
 export interface ConsumerSettings {
   readonly minBytes: number;
@@ -70,7 +70,7 @@ export function consumerSettings(
     throw new TidemarkError('INVALID_CONFIG', text);
   }
   const given = group === undefined ? options : { ...options, 'group.id': group };
-  const config = configOf(consumerConfigs, given);
+  const config = resolveClientConfig(consumerConfigs, given);
   const partitionMaxBytes = config.getInt('max.partition.fetch.bytes');
   const reset = parseOffsetReset(config.get('auto.offset.reset'));
   invariant(reset !== undefined, 'auto.offset.reset was checked by its table');

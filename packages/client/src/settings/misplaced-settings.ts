@@ -25,7 +25,7 @@ export type MisplacedSettings = {
 };
 
 /** Throws INVALID_CONFIG. Only affects callers without type checking. */
-export function refuseMisplaced(options: object): void {
+export function rejectMisplacedSettings(options: object): void {
   const names = Object.keys(misplaced) as (keyof typeof misplaced)[];
   const found = names.filter((name) => (options as Readonly<Record<string, unknown>>)[name] !== undefined);
   if (found.length === 0) return;

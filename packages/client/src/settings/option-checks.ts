@@ -7,7 +7,7 @@ import { TidemarkError } from '@tidemark/core';
 export type PropertyCheck = (given: object) => string | undefined;
 
 /** `known` lists every property of `T`. `hints` says what to do instead of using a property of another library. */
-export function knownProperties<T>(
+export function createPropertyCheck<T>(
   known: Readonly<Record<keyof T, true>>,
   hints: Readonly<Record<string, string>> = {},
 ): PropertyCheck {
@@ -28,21 +28,21 @@ export function knownProperties<T>(
 }
 
 /** Throws INVALID_REQUEST. `call` names the method that has received the options. */
-export function requireKnown(call: string, check: PropertyCheck, options: object): void {
+export function requireKnownProperties(call: string, check: PropertyCheck, options: object): void {
   const problem = check(options);
   if (problem !== undefined) throw new TidemarkError('INVALID_REQUEST', `${call}: ${problem}`);
 }
 
 /** Throws INVALID_CONFIG if `list` is text. JavaScript callers may pass a single name, whose characters would count as names. */
-export function refuseText(option: string, list: unknown): void {
+export function rejectStringAsList(option: string, list: unknown): void {
   if (typeof list !== 'string') return;
   const example = JSON.stringify(list.split(','));
   throw new TidemarkError('INVALID_CONFIG', `${option}: "${list}" is not a list; use ${example}`);
 }
 
 /** Throws INVALID_CONFIG if `list` is text, empty or missing. */
-export function requireItems(option: string, list: readonly string[] | undefined, item: string): void {
-  refuseText(option, list);
+export function requireNonEmptyList(option: string, list: readonly string[] | undefined, item: string): void {
+  rejectStringAsList(option, list);
   if (list !== undefined && list.length > 0) return;
   throw new TidemarkError('INVALID_CONFIG', `${option}: the list is empty; add at least one ${item}`);
 }

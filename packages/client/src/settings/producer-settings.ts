@@ -3,7 +3,7 @@ import type { BackoffRange } from '@tidemark/async';
 import { producerConfigs } from '@tidemark/config';
 import type { CompressionType } from '@tidemark/record';
 import type { ProducerConfigOptions } from '../generated/client-config.ts';
-import { configOf } from './config-values.ts';
+import { resolveClientConfig } from './config-values.ts';
 
 export interface ProducerSettings {
   /** -1 stands for `all`. */
@@ -36,7 +36,7 @@ const ACKS = { all: -1, '-1': -1, '1': 1, '0': 0 } as const;
 
 /** Throws INVALID_CONFIG if a setting is unknown or invalid. */
 export function producerSettings(options: ProducerConfigOptions | undefined): ProducerSettings {
-  const config = configOf(producerConfigs, options);
+  const config = resolveClientConfig(producerConfigs, options);
   return {
     acks: ACKS[config.get('acks')],
     idempotence: config.getBoolean('enable.idempotence'),

@@ -1,10 +1,10 @@
 // The settings of a queue consumer, validated by the config table in core.
 import type { BackoffRange } from '@tidemark/async';
-import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
+import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
 import { queueConsumerConfigs } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import type { QueueConsumerConfigOptions } from '../generated/client-config.ts';
-import { configOf } from './config-values.ts';
+import { resolveClientConfig } from './config-values.ts';
 
 export interface QueueSettings {
   readonly groupId: string;
@@ -25,11 +25,11 @@ export function queueSettings(
   options: QueueConsumerConfigOptions | undefined,
   groupId: string | undefined,
 ): QueueSettings {
-  if (groupId === undefined || groupId === '' || isTooLong(groupId)) {
+  if (groupId === undefined || groupId === '' || exceedsMaxStringBytes(groupId)) {
     const text = `groupId is ${JSON.stringify(groupId)}; a queue consumer needs a name of 1 to ${MAX_STRING_BYTES} bytes`;
     throw new TidemarkError('INVALID_CONFIG', text);
   }
-  const config = configOf(queueConsumerConfigs, options);
+  const config = resolveClientConfig(queueConsumerConfigs, options);
   return {
     groupId,
     clientId: config.get('client.id'),

@@ -31,7 +31,7 @@ export interface OffsetSource {
   ): Promise<(() => void) | undefined>;
 }
 
-export function commitFor(
+export function groupOffsetSource(
   { groupId, memberId = '', generationId = -1, groupInstanceId }: GroupMetadata,
   { requestTimeoutMs, retryBackoff, maxBlockMs }: ProducerSettings,
   wiring: Wiring,
@@ -56,9 +56,9 @@ export function commitFor(
       isMember: memberId !== '',
       isInRound: false,
       isClosing: false,
-      tenure: () => member,
+      ownershipEpoch: () => member,
       topicId: ({ topic }) => wiring.metadata.topic(topic)?.id ?? '',
-      refused: () => undefined,
+      onRejected: () => undefined,
     },
     onCommitted: () => undefined,
   });

@@ -62,5 +62,7 @@ export class PreparedTransaction {
 }
 
 /** The epoch belongs to a single transaction (KIP-890). */
-export const tokenOf = (transactionalId: string, { producerId, producerEpoch }: ProducerId): string =>
-  `${producerId}:${producerEpoch}:${transactionalId}`;
+export const preparedTransactionToken = (
+  transactionalId: string,
+  { producerId, producerEpoch }: ProducerId,
+): string => `${producerId}:${producerEpoch}:${transactionalId}`;

@@ -33,13 +33,13 @@ export class ProducerFenced extends TidemarkError {
   }
 }
 
-export function timedOutError(timeoutMs: number, cause: TidemarkError): TidemarkError {
+export function transactionTimedOutError(timeoutMs: number, cause: TidemarkError): TidemarkError {
   const text = `the transaction was open for longer than transaction.timeout.ms (${timeoutMs}) and was aborted. Repeat it with fewer records, or raise the setting`;
   return new TidemarkError('TRANSACTION_ABORTABLE', text, { cause });
 }
 
 /** For records that are dropped because the transaction cannot be committed any more. */
-export function abortedError(cause: TidemarkError | undefined): TidemarkError {
+export function transactionAbortedError(cause: TidemarkError | undefined): TidemarkError {
   const why = cause === undefined ? '' : ` after an error: ${cause.message}`;
   return new TidemarkError('TRANSACTION_ABORTABLE', `the transaction is being aborted${why}`, { cause });
 }
@@ -55,7 +55,7 @@ export function abortedError(cause: TidemarkError | undefined): TidemarkError {
 export class TransactionOutcomeUnknown extends TidemarkError {}
 
 /** The same request can be repeated to find out the outcome. */
-export function unconfirmedError(
+export function outcomeUnconfirmedError(
   commit: boolean,
   maxBlockMs: number,
   cause: TidemarkError,
@@ -68,7 +68,7 @@ export function unconfirmedError(
 }
 
 /** The response to a commit was lost, and the coordinator has forgotten the transaction since then. */
-export function forgottenError(cause: TidemarkError): TransactionOutcomeUnknown {
+export function outcomeForgottenError(cause: TidemarkError): TransactionOutcomeUnknown {
   const text = `the coordinator did not confirm the commit in time and no longer knows the transaction. It is unknown whether it was committed. Check whether its records exist before you repeat it: ${cause.message}`;
   return new TransactionOutcomeUnknown(cause.error, text, { cause });
 }

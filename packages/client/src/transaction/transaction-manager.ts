@@ -3,21 +3,20 @@
 //
 // Contract: a transaction is committed only if all of its records are stored. After a failed record it can only be aborted. If the
 // response to a commit or abort is lost, the same request is repeated until the outcome is known.
-import { invariant, TidemarkError } from '@tidemark/core';
-import type { ErrorName } from '@tidemark/core';
+import { invariant, TidemarkError, type ErrorName } from '@tidemark/core';
 import type { ProducerId, ProducerIdSource, TransactionalProducer } from '../producer/producer-identity.ts';
-import { tokenOf } from './prepared-transaction.ts';
-import type { TransactionCoordinator } from './transaction-coordinator.ts';
+import { preparedTransactionToken } from './prepared-transaction.ts';
+import type { TransactionCoordinatorClient } from './transaction-coordinator-client.ts';
 import {
-  abortedError,
-  forgottenError,
+  transactionAbortedError,
+  outcomeForgottenError,
   isAbortedByCoordinator,
   isFenced,
   PreparedTransactionEnded,
   ProducerFenced,
-  timedOutError,
+  transactionTimedOutError,
   TransactionOutcomeUnknown,
-  unconfirmedError,
+  outcomeUnconfirmedError,
   type FencedOutcome,
 } from './transaction-errors.ts';
 
@@ -35,7 +34,7 @@ export interface TransactionManagerOptions {
   readonly transactionalId: string;
   readonly transactionTimeoutMs: number;
   readonly maxBlockMs: number;
-  readonly coordinator: Pick<TransactionCoordinator, 'end' | 'init' | 'prepare'>;
+  readonly coordinator: Pick<TransactionCoordinatorClient, 'end' | 'init' | 'prepare'>;
   readonly records: TransactionRecords;
 }
 
@@ -115,11 +114,11 @@ export class TransactionManager implements ProducerIdSource {
   }
 
   /** Returns why no record can be sent now. */
-  refusal(): TidemarkError | undefined {
+  rejection(): TidemarkError | undefined {
     const state = this.#state;
     if (state.name === 'open') return undefined;
     if (state.name === 'fenced') return state.error;
-    if (state.name === 'failed' || state.name === 'aborting') return abortedError(state.error);
+    if (state.name === 'failed' || state.name === 'aborting') return transactionAbortedError(state.error);
     const isEnding = state.name === 'flushing' || state.name === 'ending' || state.name === 'prepared';
     const text = isEnding
       ? 'the transaction is being committed or aborted; send further records in the next one'
@@ -192,7 +191,7 @@ export class TransactionManager implements ProducerIdSource {
     this.#state = { name: 'failed', error };
     // The caller may be in the middle of changing the queues.
     queueMicrotask(() => {
-      if (this.#state.name === 'failed') this.#options.records.fail(abortedError(error));
+      if (this.#state.name === 'failed') this.#options.records.fail(transactionAbortedError(error));
     });
   }
 
@@ -201,8 +200,8 @@ export class TransactionManager implements ProducerIdSource {
    * function that is called if the transaction is not committed.
    */
   addOffsets(send: (producer: TransactionalProducer) => Promise<(() => void) | undefined>): Promise<void> {
-    const refused = this.refusal();
-    if (refused !== undefined) return Promise.reject(refused);
+    const error = this.rejection();
+    if (error !== undefined) return Promise.reject(error);
     this.#offsetRequests++;
     const sending = send({ ...this.#id!, transactionalId: this.#options.transactionalId }).then(
       (onAborted) => {
@@ -231,7 +230,7 @@ export class TransactionManager implements ProducerIdSource {
       await this.#options.coordinator.prepare(this.#id!);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      throw isFenced(error) ? this.#fenced(error, 'aborted') : this.#refused(error);
+      throw isFenced(error) ? this.#fenced(error, 'aborted') : this.#onRejected(error);
     }
     this.#isPrepared = true;
     this.#state = { name: 'prepared' };
@@ -250,7 +249,11 @@ export class TransactionManager implements ProducerIdSource {
       await this.#end(commit);
     } catch (error) {
       if (this.#isPrepared || !(error instanceof TidemarkError) || isFenced(error)) throw error;
-      throw new PreparedTransactionEnded(tokenOf(this.#options.transactionalId, prepared), commit, error);
+      throw new PreparedTransactionEnded(
+        preparedTransactionToken(this.#options.transactionalId, prepared),
+        commit,
+        error,
+      );
     }
   }
 
@@ -270,7 +273,7 @@ export class TransactionManager implements ProducerIdSource {
     if (state.name !== 'failed') this.#require('open', 'abortTransaction');
     const { lastError } = this;
     this.#state = { name: 'aborting', error: lastError };
-    this.#options.records.fail(abortedError(lastError));
+    this.#options.records.fail(transactionAbortedError(lastError));
     // Requests in flight would otherwise mix with those of the next transaction.
     await this.#drain();
     await this.#end(false);
@@ -303,25 +306,27 @@ export class TransactionManager implements ProducerIdSource {
       ended = await coordinator.end(this.#id!, commit);
     } catch (error) {
       this.#state = { name: 'undecided', commit };
-      throw error instanceof TidemarkError ? unconfirmedError(commit, maxBlockMs, error) : error;
+      throw error instanceof TidemarkError ? outcomeUnconfirmedError(commit, maxBlockMs, error) : error;
     }
     const { error, next, isRepeated } = ended;
     const mayBeCommitted = this.#isPrepared || (commit && (isRepeated || wasUndecided));
     const onAborted = this.#onOffsetsAborted;
     this.#onOffsetsAborted = [];
-    if (!commit || error !== undefined) for (const tell of onAborted) tell();
+    if (!commit || error !== undefined) for (const notify of onAborted) notify();
     if (error === undefined) this.#adopt(next);
     else if (isFenced(error)) throw this.#fenced(error, mayBeCommitted ? 'unknown' : 'aborted');
     else if (this.#isPrepared) this.#endedByOther(error);
     // With INVALID_TXN_STATE, the coordinator says that the transaction was aborted.
     else if (mayBeCommitted && error.error !== 'INVALID_TXN_STATE') throw this.#unknown(error);
-    else if (commit) throw this.#refused(error);
+    else if (commit) throw this.#onRejected(error);
     else this.#abortedBefore(error);
   }
 
-  #refused(error: TidemarkError): TidemarkError {
+  #onRejected(error: TidemarkError): TidemarkError {
     const { transactionTimeoutMs } = this.#options;
-    const failed = isAbortedByCoordinator(error) ? timedOutError(transactionTimeoutMs, error) : error;
+    const failed = isAbortedByCoordinator(error)
+      ? transactionTimedOutError(transactionTimeoutMs, error)
+      : error;
     this.#state = { name: 'failed', error: failed };
     return failed;
   }
@@ -330,10 +335,10 @@ export class TransactionManager implements ProducerIdSource {
   #unknown(error: TidemarkError): TidemarkError {
     if (error.error === 'INVALID_PRODUCER_ID_MAPPING') {
       this.#forgetTransaction();
-      return forgottenError(error);
+      return outcomeForgottenError(error);
     }
     this.#state = { name: 'undecided', commit: true };
-    return unconfirmedError(true, this.#options.maxBlockMs, error);
+    return outcomeUnconfirmedError(true, this.#options.maxBlockMs, error);
   }
 
   /** The next transaction gets its producer ID again. After other errors, the transaction is still prepared. */
@@ -380,7 +385,10 @@ export class TransactionManager implements ProducerIdSource {
     const { name } = this.#state;
     if (name === expected) return;
     if (this.#state.name === 'fenced') throw this.#state.error;
-    throw new TidemarkError('INVALID_TXN_STATE', `${call}() cannot be called now: ${situation[name]}`);
+    throw new TidemarkError(
+      'INVALID_TXN_STATE',
+      `${call}() cannot be called now: ${stateDescriptions[name]}`,
+    );
   }
 }
 
@@ -390,7 +398,7 @@ async function both(one: Promise<unknown>, other: Promise<unknown>): Promise<voi
   await other;
 }
 
-const situation: Readonly<Record<State['name'], string>> = {
+const stateDescriptions: Readonly<Record<State['name'], string>> = {
   none: 'no transaction is open; call beginTransaction() first',
   starting: 'another call is starting a transaction; await it',
   open: 'a transaction is open; commit or abort it first. For transactions in parallel, use several producers',

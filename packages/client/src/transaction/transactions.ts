@@ -4,17 +4,16 @@ import { TidemarkError } from '@tidemark/core';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
 import type { ProducerBatch } from '../producer/producer-batch.ts';
 import type { ProducerId } from '../producer/producer-identity.ts';
-import type { ProducerSettings } from '../settings/producer-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
-import { commitFor, type GroupMetadata, type OffsetSource } from './group-metadata.ts';
-import { OutcomeAnswers, type OutcomeAnswersOptions } from './outcome-answers.ts';
-import { PreparedTransaction, tokenOf } from './prepared-transaction.ts';
-import { isAbortedByCoordinator, ProducerFenced, timedOutError } from './transaction-errors.ts';
-import { TransactionCoordinator } from './transaction-coordinator.ts';
+import type { ProducerSettings } from '../settings/producer-settings.ts';
+import { CheckBackResponder, type CheckBackResponderOptions } from './check-back-responder.ts';
+import { CommitVisibilityWaiter } from './commit-visibility-waiter.ts';
+import { groupOffsetSource, type GroupMetadata, type OffsetSource } from './group-metadata.ts';
+import { PreparedTransaction, preparedTransactionToken } from './prepared-transaction.ts';
+import { TransactionCoordinatorClient } from './transaction-coordinator-client.ts';
+import { isAbortedByCoordinator, ProducerFenced, transactionTimedOutError } from './transaction-errors.ts';
 import { TransactionManager, type TransactionRecords } from './transaction-manager.ts';
-import { Transaction } from './transaction.ts';
-import type { CommitTransactionOptions, TransactionOwner } from './transaction.ts';
-import { VisibleRecords } from './visible-records.ts';
+import { Transaction, type CommitTransactionOptions, type TransactionOwner } from './transaction.ts';
 
 type StoredBatch = Pick<ProducerBatch, 'partition' | 'recordCount' | 'topic'>;
 
@@ -22,9 +21,9 @@ export class Transactions {
   readonly manager: TransactionManager;
   readonly #settings: ProducerSettings;
   readonly #wiring: Wiring;
-  readonly #coordinator: TransactionCoordinator;
-  readonly #answers: OutcomeAnswers;
-  readonly #visible: VisibleRecords;
+  readonly #coordinator: TransactionCoordinatorClient;
+  readonly #responses: CheckBackResponder;
+  readonly #visible: CommitVisibilityWaiter;
   /** The producer ID that `start` has requested, until the first call takes it. */
   #early: Promise<ProducerId> | undefined;
 
@@ -32,15 +31,15 @@ export class Transactions {
     settings: ProducerSettings,
     wiring: Wiring,
     records: TransactionRecords,
-    { callback, onError }: Pick<OutcomeAnswersOptions, 'callback' | 'onError'>,
+    { callback, onError }: Pick<CheckBackResponderOptions, 'callback' | 'onError'>,
   ) {
     const { transactionalId, transactionTimeoutMs, maxBlockMs } = settings;
     this.#settings = settings;
     this.#wiring = wiring;
-    this.#visible = new VisibleRecords(settings, wiring);
-    const coordinator = new TransactionCoordinator(settings, wiring);
+    this.#visible = new CommitVisibilityWaiter(settings, wiring);
+    const coordinator = new TransactionCoordinatorClient(settings, wiring);
     this.#coordinator = coordinator;
-    this.#answers = new OutcomeAnswers({ settings, wiring, callback, onError });
+    this.#responses = new CheckBackResponder({ settings, wiring, callback, onError });
     this.manager = new TransactionManager({
       transactionalId,
       transactionTimeoutMs,
@@ -82,7 +81,9 @@ export class Transactions {
     offsets: readonly OffsetToCommit[] | undefined,
   ): Promise<void> {
     const source =
-      'commitInTransaction' in consumer ? consumer : commitFor(consumer, this.#settings, this.#wiring);
+      'commitInTransaction' in consumer
+        ? consumer
+        : groupOffsetSource(consumer, this.#settings, this.#wiring);
     const { maxBlockMs } = this.#settings;
     return this.manager.addOffsets((producer) => source.commitInTransaction(producer, offsets, maxBlockMs));
   }
@@ -118,7 +119,7 @@ export class Transactions {
       transaction.end();
       return this.manager.prepare();
     });
-    const token = tokenOf(this.#settings.transactionalId, prepared);
+    const token = preparedTransactionToken(this.#settings.transactionalId, prepared);
     return new PreparedTransaction(token, async (commit, options) => {
       await this.manager.endPrepared(prepared, commit);
       if (commit) await this.#committed(options);
@@ -128,13 +129,13 @@ export class Transactions {
   /** Waits for the end of a transaction, or aborts the open one. Never rejects. */
   finish(): Promise<void> {
     // A new transaction may be waiting for an answer of the application.
-    this.#answers.close();
+    this.#responses.close();
     return this.manager.finish();
   }
 
   /** Resolves when the request of `start` has ended. */
   async close(): Promise<void> {
-    this.#answers.close();
+    this.#responses.close();
     this.#coordinator.close();
     await this.#early?.catch(() => undefined);
   }
@@ -147,15 +148,15 @@ export class Transactions {
 
   /** Ends the prepared transaction of an earlier producer first. */
   async #init(current: ProducerId | undefined): Promise<ProducerId> {
-    this.#answers.hasStarted = false;
+    this.#responses.hasStarted = false;
     for (;;) {
       try {
         const producer = await this.#coordinator.init(current);
-        this.#answers.hasStarted = true;
+        this.#responses.hasStarted = true;
         return producer;
       } catch (error) {
         if (!(error instanceof TidemarkError) || error.error !== 'INVALID_TXN_STATE') throw error;
-        await this.#answers.endEarlier();
+        await this.#responses.endEarlier();
       }
     }
   }
@@ -192,7 +193,7 @@ export class Transactions {
     }
     // The producer is not fenced, so the coordinator has aborted the transaction.
     const isTimeout = first instanceof TidemarkError && isAbortedByCoordinator(first);
-    return isTimeout ? timedOutError(this.#settings.transactionTimeoutMs, first) : first;
+    return isTimeout ? transactionTimedOutError(this.#settings.transactionTimeoutMs, first) : first;
   }
 }
 

@@ -9,13 +9,13 @@ import { TestClock, quiet, seededRandom, until } from '../fakes/test-clock.ts';
 import { rejection } from '../fixture.ts';
 
 /** A node's answer, sent at once or later. A number is a gRPC status. */
-type Answer = (request: Record<string, unknown>) => object | number | Promise<object>;
+type Response = (request: Record<string, unknown>) => object | number | Promise<object>;
 
 class FakeNode {
   readonly server = new Server();
   /** `Method` of each call, in order. */
   readonly calls: string[] = [];
-  answers: Record<string, Answer> = {};
+  responses: Record<string, Response> = {};
   port = 0;
 
   get address(): string {
@@ -23,7 +23,7 @@ class FakeNode {
   }
 
   /** All calls except the reads that check whether the node is reachable. */
-  get asked(): string[] {
+  get requested(): string[] {
     return this.calls.filter((name) => name !== 'DescribeCluster');
   }
 
@@ -33,12 +33,12 @@ class FakeNode {
       for (const name of Object.keys(service)) {
         implementation[name] = (
           call: { request: Record<string, unknown> },
-          callback: (error: object | null, answer?: object) => void,
+          callback: (error: object | null, response?: object) => void,
         ) => {
           this.calls.push(name);
-          const answer = (this.answers[name] ?? (() => ({})))(call.request);
-          if (typeof answer === 'number') callback({ code: answer, details: 'refused' });
-          else void Promise.resolve(answer).then((later) => callback(null, later));
+          const response = (this.responses[name] ?? (() => ({})))(call.request);
+          if (typeof response === 'number') callback({ code: response, details: 'refused' });
+          else void Promise.resolve(response).then((later) => callback(null, later));
         };
       }
       this.server.addService(service, implementation);
@@ -83,83 +83,83 @@ describe('admin requests to the controller', () => {
     two.server.forceShutdown();
   });
 
-  const elsewhere: Answer = () => ({ error: detail('NOT_CONTROLLER', { controller: two.hint(2) }) });
+  const elsewhere: Response = () => ({ error: detail('NOT_CONTROLLER', { controller: two.hint(2) }) });
 
   it('follow the redirect of a node, for reads and changes', async () => {
-    one.answers = { DescribeQuorum: elsewhere, AddVoter: elsewhere };
-    two.answers = { DescribeQuorum: () => ({ nodeId: 2, leaderId: 2, role: 'QUORUM_ROLE_LEADER' }) };
+    one.responses = { DescribeQuorum: elsewhere, AddVoter: elsewhere };
+    two.responses = { DescribeQuorum: () => ({ nodeId: 2, leaderId: 2, role: 'QUORUM_ROLE_LEADER' }) };
     expect(await admin.describeQuorum()).to.include({ nodeId: 2, role: 'leader' });
     const voter = { nodeId: 4, directoryId: 'd', host: 'h', port: 1 };
     let sent: object = {};
-    two.answers['AddVoter'] = (request) => ((sent = request), {});
+    two.responses['AddVoter'] = (request) => ((sent = request), {});
     await admin.addVoter(voter);
-    expect(one.asked).to.deep.equal(['DescribeQuorum', 'AddVoter']);
-    expect(two.asked).to.deep.equal(['DescribeQuorum', 'AddVoter']);
+    expect(one.requested).to.deep.equal(['DescribeQuorum', 'AddVoter']);
+    expect(two.requested).to.deep.equal(['DescribeQuorum', 'AddVoter']);
     expect(sent).to.include(voter);
   });
 
   it('follow the redirect of failed items, unless some items succeeded', async () => {
     const moved = { topic: 'a', partition: 0, error: detail('NOT_CONTROLLER', { controller: two.hint(2) }) };
-    one.answers['ElectLeaders'] = () => ({ results: [moved, moved] });
-    two.answers['ElectLeaders'] = () => ({ results: [{ topic: 'a', partition: 0 }] });
+    one.responses['ElectLeaders'] = () => ({ results: [moved, moved] });
+    two.responses['ElectLeaders'] = () => ({ results: [{ topic: 'a', partition: 0 }] });
     expect(await admin.electLeaders('preferred')).to.deep.equal([
       { topic: 'a', partition: 0, error: undefined },
     ]);
-    one.answers['ElectLeaders'] = () => ({ results: [{ topic: 'a', partition: 1 }, moved] });
+    one.responses['ElectLeaders'] = () => ({ results: [{ topic: 'a', partition: 1 }, moved] });
     const half = await admin.electLeaders('preferred');
     expect(half.map(({ error }) => error?.error)).to.deep.equal([undefined, 'NOT_CONTROLLER']);
-    expect(two.asked).to.have.length(1);
+    expect(two.requested).to.have.length(1);
   });
 
   it('read from another node if one does not respond', async () => {
     const both = new Admin({ brokers: [one.address, two.address], clock, random: seededRandom() });
-    one.answers['DescribeQuorum'] = () => new Promise(() => undefined);
-    two.answers['DescribeQuorum'] = () => ({ nodeId: 2 });
+    one.responses['DescribeQuorum'] = () => new Promise(() => undefined);
+    two.responses['DescribeQuorum'] = () => ({ nodeId: 2 });
     const read = both.describeQuorum();
-    await until(() => one.asked.length === 1);
+    await until(() => one.requested.length === 1);
     clock.advance(1500);
     expect((await read).nodeId).to.equal(2);
     // The unresponsive node is asked last for a while.
     for (let reads = 0; reads < 3; reads++) expect((await both.describeQuorum()).nodeId).to.equal(2);
-    expect(one.asked).to.have.length(1);
+    expect(one.requested).to.have.length(1);
     await both.close();
   });
 
   it('wait for a slow controller if other nodes redirect to it', async () => {
     const both = new Admin({ brokers: [one.address, two.address], clock, random: seededRandom() });
-    let answer: (later: object) => void = () => undefined;
-    one.answers['DescribeQuorum'] = () => new Promise((resolve) => (answer = resolve));
-    two.answers['DescribeQuorum'] = () => ({
+    let respond: (later: object) => void = () => undefined;
+    one.responses['DescribeQuorum'] = () => new Promise((resolve) => (respond = resolve));
+    two.responses['DescribeQuorum'] = () => ({
       error: detail('NOT_CONTROLLER', { controller: one.hint(1) }),
     });
     const read = both.describeQuorum();
-    await until(() => one.asked.length === 1);
+    await until(() => one.requested.length === 1);
     clock.advance(1500);
-    await until(() => two.asked.length === 1);
+    await until(() => two.requested.length === 1);
     await quiet();
-    answer({ nodeId: 1 });
+    respond({ nodeId: 1 });
     expect((await read).nodeId).to.equal(1);
-    expect([one.asked, two.asked]).to.deep.equal([['DescribeQuorum'], ['DescribeQuorum']]);
+    expect([one.requested, two.requested]).to.deep.equal([['DescribeQuorum'], ['DescribeQuorum']]);
     await both.close();
   });
 
   it('retry until a leader is elected', async () => {
     let tries = 0;
-    one.answers['TransferLeadership'] = () =>
+    one.responses['TransferLeadership'] = () =>
       ++tries < 4 ? { error: detail('NOT_CONTROLLER'), leaderId: -1 } : { leaderId: 3 };
     expect(await admin.transferLeadership(3)).to.equal(3);
     expect(tries).to.equal(4);
   });
 
   it('back off if two nodes redirect to each other', async () => {
-    one.answers['DescribeQuorum'] = elsewhere;
-    two.answers['DescribeQuorum'] = () => ({
+    one.responses['DescribeQuorum'] = elsewhere;
+    two.responses['DescribeQuorum'] = () => ({
       error: detail('NOT_CONTROLLER', { controller: one.hint(1) }),
     });
     const startedMs = clock.monotonicMs();
     const error = await rejection(admin.describeQuorum({ timeoutMs: 10_000 }));
     expect(error.error).to.equal('NOT_CONTROLLER');
-    const calls = one.asked.length + two.asked.length;
+    const calls = one.requested.length + two.requested.length;
     // The pauses grow to a maximum of one second.
     expect(calls).to.be.above(4).and.below(40);
     expect(clock.monotonicMs() - startedMs).to.be.above(8_000);
@@ -168,7 +168,7 @@ describe('admin requests to the controller', () => {
   it('return to the known nodes if the controller they were sent to is unreachable', async () => {
     const gone = { leaderId: 9, host: '127.0.0.1', port: 1 };
     let tries = 0;
-    one.answers['RemoveVoter'] = () =>
+    one.responses['RemoveVoter'] = () =>
       ++tries === 1 ? { error: detail('NOT_CONTROLLER', { controller: gone }) } : {};
     await admin.removeVoter({ nodeId: 3 });
     expect(tries).to.equal(2);
@@ -177,22 +177,22 @@ describe('admin requests to the controller', () => {
   it('fail in time without a controller, and do not retry with too little time left', async () => {
     const config = { 'request.timeout.ms': 30_000, 'default.api.timeout.ms': 30_000 };
     const patient = new Admin({ brokers: [one.address], clock, random: seededRandom(), config });
-    one.answers['RemoveVoter'] = ({ timeoutMs }) => {
+    one.responses['RemoveVoter'] = ({ timeoutMs }) => {
       // No leader is elected while the node may wait.
       clock.advance(Number(timeoutMs));
       return { error: detail('NOT_CONTROLLER') };
     };
     expect((await rejection(patient.removeVoter({ nodeId: 3 }))).error).to.equal('NOT_CONTROLLER');
-    expect(one.asked).to.deep.equal(['RemoveVoter']);
+    expect(one.requested).to.deep.equal(['RemoveVoter']);
     await patient.close();
   });
 
   it('are not retried if a change may have been applied', async () => {
-    one.answers['RemoveVoter'] = () => status.UNAVAILABLE;
+    one.responses['RemoveVoter'] = () => status.UNAVAILABLE;
     expect((await rejection(admin.removeVoter({ nodeId: 3 }))).error).to.equal('NETWORK_EXCEPTION');
-    one.answers['RemoveVoter'] = () => ({ error: detail('REQUEST_TIMED_OUT') });
+    one.responses['RemoveVoter'] = () => ({ error: detail('REQUEST_TIMED_OUT') });
     expect((await rejection(admin.removeVoter({ nodeId: 3 }))).error).to.equal('REQUEST_TIMED_OUT');
-    expect(one.asked).to.deep.equal(['RemoveVoter', 'RemoveVoter']);
+    expect(one.requested).to.deep.equal(['RemoveVoter', 'RemoveVoter']);
   });
 });
 
@@ -210,7 +210,7 @@ describe('admin requests to an unhealthy cluster', () => {
   });
 
   it('describe the cluster from one node without a quorum, and mark the result as stale', async () => {
-    node.answers['DescribeCluster'] = () => ({
+    node.responses['DescribeCluster'] = () => ({
       error: detail('REQUEST_TIMED_OUT'),
       clusterId: 'c',
       controllerId: -1,
@@ -228,8 +228,8 @@ describe('admin requests to an unhealthy cluster', () => {
   });
 
   it('keep the response of one node if the others are down', async () => {
-    node.answers['DescribeCluster'] = () => ({ error: detail('NOT_CONTROLLER'), clusterId: 'c' });
-    node.answers['CreateTopics'] = () => ({ results: [{ name: 't', error: detail('NOT_CONTROLLER') }] });
+    node.responses['DescribeCluster'] = () => ({ error: detail('NOT_CONTROLLER'), clusterId: 'c' });
+    node.responses['CreateTopics'] = () => ({ results: [{ name: 't', error: detail('NOT_CONTROLLER') }] });
     // Port 1 is reserved, so nothing listens there. The other node's answer must win in either order.
     for (const brokers of [
       [node.address, '127.0.0.1:1'],
@@ -247,7 +247,7 @@ describe('admin requests to an unhealthy cluster', () => {
   it('get the health from another node if the controller does not respond, and report that as critical', async () => {
     const gone = { leaderId: 9, host: '127.0.0.1', port: 1 };
     const fenced = { severity: 'HEALTH_SEVERITY_WARNING', what: 'fenced-brokers', detail: 'd', remedy: 'r' };
-    node.answers['DescribeClusterHealth'] = ({ allowStale }) =>
+    node.responses['DescribeClusterHealth'] = ({ allowStale }) =>
       allowStale === true
         ? { healthy: false, reasons: [fenced], nodeId: 1, controllerId: 9 }
         : { error: detail('NOT_CONTROLLER', { controller: gone }) };
@@ -261,7 +261,7 @@ describe('admin requests to an unhealthy cluster', () => {
 
   it('retry listTopics until a broker has caught up with minMetadataOffset', async () => {
     const offsets = [4, 6, 9];
-    node.answers['GetMetadata'] = () => {
+    node.responses['GetMetadata'] = () => {
       const metadataOffset = offsets.shift()!;
       return { metadataOffset, topics: [{ name: `at-${metadataOffset}` }] };
     };
@@ -271,16 +271,16 @@ describe('admin requests to an unhealthy cluster', () => {
   });
 
   it('fail if no node responds', async () => {
-    node.answers['DescribeClusterHealth'] = () => status.UNAVAILABLE;
+    node.responses['DescribeClusterHealth'] = () => status.UNAVAILABLE;
     const error = await rejection(admin.clusterHealth({ timeoutMs: 10_000 }));
     // The last attempt may have had no time left.
     expect(error.error).to.be.oneOf(['NETWORK_EXCEPTION', 'REQUEST_TIMED_OUT']);
-    expect(node.asked.length).to.be.above(4);
+    expect(node.requested.length).to.be.above(4);
   });
 
   it('distinguish reassignments from cancellations, and reject an empty broker list', async () => {
     let sent: unknown;
-    node.answers['ReassignPartitions'] = ({ partitions }) => ((sent = partitions), {});
+    node.responses['ReassignPartitions'] = ({ partitions }) => ((sent = partitions), {});
     await admin.reassignPartitions([
       { topic: 'a', partition: 0, brokerIds: [3, 1] },
       { topic: 'a', partition: 1, brokerIds: null },
@@ -291,7 +291,7 @@ describe('admin requests to an unhealthy cluster', () => {
     ]);
     const nowhere = admin.reassignPartitions([{ topic: 'a', partition: 0, brokerIds: [] }]);
     expect((await rejection(nowhere)).error).to.equal('INVALID_REPLICA_ASSIGNMENT');
-    node.answers['ListPartitionReassignments'] = () => ({
+    node.responses['ListPartitionReassignments'] = () => ({
       reassignments: [{ topic: 'a', partition: 0, topicId: 'i', replicas: [1, 3], addingReplicas: [3] }],
     });
     expect((await admin.listPartitionReassignments())[0]).to.deep.include({

@@ -177,7 +177,7 @@ describe('a client that cannot reach any broker', () => {
 });
 
 describe('first contact with a cluster', () => {
-  const refused = new TidemarkError('NETWORK_EXCEPTION', 'refused');
+  const rejected = new TidemarkError('NETWORK_EXCEPTION', 'refused');
 
   /** A client with one address that calls repeatedly. `states` are the results of its probes; the last one repeats. */
   function begin(timeoutMs: number, ...states: AddressState[]) {
@@ -191,7 +191,7 @@ describe('first contact with a cluster', () => {
     };
     const contact = new FirstContact({ clock, bootstrap: ['one:9290'], timeoutMs, probe });
     contact.onUnreachable((error) => found.push(error));
-    const call = (error: TidemarkError = refused): Promise<unknown> =>
+    const call = (error: TidemarkError = rejected): Promise<unknown> =>
       contact.attempt('one:9290', () => Promise.reject(error)).catch((thrown: unknown) => thrown);
     const pass = async (ms: number): Promise<void> => {
       clock.advance(ms);

@@ -121,13 +121,13 @@ describe('assignAll', () => {
     await one.assignAll(/^prices/);
     await until(() => cluster.brokers.some(({ watches }) => watches.size > 0));
     await quiet();
-    const answered = cluster.metadataRequests;
-    cluster.askedMetadata = (names, all) => {
+    const responded = cluster.metadataRequests;
+    cluster.requestedMetadata = (names, all) => {
       cluster.metadataRequests += 1;
       return { ...cluster.metadata(names, all), topics: [], metadataOffset: 9 };
     };
     clock.advance(20_000);
-    await until(() => cluster.metadataRequests > answered);
+    await until(() => cluster.metadataRequests > responded);
     await quiet();
     expect(placesOf(one)).to.deep.equal(['prices-0', 'prices-1']);
   });

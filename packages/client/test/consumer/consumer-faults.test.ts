@@ -70,8 +70,8 @@ describe('consumer fault handling', () => {
     expect(await pollValues(earliest, 4)).to.deep.equal(['v6', 'v7', 'v8', 'v9']);
     const none = fixture.consumer({ ...text, config: { 'auto.offset.reset': 'none' } });
     none.assign([{ ...at, position: 2 }]);
-    const refused = await rejection(none.poll({ timeoutMs: 100_000 }));
-    expect(refused.message).to.match(/OFFSET_OUT_OF_RANGE.*orders-0: offset 2 is outside the log.*seek/);
+    const error = await rejection(none.poll({ timeoutMs: 100_000 }));
+    expect(error.message).to.match(/OFFSET_OUT_OF_RANGE.*orders-0: offset 2 is outside the log.*seek/);
     none.seek(at, 'start');
     expect(await pollValues(none, 1)).to.deep.equal(['v6']);
   });
@@ -128,8 +128,8 @@ describe('consumer fault handling', () => {
     log.unreadable.add(log.batches[2]!);
     const consumer = started();
     expect(await pollValues(consumer, 2)).to.deep.equal(numbered(2));
-    const refused = await rejection(consumer.poll({ timeoutMs: 100_000 }));
-    expect(refused.message).to.match(/CORRUPT_MESSAGE.*orders-0@2: .*seek to a later offset/);
+    const error = await rejection(consumer.poll({ timeoutMs: 100_000 }));
+    expect(error.message).to.match(/CORRUPT_MESSAGE.*orders-0@2: .*seek to a later offset/);
     consumer.seek(at, 3);
     expect(await pollValues(consumer, 1)).to.deep.equal(['v3']);
   });
@@ -178,16 +178,16 @@ describe('consumer fault handling', () => {
     };
 
     it('finishes the old records, reads the new topic from the start and reports it', async () => {
-      const told: ResumedTruncation[] = [];
+      const reported: ResumedTruncation[] = [];
       log.place(batchOf(numbered(4)));
       const config = { 'auto.offset.reset': 'latest' };
-      const consumer = fixture.consumer({ ...text, config, onTruncation: (each) => told.push(each) });
+      const consumer = fixture.consumer({ ...text, config, onTruncation: (each) => reported.push(each) });
       consumer.assign([{ ...at, position: 'start' }]);
       expect(await pollValues(consumer, 2)).to.deep.equal(['v0', 'v1']);
       remade(...numbered(9, 'new'));
       await quiet();
       expect(await pollValues(consumer, 11)).to.deep.equal(['v2', 'v3', ...numbered(9, 'new')]);
-      expect(told).to.deep.equal([
+      expect(reported).to.deep.equal([
         {
           ...at,
           position: 4,
@@ -201,9 +201,9 @@ describe('consumer fault handling', () => {
     });
 
     it('reads it from the start if its leader is the first to know about it', async () => {
-      const told: ResumedTruncation[] = [];
+      const reported: ResumedTruncation[] = [];
       place(...numbered(4));
-      const consumer = fixture.consumer({ ...text, onTruncation: (each) => told.push(each) });
+      const consumer = fixture.consumer({ ...text, onTruncation: (each) => reported.push(each) });
       consumer.assign([{ ...at, position: 'start' }]);
       await pollValues(consumer, 4);
       fixture.cluster.onEpochEnd = () => {
@@ -214,7 +214,7 @@ describe('consumer fault handling', () => {
       log.electLeader(2);
       fixture.cluster.pumpAll();
       expect(await pollValues(consumer, 1)).to.deep.equal(['new0']);
-      expect(told.map(({ isOtherTopic }) => isOtherTopic)).to.deep.equal([true]);
+      expect(reported.map(({ isOtherTopic }) => isOtherTopic)).to.deep.equal([true]);
     });
 
     it('reports an error with auto.offset.reset=none', async () => {
@@ -222,8 +222,8 @@ describe('consumer fault handling', () => {
       const consumer = started({ 'auto.offset.reset': 'none' });
       await pollValues(consumer, 4);
       remade(...numbered(9, 'new'));
-      const refused = await rejection(consumer.poll({ timeoutMs: 100_000 }));
-      expect(refused.message).to.match(
+      const error = await rejection(consumer.poll({ timeoutMs: 100_000 }));
+      expect(error.message).to.match(
         /OFFSET_OUT_OF_RANGE.*orders-0: the topic was deleted and created again, and position 4 belongs to the old one; seek to 0/,
       );
       consumer.seek(at, 0);
@@ -242,10 +242,10 @@ describe('consumer fault handling', () => {
       const polling = pollValues(consumer, 1);
       fixture.cluster.topics.set('orders', old);
       fixture.cluster.pumpAll();
-      const asked = fixture.cluster.fetchPositions.length;
+      const requested = fixture.cluster.fetchPositions.length;
       old.partitions[0]!.electLeader(2);
       fixture.cluster.announce();
-      await until(() => fixture.cluster.fetchPositions.length > asked);
+      await until(() => fixture.cluster.fetchPositions.length > requested);
       await quiet();
       expect(fixture.cluster.fetchPositions.at(-1)).to.include({ topicId: old.id, fetchOffset: 4 });
       fixture.cluster.topics.set('orders', present);
@@ -280,8 +280,8 @@ describe('consumer fault handling', () => {
     await until(() => consumer.metrics.prefetchedBytes > 0);
     fixture.cluster.broker(1).sever();
     await until(() => consumer.metrics.connectionsLost > 0);
-    const refused = await rejection(consumer.poll({ timeoutMs: 100_000 }));
-    expect(refused.message).to.match(/CORRUPT_MESSAGE.*orders-0@1 is corrupt: its size is 0 bytes/);
+    const error = await rejection(consumer.poll({ timeoutMs: 100_000 }));
+    expect(error.message).to.match(/CORRUPT_MESSAGE.*orders-0@1 is corrupt: its size is 0 bytes/);
   });
 
   it('reports a missing topic with the command that creates it', async () => {

@@ -2,14 +2,14 @@
 import { expect } from 'chai';
 import { quiet, until } from '../fakes/test-clock.ts';
 import { numbered, rejection, startFixture, type Fixture } from '../fixture.ts';
-import { GroupStory, cooperative, partitionsOf } from '../group/group-story.ts';
+import { GroupScenario, cooperative, partitionsOf } from '../group/group-scenario.ts';
 
 describe('consumer.run', () => {
   let fixture: Fixture;
-  let story: GroupStory;
+  let scenario: GroupScenario;
   beforeEach(async () => {
     fixture = await startFixture(2);
-    story = new GroupStory(fixture);
+    scenario = new GroupScenario(fixture);
   });
   afterEach(() => fixture.stop());
 
@@ -28,8 +28,8 @@ describe('consumer.run', () => {
   }
 
   it('processes each partition in order, and at most `concurrency` partitions at a time', async () => {
-    for (const partition of [0, 1, 2, 3]) story.place(partition, ...numbered(5, `p${partition}-`));
-    const one = story.member();
+    for (const partition of [0, 1, 2, 3]) scenario.place(partition, ...numbered(5, `p${partition}-`));
+    const one = scenario.member();
     one.subscribe(['orders']);
     const seen: string[] = [];
     let [now, most] = [0, 0];
@@ -50,29 +50,29 @@ describe('consumer.run', () => {
     for (const partition of [0, 1, 2, 3]) {
       const values = seen.filter((value) => value.startsWith(`p${partition}-`));
       expect(values).to.deep.equal(numbered(5, `p${partition}-`));
-      expect(story.committed(partition)).to.equal(5);
+      expect(scenario.committed(partition)).to.equal(5);
     }
   });
 
   it('finishes the current record of a revoked partition and drops the rest', async () => {
-    for (const partition of [0, 1, 2, 3]) story.place(partition, ...numbered(5, `p${partition}-`));
+    for (const partition of [0, 1, 2, 3]) scenario.place(partition, ...numbered(5, `p${partition}-`));
     const gate = new Gate();
-    const [one, two] = [story.member(cooperative), story.member(cooperative)];
+    const [one, two] = [scenario.member(cooperative), scenario.member(cooperative)];
     one.subscribe(['orders']);
     const running = one.run({ concurrency: 4, eachMessage: ({ value }) => gate.hold(value!) });
     await until(() => gate.waiting.length === 4);
     two.subscribe(['orders']);
-    await story.pass(9000);
+    await scenario.pass(9000);
     expect(partitionsOf(one), 'four records in progress').to.deep.equal([0, 1, 2, 3]);
     for (const partition of [0, 1, 2, 3]) gate.release(`p${partition}-0`);
-    await story.settles(one, two);
+    await scenario.settles(one, two);
     const kept = partitionsOf(one);
     const gone = [0, 1, 2, 3].filter((partition) => !kept.includes(partition));
     expect(gate.waiting.map(({ value }) => value).sort()).to.deep.equal(
       kept.map((partition) => `p${partition}-1`),
     );
-    for (const partition of gone) expect(story.committed(partition)).to.equal(1);
-    const records = await story.read(two, 8);
+    for (const partition of gone) expect(scenario.committed(partition)).to.equal(1);
+    const records = await scenario.read(two, 8);
     for (const partition of gone) {
       const values = records.filter((record) => record.partition === partition).map(({ value }) => value);
       expect(values).to.deep.equal(numbered(5, `p${partition}-`).slice(1));
@@ -87,8 +87,8 @@ describe('consumer.run', () => {
   });
 
   it('fails with the error of a handler, and delivers the record again', async () => {
-    story.place(0, 'a', 'b', 'c');
-    const one = story.member();
+    scenario.place(0, 'a', 'b', 'c');
+    const one = scenario.member();
     one.subscribe(['orders']);
     const seen: string[] = [];
     const handler = (fails: boolean) => ({
@@ -98,8 +98,8 @@ describe('consumer.run', () => {
       },
     });
     expect((await rejection(one.run(handler(true)))).message).to.equal('no room for b');
-    await story.pass(6000);
-    expect(story.committed()).to.equal(1);
+    await scenario.pass(6000);
+    expect(scenario.committed()).to.equal(1);
     const stop = new AbortController();
     const running = one.run({ ...handler(false), signal: stop.signal });
     await until(() => seen.length === 3);
@@ -109,8 +109,8 @@ describe('consumer.run', () => {
   });
 
   it('delivers whole batches, of which a handler may commit a part', async () => {
-    story.place(0, ...numbered(10));
-    const one = story.member();
+    scenario.place(0, ...numbered(10));
+    const one = scenario.member();
     one.subscribe(['orders']);
     const gate = new Gate();
     const running = one.run({
@@ -120,27 +120,27 @@ describe('consumer.run', () => {
       },
     });
     await until(() => gate.waiting.length === 1);
-    await story.pass(6000);
-    expect(story.committed()).to.equal(4);
+    await scenario.pass(6000);
+    expect(scenario.committed()).to.equal(4);
     gate.release('half');
     await quiet();
     await one.close();
     await running;
-    expect(story.committed()).to.equal(10);
+    expect(scenario.committed()).to.equal(10);
   });
 
   it('loses its partitions if a handler exceeds max.poll.interval.ms, and rejoins afterwards', async () => {
-    story.place(0, 'a', 'b');
+    scenario.place(0, 'a', 'b');
     const gate = new Gate();
-    const one = story.member({ 'max.poll.interval.ms': 30_000 });
+    const one = scenario.member({ 'max.poll.interval.ms': 30_000 });
     one.subscribe(['orders']);
     const running = one.run({ eachMessage: ({ value }) => gate.hold(value!) });
     await until(() => gate.waiting.length === 1);
-    await story.pass(33_000);
+    await scenario.pass(33_000);
     expect(one.events.some(({ type }) => type === 'lost')).to.equal(true);
     expect(partitionsOf(one)).to.deep.equal([]);
     gate.release('a');
-    await story.settles(one);
+    await scenario.settles(one);
     await until(() => gate.waiting.length === 1);
     expect(gate.waiting[0]!.value, 'the record was not committed').to.equal('a');
     gate.release('a');
@@ -151,7 +151,7 @@ describe('consumer.run', () => {
   });
 
   it('rejects a missing handler and an invalid concurrency', async () => {
-    const one = story.member();
+    const one = scenario.member();
     expect((await rejection(one.run({}))).message).to.match(/eachMessage or eachBatch/);
     expect((await rejection(one.run({ eachMessage: () => undefined, concurrency: 0 }))).message).to.match(
       /concurrency/,

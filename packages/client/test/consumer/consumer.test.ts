@@ -110,7 +110,7 @@ describe('Consumer', () => {
       await until(() => fixture.cluster.metadataRequests > metadataRequests);
       await quiet();
     }
-    expect(fixture.cluster.askedTopics).to.deep.equal(['orders', 'paused']);
+    expect(fixture.cluster.requestedTopics).to.deep.equal(['orders', 'paused']);
     expect(consumer.metrics.truncations).to.equal(0);
   });
 
@@ -133,10 +133,8 @@ describe('Consumer', () => {
     expect(valuesOf(await readSome(earliest, 3))).to.deep.equal(numbered(3));
     const none = fixture.consumer({ ...text, config: { 'auto.offset.reset': 'none' } });
     none.assign([at]);
-    const refused = await rejection(none.poll({ timeoutMs: 10_000 }));
-    expect(refused.message).to.match(
-      /OFFSET_OUT_OF_RANGE.*orders-0.*no committed offset.*seek to a position/,
-    );
+    const error = await rejection(none.poll({ timeoutMs: 10_000 }));
+    expect(error.message).to.match(/OFFSET_OUT_OF_RANGE.*orders-0.*no committed offset.*seek to a position/);
   });
 
   it('returns at most maxRecords per poll, and nothing after the timeout', async () => {
@@ -334,8 +332,8 @@ describe('Consumer', () => {
     const consumer = fixture.consumer(text);
     consumer.assign([{ ...at, position: 'start' }]);
     expect(valuesOf(await consumer.poll({ timeoutMs: 10_000 }))).to.deep.equal(['a']);
-    const refused = await rejection(consumer.poll({ timeoutMs: 10_000 }));
-    expect(refused.message).to.match(/CORRUPT_MESSAGE.*orders-0@1 is corrupt.*CRC.*seek to 3/);
+    const error = await rejection(consumer.poll({ timeoutMs: 10_000 }));
+    expect(error.message).to.match(/CORRUPT_MESSAGE.*orders-0@1 is corrupt.*CRC.*seek to 3/);
     expect(await consumer.poll()).to.deep.equal([]);
     expect(consumer.metrics.partitionsInError).to.equal(1);
     consumer.seek(at, 3);
@@ -353,8 +351,8 @@ describe('Consumer', () => {
     log.place(bytes);
     consumer.assign([{ ...at, position: 'start' }]);
     expect(valuesOf(await consumer.poll({ timeoutMs: 10_000 }))).to.deep.equal(['a']);
-    const refused = await rejection(consumer.poll({ timeoutMs: 10_000 }));
-    expect(refused.message).to.match(/CORRUPT_MESSAGE.*orders-0@1.*seek to 2/);
+    const error = await rejection(consumer.poll({ timeoutMs: 10_000 }));
+    expect(error.message).to.match(/CORRUPT_MESSAGE.*orders-0@1.*seek to 2/);
   });
 
   it('deserializes on access, and names a record that fails', async () => {

@@ -15,7 +15,7 @@ describe('a partition that is not in the metadata of the client yet', () => {
   });
   afterEach(() => fixture.stop());
 
-  const asksAgain = async (): Promise<void> => {
+  const retries = async (): Promise<void> => {
     const before = fixture.cluster.metadataRequests;
     await until(() => fixture.cluster.metadataRequests > before + 1);
   };
@@ -35,7 +35,7 @@ describe('a partition that is not in the metadata of the client yet', () => {
   it('fails each record after its own max.block.ms, with the partition, the count and the time', async () => {
     const producer = fixture.producer({ config: { 'max.block.ms': 5000 } });
     const first = rejection(producer.send({ ...one, value: 'a' }));
-    await asksAgain();
+    await retries();
     fixture.clock.advance(3000);
     const second = producer.send({ ...one, value: 'b' });
     fixture.clock.advance(2100);
@@ -50,7 +50,7 @@ describe('a partition that is not in the metadata of the client yet', () => {
     const config = { 'max.block.ms': 5000, 'unknown.topic.timeout.ms': -1 };
     const producer = fixture.producer({ config });
     const first = rejection(producer.send({ topic: 'soon', value: 'a' }));
-    await asksAgain();
+    await retries();
     fixture.clock.advance(3000);
     const second = producer.send({ topic: 'soon', value: 'b' });
     fixture.clock.advance(2100);
@@ -71,12 +71,12 @@ describe('a partition that is not in the metadata of the client yet', () => {
     ]);
     expect(await pollValues(consumer, 1)).to.deep.equal(['a']);
     const polling = rejection(consumer.poll({ timeoutMs: 100_000 }));
-    await asksAgain();
+    await retries();
     fixture.clock.advance(5001);
     expect((await polling).message).to.match(/orders-1 does not exist: topic "orders" has 1 partition/);
-    await asksAgain();
+    await retries();
     fixture.clock.advance(5001);
-    await asksAgain();
+    await retries();
     expect(await consumer.poll(), 'already reported').to.deep.equal([]);
     fixture.cluster.topic('orders').grow(2);
     fixture.cluster.partition('orders', 1).place(batchOf(['b']));
@@ -96,16 +96,16 @@ describe('a partition that is not in the metadata of the client yet', () => {
     ];
     const zero = { topic: 'orders', partition: 0 };
     await Promise.all([admin.listOffsets([{ ...zero, spec: 'end' }]), consumer.endOffsets([zero])]);
-    const refused = uses.map((use) => rejection(use()));
-    await asksAgain();
+    const rejected = uses.map((use) => rejection(use()));
+    await retries();
     fixture.clock.advance(7001);
-    for (const { message } of await Promise.all(refused)) {
+    for (const { message } of await Promise.all(rejected)) {
       expect(message).to.match(/orders-1 does not exist: topic "orders" has 1 partition \(waited 7000 ms\)/);
     }
     const waiting = uses.map((use) => use());
-    await asksAgain();
+    await retries();
     fixture.cluster.topic('orders').grow(2);
-    for (const answer of await Promise.all(waiting)) expect(answer).to.have.length(1);
+    for (const response of await Promise.all(waiting)) expect(response).to.have.length(1);
     await admin.close();
   });
 });

@@ -186,8 +186,10 @@ type ProduceCall = ServerDuplexStream<ProduceStreamRequestOutput, ProduceStreamR
 type WatchCall = ServerWritableStream<WatchMetadataRequestOutput, unknown>;
 type FetchCall = ServerDuplexStream<FetchStreamRequestOutput, FetchStreamResponse>;
 
-function unary<Request, Answer>(answer: (request: Request) => Answer): handleUnaryCall<Request, Answer> {
-  return (call, callback) => callback(null, answer(call.request));
+function unary<Request, Response>(
+  respond: (request: Request) => Response,
+): handleUnaryCall<Request, Response> {
+  return (call, callback) => callback(null, respond(call.request));
 }
 
 interface Pushed {
@@ -224,7 +226,7 @@ export class FakeFetchStream {
     const { entry } = pushed;
     const topic = this.broker.cluster.topics.get(entry.topic);
     const partition = topic?.partitions[entry.partition];
-    const answer = {
+    const response = {
       topic: entry.topic,
       topicId: entry.topicId,
       partition: entry.partition,
@@ -235,12 +237,12 @@ export class FakeFetchStream {
     };
     const fail = (error: ErrorName): boolean => {
       this.pushed.delete(name);
-      this.send({ ...answer, error: detail(error) });
+      this.send({ ...response, error: detail(error) });
       return false;
     };
     if (topic === undefined || partition === undefined) return fail('UNKNOWN_TOPIC_OR_PARTITION');
-    const refused = this.broker.cluster.refusedReads.get(entry.topic);
-    if (refused !== undefined) return fail(refused);
+    const rejected = this.broker.cluster.rejectedReads.get(entry.topic);
+    if (rejected !== undefined) return fail(rejected);
     if (entry.topicId !== topic.id) return fail('UNKNOWN_TOPIC_ID');
     if (partition.leaderId !== this.broker.id) return fail('NOT_LEADER_OR_FOLLOWER');
     const epochError = this.broker.epochError(partition, entry.currentLeaderEpoch);
@@ -261,7 +263,7 @@ export class FakeFetchStream {
     const abortedTransactions = pushed.isCommitted
       ? partition.aborted.filter(({ lastOffset }) => lastOffset >= from)
       : [];
-    this.send({ ...answer, batches: bytes, abortedTransactions });
+    this.send({ ...response, batches: bytes, abortedTransactions });
     return true;
   }
 }
@@ -301,7 +303,7 @@ export class FakeBroker {
         const { topics, allTopics } = call.request;
         callback(
           null,
-          cluster.askedMetadata(
+          cluster.requestedMetadata(
             topics.map(({ name }) => name),
             allTopics,
           ),
@@ -343,9 +345,9 @@ export class FakeBroker {
         coordinators: [{ nodeId: 1, host: '127.0.0.1', port: cluster.broker(1).port }],
       })),
       EndTxn: ((call, callback) => {
-        const answer = cluster.transactions.end(call.request);
-        if (answer === undefined) callback({ code: status.UNAVAILABLE, details: 'cut' });
-        else callback(null, answer);
+        const response = cluster.transactions.end(call.request);
+        if (response === undefined) callback({ code: status.UNAVAILABLE, details: 'cut' });
+        else callback(null, response);
       }) satisfies handleUnaryCall<EndTxnRequestOutput, unknown>,
       PrepareTxn: unary((request: PrepareTxnRequestOutput) => cluster.transactions.prepare(request)),
       PollPreparedTransactions: unary((request: PollPreparedTransactionsRequestOutput) =>
@@ -380,7 +382,7 @@ export class FakeBroker {
 
   /** Sends the current metadata to the broker's watchers. */
   announce(): void {
-    for (const call of this.watches) this.#tell(call);
+    for (const call of this.watches) this.#notify(call);
   }
 
   #groupHandlers(): UntypedServiceImplementation {
@@ -390,7 +392,7 @@ export class FakeBroker {
         const { coordinator } = this.cluster;
         if (coordinator === undefined) throw new Error('this cluster has no coordinator');
         coordinator.serve(method, call.request, this.id).then(
-          (answer) => callback(null, answer),
+          (response) => callback(null, response),
           (error: unknown) => callback(error as Error),
         );
       };
@@ -405,9 +407,9 @@ export class FakeBroker {
   }
 
   /** Sends a throttle time, as after a quota change. */
-  tellThrottle(throttleMs: number): void {
-    const answer = { correlationId: THROTTLE_CORRELATION_ID, response: { results: [], throttleMs } };
-    for (const call of this.produceStreams) call.write(answer);
+  reportThrottle(throttleMs: number): void {
+    const response = { correlationId: THROTTLE_CORRELATION_ID, response: { results: [], throttleMs } };
+    for (const call of this.produceStreams) call.write(response);
   }
 
   stop(): void {
@@ -423,10 +425,10 @@ export class FakeBroker {
     const forget = (): void => void this.watches.delete(call);
     call.on('cancelled', forget);
     call.on('error', forget);
-    this.#tell(call);
+    this.#notify(call);
   }
 
-  #tell(call: WatchCall): void {
+  #notify(call: WatchCall): void {
     if (this.isFrozen) return;
     const names = call.request.topics.map(({ name }) => name);
     call.write({ metadata: this.cluster.metadata(names, call.request.allTopics) });
@@ -456,7 +458,7 @@ export class FakeBroker {
     if (!this.produceStreams.has(call) || this.isFrozen) return;
     this.cluster.traceParents.push(message.traceparent);
     const results: ProducePartitionResult[] = [];
-    let answered = request?.acks !== 'ACKS_NONE';
+    let responded = request?.acks !== 'ACKS_NONE';
     const bytes = (request?.partitions ?? []).reduce((sum, { batches }) => sum + batches.length, 0);
     if (bytes > this.cluster.maxRequestBytes) {
       const details = `Received message larger than max (${bytes} vs ${this.cluster.maxRequestBytes})`;
@@ -471,14 +473,14 @@ export class FakeBroker {
         this.produceStreams.delete(call);
         return;
       }
-      if (result === 'silent') answered = false;
+      if (result === 'silent') responded = false;
       else results.push(result);
     }
     this.cluster.pumpAll();
-    if (!answered) return;
-    const answer = { correlationId, response: { results, throttleMs: this.cluster.throttleMs } };
-    if (this.cluster.holdAnswers) this.cluster.heldAnswers.push(() => call.write(answer));
-    else call.write(answer);
+    if (!responded) return;
+    const response = { correlationId, response: { results, throttleMs: this.cluster.throttleMs } };
+    if (this.cluster.holdResponses) this.cluster.heldResponses.push(() => call.write(response));
+    else call.write(response);
   }
 
   /** Like a real log, stores either all batches of an entry or none. */
@@ -502,39 +504,40 @@ export class FakeBroker {
       return attempt;
     });
     const log = cluster.topics.get(topic)?.partitions[partition];
-    const answer = { topic, partition, topicId: entry.topicId, leaderEpoch: log?.leaderEpoch ?? -1 };
+    const response = { topic, partition, topicId: entry.topicId, leaderEpoch: log?.leaderEpoch ?? -1 };
     const faults = attempts.map((attempt) => cluster.onProduce(attempt));
     const fault = faults.find((each) => each !== 'store') ?? 'store';
     if (fault === 'cut') return 'cut';
     if (fault === 'lose-request') return 'silent';
-    if (log === undefined) return { ...answer, error: detail('UNKNOWN_TOPIC_OR_PARTITION'), baseOffset: -1 };
+    if (log === undefined)
+      return { ...response, error: detail('UNKNOWN_TOPIC_OR_PARTITION'), baseOffset: -1 };
     if (log.leaderId !== this.id) {
       const currentLeader = cluster.hintLeaders
         ? { leaderId: log.leaderId, leaderEpoch: log.leaderEpoch }
         : null;
-      return { ...answer, error: detail('NOT_LEADER_OR_FOLLOWER'), baseOffset: -1, currentLeader };
+      return { ...response, error: detail('NOT_LEADER_OR_FOLLOWER'), baseOffset: -1, currentLeader };
     }
     const epochError = this.epochError(log, entry.currentLeaderEpoch);
-    if (epochError !== undefined) return { ...answer, error: detail(epochError), baseOffset: -1 };
+    if (epochError !== undefined) return { ...response, error: detail(epochError), baseOffset: -1 };
     if (fault !== 'store' && fault !== 'lose-answer' && fault !== 'store-and-cut') {
-      return { ...answer, error: detail(fault), baseOffset: -1 };
+      return { ...response, error: detail(fault), baseOffset: -1 };
     }
     if (transactionalId !== '') {
-      const refused = cluster.transactions.join(transactionalId, batches[0]!);
-      if (refused !== undefined) return { ...answer, error: detail(refused), baseOffset: -1 };
+      const rejected = cluster.transactions.join(transactionalId, batches[0]!);
+      if (rejected !== undefined) return { ...response, error: detail(rejected), baseOffset: -1 };
     }
     const stored = batches.map((bytes) => log.append(bytes));
     if (fault === 'store-and-cut') return 'cut';
     if (fault === 'lose-answer') return 'silent';
     const [first] = stored;
     if (first === undefined || typeof first === 'string') {
-      return { ...answer, error: detail(first ?? 'INVALID_RECORD'), baseOffset: -1 };
+      return { ...response, error: detail(first ?? 'INVALID_RECORD'), baseOffset: -1 };
     }
     if (stored.some((each) => typeof each === 'string' || each.duplicate !== first.duplicate)) {
       throw new Error('all batches of an entry must get the same result');
     }
     return {
-      ...answer,
+      ...response,
       baseOffset: first.baseOffset,
       duplicate: first.duplicate,
       logAppendTimeMs: -1,
@@ -545,7 +548,7 @@ export class FakeBroker {
   }
 
   #fetchStream(call: FetchCall): void {
-    if (this.cluster.refusesLogins) {
+    if (this.cluster.rejectsLogins) {
       call.emit('error', Object.assign(new Error('login'), { code: 16, details: 'login failed' }));
       return;
     }
@@ -608,7 +611,7 @@ export class FakeCluster {
   /** How many changes the brokers know. */
   metadataOffset = 0;
   /** Topics in the last metadata request. */
-  askedTopics: readonly string[] = [];
+  requestedTopics: readonly string[] = [];
   /** Errors returned for requests with another leader epoch, in order. */
   readonly epochErrors: ErrorName[] = [];
   /** Leader epochs in ListOffsets and OffsetForLeaderEpoch requests. */
@@ -619,17 +622,17 @@ export class FakeCluster {
   onProduce: (attempt: ProduceAttempt) => Fault = () => 'store';
   /** Produce requests are processed after this promise settles. */
   pause: Promise<void> = Promise.resolve();
-  holdAnswers = false;
+  holdResponses = false;
   /** Trace parents of all produce requests, in order of arrival. */
   readonly traceParents: string[] = [];
   throttleMs = 0;
-  readonly heldAnswers: (() => void)[] = [];
+  readonly heldResponses: (() => void)[] = [];
   /** Topics that clients may not describe. */
   readonly hiddenTopics = new Set<string>();
   /** Errors for fetches, by topic. */
-  readonly refusedReads = new Map<string, ErrorName>();
+  readonly rejectedReads = new Map<string, ErrorName>();
   /** Fetch streams fail as if the client's login was rejected. */
-  refusesLogins = false;
+  rejectsLogins = false;
   hintLeaders = true;
   /** Called before each partition of ListOffsets is answered. */
   onListOffset: () => void = () => undefined;
@@ -688,8 +691,8 @@ export class FakeCluster {
   }
 
   /** Sends the held answers in the given order. */
-  releaseAnswers(order?: readonly number[]): void {
-    const held = this.heldAnswers.splice(0);
+  releaseResponses(order?: readonly number[]): void {
+    const held = this.heldResponses.splice(0);
     const turns = order ?? held.map((_, index) => index);
     for (const index of turns) held[index]!();
   }
@@ -708,21 +711,21 @@ export class FakeCluster {
     return { producerId: this.#nextProducerId++, producerEpoch: 0 };
   }
 
-  askedMetadata(names: readonly string[], all: boolean) {
+  requestedMetadata(names: readonly string[], all: boolean) {
     this.metadataRequests += 1;
-    this.askedTopics = names;
+    this.requestedTopics = names;
     return this.metadata(names, all);
   }
 
   metadata(names: readonly string[], all: boolean) {
     const seen = [...this.topics.keys()].filter((name) => !this.hiddenTopics.has(name));
-    const asked = all ? seen : names;
+    const requested = all ? seen : names;
     return {
       clusterId: 'fake',
       controllerId: 1,
       metadataOffset: this.metadataOffset,
       brokers: this.brokers.map(({ id, port }) => ({ id, host: '127.0.0.1', port })),
-      topics: asked.map((name) => {
+      topics: requested.map((name) => {
         const topic = this.topics.get(name);
         if (this.hiddenTopics.has(name)) return { name, error: detail('TOPIC_AUTHORIZATION_FAILED') };
         if (topic === undefined) return { name, error: detail('UNKNOWN_TOPIC_OR_PARTITION') };

@@ -17,7 +17,7 @@ import {
   defaultGroupSettings,
   encodeGroupRecord,
   GroupShard,
-  isOfTopic,
+  offsetMatchesTopicId,
   parsePartitionKey,
   partitionKey,
   refreshIntervalMs,
@@ -29,8 +29,8 @@ import {
   type GroupSettings,
   type InstanceId,
   type MemberId,
-  type OffsetPlace,
-  type Outcome,
+  type OffsetPartition,
+  type GroupResult,
   type RequestId,
 } from '@tidemark/group';
 import type {
@@ -58,12 +58,12 @@ export const detailOf = (name: ErrorName, message: string = errorTable[name].mes
 });
 
 const detail = (failed: Failure) => detailOf(failed.error, failed.message);
-const outcome = (result: Outcome) => (result.ok ? null : detail(result));
+const outcome = (result: GroupResult) => (result.ok ? null : detail(result));
 const orUndefined = (text: string): string | undefined => (text === '' ? undefined : text);
 const topicIdOf = (text: string): TopicId | undefined => orUndefined(text) as TopicId | undefined;
 const instanceOf = (text: string): InstanceId | undefined => orUndefined(text) as InstanceId | undefined;
 
-export interface Asked {
+export interface PendingRequest {
   readonly method: string;
   readonly request: unknown;
 }
@@ -85,13 +85,13 @@ const causes = {
 } as const;
 
 export class FakeCoordinator {
-  readonly requests: Asked[] = [];
+  readonly requests: PendingRequest[] = [];
   /** The broker that coordinates all groups. */
   brokerId = 1;
   /** The answer to FindCoordinator. Default: the current coordinator. */
   locate: () => { readonly nodeId: number; readonly host: string; readonly port: number };
   /** Called before each request except FindCoordinator. Returns an error to send instead, or 'lose' to send no answer. */
-  onRequest: (asked: Asked) => ErrorName | 'lose' | undefined = () => undefined;
+  onRequest: (requested: PendingRequest) => ErrorName | 'lose' | undefined = () => undefined;
   /** The topics of the cluster, for groups with the new protocol. */
   topics: () => Iterable<{ readonly name: string; readonly id: TopicId; readonly partitionCount: number }> =
     () => [];
@@ -144,13 +144,13 @@ export class FakeCoordinator {
   }
 
   committed(groupId: string, topic: string, partition: number): number | undefined {
-    const place = { topic, partition: partition as PartitionIndex };
-    const found = this.#shard.fetchOffsets(groupId as GroupId, [place]);
+    const topicPartition = { topic, partition: partition as PartitionIndex };
+    const found = this.#shard.fetchOffsets(groupId as GroupId, [topicPartition]);
     return found.ok ? found.offsets[0]!.committed?.offset : undefined;
   }
 
   count(method: string): number {
-    return this.requests.filter((asked) => asked.method === method).length;
+    return this.requests.filter((requested) => requested.method === method).length;
   }
 
   /** Handles a request by method name. `brokerId` is the broker that received it. */
@@ -159,8 +159,8 @@ export class FakeCoordinator {
     if (method === 'FindCoordinator') return this.#find(request as FindCoordinatorRequestOutput);
     const fault = this.onRequest({ method, request });
     if (fault === 'lose') return new Promise(() => undefined);
-    const refused = fault ?? (brokerId === this.brokerId ? undefined : 'NOT_COORDINATOR');
-    if (refused !== undefined) return this.#refuse(method, request, refused);
+    const rejected = fault ?? (brokerId === this.brokerId ? undefined : 'NOT_COORDINATOR');
+    if (rejected !== undefined) return this.#reject(method, request, rejected);
     switch (method) {
       case 'JoinGroup':
         return this.#join(request as JoinGroupRequestOutput);
@@ -191,7 +191,7 @@ export class FakeCoordinator {
     }
   }
 
-  #refuse(method: string, request: unknown, error: ErrorName) {
+  #reject(method: string, request: unknown, error: ErrorName) {
     const groupIds = (request as { readonly groupIds?: readonly string[] }).groupIds ?? [];
     const each = groupIds.map((groupId) => ({ groupId, error: detailOf(error) }));
     if (method === 'DescribeGroups') return { groups: each };
@@ -207,20 +207,21 @@ export class FakeCoordinator {
     return { coordinators: groupIds.map((groupId) => ({ groupId, ...this.locate() })) };
   }
 
-  async #join(asked: JoinGroupRequestOutput) {
-    const { response } = await this.#ask('join', {
+  async #join(requested: JoinGroupRequestOutput) {
+    const { response } = await this.#send('join', {
       type: 'join',
-      groupId: asked.groupId as GroupId,
-      memberId: asked.memberId as MemberId,
-      newMemberId: `${asked.clientId === '' ? 'member' : asked.clientId}-${this.#nextMember++}` as MemberId,
-      instanceId: instanceOf(asked.groupInstanceId),
-      clientId: asked.clientId,
+      groupId: requested.groupId as GroupId,
+      memberId: requested.memberId as MemberId,
+      newMemberId:
+        `${requested.clientId === '' ? 'member' : requested.clientId}-${this.#nextMember++}` as MemberId,
+      instanceId: instanceOf(requested.groupInstanceId),
+      clientId: requested.clientId,
       clientHost: '/127.0.0.1',
-      sessionTimeoutMs: asked.sessionTimeoutMs,
-      rebalanceTimeoutMs: asked.rebalanceTimeoutMs,
-      protocolType: asked.protocolType,
-      protocols: asked.protocols,
-      reason: orUndefined(asked.reason),
+      sessionTimeoutMs: requested.sessionTimeoutMs,
+      rebalanceTimeoutMs: requested.rebalanceTimeoutMs,
+      protocolType: requested.protocolType,
+      protocols: requested.protocols,
+      reason: orUndefined(requested.reason),
     });
     if (!response.ok) return { error: detail(response), memberId: response.memberId };
     const { memberId, generation, protocolType, protocol, leader, members, skipAssignment } = response;
@@ -239,14 +240,14 @@ export class FakeCoordinator {
     };
   }
 
-  async #sync(asked: SyncGroupRequestOutput) {
-    const { response } = await this.#ask('sync', {
+  async #sync(requested: SyncGroupRequestOutput) {
+    const { response } = await this.#send('sync', {
       type: 'sync',
-      ...member(asked),
-      protocolType: orUndefined(asked.protocolType),
-      protocol: orUndefined(asked.protocolName),
+      ...member(requested),
+      protocolType: orUndefined(requested.protocolType),
+      protocol: orUndefined(requested.protocolName),
       assignments: new Map(
-        asked.assignments.map(({ memberId, assignment }) => [memberId as MemberId, assignment]),
+        requested.assignments.map(({ memberId, assignment }) => [memberId as MemberId, assignment]),
       ),
     });
     if (!response.ok) return { error: detail(response) };
@@ -254,34 +255,34 @@ export class FakeCoordinator {
     return { protocolType, protocolName: protocol, assignment: Buffer.from(assignment) };
   }
 
-  async #heartbeat(asked: HeartbeatRequestOutput) {
-    const { response } = await this.#ask('heartbeat', { type: 'heartbeat', ...member(asked) });
+  async #heartbeat(requested: HeartbeatRequestOutput) {
+    const { response } = await this.#send('heartbeat', { type: 'heartbeat', ...member(requested) });
     return { error: outcome(response) };
   }
 
-  async #consumerHeartbeat(asked: ConsumerGroupHeartbeatRequestOutput) {
-    this.#lookAtTopics();
-    const { ownedPartitions, memberEpoch, clientId, rebalanceTimeoutMs, maxWaitMs } = asked;
+  async #consumerHeartbeat(requested: ConsumerGroupHeartbeatRequestOutput) {
+    this.#checkTopics();
+    const { ownedPartitions, memberEpoch, clientId, rebalanceTimeoutMs, maxWaitMs } = requested;
     const topics = [...this.topics()];
     const idOf = (name: string): TopicId | undefined => topics.find((each) => each.name === name)?.id;
     const owned = ownedPartitions?.partitions.flatMap(({ topic, partition }) => {
       const id = idOf(topic);
       return id === undefined ? [] : [partitionKey(id, partition)];
     });
-    const { response } = await this.#ask('consumerHeartbeat', {
+    const { response } = await this.#send('consumerHeartbeat', {
       type: 'consumerHeartbeat',
-      groupId: asked.groupId as GroupId,
-      memberId: asked.memberId as MemberId,
-      instanceId: instanceOf(asked.groupInstanceId),
+      groupId: requested.groupId as GroupId,
+      memberId: requested.memberId as MemberId,
+      instanceId: instanceOf(requested.groupInstanceId),
       memberEpoch,
       clientId,
       clientHost: '/127.0.0.1',
-      rack: asked.rackId,
+      rack: requested.rackId,
       rebalanceTimeoutMs,
       maxWaitMs,
-      topics: asked.subscribedTopics?.names,
-      pattern: asked.subscribedPattern,
-      assignor: asked.serverAssignor,
+      topics: requested.subscribedTopics?.names,
+      pattern: requested.subscribedPattern,
+      assignor: requested.serverAssignor,
       owned: owned && new Set(owned),
       mayDescribe: () => true,
     });
@@ -300,7 +301,7 @@ export class FakeCoordinator {
   }
 
   /** Tells the groups about new, deleted and extended topics. */
-  #lookAtTopics(): void {
+  #checkTopics(): void {
     const topics = [...this.topics()];
     const known = JSON.stringify(topics);
     if (known === this.#knownTopics) return;
@@ -315,11 +316,11 @@ export class FakeCoordinator {
     this.#take(this.#shard.updateTopics(this.#time()));
   }
 
-  async #leave(asked: LeaveGroupRequestOutput) {
-    const { response } = await this.#ask('leave', {
+  async #leave(requested: LeaveGroupRequestOutput) {
+    const { response } = await this.#send('leave', {
       type: 'leave',
-      groupId: asked.groupId as GroupId,
-      members: asked.members.map((each) => ({
+      groupId: requested.groupId as GroupId,
+      members: requested.members.map((each) => ({
         memberId: each.memberId as MemberId,
         instanceId: instanceOf(each.groupInstanceId),
         reason: orUndefined(each.reason),
@@ -335,11 +336,11 @@ export class FakeCoordinator {
     };
   }
 
-  async #commit(asked: CommitOffsetsRequestOutput) {
-    const { response } = await this.#ask('commitOffsets', {
+  async #commit(requested: CommitOffsetsRequestOutput) {
+    const { response } = await this.#send('commitOffsets', {
       type: 'commitOffsets',
-      ...member(asked),
-      offsets: asked.offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }) => ({
+      ...member(requested),
+      offsets: requested.offsets.map(({ topic, topicId, partition, offset, leaderEpoch, metadata }) => ({
         topic,
         topicId: topicIdOf(topicId),
         partition: partition as PartitionIndex,
@@ -352,21 +353,21 @@ export class FakeCoordinator {
     return { results: response.partitions.map((each) => ({ ...each, error: outcome(each.outcome) })) };
   }
 
-  async #deleteOffsets(asked: DeleteOffsetsRequestOutput) {
-    const { response } = await this.#ask('deleteOffsets', {
+  async #deleteOffsets(requested: DeleteOffsetsRequestOutput) {
+    const { response } = await this.#send('deleteOffsets', {
       type: 'deleteOffsets',
-      groupId: asked.groupId as GroupId,
-      partitions: asked.partitions.map(placeOf),
+      groupId: requested.groupId as GroupId,
+      partitions: requested.partitions.map(placeOf),
     });
     if (!response.ok) return { error: detail(response) };
     return { results: response.partitions.map((each) => ({ ...each, error: outcome(each.outcome) })) };
   }
 
-  async #refresh(asked: RefreshOffsetsRequestOutput) {
-    const { response } = await this.#ask('refreshOffsets', {
+  async #refresh(requested: RefreshOffsetsRequestOutput) {
+    const { response } = await this.#send('refreshOffsets', {
       type: 'refreshOffsets',
-      groupId: asked.groupId as GroupId,
-      partitions: asked.partitions.map(placeOf),
+      groupId: requested.groupId as GroupId,
+      partitions: requested.partitions.map(placeOf),
     });
     if (!response.ok) return { error: detail(response) };
     const results = response.partitions.map((each) => ({ ...each, error: outcome(each.outcome) }));
@@ -374,16 +375,16 @@ export class FakeCoordinator {
   }
 
   #fetch({ groupId, partitions, allPartitions }: FetchOffsetsRequestOutput) {
-    const places = partitions.map(placeOf);
-    const found = this.#shard.fetchOffsets(groupId as GroupId, allPartitions ? undefined : places);
+    const topicPartitions = partitions.map(placeOf);
+    const found = this.#shard.fetchOffsets(groupId as GroupId, allPartitions ? undefined : topicPartitions);
     if (!found.ok) return { error: detail(found) };
     return {
       offsets: found.offsets.map(({ topic, partition, committed: stored, isRecreated }, at) => {
-        const isMeant = stored !== undefined && isOfTopic(stored, places[at]?.topicId);
-        const committed = isMeant ? stored : undefined;
+        const matches = stored !== undefined && offsetMatchesTopicId(stored, topicPartitions[at]?.topicId);
+        const committed = matches ? stored : undefined;
         return {
           topic,
-          topicId: places[at]?.topicId ?? committed?.topicId ?? '',
+          topicId: topicPartitions[at]?.topicId ?? committed?.topicId ?? '',
           partition,
           offset: committed?.offset ?? -1,
           ...(committed === undefined || committed.leaderEpoch < 0
@@ -440,7 +441,7 @@ export class FakeCoordinator {
   async #delete({ groupIds }: DeleteGroupsRequestOutput) {
     const results = [];
     for (const groupId of groupIds) {
-      const { response } = await this.#ask('deleteGroup', {
+      const { response } = await this.#send('deleteGroup', {
         type: 'deleteGroup',
         groupId: groupId as GroupId,
       });
@@ -449,7 +450,7 @@ export class FakeCoordinator {
     return { results };
   }
 
-  #ask<T extends GroupRequest['type']>(
+  #send<T extends GroupRequest['type']>(
     type: T,
     request: DistributiveOmit<Extract<GroupRequest, { readonly type: T }>, 'requestId'>,
   ): Promise<Extract<GroupReply, { readonly type: T }>> {
@@ -500,16 +501,21 @@ export class FakeCoordinator {
 
 type DistributiveOmit<T, K extends string> = T extends unknown ? Omit<T, K> : never;
 
-function placeOf({ topic, topicId, partition }: GroupPartitionOutput): OffsetPlace {
+function placeOf({ topic, topicId, partition }: GroupPartitionOutput): OffsetPartition {
   return { topic, topicId: topicIdOf(topicId), partition: partition as PartitionIndex };
 }
 
-function member(asked: { groupId: string; memberId: string; groupInstanceId: string; generationId: number }) {
+function member(requested: {
+  groupId: string;
+  memberId: string;
+  groupInstanceId: string;
+  generationId: number;
+}) {
   return {
-    groupId: asked.groupId as GroupId,
-    memberId: asked.memberId as MemberId,
-    instanceId: instanceOf(asked.groupInstanceId),
-    generation: asked.generationId as Generation,
+    groupId: requested.groupId as GroupId,
+    memberId: requested.memberId as MemberId,
+    instanceId: instanceOf(requested.groupInstanceId),
+    generation: requested.generationId as Generation,
   };
 }
 

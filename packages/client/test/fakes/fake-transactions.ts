@@ -84,10 +84,10 @@ export class FakeTransactions {
       this.#ids.set(transactionalId, fresh);
       return { producerId: fresh.producerId, producerEpoch: 0 };
     }
-    const isMeant = producerId === known.producerId && producerEpoch === known.epoch;
+    const matches = producerId === known.producerId && producerEpoch === known.epoch;
     const isRepeated = producerId === known.producerId && producerEpoch === known.epoch - 1 && !known.isOpen;
     if (isRepeated) return { producerId, producerEpoch: known.epoch };
-    if (producerId !== undefined && !isMeant) return { error: detail('PRODUCER_FENCED') };
+    if (producerId !== undefined && !matches) return { error: detail('PRODUCER_FENCED') };
     if (known.isPrepared === true) return { error: detail('INVALID_TXN_STATE') };
     if (known.isOpen) {
       this.#decide(known, 'abort');

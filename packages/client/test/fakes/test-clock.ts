@@ -61,9 +61,9 @@ export class TestClock implements Clock {
 
 /** Runs the event loop until the condition holds. Fails before mocha's timeout. */
 export async function until(condition: () => boolean): Promise<void> {
-  const givesUpMs = performance.now() + 8000;
+  const deadlineMs = performance.now() + 8000;
   while (!condition()) {
-    if (performance.now() > givesUpMs) throw new Error(`condition not met: ${condition.toString()}`);
+    if (performance.now() > deadlineMs) throw new Error(`condition not met: ${condition.toString()}`);
     await turn();
   }
 }

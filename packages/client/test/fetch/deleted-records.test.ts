@@ -57,8 +57,8 @@ describe('records deleted before they are read', () => {
     const { consumer, deletions } = reader('none');
     consumer.assign([{ ...at, position: 2 }]);
     log.logStartOffset = 6;
-    const refused = await rejection(consumer.poll({ timeoutMs: 100_000 }));
-    expect(refused.message).to.match(/OFFSET_OUT_OF_RANGE.*orders-0: offset 2 is outside the log/);
+    const error = await rejection(consumer.poll({ timeoutMs: 100_000 }));
+    expect(error.message).to.match(/OFFSET_OUT_OF_RANGE.*orders-0: offset 2 is outside the log/);
     expect(deletions).to.deep.equal([]);
   });
 

@@ -15,7 +15,7 @@ describe('a partition that cannot be read', () => {
     fixture = await startFixture();
     errors.length = 0;
     for (const topic of topics) fixture.cluster.addTopic(topic, 2);
-    fixture.cluster.refusedReads.set('secrets', 'TOPIC_AUTHORIZATION_FAILED');
+    fixture.cluster.rejectedReads.set('secrets', 'TOPIC_AUTHORIZATION_FAILED');
   });
   afterEach(() => fixture.stop());
 
@@ -33,11 +33,11 @@ describe('a partition that cannot be read', () => {
     return consumer;
   };
   /** Waits until the broker has rejected the partition several times. */
-  const refusedAgain = async (): Promise<void> => {
-    const asked = (): number =>
+  const rejectedAgain = async (): Promise<void> => {
+    const sendRequest = (): number =>
       fixture.cluster.fetchPositions.filter(({ topic }) => topic === 'secrets').length;
-    const before = asked();
-    await until(() => asked() > before + 4);
+    const before = sendRequest();
+    await until(() => sendRequest() > before + 4);
   };
 
   it('is reported once per topic by poll, and read after access is granted', async () => {
@@ -53,19 +53,19 @@ describe('a partition that cannot be read', () => {
       }
     };
     while (values.length < 12) await poll();
-    await refusedAgain();
+    await rejectedAgain();
     await poll();
     expect(thrown.map(({ message }) => message)).to.have.length(1);
     expect(thrown[0]!.message).to.match(/TOPIC_AUTHORIZATION_FAILED: secrets: /);
     expect(consumer.metrics.partitionsInError).to.equal(2);
-    fixture.cluster.refusedReads.clear();
+    fixture.cluster.rejectedReads.clear();
     while (values.length < 18) await poll();
     expect([...values].sort()).to.deep.equal(
       all.flatMap(({ topic, partition }) => numbered(3, `${topic}${partition}-`)).sort(),
     );
     expect(thrown).to.have.length(1);
     expect(consumer.metrics.partitionsInError).to.equal(0);
-    fixture.cluster.refusedReads.set('secrets', 'TOPIC_AUTHORIZATION_FAILED');
+    fixture.cluster.rejectedReads.set('secrets', 'TOPIC_AUTHORIZATION_FAILED');
     fixture.cluster.broker(1).sever();
     expect((await rejection(consumer.poll({ timeoutMs: 100_000 }))).message).to.match(
       /TOPIC_AUTHORIZATION_FAILED: secrets/,
@@ -73,19 +73,19 @@ describe('a partition that cannot be read', () => {
   });
 
   it('is reported once per topic if the login of a running consumer is rejected', async () => {
-    fixture.cluster.refusedReads.clear();
+    fixture.cluster.rejectedReads.clear();
     write('orders', 0, ['a']);
     const consumer = started();
     expect(await pollValues(consumer, 1)).to.deep.equal(['a']);
-    fixture.cluster.refusesLogins = true;
+    fixture.cluster.rejectsLogins = true;
     fixture.cluster.broker(1).sever();
-    const told = new Set<string>();
-    while (told.size < topics.length) {
+    const reported = new Set<string>();
+    while (reported.size < topics.length) {
       const { message } = await rejection(consumer.poll({ timeoutMs: 100_000 }));
-      told.add(/^SASL_AUTHENTICATION_FAILED: (\w+): /.exec(message)![1]!);
+      reported.add(/^SASL_AUTHENTICATION_FAILED: (\w+): /.exec(message)![1]!);
     }
-    expect([...told].sort()).to.deep.equal([...topics].sort());
-    fixture.cluster.refusesLogins = false;
+    expect([...reported].sort()).to.deep.equal([...topics].sort());
+    fixture.cluster.rejectsLogins = false;
     write('orders', 0, ['b']);
     expect(await pollValues(consumer, 1)).to.deep.equal(['b']);
   });
@@ -93,12 +93,12 @@ describe('a partition that cannot be read', () => {
   it('leaves the error state once the broker accepts it, even without records', async () => {
     const consumer = started();
     await rejection(consumer.poll({ timeoutMs: 100_000 }));
-    fixture.cluster.refusedReads.clear();
+    fixture.cluster.rejectedReads.clear();
     await until(() => {
       fixture.clock.advance(500);
       return consumer.metrics.partitionsInError === 0;
     });
-    fixture.cluster.refusedReads.set('secrets', 'TOPIC_AUTHORIZATION_FAILED');
+    fixture.cluster.rejectedReads.set('secrets', 'TOPIC_AUTHORIZATION_FAILED');
     fixture.cluster.broker(1).sever();
     expect((await rejection(consumer.poll({ timeoutMs: 100_000 }))).message, 'reported again').to.match(
       /secrets/,
@@ -109,7 +109,7 @@ describe('a partition that cannot be read', () => {
     it(`is reported once by ${way}(), and the next iteration reads the others`, async () => {
       const consumer = started();
       expect((await rejection(consumer[way]().next())).message).to.match(/TOPIC_AUTHORIZATION_FAILED/);
-      await refusedAgain();
+      await rejectedAgain();
       const reading = consumer[way]().next();
       write('payments', 1, ['a']);
       expect((await reading).value).to.include({ topic: 'payments', partition: 1 });
@@ -121,11 +121,11 @@ describe('a partition that cannot be read', () => {
     const seen: string[] = [];
     const running = consumer.run({ eachMessage: ({ value }) => void seen.push(value!) });
     await until(() => errors.length === 1);
-    await refusedAgain();
+    await rejectedAgain();
     write('orders', 0, ['a']);
     await until(() => seen.length === 1);
     write('secrets', 1, ['b']);
-    fixture.cluster.refusedReads.clear();
+    fixture.cluster.rejectedReads.clear();
     await until(() => seen.length === 2);
     expect(errors.map(({ message }) => message)).to.have.length(1);
     await consumer.close();
@@ -133,7 +133,7 @@ describe('a partition that cannot be read', () => {
   });
 
   it('stays at a corrupt batch while run() reads the others', async () => {
-    fixture.cluster.refusedReads.clear();
+    fixture.cluster.rejectedReads.clear();
     const damaged = batchOf(['b', 'c']);
     // Damages the length of the second record. The checksum is not verified.
     damaged[69] = 60;
@@ -161,7 +161,7 @@ describe('a partition that cannot be read', () => {
   });
 
   it('does not prevent a group from fetching its other offsets', async () => {
-    fixture.cluster.refusedReads.clear();
+    fixture.cluster.rejectedReads.clear();
     for (const { topic, partition } of all) write(topic, partition, ['a']);
     // Brokers reject the whole request if the client may not describe one of the topics.
     fixture.coordinator.onRequest = ({ method, request }) => {
@@ -187,7 +187,7 @@ describe('a partition that cannot be read', () => {
 
   for (const way of ['subscribe', 'assignAll'] as const) {
     it(`is reported by ${way} if its topic is hidden, and read once it is visible`, async () => {
-      fixture.cluster.refusedReads.clear();
+      fixture.cluster.rejectedReads.clear();
       fixture.cluster.hiddenTopics.add('secrets');
       for (const { topic, partition } of all) write(topic, partition, ['a']);
       const consumer = fixture.consumer<Uint8Array, string>({

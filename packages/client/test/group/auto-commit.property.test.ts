@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { quiet } from '../fakes/test-clock.ts';
 import { startFixture, type Fixture } from '../fixture.ts';
-import { GroupStory } from './group-story.ts';
+import { GroupScenario } from './group-scenario.ts';
 
 const RUNS = Number(process.env['AUTO_COMMIT_RUNS'] ?? 12);
 
@@ -30,11 +30,11 @@ const step = fc.oneof(
 
 describe('auto-commit', () => {
   let fixture: Fixture;
-  let story: GroupStory;
+  let scenario: GroupScenario;
   let group = 0;
   before(async () => {
     fixture = await startFixture(2);
-    story = new GroupStory(fixture, 2);
+    scenario = new GroupScenario(fixture, 2);
   });
   after(() => fixture.stop());
 
@@ -50,7 +50,7 @@ describe('auto-commit', () => {
             'partition.assignment.strategy': eager ? 'range' : 'cooperative-sticky',
             'max.poll.interval.ms': 1_000_000,
           };
-          const members = [story.member(config, { groupId })];
+          const members = [scenario.member(config, { groupId })];
           members[0]!.subscribe(['orders']);
           /** By partition: the offset after the last processed record, and the records in progress. */
           const done = [0, 0];
@@ -58,7 +58,7 @@ describe('auto-commit', () => {
           const seen = [0, 0];
           const check = (what: string): void => {
             for (const partition of [0, 1]) {
-              const committed = story.committed(partition, groupId) ?? 0;
+              const committed = scenario.committed(partition, groupId) ?? 0;
               expect(committed, `${what}, partition ${partition}`).to.be.at.most(done[partition]!);
               expect(committed, `${what}, partition ${partition} moved backwards`).to.be.at.least(
                 seen[partition]!,
@@ -68,12 +68,12 @@ describe('auto-commit', () => {
           };
           for (const each of steps) {
             if (each.type === 'write') {
-              story.place(each.partition, ...Array.from({ length: each.count }, (_, at) => `v${at}`));
+              scenario.place(each.partition, ...Array.from({ length: each.count }, (_, at) => `v${at}`));
               await quiet(10);
-            } else if (each.type === 'time') await story.pass(each.ms);
+            } else if (each.type === 'time') await scenario.pass(each.ms);
             else if (each.type === 'coordinator') fixture.coordinator.move(3 - fixture.coordinator.brokerId);
             else if (each.type === 'join' && members.length < 2) {
-              const joined = story.member(config, { groupId });
+              const joined = scenario.member(config, { groupId });
               members.push(joined);
               joined.subscribe(['orders']);
             } else if (each.type === 'poll') {

@@ -5,24 +5,24 @@ import { CommitFailed } from '@tidemark/client';
 import { batchOf } from '../batches.ts';
 import { quiet, until } from '../fakes/test-clock.ts';
 import { numbered, rejection, startFixture, type Fixture } from '../fixture.ts';
-import { GroupStory, cooperative, partitionsOf, valuesOf } from './group-story.ts';
+import { GroupScenario, cooperative, partitionsOf, valuesOf } from './group-scenario.ts';
 
 const classic = { 'group.protocol': 'classic' };
 
 describe('consumer group member', () => {
   let fixture: Fixture;
-  let story: GroupStory;
+  let scenario: GroupScenario;
   beforeEach(async () => {
     fixture = await startFixture(2);
-    story = new GroupStory(fixture);
+    scenario = new GroupScenario(fixture);
   });
   afterEach(() => fixture.stop());
 
   it('gets all partitions if it is alone, and starts at the committed offsets', async () => {
-    story.place(0, 'a', 'b', 'c');
-    const first = story.member();
+    scenario.place(0, 'a', 'b', 'c');
+    const first = scenario.member();
     first.subscribe(['orders']);
-    expect((await story.read(first, 3)).map(({ value }) => value)).to.deep.equal(['a', 'b', 'c']);
+    expect((await scenario.read(first, 3)).map(({ value }) => value)).to.deep.equal(['a', 'b', 'c']);
     expect(partitionsOf(first)).to.deep.equal([0, 1, 2, 3]);
     await first.commit([{ topic: 'orders', partition: 0, offset: 2, metadata: 'two thirds' }]);
     const [committed, none] = await first.committed([
@@ -35,27 +35,27 @@ describe('consumer group member', () => {
     expect(fixture.coordinator.describe('billing')?.members).to.deep.equal([]);
     // Records a, b and c were still being processed on close, so only the application's own commit remains.
     expect(fixture.coordinator.committed('billing', 'orders', 0)).to.equal(2);
-    const second = story.member();
+    const second = scenario.member();
     second.subscribe(['orders']);
-    expect((await story.read(second, 1)).map(({ value }) => value)).to.deep.equal(['c']);
+    expect((await scenario.read(second, 1)).map(({ value }) => value)).to.deep.equal(['c']);
   });
 
   it('shares the partitions with another member (eager protocol)', async () => {
-    const [one, two] = [story.member(classic), story.member(classic)];
+    const [one, two] = [scenario.member(classic), scenario.member(classic)];
     one.subscribe(['orders']);
-    await story.settles(one);
+    await scenario.settles(one);
     two.subscribe(['orders']);
-    await story.settles(one, two);
+    await scenario.settles(one, two);
     expect([...partitionsOf(one), ...partitionsOf(two)].sort()).to.deep.equal([0, 1, 2, 3]);
     expect(partitionsOf(one)).to.have.length(2);
     await two.close();
-    await story.pass(3000);
-    await story.settles(one);
+    await scenario.pass(3000);
+    await scenario.settles(one);
     expect(partitionsOf(one)).to.deep.equal([0, 1, 2, 3]);
   });
 
   it('keeps unmoved partitions and their positions in a cooperative rebalance', async () => {
-    for (const partition of [0, 1, 2, 3]) story.place(partition, ...numbered(4, `p${partition}-`));
+    for (const partition of [0, 1, 2, 3]) scenario.place(partition, ...numbered(4, `p${partition}-`));
     const calls: string[] = [];
     const note = (name: string) => ({
       onAssigned: (partitions: readonly { partition: number }[]) =>
@@ -65,12 +65,12 @@ describe('consumer group member', () => {
     });
     // Without commits, a position can only come from the member itself.
     const manual = { ...cooperative, 'enable.auto.commit': false };
-    const [one, two] = [story.member(manual), story.member(manual)];
+    const [one, two] = [scenario.member(manual), scenario.member(manual)];
     one.subscribe(['orders'], note('one'));
-    await story.read(one, 16);
+    await scenario.read(one, 16);
     expect(await one.poll()).to.deep.equal([]);
     two.subscribe(['orders'], note('two'));
-    await story.settles(one, two);
+    await scenario.settles(one, two);
     const kept = partitionsOf(one);
     expect(kept).to.have.length(2);
     expect(calls[0]).to.equal('one assigned 0,1,2,3');
@@ -84,62 +84,62 @@ describe('consumer group member', () => {
     for (const partition of kept) expect(await one.position({ topic: 'orders', partition })).to.equal(4);
     expect(await one.poll()).to.deep.equal([]);
     // Partitions that moved are read from the start, because nothing was committed.
-    expect(await story.read(two, 8)).to.have.length(8);
+    expect(await scenario.read(two, 8)).to.have.length(8);
   });
 
   it('finishes and commits its current records before it gives up a partition', async () => {
-    for (const partition of [0, 1, 2, 3]) story.place(partition, ...numbered(2, `p${partition}-`));
-    const [one, two] = [story.member(), story.member()];
+    for (const partition of [0, 1, 2, 3]) scenario.place(partition, ...numbered(2, `p${partition}-`));
+    const [one, two] = [scenario.member(), scenario.member()];
     one.subscribe(['orders']);
-    const inHand = await story.read(one, 8);
+    const inHand = await scenario.read(one, 8);
     expect(inHand).to.have.length(8);
     two.subscribe(['orders']);
-    await story.pass(3000);
-    await story.pass(3000);
+    await scenario.pass(3000);
+    await scenario.pass(3000);
     expect(partitionsOf(one), 'records in progress').to.deep.equal([0, 1, 2, 3]);
     expect(partitionsOf(two)).to.deep.equal([]);
     const polling = one.poll({ timeoutMs: 1_000_000 });
-    await story.settles(one, two);
+    await scenario.settles(one, two);
     for (const partition of [0, 1, 2, 3]) {
       expect(fixture.coordinator.committed('billing', 'orders', partition)).to.equal(2);
     }
-    story.place(partitionsOf(one)[0]!, 'next');
+    scenario.place(partitionsOf(one)[0]!, 'next');
     expect((await polling).map(({ value }) => value)).to.deep.equal(['next']);
   });
 
   for (const strategy of ['range', 'cooperative-sticky']) {
     it(`reads a recreated topic from the start, without commits from the old one (${strategy})`, async () => {
-      story.place(0, ...numbered(10, 'old'));
-      const one = story.member({ 'partition.assignment.strategy': strategy });
+      scenario.place(0, ...numbered(10, 'old'));
+      const one = scenario.member({ 'partition.assignment.strategy': strategy });
       one.subscribe(['orders']);
-      expect(await story.read(one, 10)).to.have.length(10);
+      expect(await scenario.read(one, 10)).to.have.length(10);
       const { cluster, coordinator } = fixture;
       cluster.topics.delete('orders');
       coordinator.topicDeleted('orders');
       cluster.addTopic('another');
       cluster.addTopic('orders', 4);
-      story.place(0, ...numbered(20, 'new'));
+      scenario.place(0, ...numbered(20, 'new'));
       cluster.announce();
-      await story.pass(3000);
+      await scenario.pass(3000);
       // The poll completes the ten records, but their topic no longer exists.
       const read = [await one.poll({ timeoutMs: 60_000 })];
       while (read.flat().length === 0) read.push(await one.poll({ timeoutMs: 60_000 }));
-      await story.pass(6000);
-      expect(story.committed() ?? 0, 'no record of the new topic is processed').to.equal(0);
+      await scenario.pass(6000);
+      expect(scenario.committed() ?? 0, 'no record of the new topic is processed').to.equal(0);
       while (read.flat().length < 20) read.push(await one.poll({ timeoutMs: 60_000 }));
       expect(valuesOf(read.flat())).to.deep.equal(numbered(20, 'new'));
       expect(await one.poll(), 'completes the records').to.deep.equal([]);
       await one.close();
-      expect(story.committed()).to.equal(20);
+      expect(scenario.committed()).to.equal(20);
     });
   }
 
   it('delivers no prefetched records of a revoked partition', async () => {
     for (const partition of [0, 1, 2, 3])
-      for (const value of numbered(30, `p${partition}-`)) story.place(partition, value);
+      for (const value of numbered(30, `p${partition}-`)) scenario.place(partition, value);
     const revoked = new Set<number>();
     const late: string[] = [];
-    const one = story.member({ ...cooperative, 'max.poll.records': 1 });
+    const one = scenario.member({ ...cooperative, 'max.poll.records': 1 });
     one.subscribe(['orders'], {
       onAssigned: (partitions) => partitions.forEach(({ partition }) => revoked.delete(partition)),
       onRevoked: (partitions) => partitions.forEach(({ partition }) => revoked.add(partition)),
@@ -153,9 +153,9 @@ describe('consumer group member', () => {
       }
     })();
     await until(() => one.metrics.batchesConsumed > 5);
-    const two = story.member(cooperative);
+    const two = scenario.member(cooperative);
     two.subscribe(['orders']);
-    await story.settles(one, two);
+    await scenario.settles(one, two);
     await quiet(100);
     stop.abort();
     await reading;
@@ -165,11 +165,11 @@ describe('consumer group member', () => {
 
   it('delivers no records of a partition while onRevoked is running for it', async () => {
     for (const partition of [0, 1, 2, 3]) {
-      for (const value of numbered(12, `p${partition}-`)) story.place(partition, value);
+      for (const value of numbered(12, `p${partition}-`)) scenario.place(partition, value);
     }
     let finish = (): void => undefined;
     const going: number[] = [];
-    const one = story.member({ ...cooperative, 'max.poll.records': 1 });
+    const one = scenario.member({ ...cooperative, 'max.poll.records': 1 });
     one.subscribe(['orders'], {
       onRevoked: (partitions) => {
         if (going.length > 0) return undefined;
@@ -177,12 +177,12 @@ describe('consumer group member', () => {
         return new Promise((resolve) => (finish = resolve));
       },
     });
-    await story.read(one, 1);
-    const two = story.member(cooperative);
+    await scenario.read(one, 1);
+    const two = scenario.member(cooperative);
     two.subscribe(['orders']);
     const isGoing = (): boolean => going.length > 0;
     for (let tries = 0; tries < 5 && !isGoing(); tries++) {
-      await story.pass(3000);
+      await scenario.pass(3000);
       if (!isGoing()) await one.poll();
       await quiet();
     }
@@ -196,18 +196,18 @@ describe('consumer group member', () => {
     expect(during.filter((partition) => going.includes(partition))).to.deep.equal([]);
     finish();
     await one.poll();
-    await story.settles(one, two);
+    await scenario.settles(one, two);
   });
 
   it('fails to commit after leaving the group, with the reason', async () => {
-    story.place(0, 'a', 'b');
-    const one = story.member({ ...classic, 'enable.auto.commit': false, 'max.poll.interval.ms': 60_000 });
+    scenario.place(0, 'a', 'b');
+    const one = scenario.member({ ...classic, 'enable.auto.commit': false, 'max.poll.interval.ms': 60_000 });
     const lost: number[] = [];
     one.subscribe(['orders'], {
       onLost: (partitions) => void lost.push(...partitions.map(({ partition }) => partition)),
     });
-    const [record] = await story.read(one, 1);
-    await story.pass(60_000);
+    const [record] = await scenario.read(one, 1);
+    await scenario.pass(60_000);
     await until(() => lost.length === 4);
     const failed = await rejection(
       one.commit([{ topic: 'orders', partition: 0, offset: record!.offset + 1 }]),
@@ -224,28 +224,28 @@ describe('consumer group member', () => {
       .to.have.property('clientReason')
       .that.matches(/has not polled for .*max.poll.interval.ms/);
     // The member returns and starts at the group's committed offsets.
-    expect((await story.read(one, 2)).map(({ value }) => value)).to.deep.equal(['a', 'b']);
+    expect((await scenario.read(one, 2)).map(({ value }) => value)).to.deep.equal(['a', 'b']);
   });
 
   it('follows the coordinator to another broker', async () => {
-    story.place(0, 'a');
-    const one = story.member(classic);
+    scenario.place(0, 'a');
+    const one = scenario.member(classic);
     one.subscribe(['orders']);
-    await story.read(one, 1);
+    await scenario.read(one, 1);
     fixture.coordinator.move(2);
     await one.commit();
-    expect(story.committed()).to.equal(1);
-    await story.pass(60_000);
+    expect(scenario.committed()).to.equal(1);
+    await scenario.pass(60_000);
     expect(partitionsOf(one)).to.deep.equal([0, 1, 2, 3]);
     expect(one.events.filter(({ type }) => type === 'coordinator-found')).to.have.length(2);
     expect(one.events.some(({ type }) => type === 'lost')).to.equal(false);
   });
 
   it('commits metadata in call order, and names a rejected offset', async () => {
-    story.place(0, ...numbered(5));
-    const one = story.member({ 'enable.auto.commit': false });
+    scenario.place(0, ...numbered(5));
+    const one = scenario.member({ 'enable.auto.commit': false });
     one.subscribe(['orders']);
-    await story.read(one, 5);
+    await scenario.read(one, 5);
     // The first attempt fails with a retriable error. Later commits must not overtake it.
     let isFirst = true;
     fixture.coordinator.onRequest = ({ method }) => {
@@ -262,35 +262,35 @@ describe('consumer group member', () => {
       commits.map(({ request }) => (request as { offsets: { offset: number }[] }).offsets[0]!.offset),
     ).to.deep.equal([1, 1, 4]);
     const tooLong = one.commit([{ topic: 'orders', partition: 0, offset: 5, metadata: 'x'.repeat(5000) }]);
-    const refused = await rejection(tooLong);
-    expect(refused).to.be.instanceOf(CommitFailed);
-    expect(refused.message).to.match(/OFFSET_METADATA_TOO_LARGE.*orders-0@5.*offset.metadata.max.bytes/);
+    const error = await rejection(tooLong);
+    expect(error).to.be.instanceOf(CommitFailed);
+    expect(error.message).to.match(/OFFSET_METADATA_TOO_LARGE.*orders-0@5.*offset.metadata.max.bytes/);
     // NaN would be sent as 0, so that all records would be read again.
     const none = await rejection(one.commit([{ topic: 'orders', partition: 0, offset: NaN }]));
     expect(none.error).to.equal('INVALID_REQUEST');
     const foreign = await rejection(one.commit([{ topic: 'orders', partition: 9, offset: 1 }]));
     expect(foreign.message).to.match(/ILLEGAL_GENERATION.*orders-9 is not assigned/);
-    expect(story.committed()).to.equal(4);
+    expect(scenario.committed()).to.equal(4);
   });
 
   it('combines waiting commits into one request with the last offset of each partition', async () => {
-    const one = story.member({ 'enable.auto.commit': false });
+    const one = scenario.member({ 'enable.auto.commit': false });
     one.subscribe(['orders']);
-    await story.settles(one);
-    const asked = (): number =>
+    await scenario.settles(one);
+    const sendRequest = (): number =>
       fixture.coordinator.requests.filter(({ method }) => method === 'CommitOffsets').length;
-    const before = asked();
+    const before = sendRequest();
     const first = one.commit([{ topic: 'orders', partition: 0, offset: 1 }]);
     await quiet();
     await first;
-    expect(asked() - before).to.equal(1);
+    expect(sendRequest() - before).to.equal(1);
     const all: Promise<void>[] = [];
     for (let offset = 2; offset <= 200; offset++) {
       all.push(one.commit([{ topic: 'orders', partition: offset % 2, offset }]));
     }
     await Promise.all(all);
-    expect(asked() - before).to.be.at.most(3);
-    expect([story.committed(0), story.committed(1)]).to.deep.equal([200, 199]);
+    expect(sendRequest() - before).to.be.at.most(3);
+    expect([scenario.committed(0), scenario.committed(1)]).to.deep.equal([200, 199]);
     // Only the invalid commit fails.
     const [good, bad, later] = [
       one.commit([{ topic: 'orders', partition: 2, offset: 5 }]),
@@ -299,42 +299,42 @@ describe('consumer group member', () => {
     ];
     await Promise.all([good, later]);
     expect((await bad).message).to.match(/orders-9@5/);
-    expect(story.committed(2)).to.equal(6);
+    expect(scenario.committed(2)).to.equal(6);
   });
 
   it('auto-commits processed records, and again before it gives up a partition', async () => {
-    story.place(0, 'a', 'b');
-    const one = story.member({ 'max.poll.records': 1 });
+    scenario.place(0, 'a', 'b');
+    const one = scenario.member({ 'max.poll.records': 1 });
     one.subscribe(['orders']);
-    await story.read(one, 1);
-    await story.pass(6000);
-    expect(story.committed(), 'a is in progress').to.be.oneOf([undefined, 0]);
+    await scenario.read(one, 1);
+    await scenario.pass(6000);
+    expect(scenario.committed(), 'a is in progress').to.be.oneOf([undefined, 0]);
     await one.poll({ timeoutMs: 1000 });
-    await story.pass(6000);
-    expect(story.committed(), 'a is processed').to.equal(1);
+    await scenario.pass(6000);
+    expect(scenario.committed(), 'a is processed').to.equal(1);
     expect(await one.poll()).to.deep.equal([]);
     await one.close();
-    expect(story.committed(), 'b is processed').to.equal(2);
+    expect(scenario.committed(), 'b is processed').to.equal(2);
   });
 
   it('commits the initial position if it reads nothing, so that auto.offset.reset=latest applies only once', async () => {
-    story.place(0, 'old');
-    const one = story.member({ 'auto.offset.reset': 'latest' });
+    scenario.place(0, 'old');
+    const one = scenario.member({ 'auto.offset.reset': 'latest' });
     one.subscribe(['orders']);
-    await story.settles(one);
+    await scenario.settles(one);
     await one.position({ topic: 'orders', partition: 0 });
     await one.close();
-    expect(story.committed()).to.equal(1);
-    story.place(0, 'written while no consumer is running');
-    const two = story.member({ 'auto.offset.reset': 'latest' });
+    expect(scenario.committed()).to.equal(1);
+    scenario.place(0, 'written while no consumer is running');
+    const two = scenario.member({ 'auto.offset.reset': 'latest' });
     two.subscribe(['orders']);
-    expect(valuesOf(await story.read(two, 1))).to.deep.equal(['written while no consumer is running']);
+    expect(valuesOf(await scenario.read(two, 1))).to.deep.equal(['written while no consumer is running']);
   });
 
   it('starts at a position set in onAssigned, after the callback has returned', async () => {
-    story.place(0, ...numbered(5));
+    scenario.place(0, ...numbered(5));
     let finish = (): void => undefined;
-    const one = story.member();
+    const one = scenario.member();
     one.subscribe(['orders'], {
       onAssigned: () => {
         one.seek({ topic: 'orders', partition: 0 }, 3);
@@ -352,30 +352,30 @@ describe('consumer group member', () => {
   });
 
   it('limits the time of a callback, and reports its errors', async () => {
-    const one = story.member({ 'max.poll.interval.ms': 30_000 });
+    const one = scenario.member({ 'max.poll.interval.ms': 30_000 });
     one.subscribe(['orders'], { onAssigned: () => new Promise(() => undefined) });
     const polling = rejection(one.poll({ timeoutMs: 100_000 }));
-    await story.pass(33_000);
+    await scenario.pass(33_000);
     expect((await polling).message).to.match(/onAssigned has not returned within 30000 ms/);
-    const two = story.member({}, { groupId: 'other' });
+    const two = scenario.member({}, { groupId: 'other' });
     two.subscribe(['orders'], { onAssigned: () => Promise.reject(new Error('no room')) });
     expect((await rejection(two.poll({ timeoutMs: 100_000 }))).message).to.equal('no room');
-    story.place(0, 'a');
-    expect(valuesOf(await story.read(two, 1)), 'continues afterwards').to.deep.equal(['a']);
+    scenario.place(0, 'a');
+    expect(valuesOf(await scenario.read(two, 1)), 'continues afterwards').to.deep.equal(['a']);
   });
 
   it('reads new topics that match the pattern, and stops reading deleted ones', async () => {
-    const one = story.member({ ...cooperative, 'metadata.max.age.ms': 5000 });
+    const one = scenario.member({ ...cooperative, 'metadata.max.age.ms': 5000 });
     one.subscribe(/^(orders|returns)/);
-    await story.settles(one);
+    await scenario.settles(one);
     fixture.cluster.addTopic('returns-eu', 1);
     fixture.cluster.addTopic('other', 1);
-    await story.pass(12_000);
+    await scenario.pass(12_000);
     expect(one.assignment.map(({ topic, partition }) => `${topic}-${partition}`)).to.include('returns-eu-0');
     expect(one.assignment).to.have.length(5);
     expect(one.events.filter(({ type }) => type === 'revoked')).to.deep.equal([]);
     fixture.cluster.topics.delete('orders');
-    await story.pass(12_000);
+    await scenario.pass(12_000);
     expect(one.assignment).to.deep.equal([{ topic: 'returns-eu', partition: 0 }]);
     expect(await one.poll()).to.deep.equal([]);
   });
@@ -385,49 +385,49 @@ describe('consumer group member', () => {
     const watches = (): number => cluster.brokers.reduce((sum, { watches: { size } }) => sum + size, 0);
     const assigned = (): string[] =>
       [...one.assignment, ...two.assignment].map(({ topic, partition }) => `${topic}-${partition}`).sort();
-    const [one, two] = [story.member(cooperative), story.member(cooperative)];
+    const [one, two] = [scenario.member(cooperative), scenario.member(cooperative)];
     one.subscribe(/^(orders|returns)/);
     two.subscribe(/^(orders|returns)/);
-    await story.settles(one, two);
+    await scenario.settles(one, two);
     await until(() => watches() === 1);
     cluster.addTopic('returns', 3);
     cluster.announce();
-    await story.pass(12_000);
+    await scenario.pass(12_000);
     const orders = [0, 1, 2, 3].map((partition) => `orders-${partition}`);
     expect(assigned()).to.deep.equal([...orders, 'returns-0', 'returns-1', 'returns-2']);
     cluster.addTopic('returns', 8);
     cluster.announce();
-    await story.pass(12_000);
+    await scenario.pass(12_000);
     expect(assigned()).to.have.length(12);
     // The follower learned about the topic only from the leader, but reads it too.
     expect([one, two].map(({ assignment }) => assignment.length)).to.deep.equal([6, 6]);
     // The watch ends with the member, regardless of which one was the leader.
     await one.close();
-    await story.pass(6_000);
+    await scenario.pass(6_000);
     await until(() => watches() === 1);
     await two.close();
     await until(() => watches() === 0);
   });
 
   it('reads a subscribed topic as soon as it is created', async () => {
-    const one = story.member(cooperative);
+    const one = scenario.member(cooperative);
     one.subscribe(['orders', 'later']);
-    await story.settles(one);
+    await scenario.settles(one);
     await until(() => fixture.cluster.brokers.some(({ watches }) => watches.size === 1));
     fixture.cluster.addTopic('later', 1);
     fixture.cluster.announce();
-    await story.pass(6_000);
+    await scenario.pass(6_000);
     expect(one.assignment).to.deep.include({ topic: 'later', partition: 0 });
   });
 
   it('is fenced by another member with the same group.instance.id', async () => {
     const config = { ...classic, 'group.instance.id': 'till-1' };
-    const [one, again] = [story.member(config), story.member(config)];
+    const [one, again] = [scenario.member(config), scenario.member(config)];
     one.subscribe(['orders']);
-    await story.settles(one);
+    await scenario.settles(one);
     again.subscribe(['orders']);
     const failed = rejection(one.poll({ timeoutMs: 100_000 }));
-    await story.pass(6000);
+    await scenario.pass(6000);
     expect((await failed).message).to.match(/FENCED_INSTANCE_ID.*till-1/);
     expect((await rejection(one.poll())).message).to.match(/FENCED_INSTANCE_ID/);
     expect(partitionsOf(one)).to.deep.equal([]);
@@ -435,15 +435,15 @@ describe('consumer group member', () => {
   });
 
   it('commits without joining the group if partitions are assigned manually', async () => {
-    story.place(0, ...numbered(4));
-    const one = story.member();
+    scenario.place(0, ...numbered(4));
+    const one = scenario.member();
     one.assign([{ topic: 'orders', partition: 0 }]);
-    await story.read(one, 4);
+    await scenario.read(one, 4);
     await one.commit([{ topic: 'orders', partition: 0, offset: 2 }]);
     await one.close();
-    const two = story.member();
+    const two = scenario.member();
     two.assign([{ topic: 'orders', partition: 0 }]);
-    expect(valuesOf(await story.read(two, 2))).to.deep.equal(['v2', 'v3']);
+    expect(valuesOf(await scenario.read(two, 2))).to.deep.equal(['v2', 'v3']);
     expect(fixture.coordinator.describe('billing')).to.deep.include({ state: 'Empty', generation: 0 });
     const none = fixture.consumer();
     expect(() => none.subscribe(['orders'])).to.throw(/INVALID_GROUP_ID.*groupId/);
@@ -452,17 +452,17 @@ describe('consumer group member', () => {
   });
 
   it('starts at the time given by auto.offset.reset=by_duration', async () => {
-    story.place(0, 'old');
+    scenario.place(0, 'old');
     fixture.cluster.partition('orders', 0).place(batchOf(['young'], fixture.clock.wallMs() - 1000));
-    const one = story.member({ 'auto.offset.reset': 'by_duration:PT1H' });
+    const one = scenario.member({ 'auto.offset.reset': 'by_duration:PT1H' });
     one.subscribe(['orders']);
-    expect(valuesOf(await story.read(one, 1))).to.deep.equal(['young']);
+    expect(valuesOf(await scenario.read(one, 1))).to.deep.equal(['young']);
   });
 
   it('leaves no timers after close', async () => {
-    const one = story.member();
+    const one = scenario.member();
     one.subscribe(['orders']);
-    await story.settles(one);
+    await scenario.settles(one);
     const polling = rejection(one.poll({ timeoutMs: 100_000 }));
     await one.close();
     await polling;

@@ -3,26 +3,26 @@
 import { expect } from 'chai';
 import { until } from '../fakes/test-clock.ts';
 import { numbered, rejection, startFixture, type Fixture } from '../fixture.ts';
-import { GroupStory, partitionsOf, valuesOf } from './group-story.ts';
+import { GroupScenario, partitionsOf, valuesOf } from './group-scenario.ts';
 
 const consumer = { 'group.protocol': 'consumer' };
 
 describe('a consumer with the new group protocol', () => {
   let fixture: Fixture;
-  let story: GroupStory;
+  let scenario: GroupScenario;
   beforeEach(async () => {
     fixture = await startFixture(2);
-    story = new GroupStory(fixture);
+    scenario = new GroupScenario(fixture);
   });
   afterEach(() => fixture.stop());
 
   it('shares the partitions with another one, and keeps those that do not move', async () => {
-    story.place(0, ...numbered(2));
-    const [one, two] = [story.member(consumer), story.member(consumer)];
+    scenario.place(0, ...numbered(2));
+    const [one, two] = [scenario.member(consumer), scenario.member(consumer)];
     one.subscribe(['orders']);
-    expect(valuesOf(await story.read(one, 2))).to.deep.equal(['v0', 'v1']);
+    expect(valuesOf(await scenario.read(one, 2))).to.deep.equal(['v0', 'v1']);
     two.subscribe(['orders']);
-    await story.settles(one, two);
+    await scenario.settles(one, two);
     expect([partitionsOf(one), partitionsOf(two)]).to.deep.equal([
       [0, 1],
       [2, 3],
@@ -37,139 +37,142 @@ describe('a consumer with the new group protocol', () => {
       },
     ]);
     await two.close();
-    await story.settles(one);
+    await scenario.settles(one);
     expect(fixture.coordinator.describe('billing')).to.include({ type: 'consumer', protocol: 'uniform' });
   });
 
   it('finishes its records before it gives up a partition, and commits them', async () => {
-    story.place(3, ...numbered(2));
-    const [one, two] = [story.member(consumer), story.member(consumer)];
+    scenario.place(3, ...numbered(2));
+    const [one, two] = [scenario.member(consumer), scenario.member(consumer)];
     one.subscribe(['orders']);
-    await story.read(one, 2);
+    await scenario.read(one, 2);
     two.subscribe(['orders']);
-    await story.pass(6_000);
+    await scenario.pass(6_000);
     expect([partitionsOf(one), partitionsOf(two)]).to.deep.equal([[0, 1, 2, 3], []]);
     // The next poll shows that the application has processed the records.
     void one.poll({ timeoutMs: 1_000 });
-    await story.settles(one, two);
-    expect(story.committed(3)).to.equal(2);
+    await scenario.settles(one, two);
+    expect(scenario.committed(3)).to.equal(2);
   });
 
   it('continues with another coordinator', async () => {
-    const one = story.member(consumer);
+    const one = scenario.member(consumer);
     one.subscribe(['orders']);
-    await story.settles(one);
+    await scenario.settles(one);
     fixture.coordinator.move(2);
-    await story.pass(60_000);
+    await scenario.pass(60_000);
     expect(partitionsOf(one)).to.deep.equal([0, 1, 2, 3]);
     expect(one.events.some(({ type }) => type === 'lost')).to.equal(false);
   });
 
   it('joins again when the coordinator has removed it', async () => {
-    const one = story.member(consumer);
+    const one = scenario.member(consumer);
     one.subscribe(['orders']);
-    await story.settles(one);
+    await scenario.settles(one);
     let isSilent = true;
     fixture.coordinator.onRequest = ({ method }) =>
       isSilent && method === 'ConsumerGroupHeartbeat' ? 'lose' : undefined;
-    await story.pass(90_000);
+    await scenario.pass(90_000);
     expect(fixture.coordinator.describe('billing')?.members).to.deep.equal([]);
     isSilent = false;
-    await story.settles(one);
+    await scenario.settles(one);
     expect(one.events.some(({ type }) => type === 'lost')).to.equal(true);
   });
 
   it('joins again if the coordinator has removed it while it gives up partitions', async () => {
-    story.place(3, ...numbered(2));
-    const [one, two] = [story.member(consumer), story.member(consumer)];
+    scenario.place(3, ...numbered(2));
+    const [one, two] = [scenario.member(consumer), scenario.member(consumer)];
     one.subscribe(['orders']);
-    await story.read(one, 2);
-    let refusals = 0;
+    await scenario.read(one, 2);
+    let rejections = 0;
     fixture.coordinator.onRequest = ({ method }) =>
-      method === 'CommitOffsets' && refusals++ === 0 ? 'UNKNOWN_MEMBER_ID' : undefined;
+      method === 'CommitOffsets' && rejections++ === 0 ? 'UNKNOWN_MEMBER_ID' : undefined;
     two.subscribe(['orders']);
     void one.poll({ timeoutMs: 1_000 });
-    await story.settles(one, two);
-    expect(refusals).to.be.above(0);
+    await scenario.settles(one, two);
+    expect(rejections).to.be.above(0);
   });
 
   it('tries again while the group cannot change from the classic protocol', async () => {
-    story.place(0, ...numbered(1));
-    const one = story.member(consumer);
-    let refusals = 0;
+    scenario.place(0, ...numbered(1));
+    const one = scenario.member(consumer);
+    let rejections = 0;
     fixture.coordinator.onRequest = ({ method }) =>
-      method === 'ConsumerGroupHeartbeat' && refusals++ < 2 ? 'GROUP_ID_NOT_FOUND' : undefined;
+      method === 'ConsumerGroupHeartbeat' && rejections++ < 2 ? 'GROUP_ID_NOT_FOUND' : undefined;
     one.subscribe(['orders']);
-    await story.read(one, 1);
-    expect(refusals).to.be.above(2);
+    await scenario.read(one, 1);
+    expect(rejections).to.be.above(2);
   });
 
   it('loses its partitions while the application does not poll', async () => {
-    story.place(0, ...numbered(1));
-    const one = story.member({ ...consumer, 'max.poll.interval.ms': 60_000 });
+    scenario.place(0, ...numbered(1));
+    const one = scenario.member({ ...consumer, 'max.poll.interval.ms': 60_000 });
     one.subscribe(['orders']);
-    await story.read(one, 1);
-    await story.pass(63_000);
+    await scenario.read(one, 1);
+    await scenario.pass(63_000);
     await until(() => fixture.coordinator.describe('billing')?.members.length === 0);
     void one.poll({ timeoutMs: 100_000 });
-    await story.settles(one);
+    await scenario.settles(one);
   });
 
   it('keeps the partitions of a static member during a restart', async () => {
     const config = { ...consumer, 'group.instance.id': 'till-1' };
-    const [one, other] = [story.member(config), story.member(consumer)];
+    const [one, other] = [scenario.member(config), scenario.member(consumer)];
     one.subscribe(['orders']);
     other.subscribe(['orders']);
-    await story.settles(one, other);
+    await scenario.settles(one, other);
     const before = partitionsOf(one);
     await one.close();
-    await story.pass(6_000);
+    await scenario.pass(6_000);
     expect(partitionsOf(other)).to.have.length(2);
-    const again = story.member(config);
+    const again = scenario.member(config);
     again.subscribe(['orders']);
-    await story.settles(again, other);
+    await scenario.settles(again, other);
     expect(partitionsOf(again)).to.deep.equal(before);
   });
 
   for (const protocol of ['classic', 'consumer'] as const) {
     it(`gives the partitions of a static member to others if it leaves the group (${protocol})`, async () => {
       const config = { 'group.protocol': protocol };
-      const [one, other] = [story.member({ ...config, 'group.instance.id': 'till-1' }), story.member(config)];
+      const [one, other] = [
+        scenario.member({ ...config, 'group.instance.id': 'till-1' }),
+        scenario.member(config),
+      ];
       one.subscribe(['orders']);
       other.subscribe(['orders']);
-      await story.settles(one, other);
+      await scenario.settles(one, other);
       await one.close({ leaveGroup: true });
-      await story.settles(other);
+      await scenario.settles(other);
       expect(partitionsOf(other)).to.have.length(4);
     });
   }
 
   it('reads new topics that match its pattern', async () => {
-    const one = story.member(consumer);
+    const one = scenario.member(consumer);
     one.subscribe(/^(orders|returns)/);
-    await story.settles(one);
+    await scenario.settles(one);
     fixture.cluster.addTopic('returns', 2);
     fixture.cluster.announce();
-    await story.pass(12_000);
+    await scenario.pass(12_000);
     expect(one.assignment).to.have.length(6);
   });
 
   it('tells the coordinator its rack', async () => {
-    const one = story.member({ ...consumer, 'client.rack': 'eu-1a' });
+    const one = scenario.member({ ...consumer, 'client.rack': 'eu-1a' });
     one.subscribe(['orders']);
-    await story.settles(one);
+    await scenario.settles(one);
     expect(fixture.coordinator.describe('billing')).to.containSubset({
       members: [{ consumer: { rack: 'eu-1a' } }],
     });
   });
 
   it('uses the assignor that is configured, and rejects settings of the classic protocol', async () => {
-    const one = story.member({ ...consumer, 'group.remote.assignor': 'range' });
+    const one = scenario.member({ ...consumer, 'group.remote.assignor': 'range' });
     one.subscribe(['orders']);
-    await story.settles(one);
+    await scenario.settles(one);
     expect(fixture.coordinator.describe('billing')).to.include({ protocol: 'range' });
     const create = () =>
-      Promise.resolve().then(() => story.member({ ...consumer, 'session.timeout.ms': 9_000 }));
+      Promise.resolve().then(() => scenario.member({ ...consumer, 'session.timeout.ms': 9_000 }));
     expect((await rejection(create())).message).to.match(/session.timeout.ms.* has no effect/);
   });
 });

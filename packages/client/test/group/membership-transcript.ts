@@ -16,11 +16,16 @@ import { TidemarkError, type ErrorName } from '@tidemark/core';
 import { defaultGroupSettings } from '@tidemark/group';
 import { groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
 import { abortReason } from '../../../async/src/cancellation.ts';
-import { assignedPartitions, nameOf, subscriptionsOf, without } from '../../src/group/assignment.ts';
+import type { AssignmentHandler } from '../../src/group/assignment-handler.ts';
+import {
+  assignedPartitions,
+  topicPartitionKey,
+  subscriptionsOf,
+  subtractPartitions,
+} from '../../src/group/assignment.ts';
+import { ClassicMembership } from '../../src/group/classic-membership.ts';
 import { CoordinatorCalls, type GroupTransport } from '../../src/group/coordinator-calls.ts';
 import type { GroupEvent } from '../../src/group/group-events.ts';
-import { Membership } from '../../src/group/membership.ts';
-import type { PartitionHolder } from '../../src/group/partition-holder.ts';
 import { Subscription, type TopicDirectory } from '../../src/group/subscription.ts';
 import type { TopicPartition } from '../../src/metadata/cluster-info.ts';
 import type { GroupSettings } from '../../src/settings/consumer-settings.ts';
@@ -30,7 +35,7 @@ import { TestClock, turn } from '../fakes/test-clock.ts';
 const STEP_MS = 50;
 
 const list = (partitions: readonly TopicPartition[]): string =>
-  partitions.length === 0 ? '-' : partitions.map(nameOf).sort().join(' ');
+  partitions.length === 0 ? '-' : partitions.map(topicPartitionKey).sort().join(' ');
 
 class Topics implements TopicDirectory {
   readonly counts = new Map<string, number>();
@@ -93,7 +98,7 @@ function partitionsOf(count: number) {
 }
 
 /** The member's partitions and a simulated application. */
-class Holder implements PartitionHolder {
+class Holder implements AssignmentHandler {
   #owned: readonly TopicPartition[] = [];
   isHolding = false;
   isHere = true;
@@ -114,13 +119,13 @@ class Holder implements PartitionHolder {
   async revoke(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void> {
     if (this.isHolding) this.#say(`waits for the records in hand before it gives up ${list(partitions)}`);
     await this.whenReleased(signal);
-    await this.surrender(partitions);
+    await this.revokeOnClose(partitions);
   }
 
-  async surrender(partitions: readonly TopicPartition[]): Promise<void> {
+  async revokeOnClose(partitions: readonly TopicPartition[]): Promise<void> {
     this.#say(`revoked ${list(partitions)}`);
     await this.#callback();
-    this.#owned = without(this.#owned, partitions);
+    this.#owned = subtractPartitions(this.#owned, partitions);
   }
 
   async lose(reason: string): Promise<void> {
@@ -145,20 +150,20 @@ class Holder implements PartitionHolder {
   }
 
   changed(): void {
-    for (const look of [...this.#waiting]) look();
+    for (const check of [...this.#waiting]) check();
   }
 
   #until(condition: () => boolean, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
-      const look = (): void => {
+      const check = (): void => {
         if (!signal.aborted && !condition()) return;
-        this.#waiting.delete(look);
+        this.#waiting.delete(check);
         if (signal.aborted) reject(abortReason(signal));
         else resolve();
       };
-      this.#waiting.add(look);
-      signal.addEventListener('abort', look, { once: true });
-      look();
+      this.#waiting.add(check);
+      signal.addEventListener('abort', check, { once: true });
+      check();
     });
   }
 
@@ -169,13 +174,13 @@ class Holder implements PartitionHolder {
 }
 
 interface Member {
-  readonly membership: Membership;
+  readonly membership: ClassicMembership;
   readonly holder: Holder;
 }
 
 type Wire = CallDefinition<unknown, unknown> & {
   readonly requestDeserialize: (bytes: Buffer) => unknown;
-  readonly responseSerialize: (answer: unknown) => Buffer;
+  readonly responseSerialize: (response: unknown) => Buffer;
 };
 
 export class MembershipTranscript {
@@ -311,7 +316,7 @@ export class MembershipTranscript {
       onRefused: (error) => say(`refused: ${error.message}`),
       onChange: (reason) => membership.requestRejoin(reason),
     });
-    const membership: Membership = new Membership({
+    const membership: ClassicMembership = new ClassicMembership({
       settings,
       clock: this.#clock,
       random: () => 0.5,
@@ -329,20 +334,20 @@ export class MembershipTranscript {
   #transport(say: (line: string) => void): GroupTransport {
     return {
       anyAddress: () => 'broker-1:9290',
-      unary: async <Request, Answer>(
+      unary: async <Request, Response>(
         address: string,
-        method: CallDefinition<Request, Answer>,
+        method: CallDefinition<Request, Response>,
         request: Request,
         { timeoutMs = 30_000, signal }: CallOptions,
-      ): Promise<Answer> => {
+      ): Promise<Response> => {
         const name = method.path.split('/').at(-1)!;
         const wire = (groupService as unknown as Record<string, Wire>)[name]!;
-        const asked = wire.requestDeserialize(wire.requestSerialize(request));
-        if (name !== 'Heartbeat') say(`> ${requestText(name, asked as never)}`);
-        const served = this.#coordinator.serve(name, asked, Number(/\d+/.exec(address)![0]));
-        const answer = await this.#within(served, timeoutMs, signal);
-        const bytes = wire.responseSerialize(answer);
-        const text = answerText(name, wire.responseDeserialize(bytes) as never);
+        const requested = wire.requestDeserialize(wire.requestSerialize(request));
+        if (name !== 'Heartbeat') say(`> ${requestText(name, requested as never)}`);
+        const served = this.#coordinator.serve(name, requested, Number(/\d+/.exec(address)![0]));
+        const response = await this.#within(served, timeoutMs, signal);
+        const bytes = wire.responseSerialize(response);
+        const text = responseText(name, wire.responseDeserialize(bytes) as never);
         if (name !== 'Heartbeat' || text !== 'ok') say(`< ${name} ${text}`);
         return method.responseDeserialize(bytes);
       },
@@ -423,10 +428,12 @@ function requestText(method: string, request: AnyRequest): string {
   switch (method) {
     case 'JoinGroup': {
       const [protocol] = protocols!;
-      const [told] = subscriptionsOf([{ memberId: '', groupInstanceId: '', metadata: protocol!.metadata }]);
-      const owned = told!.ownedPartitions.length === 0 ? '' : ` owns ${list(told!.ownedPartitions)}`;
+      const [reported] = subscriptionsOf([
+        { memberId: '', groupInstanceId: '', metadata: protocol!.metadata },
+      ]);
+      const owned = reported!.ownedPartitions.length === 0 ? '' : ` owns ${list(reported!.ownedPartitions)}`;
       const names = protocols!.map(({ name }) => name).join(',');
-      return `JoinGroup ${memberId === '' ? '(no id)' : memberId} ${names} [${told!.topics.join(',')}]${owned}: ${reason ?? ''}`;
+      return `JoinGroup ${memberId === '' ? '(no id)' : memberId} ${names} [${reported!.topics.join(',')}]${owned}: ${reason ?? ''}`;
     }
     case 'SyncGroup': {
       const each = assignments.map((one) => `${one.memberId}=${list(assignedPartitions(one.assignment))}`);
@@ -439,7 +446,7 @@ function requestText(method: string, request: AnyRequest): string {
   }
 }
 
-interface AnyAnswer {
+interface AnyResponse {
   readonly error?: { readonly name: string } | null;
   readonly memberId?: string;
   readonly generationId?: number;
@@ -453,17 +460,17 @@ interface AnyAnswer {
   }[];
 }
 
-function answerText(method: string, answer: AnyAnswer): string {
-  const error = answer.error?.name ?? answer.coordinators?.[0]?.error?.name;
+function responseText(method: string, response: AnyResponse): string {
+  const error = response.error?.name ?? response.coordinators?.[0]?.error?.name;
   if (error !== undefined)
-    return error + (method === 'JoinGroup' && answer.memberId !== '' ? ` ${answer.memberId!}` : '');
+    return error + (method === 'JoinGroup' && response.memberId !== '' ? ` ${response.memberId!}` : '');
   switch (method) {
     case 'FindCoordinator':
-      return answer.coordinators![0]!.host;
+      return response.coordinators![0]!.host;
     case 'JoinGroup':
-      return `${answer.memberId!} in generation ${answer.generationId!}, ${answer.protocolName!}, leader ${answer.leader!}${answer.skipAssignment === true ? ', the assignment stands' : ''}`;
+      return `${response.memberId!} in generation ${response.generationId!}, ${response.protocolName!}, leader ${response.leader!}${response.skipAssignment === true ? ', the assignment stands' : ''}`;
     case 'SyncGroup':
-      return list(assignedPartitions(answer.assignment!));
+      return list(assignedPartitions(response.assignment!));
     default:
       return 'ok';
   }

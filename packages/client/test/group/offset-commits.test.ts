@@ -23,10 +23,10 @@ function betweenGenerations(isClosing: boolean): {
   const error = { code: 27, name: 'REBALANCE_IN_PROGRESS', message: 'join again', retriable: false };
   const unary = (_address: string, { path }: { readonly path: string }): Promise<never> => {
     const coordinator = { groupId: 'billing', error: null, nodeId: 1, host: 'broker', port: 9290 };
-    const answer = path.endsWith('FindCoordinator')
+    const response = path.endsWith('FindCoordinator')
       ? { coordinators: [coordinator] }
       : { results: [], error };
-    return Promise.resolve(answer as never);
+    return Promise.resolve(response as never);
   };
   const calls = new CoordinatorCalls({
     groupId: 'billing',
@@ -42,9 +42,9 @@ function betweenGenerations(isClosing: boolean): {
     isClosing,
     isMember: true,
     isInRound: false,
-    tenure: () => settings,
+    ownershipEpoch: () => settings,
     topicId: () => '',
-    refused: () => undefined,
+    onRejected: () => undefined,
   };
   const onCommitted = (): void => undefined;
   return {
@@ -76,7 +76,7 @@ describe('a pending commit of a member that loses its partitions', () => {
   /** A coordinator that answers on the test's command. */
   function slow() {
     const clock = new TestClock();
-    const asked: {
+    const requested: {
       readonly generationId: number;
       readonly offset: number;
       readonly fail: () => void;
@@ -98,7 +98,7 @@ describe('a pending commit of a member that loses its partitions', () => {
         const succeed = (): void => resolve({ error: null, results: [{ error: null }] } as never);
         const { offset } = offsets[0]!;
         // The second coordinator answers at once.
-        if (asked.push({ generationId, offset, fail, succeed }) > 1) succeed();
+        if (requested.push({ generationId, offset, fail, succeed }) > 1) succeed();
       });
     };
     const calls = new CoordinatorCalls({
@@ -115,49 +115,49 @@ describe('a pending commit of a member that loses its partitions', () => {
       isInRound: false,
       identity: { memberId: 'one', generation: 5 },
       owned: {} as object | undefined,
-      tenure: (): object | undefined => committer.owned,
+      ownershipEpoch: (): object | undefined => committer.owned,
       topicId: () => '',
-      refused: () => undefined,
+      onRejected: () => undefined,
     };
     const onCommitted = (): void => undefined;
     const commits = new OffsetCommits({ settings, clock, random: () => 0.5, calls, committer, onCommitted });
-    return { asked, committer, commits };
+    return { requested, committer, commits };
   }
 
   it('is not retried after the partition was reassigned to the member, because others may have committed', async () => {
-    const { asked, committer, commits } = slow();
+    const { requested, committer, commits } = slow();
     const failed = rejection(commits.commit([{ ...at, offset: 100 }]));
-    while (asked.length === 0) await Promise.resolve();
+    while (requested.length === 0) await Promise.resolve();
     // The member's session expired, another member read up to offset 500, and this member has now rejoined and owns the partition again.
     committer.identity = { memberId: 'two', generation: 7 };
     committer.owned = {};
-    asked[0]!.fail();
+    requested[0]!.fail();
     expect(await failed)
       .to.be.instanceOf(TidemarkError)
       .with.property('error', 'ILLEGAL_GENERATION');
-    expect(asked.map(({ generationId, offset }) => [generationId, offset])).to.deep.equal([[5, 100]]);
+    expect(requested.map(({ generationId, offset }) => [generationId, offset])).to.deep.equal([[5, 100]]);
   });
 
   it('is not remembered as the last commit after the partition was reassigned to the member', async () => {
-    const { asked, committer, commits } = slow();
+    const { requested, committer, commits } = slow();
     const done = commits.commit([{ ...at, offset: 100 }]);
-    while (asked.length === 0) await Promise.resolve();
+    while (requested.length === 0) await Promise.resolve();
     commits.forget(at);
     committer.owned = {};
-    asked[0]!.succeed();
+    requested[0]!.succeed();
     await done;
     // Otherwise, an automatic commit of the same offset would be skipped.
     expect(commits.last(at)).to.equal(undefined);
   });
 
   it('is retried in the next generation if the member kept the partition', async () => {
-    const { asked, committer, commits } = slow();
+    const { requested, committer, commits } = slow();
     const done = commits.commit([{ ...at, offset: 100 }]);
-    while (asked.length === 0) await Promise.resolve();
+    while (requested.length === 0) await Promise.resolve();
     committer.identity = { memberId: 'one', generation: 6 };
-    asked[0]!.fail();
+    requested[0]!.fail();
     await done;
-    expect(asked.map(({ generationId, offset }) => [generationId, offset])).to.deep.equal([
+    expect(requested.map(({ generationId, offset }) => [generationId, offset])).to.deep.equal([
       [5, 100],
       [6, 100],
     ]);

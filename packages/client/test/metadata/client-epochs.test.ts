@@ -49,7 +49,7 @@ describe('leader epochs in clients (rule 3, KIP-320)', () => {
       for (const broker of fixture.cluster.brokers) broker.believedEpoch = undefined;
     });
   };
-  const refusals = (): string[] => [...new Set(fixture.cluster.epochErrors)];
+  const rejections = (): string[] => [...new Set(fixture.cluster.epochErrors)];
 
   describe('FENCED_LEADER_EPOCH: the client has an old epoch', () => {
     // The leader stays the same, so that only the epoch differs.
@@ -60,7 +60,7 @@ describe('leader epochs in clients (rule 3, KIP-320)', () => {
       await producer.send({ topic: 'orders', value: 'a' });
       overtake();
       expect(await producer.send({ topic: 'orders', value: 'b' })).to.include({ offset: 1, leaderEpoch: 1 });
-      expect(refusals()).to.deep.equal(['FENCED_LEADER_EPOCH']);
+      expect(rejections()).to.deep.equal(['FENCED_LEADER_EPOCH']);
       expect(log.values()).to.deep.equal(['a', 'b']);
     });
 
@@ -81,7 +81,7 @@ describe('leader epochs in clients (rule 3, KIP-320)', () => {
       await consumer.endOffsets([at]);
       overtake();
       expect((await consumer.endOffsets([at]))[0]).to.include({ offset: 1, leaderEpoch: 1 });
-      expect(refusals()).to.deep.equal(['FENCED_LEADER_EPOCH']);
+      expect(rejections()).to.deep.equal(['FENCED_LEADER_EPOCH']);
       expect(fixture.cluster.lookupEpochs.at(-1)).to.equal(1);
     });
 
@@ -97,7 +97,7 @@ describe('leader epochs in clients (rule 3, KIP-320)', () => {
       };
       place('b');
       expect(await pollValues(consumer, 1)).to.deep.equal(['b']);
-      expect(refusals()).to.deep.equal(['FENCED_LEADER_EPOCH']);
+      expect(rejections()).to.deep.equal(['FENCED_LEADER_EPOCH']);
       expect(fixture.cluster.lookupEpochs.slice(-2)).to.deep.equal([1, 2]);
     });
   });
@@ -120,7 +120,7 @@ describe('leader epochs in clients (rule 3, KIP-320)', () => {
       consumer.assign([{ ...at, position: 1 }]);
       lag(0, 3);
       expect(await pollValues(consumer, 1)).to.deep.equal(['b']);
-      expect(refusals()).to.deep.equal(['UNKNOWN_LEADER_EPOCH']);
+      expect(rejections()).to.deep.equal(['UNKNOWN_LEADER_EPOCH']);
     });
 
     it('ListOffsets is retried until the broker catches up', async () => {
@@ -140,7 +140,7 @@ describe('leader epochs in clients (rule 3, KIP-320)', () => {
       lag(1, 2);
       place('b');
       expect(await pollValues(consumer, 1)).to.deep.equal(['b']);
-      expect(refusals()).to.deep.equal(['UNKNOWN_LEADER_EPOCH']);
+      expect(rejections()).to.deep.equal(['UNKNOWN_LEADER_EPOCH']);
       const underNewEpoch = fixture.cluster.fetchPositions.filter((entry) => entry.currentLeaderEpoch === 2);
       expect(underNewEpoch.map(({ fetchOffset }) => fetchOffset)).to.deep.equal([1]);
     });

@@ -103,18 +103,18 @@ describe('client failover', () => {
 
   it('does not confuse the leader of a deleted topic with that of its successor', async () => {
     const producer = await started();
-    fixture.cluster.holdAnswers = true;
+    fixture.cluster.holdResponses = true;
     for (const leaderId of [2, 1, 2]) log.electLeader(leaderId);
     const sent = send(producer);
-    await until(() => fixture.cluster.heldAnswers.length === 1);
-    fixture.cluster.holdAnswers = false;
+    await until(() => fixture.cluster.heldResponses.length === 1);
+    fixture.cluster.holdResponses = false;
     // The answer names broker 2 and its third epoch, and arrives after the client has learned about the new topic.
     const remade = fixture.cluster.remakeTopic('orders').partitions[0]!;
     fixture.clock.advance(1_500);
     await until(() => fixture.cluster.brokers.some(({ watches }) => watches.size > 0));
     fixture.cluster.announce();
     await quiet();
-    fixture.cluster.releaseAnswers();
+    fixture.cluster.releaseResponses();
     expect(await sent).to.include({ offset: 0, leaderEpoch: 0 });
     expect(remade.values()).to.deep.equal(['a']);
   });
@@ -258,12 +258,12 @@ describe('client failover', () => {
   it('ends the backoff of requests to leaders', async () => {
     log.electLeader(-1);
     const consumer = fixture.consumer();
-    const asked = consumer.endOffsets([{ topic: 'orders', partition: 0 }]);
+    const requested = consumer.endOffsets([{ topic: 'orders', partition: 0 }]);
     await until(() => fixture.cluster.brokers.some(({ watches }) => watches.size > 0));
     const stoppedMs = await stopTime();
     log.electLeader(2);
     fixture.cluster.announce();
-    expect(await asked).to.have.length(1);
+    expect(await requested).to.have.length(1);
     expect(fixture.clock.monotonicMs() - stoppedMs).to.equal(0);
   });
 
@@ -273,14 +273,14 @@ describe('client failover', () => {
     expect(await consumer.endOffsets([at])).to.have.length(1);
     const stoppedMs = await stopTime();
     fixture.cluster.broker(1).isFrozen = true;
-    const asked = consumer.endOffsets([at]);
+    const requested = consumer.endOffsets([at]);
     await quiet();
     fixture.clock.advance(1_500);
     await until(isWatched);
     await quiet();
     log.electLeader(2);
     fixture.cluster.announce();
-    expect(await asked).to.have.length(1);
+    expect(await requested).to.have.length(1);
     expect(fixture.clock.monotonicMs() - stoppedMs).to.equal(1_500);
   });
 

@@ -13,7 +13,7 @@ describe('a missing topic', () => {
   afterEach(() => fixture.stop());
 
   /** Waits for two more metadata requests. */
-  const asksAgain = async (): Promise<void> => {
+  const retries = async (): Promise<void> => {
     const before = fixture.cluster.metadataRequests;
     await until(() => fixture.cluster.metadataRequests > before + 1);
     await quiet();
@@ -25,7 +25,7 @@ describe('a missing topic', () => {
       rejection(producer.send({ topic: 'ordres', value: 'a' })),
       rejection(producer.partitionsFor('ordres')),
     ];
-    await asksAgain();
+    await retries();
     fixture.clock.advance(2000);
     for (const { message } of await Promise.all(failed)) {
       expect(message).to.match(
@@ -37,7 +37,7 @@ describe('a missing topic', () => {
 
   it('is used if it is created in time', async () => {
     const sent = fixture.producer().send({ topic: 'orders', value: 'a' });
-    await asksAgain();
+    await retries();
     fixture.cluster.addTopic('orders');
     expect((await sent).offset).to.equal(0);
   });
@@ -47,14 +47,14 @@ describe('a missing topic', () => {
     const topic = fixture.cluster.addTopic('orders');
     await producer.send({ topic: 'orders', value: 'a' });
     fixture.cluster.topics.delete('orders');
-    const asked = fixture.cluster.metadataRequests;
+    const requested = fixture.cluster.metadataRequests;
     fixture.clock.advance(20_001);
-    await until(() => fixture.cluster.metadataRequests > asked);
+    await until(() => fixture.cluster.metadataRequests > requested);
     await quiet();
     const sent = producer.send({ topic: 'orders', value: 'b' });
-    await asksAgain();
+    await retries();
     fixture.clock.advance(10_000);
-    await asksAgain();
+    await retries();
     fixture.cluster.topics.set('orders', topic);
     fixture.cluster.announce();
     expect((await sent).offset).to.equal(1);
@@ -68,7 +68,7 @@ describe('a missing topic', () => {
     });
     consumer.subscribe(['orders']);
     const reported = rejection(consumer.poll({ timeoutMs: 100_000 }));
-    await asksAgain();
+    await retries();
     fixture.clock.advance(2000);
     expect((await reported).message).to.match(/topic "orders" does not exist/);
     fixture.cluster.addTopic('orders');

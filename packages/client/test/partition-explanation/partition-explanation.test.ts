@@ -100,96 +100,98 @@ const textOf = (steps: readonly { readonly text: string }[]) => steps.map(({ tex
 
 describe('partition explanation', () => {
   it('healthy partition: writable, and any replica can become leader without data loss', () => {
-    const told = explain({});
-    expect(told).to.include({ state: 'healthy', underReplicated: false });
-    expect(told.writableAcksAll).to.deep.equal({ possible: true, reasons: [] });
-    expect(told.writableAcksOne.possible).to.equal(true);
-    expect(told.candidates.map(({ brokerId, by }) => [brokerId, by])).to.deep.equal([
+    const reported = explain({});
+    expect(reported).to.include({ state: 'healthy', underReplicated: false });
+    expect(reported.writableAcksAll).to.deep.equal({ possible: true, reasons: [] });
+    expect(reported.writableAcksOne.possible).to.equal(true);
+    expect(reported.candidates.map(({ brokerId, by }) => [brokerId, by])).to.deep.equal([
       [1, 'in-sync'],
       [2, 'in-sync'],
       [3, 'in-sync'],
     ]);
-    expect(told.highWatermark).to.deep.equal({ offset: 100, brokerId: 1, fromLeader: true });
-    expect(told.replicas.map(({ lag }) => lag)).to.deep.equal([0, 0, 0]);
-    expect(told.next).to.deep.equal([]);
+    expect(reported.highWatermark).to.deep.equal({ offset: 100, brokerId: 1, fromLeader: true });
+    expect(reported.replicas.map(({ lag }) => lag)).to.deep.equal([0, 0, 0]);
+    expect(reported.next).to.deep.equal([]);
   });
 
   it('unwritable partition: never reported as healthy', () => {
-    const told = explain({ answers: [dead(1), follows(2, 100), follows(3, 100)] });
-    expect(told.writableAcksAll.possible).to.equal(false);
-    expect(told.state).to.equal('not-writable');
+    const reported = explain({ answers: [dead(1), follows(2, 100), follows(3, 100)] });
+    expect(reported.writableAcksAll.possible).to.equal(false);
+    expect(reported.state).to.equal('not-writable');
   });
 
   it('one broker down: writable at min.insync.replicas, with the offset last known to the leader', () => {
-    const told = explain({
+    const reported = explain({
       inSyncReplicas: [1, 2],
       offlineReplicas: [3],
       answers: [leads(130, 130, [follower(2, 130), follower(3, 100, false)]), follows(2, 130), dead(3)],
     });
-    expect(told.state).to.equal('at-min-isr');
-    expect(told.writableAcksAll.possible).to.equal(true);
-    expect(told.replicas[2]).to.include({
+    expect(reported.state).to.equal('at-min-isr');
+    expect(reported.writableAcksAll.possible).to.equal(true);
+    expect(reported.replicas[2]).to.include({
       role: 'unknown',
       membership: 'out-of-sync',
       fenced: true,
       lag: 30,
     });
-    expect(told.replicas[2]!.note).to.contain('state unknown: connection refused');
-    expect(told.candidates[2]).to.include({ by: 'unclean', available: false, automatic: false });
-    expect(told.candidates[2]!.loss.committed).to.deep.equal({ from: 100, to: 130 });
-    expect(told.candidates[2]!.loss.mayBeMore).to.equal(false);
-    expect(textOf(told.next)).to.contain('Start broker 3.');
+    expect(reported.replicas[2]!.note).to.contain('state unknown: connection refused');
+    expect(reported.candidates[2]).to.include({ by: 'unclean', available: false, automatic: false });
+    expect(reported.candidates[2]!.loss.committed).to.deep.equal({ from: 100, to: 130 });
+    expect(reported.candidates[2]!.loss.mayBeMore).to.equal(false);
+    expect(textOf(reported.next)).to.contain('Start broker 3.');
   });
 
   it('below min.insync.replicas: rejects acks=all with a reason, accepts acks=1, and separates uncommitted records', () => {
-    const told = explain({
+    const reported = explain({
       inSyncReplicas: [1],
       offlineReplicas: [2, 3],
       eligibleLeaderReplicas: [2],
       answers: [leads(150, 120, [follower(2, 120, false), follower(3, 90, false)]), dead(2), dead(3)],
     });
-    expect(told.state).to.equal('under-min-isr');
-    expect(told.writableAcksAll.reasons).to.deep.equal([
+    expect(reported.state).to.equal('under-min-isr');
+    expect(reported.writableAcksAll.reasons).to.deep.equal([
       '1 of 2 required replicas in sync (min.insync.replicas)',
     ]);
-    expect(told.writableAcksOne.possible).to.equal(true);
+    expect(reported.writableAcksOne.possible).to.equal(true);
     // Eligible replicas may not lead while any replica is in sync.
-    expect(told.candidates.map(({ brokerId, by }) => [brokerId, by])).to.deep.equal([
+    expect(reported.candidates.map(({ brokerId, by }) => [brokerId, by])).to.deep.equal([
       [1, 'in-sync'],
       [2, 'unclean'],
       [3, 'unclean'],
     ]);
-    expect(told.candidates[1]!.loss).to.deep.include({
+    expect(reported.candidates[1]!.loss).to.deep.include({
       committed: null,
       uncommitted: { from: 120, to: 150 },
     });
-    expect(told.candidates[2]!.loss).to.deep.include({
+    expect(reported.candidates[2]!.loss).to.deep.include({
       committed: { from: 90, to: 120 },
       uncommitted: { from: 120, to: 150 },
     });
   });
 
   it('no leader and an empty ISR: starting an eligible broker avoids data loss', () => {
-    const told = explain({
+    const reported = explain({
       leaderId: -1,
       inSyncReplicas: [],
       offlineReplicas: [1, 2],
       eligibleLeaderReplicas: [2, 1],
       answers: [dead(1), dead(2), follows(3, 80, 75, { leaderId: -1, state: 'idle' })],
     });
-    expect(told.state).to.equal('offline');
-    expect(told.writableAcksOne.reasons).to.deep.equal(['the partition has no leader']);
-    expect(told.candidates.map(({ brokerId, by, available }) => [brokerId, by, available])).to.deep.equal([
-      [1, 'eligible', false],
-      [2, 'eligible', false],
-      [3, 'unclean', true],
-    ]);
-    expect(told.next[0]!.text).to.contain('Start one of the brokers 2, 1.');
-    expect(told.next[1]!.command).to.equal('tidemark partition elect-leader orders:0 --unclean');
+    expect(reported.state).to.equal('offline');
+    expect(reported.writableAcksOne.reasons).to.deep.equal(['the partition has no leader']);
+    expect(reported.candidates.map(({ brokerId, by, available }) => [brokerId, by, available])).to.deep.equal(
+      [
+        [1, 'eligible', false],
+        [2, 'eligible', false],
+        [3, 'unclean', true],
+      ],
+    );
+    expect(reported.next[0]!.text).to.contain('Start one of the brokers 2, 1.');
+    expect(reported.next[1]!.command).to.equal('tidemark partition elect-leader orders:0 --unclean');
   });
 
   it('only a lagging replica left: reports the known loss, and that it may be higher', () => {
-    const told = explain({
+    const reported = explain({
       leaderId: -1,
       inSyncReplicas: [1],
       offlineReplicas: [1],
@@ -199,8 +201,8 @@ describe('partition explanation', () => {
         follows(3, 95, 95, { leaderId: -1, state: 'idle' }),
       ],
     });
-    expect(told.highWatermark).to.deep.equal({ offset: 95, brokerId: 3, fromLeader: false });
-    const [first, second, third] = told.candidates;
+    expect(reported.highWatermark).to.deep.equal({ offset: 95, brokerId: 3, fromLeader: false });
+    const [first, second, third] = reported.candidates;
     expect(first).to.include({ brokerId: 1, by: 'in-sync', available: false });
     // The controller elects the first available replica, not the one with the most records.
     expect(second).to.include({ brokerId: 2, by: 'unclean', available: true, automatic: false });
@@ -214,24 +216,26 @@ describe('partition explanation', () => {
         'the total is UNKNOWN, because no leader responds',
     );
     expect(third!.loss).to.deep.include({ committed: null, mayBeMore: true });
-    expect(textOf(told.next)).to.contain('only if that broker is permanently lost');
-    expect(textOf(told.next)).to.contain('elects broker 2, which would lose ALL records from offset 80 on');
+    expect(textOf(reported.next)).to.contain('only if that broker is permanently lost');
+    expect(textOf(reported.next)).to.contain(
+      'elects broker 2, which would lose ALL records from offset 80 on',
+    );
   });
 
   // The surviving replica had been down as well: its high watermark was 0, and it lacked 25 committed records.
   it('no leader responds: never reports that nothing would be lost', () => {
-    const told = explain({
+    const reported = explain({
       leaderId: -1,
       inSyncReplicas: [],
       offlineReplicas: [1, 2],
       eligibleLeaderReplicas: [1, 2],
       answers: [dead(1), dead(2), follows(3, 1000, 0, { leaderId: -1, state: 'idle' })],
     });
-    const { loss } = told.candidates[2]!;
+    const { loss } = reported.candidates[2]!;
     expect(loss).to.deep.include({ committed: null, uncommitted: null, mayBeMore: true });
     expect(loss.text).to.contain('ALL records from offset 1000 on').and.to.contain('UNKNOWN');
     expect(loss.text).not.to.contain('nothing');
-    expect(textOf(told.next)).to.contain('Records that were only acknowledged with acks=1 may be lost');
+    expect(textOf(reported.next)).to.contain('Records that were only acknowledged with acks=1 may be lost');
   });
 
   it('replica without a leader: is not reported as changing roles', () => {
@@ -243,7 +247,7 @@ describe('partition explanation', () => {
   });
 
   it('dead leader: records above the high watermark on another replica count as loss', () => {
-    const told = explain({
+    const reported = explain({
       leaderId: -1,
       inSyncReplicas: [1],
       offlineReplicas: [1],
@@ -253,7 +257,7 @@ describe('partition explanation', () => {
         follows(3, 99, 90, { leaderId: -1, state: 'idle' }),
       ],
     });
-    expect(told.candidates[1]!.loss).to.deep.include({
+    expect(reported.candidates[1]!.loss).to.deep.include({
       committed: { from: 80, to: 90 },
       uncommitted: { from: 90, to: 99 },
       mayBeMore: true,
@@ -261,7 +265,7 @@ describe('partition explanation', () => {
   });
 
   it('dead follower: only its flushed records count', () => {
-    const told = explain({
+    const reported = explain({
       inSyncReplicas: [1, 2],
       offlineReplicas: [3],
       answers: [
@@ -270,26 +274,26 @@ describe('partition explanation', () => {
         dead(3),
       ],
     });
-    expect(told.replicas[2]).to.include({ logEndOffset: 120, acknowledgedOffset: 100 });
-    expect(told.candidates[2]!.loss.committed).to.deep.equal({ from: 100, to: 130 });
+    expect(reported.replicas[2]).to.include({ logEndOffset: 120, acknowledgedOffset: 100 });
+    expect(reported.candidates[2]!.loss.committed).to.deep.equal({ from: 100, to: 130 });
   });
 
   it('no broker responds: all offsets are unknown', () => {
-    const told = explain({
+    const reported = explain({
       leaderId: -1,
       inSyncReplicas: [],
       offlineReplicas: [1, 2, 3],
       lastKnownLeaderReplicas: [2],
       answers: [dead(1), dead(2), dead(3)],
     });
-    expect(told.highWatermark).to.equal(null);
-    expect(told.candidates[0]).to.include({ brokerId: 2, by: 'last-known-leader', automatic: true });
-    for (const { loss } of told.candidates) expect(loss.text).to.contain('UNKNOWN');
-    expect(textOf(told.next)).to.contain('Start broker 2. It was the last leader');
+    expect(reported.highWatermark).to.equal(null);
+    expect(reported.candidates[0]).to.include({ brokerId: 2, by: 'last-known-leader', automatic: true });
+    for (const { loss } of reported.candidates) expect(loss.text).to.contain('UNKNOWN');
+    expect(textOf(reported.next)).to.contain('Start broker 2. It was the last leader');
   });
 
   it('isolated leader: not writable, with the reason and the next step', () => {
-    const told = explain({
+    const reported = explain({
       answers: [
         leads(100, 100, [follower(2, 100), follower(3, 100)], { isolated: true, refusal: 'isolated' }),
         follows(2, 100),
@@ -297,41 +301,41 @@ describe('partition explanation', () => {
       ],
     });
     const reason = 'the leader, broker 1, has lost its connection to the controller';
-    expect(told.writableAcksOne).to.deep.equal({ possible: false, reasons: [reason] });
-    expect(told.writableAcksAll).to.deep.equal({ possible: false, reasons: [reason] });
-    expect(told.next[0]!.text).to.contain('cannot reach the controller');
+    expect(reported.writableAcksOne).to.deep.equal({ possible: false, reasons: [reason] });
+    expect(reported.writableAcksAll).to.deep.equal({ possible: false, reasons: [reason] });
+    expect(reported.next[0]!.text).to.contain('cannot reach the controller');
   });
 
   it('leader that rejects writes: reports its reason', () => {
     const followers = [follower(2, 100), follower(3, 100)];
-    const told = explain({
+    const reported = explain({
       answers: [
         leads(100, 100, followers, { refusal: 'the disk is full' }),
         follows(2, 100),
         follows(3, 100),
       ],
     });
-    expect(told.writableAcksAll.reasons).to.deep.equal(['the leader rejects writes: the disk is full']);
-    expect(told.writableAcksOne.possible).to.equal(true);
+    expect(reported.writableAcksAll.reasons).to.deep.equal(['the leader rejects writes: the disk is full']);
+    expect(reported.writableAcksOne.possible).to.equal(true);
   });
 
   it('rejected follower: reports the reason', () => {
-    const refusal = 'the leader epoch 5 is fenced';
-    const told = explain({
+    const error = 'the leader epoch 5 is fenced';
+    const reported = explain({
       inSyncReplicas: [1, 2],
       answers: [
         leads(100, 100, [follower(2, 100), follower(3, 40, false)]),
         follows(2, 100),
-        follows(3, 40, 40, { state: 'waiting', refusal }),
+        follows(3, 40, 40, { state: 'waiting', refusal: error }),
       ],
     });
-    expect(told.replicas[2]!.note).to.equal(`waiting: ${refusal}`);
-    expect(told.replicas[2]!.lag).to.equal(60);
-    expect(textOf(told.next)).to.contain(`has stopped fetching (waiting: ${refusal})`);
+    expect(reported.replicas[2]!.note).to.equal(`waiting: ${error}`);
+    expect(reported.replicas[2]!.lag).to.equal(60);
+    expect(textOf(reported.next)).to.contain(`has stopped fetching (waiting: ${error})`);
   });
 
   it('new replica without data: would lose all records', () => {
-    const told = explain({
+    const reported = explain({
       inSyncReplicas: [1, 2],
       addingReplicas: [3],
       answers: [
@@ -340,25 +344,27 @@ describe('partition explanation', () => {
         { kind: 'absent', brokerId: 3 },
       ],
     });
-    expect(told.replicas[2]).to.include({ role: 'absent', lag: -1 });
-    expect(told.replicas[2]!.note).to.contain('being added by a reassignment');
-    expect(told.candidates[2]!.loss.text).to.contain('ALL records');
-    expect(textOf(told.next)).to.contain('Wait until broker 3 has created its replica');
+    expect(reported.replicas[2]).to.include({ role: 'absent', lag: -1 });
+    expect(reported.replicas[2]!.note).to.contain('being added by a reassignment');
+    expect(reported.candidates[2]!.loss.text).to.contain('ALL records');
+    expect(textOf(reported.next)).to.contain('Wait until broker 3 has created its replica');
   });
 
   it('leader whose log cannot be opened: not writable, and may lose records', () => {
     const cause = 'the log of orders-0 could not be opened: the disk is full';
-    const told = explain({
+    const reported = explain({
       answers: [{ kind: 'unopened', brokerId: 1, cause }, follows(2, 100), follows(3, 100)],
     });
-    expect(told.state).to.equal('offline');
-    expect(textOf(told.next)).to.contain('Broker 1 remains the leader, because no other available replica');
-    expect(told.writableAcksOne.reasons).to.deep.equal([
+    expect(reported.state).to.equal('offline');
+    expect(textOf(reported.next)).to.contain(
+      'Broker 1 remains the leader, because no other available replica',
+    );
+    expect(reported.writableAcksOne.reasons).to.deep.equal([
       `the leader, broker 1, cannot open the log: ${cause}`,
     ]);
-    expect(told.replicas[0]).to.include({ role: 'unopened', note: `log not opened: ${cause}` });
-    expect(told.candidates[0]!.loss.mayBeMore).to.equal(true);
-    expect(textOf(told.next)).to.contain(
+    expect(reported.replicas[0]).to.include({ role: 'unopened', note: `log not opened: ${cause}` });
+    expect(reported.candidates[0]!.loss.mayBeMore).to.equal(true);
+    expect(textOf(reported.next)).to.contain(
       'Broker 1 could not open the log. If its disk is full, free up space.',
     );
   });
@@ -375,24 +381,24 @@ describe('partition explanation', () => {
   it('replica with a damaged batch: writable, with the state of the repair', () => {
     const standing = { role: 'follower', leaderId: 1, state: 'fetching' } as const;
     const damaged = described(2, 100, { standing, damage: 'Offset 5 cannot be read.' });
-    const told = explain({ answers: [leads(100, 100, []), damaged, follows(3, 100)] });
-    expect(told.state).to.equal('damaged');
-    expect(told.replicas[1]!.note).to.equal('has a damaged batch');
-    expect(textOf(told.next)).to.contain('Check the disk of broker 2. Offset 5 cannot be read.');
+    const reported = explain({ answers: [leads(100, 100, []), damaged, follows(3, 100)] });
+    expect(reported.state).to.equal('damaged');
+    expect(reported.replicas[1]!.note).to.equal('has a damaged batch');
+    expect(textOf(reported.next)).to.contain('Check the disk of broker 2. Offset 5 cannot be read.');
   });
 
   it('in-sync replica missing on its broker: may lose records', () => {
-    const told = explain({
+    const reported = explain({
       answers: [leads(100, 100, []), { kind: 'absent', brokerId: 2 }, follows(3, 100)],
     });
-    expect(told.candidates[1]!.loss.mayBeMore).to.equal(true);
+    expect(reported.candidates[1]!.loss.mayBeMore).to.equal(true);
   });
 
   it('unresponsive leader: not writable, and the known offsets are marked as outdated', () => {
-    const told = explain({ answers: [dead(1), follows(2, 100, 95), follows(3, 100, 90)] });
-    expect(told.writableAcksAll.reasons[0]).to.contain('does not respond: connection refused');
-    expect(told.highWatermark).to.deep.equal({ offset: 95, brokerId: 2, fromLeader: false });
-    expect(told.replicas.map(({ lag }) => lag)).to.deep.equal([-1, -1, -1]);
-    expect(textOf(told.next)).to.contain('Broker 1 is the leader, but does not respond');
+    const reported = explain({ answers: [dead(1), follows(2, 100, 95), follows(3, 100, 90)] });
+    expect(reported.writableAcksAll.reasons[0]).to.contain('does not respond: connection refused');
+    expect(reported.highWatermark).to.deep.equal({ offset: 95, brokerId: 2, fromLeader: false });
+    expect(reported.replicas.map(({ lag }) => lag)).to.deep.equal([-1, -1, -1]);
+    expect(textOf(reported.next)).to.contain('Broker 1 is the leader, but does not respond');
   });
 });

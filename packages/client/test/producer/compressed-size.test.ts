@@ -25,9 +25,9 @@ describe('a record above max.request.size before compression', () => {
 
   it('is rejected with its compressed size if that is too large, without affecting the next record', async () => {
     const producer = fixture.producer<string, Buffer>({ config });
-    const refused = rejection(producer.send({ topic: 'orders', value: randomBytes(20_000) }));
+    const rejected = rejection(producer.send({ topic: 'orders', value: randomBytes(20_000) }));
     const next = producer.send({ topic: 'orders', value: Buffer.from('a') });
-    expect((await refused).message).to.match(
+    expect((await rejected).message).to.match(
       /MESSAGE_TOO_LARGE.*has 20\d\d\d bytes with compression\.type=zstd, above max\.request\.size \(10000\)/,
     );
     expect((await next).offset).to.equal(0);
@@ -36,8 +36,8 @@ describe('a record above max.request.size before compression', () => {
 
   it('is rejected immediately if it exceeds buffer.memory', async () => {
     const producer = fixture.producer({ config: { ...config, 'buffer.memory': 100_000 } });
-    const refused = await rejection(producer.send({ topic: 'orders', value: 'x'.repeat(100_000) }));
-    expect(refused.message).to.match(/MESSAGE_TOO_LARGE.*buffer\.memory \(100000\)/);
+    const error = await rejection(producer.send({ topic: 'orders', value: 'x'.repeat(100_000) }));
+    expect(error.message).to.match(/MESSAGE_TOO_LARGE.*buffer\.memory \(100000\)/);
   });
 
   for (const compression of ['none', 'zstd'] as const) {

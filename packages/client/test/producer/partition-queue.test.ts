@@ -61,9 +61,9 @@ describe('PartitionQueue', () => {
   it('waits for all batches in flight before it retries', () => {
     const queue = opened(4);
     const [first, second] = [take(queue), take(queue)];
-    queue.giveBack(first);
+    queue.reenqueue(first);
     expect(queue.next, 'the second is still in flight').to.equal(undefined);
-    queue.giveBack(second);
+    queue.reenqueue(second);
     expect([take(queue), take(queue), take(queue)].map(({ ordinal }) => ordinal)).to.deep.equal([1, 2, 3]);
   });
 
@@ -90,7 +90,7 @@ describe('PartitionQueue', () => {
     const queue = opened(3);
     const sent = [take(queue), take(queue)];
     const before = sent.map((batch) => batch.identity);
-    for (const batch of [...sent].reverse()) queue.giveBack(batch);
+    for (const batch of [...sent].reverse()) queue.reenqueue(batch);
     expect([take(queue), take(queue)].map((batch) => batch.identity)).to.deep.equal(before);
     expect(take(queue).identity?.baseSequence).to.equal(3);
   });
@@ -100,7 +100,7 @@ describe('PartitionQueue', () => {
     fill(queue, 3);
     const first = take(queue);
     expect(queue.next).to.equal(undefined);
-    queue.giveBack(first);
+    queue.reenqueue(first);
     expect(take(queue)).to.equal(first);
     queue.stored(first);
     take(queue);
@@ -131,7 +131,7 @@ describe('PartitionQueue', () => {
     expect(queue.resetSequence(second), 'already in progress').to.equal(false);
     queue.stored(first);
     expect(queue.next, 'the second may still be stored with the old epoch').to.equal(undefined);
-    queue.giveBack(second);
+    queue.reenqueue(second);
     const again = take(queue);
     expect(again).to.equal(second);
     expect(again.identity).to.deep.equal({ producerId: 7, producerEpoch: 1, baseSequence: 0 });
@@ -144,8 +144,8 @@ describe('PartitionQueue', () => {
     fill(queue, 2);
     queue.stored(take(queue));
     queue.forgetProducerId();
-    expect(queue.refuses(identity.producerId)).to.equal(true);
-    expect(queue.refuses(8)).to.equal(false);
+    expect(queue.rejects(identity.producerId)).to.equal(true);
+    expect(queue.rejects(8)).to.equal(false);
     const { identity: next } = queue.take({ producerId: 8, producerEpoch: 0 });
     expect(next).to.deep.equal({ producerId: 8, producerEpoch: 0, baseSequence: 0 });
   });
@@ -160,7 +160,7 @@ describe('PartitionQueue', () => {
     const sent = new PartitionQueue('t', 0);
     fill(sent, 3);
     sent.stored(take(sent));
-    sent.giveBack(take(sent));
+    sent.reenqueue(take(sent));
     expect(sent.expire(madeBy(1)).map(({ ordinal }) => ordinal)).to.deep.equal([1]);
     expect(take(sent).identity).to.deep.equal({ producerId: 7, producerEpoch: 1, baseSequence: 0 });
   });
@@ -169,8 +169,8 @@ describe('PartitionQueue', () => {
     const queue = opened(4);
     const [first, second] = [take(queue), take(queue)];
     const { identity: before } = second;
-    queue.giveBack(second);
-    queue.giveBack(first);
+    queue.reenqueue(second);
+    queue.reenqueue(first);
     expect(queue.expire(madeBy(1))).to.deep.equal([first]);
     const again = take(queue);
     expect([again, again.identity]).to.deep.equal([second, before]);
@@ -178,8 +178,8 @@ describe('PartitionQueue', () => {
     const third = take(queue);
     expect(queue.isFirstUnsettled(second)).to.equal(true);
     expect(queue.resetSequence(second)).to.equal(true);
-    queue.giveBack(second);
-    queue.giveBack(third);
+    queue.reenqueue(second);
+    queue.reenqueue(third);
     expect(take(queue).identity).to.deep.equal({ producerId: 7, producerEpoch: 1, baseSequence: 0 });
   });
 
@@ -188,9 +188,9 @@ describe('PartitionQueue', () => {
     const [first, second] = [take(queue), take(queue)];
     const { identity: before } = first;
     // The leader rejects the second batch permanently. Then the connection fails, so the outcome of the first batch is unknown.
-    expect(queue.giveUpSequence(second)).to.equal(true);
+    expect(queue.abandonSequence(second)).to.equal(true);
     queue.discard(second);
-    queue.giveBack(first);
+    queue.reenqueue(first);
     const again = take(queue);
     expect([again, again.identity]).to.deep.equal([first, before]);
     expect(queue.next, 'waits for the end of the old epoch').to.equal(undefined);
@@ -218,20 +218,20 @@ describe('PartitionQueue', () => {
         queue.open = batchOf(count - 1, [`v${count - 1}`]);
         queue.isDue = true;
         let flying: ProducerBatch[] = [];
-        const answer = (batch: ProducerBatch): void => {
+        const respond = (batch: ProducerBatch): void => {
           const stored = leader.append(batch.bytes);
           flying = flying.filter((other) => other !== batch);
           if (typeof stored !== 'string') queue.stored(batch);
           else {
             expect(stored).to.equal('OUT_OF_ORDER_SEQUENCE_NUMBER');
             expect(queue.isFirstUnsettled(batch), 'an earlier batch fills the gap').to.equal(false);
-            queue.giveBack(batch);
+            queue.reenqueue(batch);
           }
         };
         const breakDown = (): void => {
           const lost = flying;
           flying = [];
-          for (const batch of lost) queue.giveBack(batch);
+          for (const batch of lost) queue.reenqueue(batch);
         };
         const step = (what: (typeof events)[number]): void => {
           switch (what) {
@@ -239,7 +239,7 @@ describe('PartitionQueue', () => {
               if (queue.next !== undefined && queue.inFlight < 5) flying.push(take(queue));
               return;
             case 'store and answer':
-              if (flying.length > 0) answer(flying[0]!);
+              if (flying.length > 0) respond(flying[0]!);
               return;
             case 'answer late': {
               // The leader stores batches in order, but the second answer arrives first.
@@ -248,7 +248,7 @@ describe('PartitionQueue', () => {
               const stored = [first, second].map((batch) => leader.append(batch.bytes));
               flying = flying.slice(2);
               [second, first].forEach((batch, index) => {
-                if (typeof stored[1 - index] === 'string') queue.giveBack(batch);
+                if (typeof stored[1 - index] === 'string') queue.reenqueue(batch);
                 else queue.stored(batch);
               });
               return;
@@ -258,7 +258,7 @@ describe('PartitionQueue', () => {
               const [first] = flying;
               if (first === undefined) return;
               flying = flying.slice(1);
-              queue.giveBack(first);
+              queue.reenqueue(first);
               return;
             }
             case 'break, answers lost':

@@ -92,11 +92,11 @@ describe('partitioner', () => {
   it('immediately rejects invalid partition numbers', async () => {
     const producer = fixture.producer({ partitioner: () => 4 });
     for (const partition of [-1, 1.5, NaN, 2 ** 31]) {
-      const refused = await rejection(producer.send({ topic: 'orders', partition, value: 'a' }));
-      expect(refused.message).to.match(/INVALID_PARTITIONS.*partition numbers must be from 0 to 2147483647/);
+      const error = await rejection(producer.send({ topic: 'orders', partition, value: 'a' }));
+      expect(error.message).to.match(/INVALID_PARTITIONS.*partition numbers must be from 0 to 2147483647/);
     }
-    const refused = await rejection(producer.send({ topic: 'orders', value: 'a' }));
-    expect(refused.message).to.match(/INVALID_PARTITIONS.*chose partition 4 of topic "orders".*0 to 3/);
+    const error = await rejection(producer.send({ topic: 'orders', value: 'a' }));
+    expect(error.message).to.match(/INVALID_PARTITIONS.*chose partition 4 of topic "orders".*0 to 3/);
     const receipt = await producer.send({ topic: 'orders', partition: 3, value: 'b' });
     expect(receipt.partition).to.equal(3);
   });

@@ -39,7 +39,7 @@ describe('ProduceConnection', () => {
       frames,
       requestTimeoutMs: 30_000,
       window: IDS.length,
-      onAnswer: () => void events.emit('answer'),
+      onResponse: () => void events.emit('answer'),
       onBroken: () => undefined,
       onSlow: () => undefined,
       onThrottle: () => undefined,
@@ -91,7 +91,7 @@ describe('ProduceConnection', () => {
 
   it('does not reuse the frames of a broken stream', async () => {
     const call = await sendAll(1);
-    connection.giveUp(new TidemarkError('REQUEST_TIMED_OUT', 'no response'));
+    connection.abandon(new TidemarkError('REQUEST_TIMED_OUT', 'no response'));
     await once(call.resume(), 'cancelled');
     expect(frames.idleBytes).to.equal(0);
   });

@@ -59,11 +59,11 @@ describe('producer fault handling', () => {
     const producer = fixture.producer({ config: oneByOne });
     await producer.send({ topic: 'orders', value: 'first' });
     fixture.cluster.onProduce = ({ attempt }) => (attempt === 5 ? 'store-and-cut' : 'store');
-    fixture.cluster.holdAnswers = true;
+    fixture.cluster.holdResponses = true;
     const sent = numbered(20).map((value) => producer.send({ topic: 'orders', value }));
     await until(() => producer.metrics.connectionsLost === 1);
-    fixture.cluster.heldAnswers.splice(0);
-    fixture.cluster.holdAnswers = false;
+    fixture.cluster.heldResponses.splice(0);
+    fixture.cluster.holdResponses = false;
     const receipts = await Promise.all(sent);
     expect(log().values()).to.deep.equal(['first', ...numbered(20)]);
     expect(receipts.map(({ offset }) => offset)).to.deep.equal(Array.from({ length: 20 }, (_, at) => at + 1));
@@ -80,8 +80,8 @@ describe('producer fault handling', () => {
         attempt === 2 ? 'lose-answer' : attempt === 3 ? error : 'store';
       const before = producer.send({ topic: 'orders', value: 'before' });
       await until(() => fixture.cluster.attempts.length === 2);
-      const refused = ['x', 'y'].map((value) => producer.send({ topic: 'orders', value }));
-      const outcomes = Promise.allSettled(refused);
+      const rejected = ['x', 'y'].map((value) => producer.send({ topic: 'orders', value }));
+      const outcomes = Promise.allSettled(rejected);
       await until(() => fixture.cluster.attempts.length === 3);
       await quiet();
       fixture.cluster.broker(1).sever();
@@ -117,23 +117,23 @@ describe('producer fault handling', () => {
   it('handles responses that arrive out of order', async () => {
     const producer = fixture.producer({ config: oneByOne });
     await producer.send({ topic: 'orders', value: 'first' });
-    fixture.cluster.holdAnswers = true;
+    fixture.cluster.holdResponses = true;
     const sent = await sendApart(producer, numbered(4));
-    await until(() => fixture.cluster.heldAnswers.length === 4);
-    fixture.cluster.releaseAnswers([3, 1, 2, 0]);
+    await until(() => fixture.cluster.heldResponses.length === 4);
+    fixture.cluster.releaseResponses([3, 1, 2, 0]);
     expect((await Promise.all(sent)).map(({ offset }) => offset)).to.deep.equal([1, 2, 3, 4]);
   });
 
   it('retries later batches if an earlier one failed', async () => {
     const producer = fixture.producer({ config: oneByOne });
     await producer.send({ topic: 'orders', value: 'first' });
-    fixture.cluster.holdAnswers = true;
+    fixture.cluster.holdResponses = true;
     fixture.cluster.onProduce = ({ attempt }) => (attempt === 2 ? 'NOT_ENOUGH_REPLICAS' : 'store');
     const sent = await sendApart(producer, numbered(4));
-    await until(() => fixture.cluster.heldAnswers.length === 4);
-    fixture.cluster.holdAnswers = false;
+    await until(() => fixture.cluster.heldResponses.length === 4);
+    fixture.cluster.holdResponses = false;
     // OUT_OF_ORDER_SEQUENCE_NUMBER for the later batches arrives before the error of the first.
-    fixture.cluster.releaseAnswers([2, 3, 1, 0]);
+    fixture.cluster.releaseResponses([2, 3, 1, 0]);
     await Promise.all(sent);
     expect(log().values()).to.deep.equal(['first', ...numbered(4)]);
     expect(producer.metrics.epochBumps).to.equal(0);
@@ -142,12 +142,12 @@ describe('producer fault handling', () => {
   it('follows the new leader named by the old one', async () => {
     const producer = fixture.producer({ config: oneByOne });
     await producer.send({ topic: 'orders', value: 'first' });
-    const asked = fixture.cluster.metadataRequests;
+    const requested = fixture.cluster.metadataRequests;
     log().electLeader(2);
     await Promise.all(numbered(10).map((value) => producer.send({ topic: 'orders', value })));
     expect(log().values()).to.deep.equal(['first', ...numbered(10)]);
     expect(fixture.cluster.attempts.at(-1)?.broker.id).to.equal(2);
-    expect(fixture.cluster.metadataRequests).to.be.at.most(asked + 2);
+    expect(fixture.cluster.metadataRequests).to.be.at.most(requested + 2);
   });
 
   it('keeps a new partition if a stale broker does not know it yet', async () => {
@@ -156,9 +156,9 @@ describe('producer fault handling', () => {
     const producer = fixture.producer({ config: { 'metadata.max.age.ms': 20_000 } });
     await producer.send({ topic: 'orders', partition: 2, value: 'a' });
     const added = topic.partitions.splice(1);
-    const asked = fixture.cluster.metadataRequests;
+    const requested = fixture.cluster.metadataRequests;
     fixture.clock.advance(20_001);
-    await until(() => fixture.cluster.metadataRequests > asked);
+    await until(() => fixture.cluster.metadataRequests > requested);
     await quiet();
     topic.partitions.push(...added);
     expect(await producer.partitionsFor('orders')).to.have.length(3);
@@ -169,19 +169,19 @@ describe('producer fault handling', () => {
     const producer = fixture.producer({ config: { ...oneByOne, 'metadata.max.age.ms': 20_000 } });
     await producer.send({ topic: 'orders', value: 'first' });
     fixture.cluster.remakeTopic('orders');
-    const asked = fixture.cluster.metadataRequests;
+    const requested = fixture.cluster.metadataRequests;
     fixture.clock.advance(20_001);
-    await until(() => fixture.cluster.metadataRequests > asked);
+    await until(() => fixture.cluster.metadataRequests > requested);
     await quiet();
     // The leader does not know about its election when the first batch arrives, but would when the second one does.
     fixture.cluster.onProduce = ({ attempt }) => (attempt === 2 ? 'UNKNOWN_TOPIC_ID' : 'store');
-    fixture.cluster.holdAnswers = true;
+    fixture.cluster.holdResponses = true;
     const sent = [producer.send({ topic: 'orders', value: 'a' })];
-    await until(() => fixture.cluster.heldAnswers.length === 1);
+    await until(() => fixture.cluster.heldResponses.length === 1);
     sent.push(producer.send({ topic: 'orders', value: 'b' }));
     await quiet();
-    fixture.cluster.holdAnswers = false;
-    fixture.cluster.releaseAnswers();
+    fixture.cluster.holdResponses = false;
+    fixture.cluster.releaseResponses();
     await Promise.all(sent);
     expect(log().values()).to.deep.equal(['a', 'b']);
   });
@@ -214,20 +214,20 @@ describe('producer fault handling', () => {
   it('sends nothing to the new leader until the old one has responded or is gone', async () => {
     const producer = fixture.producer({ config: { ...oneByOne, 'metadata.max.age.ms': 20_000 } });
     await producer.send({ topic: 'orders', value: 'first' });
-    fixture.cluster.holdAnswers = true;
+    fixture.cluster.holdResponses = true;
     const early = await sendApart(producer, numbered(3, 'early'));
-    await until(() => fixture.cluster.heldAnswers.length === 3);
+    await until(() => fixture.cluster.heldResponses.length === 3);
     fixture.clock.hurryMs = 0;
     log().electLeader(2);
-    const asked = fixture.cluster.metadataRequests;
+    const requested = fixture.cluster.metadataRequests;
     fixture.clock.advance(20_001);
-    await until(() => fixture.cluster.metadataRequests > asked);
+    await until(() => fixture.cluster.metadataRequests > requested);
     await quiet();
     const late = producer.send({ topic: 'orders', value: 'late' });
     await quiet();
     expect(fixture.cluster.attempts.map(({ broker }) => broker.id)).to.deep.equal([1, 1, 1, 1]);
-    fixture.cluster.holdAnswers = false;
-    fixture.cluster.releaseAnswers();
+    fixture.cluster.holdResponses = false;
+    fixture.cluster.releaseResponses();
     await Promise.all([...early, late]);
     expect(log().values()).to.deep.equal(['first', ...numbered(3, 'early'), 'late']);
   });
@@ -276,8 +276,8 @@ describe('producer fault handling', () => {
   });
 
   it('retries until it gets a producer ID', async () => {
-    let refusals = 3;
-    fixture.cluster.onInitProducerId = () => (refusals-- > 0 ? 'NOT_CONTROLLER' : undefined);
+    let rejections = 3;
+    fixture.cluster.onInitProducerId = () => (rejections-- > 0 ? 'NOT_CONTROLLER' : undefined);
     const producer = fixture.producer();
     expect((await producer.send({ topic: 'orders', value: 'a' })).offset).to.equal(0);
   });
@@ -332,8 +332,8 @@ describe('producer fault handling', () => {
   });
 
   it('gets a producer ID from another broker if one has lost its registration', async () => {
-    let refusals = 2;
-    fixture.cluster.onInitProducerId = () => (refusals-- > 0 ? 'STALE_BROKER_EPOCH' : undefined);
+    let rejections = 2;
+    fixture.cluster.onInitProducerId = () => (rejections-- > 0 ? 'STALE_BROKER_EPOCH' : undefined);
     const producer = fixture.producer();
     expect((await producer.send({ topic: 'orders', value: 'a' })).offset).to.equal(0);
   });
@@ -343,9 +343,9 @@ describe('producer fault handling', () => {
     await producer.send({ topic: 'orders', value: 'first' });
     fixture.cluster.onProduce = ({ bytes }) =>
       Buffer.from(bytes).includes('bad') ? 'INVALID_RECORD' : 'store';
-    const refused = rejection(producer.send({ topic: 'orders', value: 'bad' }));
+    const rejected = rejection(producer.send({ topic: 'orders', value: 'bad' }));
     const others = numbered(4).map((value) => producer.send({ topic: 'orders', value }));
-    expect((await refused).error).to.equal('INVALID_RECORD');
+    expect((await rejected).error).to.equal('INVALID_RECORD');
     await Promise.all(others);
     expect(log().values()).to.deep.equal(['first', ...numbered(4)]);
     expect(producer.metrics.recordsFailed).to.equal(1);
@@ -381,16 +381,16 @@ describe('producer fault handling', () => {
   it('fails a single record that is too large for the broker', async () => {
     fixture.cluster.onProduce = () => 'MESSAGE_TOO_LARGE';
     const producer = fixture.producer();
-    const refused = await rejection(producer.send({ topic: 'orders', value: 'x'.repeat(5000) }));
-    expect(refused.error).to.equal('MESSAGE_TOO_LARGE');
+    const error = await rejection(producer.send({ topic: 'orders', value: 'x'.repeat(5000) }));
+    expect(error.error).to.equal('MESSAGE_TOO_LARGE');
   });
 
   it('fails after delivery.timeout.ms with the last error', async () => {
     fixture.cluster.onProduce = () => 'NOT_ENOUGH_REPLICAS';
     const producer = fixture.producer({ config: { 'delivery.timeout.ms': 40_000 } });
-    const refused = await rejection(producer.send({ topic: 'orders', value: 'a' }));
+    const error = await rejection(producer.send({ topic: 'orders', value: 'a' }));
     // Either the late attempt or the timer may detect the timeout first.
-    expect(refused.message).to.match(/NOT_ENOUGH_REPLICAS/);
+    expect(error.message).to.match(/NOT_ENOUGH_REPLICAS/);
     expect(fixture.cluster.attempts.length).to.be.within(30, 60);
   });
 
@@ -481,8 +481,8 @@ describe('producer fault handling', () => {
   });
 
   it('does not report an old, recovered producer ID error on a timeout', async () => {
-    let refusals = 1;
-    fixture.cluster.onInitProducerId = () => (refusals-- > 0 ? 'NOT_CONTROLLER' : undefined);
+    let rejections = 1;
+    fixture.cluster.onInitProducerId = () => (rejections-- > 0 ? 'NOT_CONTROLLER' : undefined);
     const producer = fixture.producer({ config: { 'delivery.timeout.ms': 40_000 } });
     await producer.send({ topic: 'orders', value: 'a' });
     fixture.cluster.addTopic('leaderless').partitions[0]!.electLeader(-1);
@@ -523,10 +523,10 @@ describe('producer fault handling', () => {
   it('explains how to create a missing topic after max.block.ms', async () => {
     const config = { 'max.block.ms': 5000, 'unknown.topic.timeout.ms': -1 };
     const producer = fixture.producer({ config });
-    const refused = rejection(producer.send({ topic: 'missing', value: 'a' }));
+    const rejected = rejection(producer.send({ topic: 'missing', value: 'a' }));
     await until(() => fixture.cluster.metadataRequests > 2);
     fixture.clock.advance(5001);
-    expect((await refused).message).to.match(
+    expect((await rejected).message).to.match(
       /UNKNOWN_TOPIC_OR_PARTITION.*"missing" does not exist \(waited 5000 ms\).*tidemark topic create missing/,
     );
   });

@@ -73,15 +73,15 @@ describe('Producer', () => {
     const config = { 'max.in.flight.requests.per.connection': 1 };
     const producer = fixture.producer({ config });
     await producer.send({ topic: 'orders', value: 'first' });
-    fixture.cluster.holdAnswers = true;
+    fixture.cluster.holdResponses = true;
     // As during a leader failure, each batch reaches linger.ms but cannot be sent.
     const sent = numbered(50).map(async (value) => producer.send({ topic: 'orders', value }));
     for (const value of numbered(50, 'later')) {
       sent.push(producer.send({ topic: 'orders', value }));
       await quiet(3);
     }
-    fixture.cluster.holdAnswers = false;
-    fixture.cluster.releaseAnswers();
+    fixture.cluster.holdResponses = false;
+    fixture.cluster.releaseResponses();
     await Promise.all(sent);
     expect(values()).to.deep.equal(['first', ...numbered(50), ...numbered(50, 'later')]);
     // The first batch, the 50 records sent together, a waiting batch, and the remaining records.
@@ -142,8 +142,8 @@ describe('Producer', () => {
   it('calls a callback instead of returning a promise', async () => {
     const producer = fixture.producer();
     const receipt = await new Promise<Receipt | undefined>((resolve, reject) => {
-      producer.send({ topic: 'orders', value: 'a' }, (error, answer) =>
-        error === undefined ? resolve(answer) : reject(error),
+      producer.send({ topic: 'orders', value: 'a' }, (error, response) =>
+        error === undefined ? resolve(response) : reject(error),
       );
     });
     expect(receipt?.offset).to.equal(0);
@@ -222,7 +222,7 @@ describe('Producer', () => {
     await quiet();
     expect(values()).to.deep.equal(['a']);
     fixture.cluster.throttleMs = 0;
-    fixture.cluster.broker(1).tellThrottle(0);
+    fixture.cluster.broker(1).reportThrottle(0);
     await next;
     expect(values()).to.deep.equal(['a', 'b']);
   });
@@ -266,8 +266,8 @@ describe('Producer', () => {
     });
     await producer.send({ topic: 'orders', key: 1, value: { a: [true] } });
     expect(values()).to.deep.equal(['{"a":[true]}']);
-    const refused = await rejection(producer.send({ topic: 'orders', value: 1n }));
-    expect(refused.message).to.match(/INVALID_RECORD.*"orders" cannot be serialized.*BigInt/);
+    const error = await rejection(producer.send({ topic: 'orders', value: 1n }));
+    expect(error.message).to.match(/INVALID_RECORD.*"orders" cannot be serialized.*BigInt/);
   });
 
   it('fails a record whose schedule is not a number, and sends the others', async () => {
@@ -310,13 +310,13 @@ describe('Producer', () => {
   it('fails a record whose key, value or header is neither text nor bytes, and sends the others', async () => {
     const producer = fixture.producer<unknown, unknown>();
     const number = 9 as unknown as string;
-    const refused = [
+    const rejected = [
       producer.send({ topic: 'orders', value: { total: 1 } }),
       producer.send({ topic: 'orders', key: 9, value: 'a' }),
       producer.send({ topic: 'orders', value: 'b', headers: { priority: number } }),
     ];
     const sent = producer.send({ topic: 'orders', value: 'c', headers: { priority: '9', none: null } });
-    const messages = await Promise.all(refused.map(async (each) => (await rejection(each)).message));
+    const messages = await Promise.all(rejected.map(async (each) => (await rejection(each)).message));
     expect(messages[0]).to.match(/INVALID_RECORD.*the value is of type object.*`valueSerializer`/);
     expect(messages[1]).to.match(/INVALID_RECORD.*the key is of type number.*`keySerializer`/);
     expect(messages[2]).to.match(/INVALID_RECORD.*the header priority is of type number.*pass a string/);
@@ -342,10 +342,10 @@ describe('Producer', () => {
   it('fails only the records with an invalid timestamp', async () => {
     const producer = fixture.producer();
     const send = (timestampMs: number) => producer.send({ topic: 'orders', value: 'a', timestampMs });
-    const refused = [0.5, NaN, -2].map((timestampMs) => rejection(send(timestampMs)));
+    const rejected = [0.5, NaN, -2].map((timestampMs) => rejection(send(timestampMs)));
     expect((await send(1)).timestampMs).to.equal(1);
-    refused.push(rejection(send(1_700_000_000_000.5)));
-    for (const { message } of await Promise.all(refused)) {
+    rejected.push(rejection(send(1_700_000_000_000.5)));
+    for (const { message } of await Promise.all(rejected)) {
       expect(message).to.match(/INVALID_TIMESTAMP.*"orders".*whole milliseconds/);
     }
     await producer.flush();
@@ -382,8 +382,8 @@ describe('Producer', () => {
 
   it('immediately rejects a record above max.request.size', async () => {
     const producer = fixture.producer({ config: { 'max.request.size': 1000 } });
-    const refused = await rejection(producer.send({ topic: 'orders', value: 'x'.repeat(1000) }));
-    expect(refused.message).to.match(/MESSAGE_TOO_LARGE.*max\.request\.size \(1000\)/);
+    const error = await rejection(producer.send({ topic: 'orders', value: 'x'.repeat(1000) }));
+    expect(error.message).to.match(/MESSAGE_TOO_LARGE.*max\.request\.size \(1000\)/);
   });
 
   it('sends a record above batch.size in its own batch', async () => {
@@ -418,23 +418,23 @@ describe('Producer', () => {
     const producer = fixture.producer();
     await producer.send({ topic: 'old', value: 'a' });
     const mistyped = rejection(producer.partitionsFor('mistyped'));
-    await until(() => fixture.cluster.askedTopics.includes('mistyped'));
+    await until(() => fixture.cluster.requestedTopics.includes('mistyped'));
     fixture.clock.advance(60_000);
     await mistyped;
     await producer.send({ topic: 'orders', value: 'a' });
-    expect(fixture.cluster.askedTopics).to.include.members(['old', 'orders', 'mistyped']);
+    expect(fixture.cluster.requestedTopics).to.include.members(['old', 'orders', 'mistyped']);
     const { metadataRequests } = fixture.cluster;
     fixture.clock.advance(200_000);
     await producer.send({ topic: 'orders', value: 'b' });
     fixture.clock.advance(100_000);
     await until(() => fixture.cluster.metadataRequests > metadataRequests);
     await quiet();
-    expect(fixture.cluster.askedTopics).to.deep.equal(['orders']);
+    expect(fixture.cluster.requestedTopics).to.deep.equal(['orders']);
     // The partition has a new leader, and the producer continues its sequence.
     old.partitions[0]!.electLeader(2);
     expect((await producer.send({ topic: 'old', value: 'b' })).offset).to.equal(1);
     expect(old.partitions[0]!.values()).to.deep.equal(['a', 'b']);
-    expect(fixture.cluster.askedTopics).to.include.members(['old', 'orders']);
+    expect(fixture.cluster.requestedTopics).to.include.members(['old', 'orders']);
     expect(fixture.errors).to.deep.equal([]);
   });
 
@@ -450,7 +450,7 @@ describe('Producer', () => {
       fixture.clock.advance(5 * 60_000);
       await until(() => fixture.cluster.metadataRequests > metadataRequests);
       await quiet();
-      expect(fixture.cluster.askedTopics).to.deep.equal(['orders']);
+      expect(fixture.cluster.requestedTopics).to.deep.equal(['orders']);
     }
   });
 

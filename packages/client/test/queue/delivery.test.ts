@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { stringDeserializer } from '@tidemark/client';
 import type { LeaderEpoch, Offset } from '@tidemark/core';
 import { rewriteBatch } from '@tidemark/record';
-import { Delivery } from '../../src/queue/delivery.ts';
+import { ShareDelivery } from '../../src/queue/delivery.ts';
 import type { LockedRecords } from '../../src/queue/locked-records.ts';
 import { batchOf } from '../batches.ts';
 
@@ -12,7 +12,7 @@ const range = ({ firstOffset, lastOffset }: LockedRecords): string => `${firstOf
 function deliver(batches: Uint8Array, ...acquired: readonly (readonly [first: number, last: number])[]) {
   const gaps: string[] = [];
   const corrupt: string[] = [];
-  const delivery = new Delivery({
+  const delivery = new ShareDelivery({
     locked: {
       topic: 'jobs',
       topicId: 'id',

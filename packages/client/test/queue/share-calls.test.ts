@@ -23,7 +23,7 @@ class Stream {
   }
 }
 
-function scene() {
+function fixture() {
   const clock = new TestClock(0);
   const streams: Stream[] = [];
   const channel = (): object => ({
@@ -41,7 +41,7 @@ const nameOf = (call: Promise<object>): Promise<unknown> =>
 
 describe('the requests of a queue consumer', () => {
   it('share a stream, and get their own responses in any order', async () => {
-    const { calls, streams, clock } = scene();
+    const { calls, streams, clock } = fixture();
     const fetched = calls.fetch('a:1', { groupId: 'g' }, 5_000);
     const stored = calls.acknowledge('a:1', { groupId: 'g' }, 5_000);
     void calls.fetch('b:1', {}, 5_000).catch(() => undefined);
@@ -56,7 +56,7 @@ describe('the requests of a queue consumer', () => {
   });
 
   it('close the stream if a response is late, so that the broker does not work on', async () => {
-    const { calls, streams, clock } = scene();
+    const { calls, streams, clock } = fixture();
     const late = nameOf(calls.fetch('a:1', {}, 1_000));
     const other = nameOf(calls.acknowledge('a:1', {}, 5_000));
     clock.advance(1_000);
@@ -72,16 +72,16 @@ describe('the requests of a queue consumer', () => {
   });
 
   it('can be repeated after the session of a stream has expired, but not after a failed login', async () => {
-    const { calls, streams } = scene();
-    const refused = new TidemarkError('SASL_AUTHENTICATION_FAILED', 'authenticate again');
+    const { calls, streams } = fixture();
+    const error = new TidemarkError('SASL_AUTHENTICATION_FAILED', 'authenticate again');
     const first = calls.fetch('a:1', {}, 1_000);
     streams[0]!.listeners['data']!({ correlationId: 1, fetch: {}, acknowledge: null });
     await first;
     const expired = nameOf(calls.acknowledge('a:1', {}, 1_000));
-    streams[0]!.listeners['error']!(refused);
+    streams[0]!.listeners['error']!(error);
     expect(await expired).to.equal('NETWORK_EXCEPTION');
     const failed = nameOf(calls.acknowledge('a:1', {}, 1_000));
-    streams[1]!.listeners['error']!(refused);
+    streams[1]!.listeners['error']!(error);
     expect(await failed).to.equal('SASL_AUTHENTICATION_FAILED');
   });
 });

@@ -11,10 +11,10 @@ import { quiet, seededRandom, TestClock } from '../fakes/test-clock.ts';
 type Options = ShareFetcherOptions<Uint8Array, Uint8Array>;
 
 /** Three brokers that lead a partition each. */
-class Scene {
+class Fixture {
   /** The number of records that is requested from each broker, by partition. */
   readonly polls = new Map<number, number>();
-  readonly #answers = new Map<number, (answer: object) => void>();
+  readonly #responses = new Map<number, (response: object) => void>();
   readonly returned: number[] = [];
   readonly errors: string[] = [];
   inProgress = 0;
@@ -32,7 +32,7 @@ class Scene {
         new Promise((resolve) => {
           const { partition = 0 } = partitions[0]!;
           this.polls.set(partition, wanted);
-          this.#answers.set(partition, resolve);
+          this.#responses.set(partition, resolve);
         }),
     };
     const acknowledger = {
@@ -51,7 +51,7 @@ class Scene {
         'metadata' | 'calls' | 'acknowledger'
       >),
       deserializers: {} as Options['deserializers'],
-      onNews: () => undefined,
+      onUpdate: () => undefined,
       onError: ({ error }) => this.errors.push(error),
       inProgress: () => this.inProgress,
       forwardsJobs: false,
@@ -62,57 +62,57 @@ class Scene {
     );
   }
 
-  async answer(partition: number, count: number, error?: ErrorName): Promise<void> {
+  async respond(partition: number, count: number, error?: ErrorName): Promise<void> {
     const acquired = count === 0 ? [] : [{ firstOffset: 0, lastOffset: count - 1, deliveryCount: 1 }];
     const batches = count === 0 ? new Uint8Array() : batchOf(Array.from({ length: count }, String));
     this.polls.delete(partition);
     const results = [
       { topic: 'jobs', topicId: 'id', partition, acquired, batches, error: error && errorDetail(error, '') },
     ];
-    this.#answers.get(partition)!({ error: null, lockDurationMs: 30_000, waitedMs: 0, results });
+    this.#responses.get(partition)!({ error: null, lockDurationMs: 30_000, waitedMs: 0, results });
     await quiet(3);
   }
 }
 
 describe('the fetches of a queue consumer with an exact limit', () => {
   it('take one record at a time from all brokers together, and none while it is processed', async () => {
-    const scene = new Scene(1);
-    expect([...scene.polls]).to.deep.equal([
+    const fixture = new Fixture(1);
+    expect([...fixture.polls]).to.deep.equal([
       [1, 1],
       [2, 1],
       [3, 1],
     ]);
-    await scene.answer(2, 1);
-    await scene.answer(3, 1);
-    expect(scene.returned).to.deep.equal([3]);
-    expect(scene.fetcher.take()?.locked.partition).to.equal(2);
-    scene.inProgress = 1;
-    await scene.answer(1, 1);
-    expect(scene.returned).to.deep.equal([3, 1]);
-    expect(scene.fetcher.take()).to.equal(undefined);
-    expect(scene.polls.size).to.equal(0);
-    scene.inProgress = 0;
-    scene.fetcher.jobEnded();
-    expect(scene.polls.size).to.equal(3);
+    await fixture.respond(2, 1);
+    await fixture.respond(3, 1);
+    expect(fixture.returned).to.deep.equal([3]);
+    expect(fixture.fetcher.take()?.locked.partition).to.equal(2);
+    fixture.inProgress = 1;
+    await fixture.respond(1, 1);
+    expect(fixture.returned).to.deep.equal([3, 1]);
+    expect(fixture.fetcher.take()).to.equal(undefined);
+    expect(fixture.polls.size).to.equal(0);
+    fixture.inProgress = 0;
+    fixture.fetcher.jobEnded();
+    expect(fixture.polls.size).to.equal(3);
   });
 
   it('continue without an error for the application when a recreated topic has no share state yet', async () => {
-    const scene = new Scene(1);
-    await scene.answer(1, 0, 'RESOURCE_NOT_FOUND');
-    await scene.answer(2, 0, 'TOPIC_AUTHORIZATION_FAILED');
-    expect(scene.errors).to.deep.equal(['TOPIC_AUTHORIZATION_FAILED']);
+    const fixture = new Fixture(1);
+    await fixture.respond(1, 0, 'RESOURCE_NOT_FOUND');
+    await fixture.respond(2, 0, 'TOPIC_AUTHORIZATION_FAILED');
+    expect(fixture.errors).to.deep.equal(['TOPIC_AUTHORIZATION_FAILED']);
     await quiet();
-    expect([...scene.polls.keys()]).to.include(1);
+    expect([...fixture.polls.keys()]).to.include(1);
   });
 
   it('use the whole limit if only one broker has records', async () => {
-    const scene = new Scene(10);
-    await scene.answer(1, 10);
-    expect(scene.returned).to.deep.equal([]);
-    expect([...scene.polls.keys()]).to.deep.equal([2, 3]);
-    for (let at = 0; at < 10; at++) expect(scene.fetcher.take()).not.to.equal(undefined);
-    scene.inProgress = 7;
-    scene.fetcher.jobEnded();
-    expect(scene.polls.get(1)).to.equal(3);
+    const fixture = new Fixture(10);
+    await fixture.respond(1, 10);
+    expect(fixture.returned).to.deep.equal([]);
+    expect([...fixture.polls.keys()]).to.deep.equal([2, 3]);
+    for (let at = 0; at < 10; at++) expect(fixture.fetcher.take()).not.to.equal(undefined);
+    fixture.inProgress = 7;
+    fixture.fetcher.jobEnded();
+    expect(fixture.polls.get(1)).to.equal(3);
   });
 });

@@ -55,8 +55,8 @@ describe('prepared transactions of a producer', () => {
     expect(await rejection(writer.prepareTransaction(() => Promise.reject(failure)))).to.equal(failure);
     fixture.cluster.transactions.onRequest = (name) =>
       name === 'prepare' ? 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED' : undefined;
-    const refused = await rejection(writer.prepareTransaction(write('a')));
-    expect(refused.error).to.equal('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
+    const error = await rejection(writer.prepareTransaction(write('a')));
+    expect(error.error).to.equal('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
     expect(requests()).to.deep.equal(['init', 'prepare', 'abort']);
   });
 
@@ -87,7 +87,7 @@ describe('prepared transactions of a producer', () => {
   });
 
   it('are left to their own caller', async () => {
-    const asked: string[] = [];
+    const requested: string[] = [];
     let [isPrepared, isDescribed] = [false, false];
     fixture.cluster.transactions.canDescribe = () => {
       isDescribed = isPrepared;
@@ -96,7 +96,7 @@ describe('prepared transactions of a producer', () => {
     const writer = producer('shop-1', {
       config: { 'transactional.id': 'shop-1' },
       onPreparedTransaction: ({ token }) => {
-        asked.push(token);
+        requested.push(token);
         return 'abort';
       },
     });
@@ -105,23 +105,23 @@ describe('prepared transactions of a producer', () => {
     isPrepared = true;
     await until(() => isDescribed);
     await prepared.commit();
-    expect(asked).to.deep.equal([]);
+    expect(requested).to.deep.equal([]);
   });
 
   it('are ended by a live producer with the same prefix, which is asked until it knows the outcome', async () => {
     const failing = producer();
     const { token } = await failing.prepareTransaction(write('a'));
-    let asked = 0;
+    let requested = 0;
     producer('shop-2', {
       onPreparedTransaction: (transaction) => {
-        asked++;
-        if (asked === 1) throw new Error('no connection to the database');
+        requested++;
+        if (requested === 1) throw new Error('no connection to the database');
         return onPreparedTransaction(transaction);
       },
     });
-    await until(() => asked === 1);
+    await until(() => requested === 1);
     fixture.clock.advance(15_000);
-    await until(() => asked === 2);
+    await until(() => requested === 2);
     expect(committed()).to.deep.equal([]);
     expect(String(fixture.errors)).to.include('no connection to the database');
     database.set(token, 'commit');
@@ -158,7 +158,8 @@ describe('prepared transactions of a producer', () => {
       const stuck = await producer('shop-1').prepareTransaction(write('a'));
       await producer('shop-2').prepareTransaction(write('b'));
       producer('shop-3', {
-        onPreparedTransaction: (asked) => (asked.token === stuck.token ? hanging(asked) : 'commit'),
+        onPreparedTransaction: (requested) =>
+          requested.token === stuck.token ? hanging(requested) : 'commit',
       });
       await until(() => committed().length === 1);
       expect([...isHanging]).to.deep.equal([stuck.token]);

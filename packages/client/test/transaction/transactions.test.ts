@@ -14,7 +14,7 @@ import { batchBaseSequence, batchProducerEpoch } from '@tidemark/record';
 import { controlBatch } from '../batches.ts';
 import { quiet, until } from '../fakes/test-clock.ts';
 import { numbered, pollValues, rejection, startFixture, type Fixture } from '../fixture.ts';
-import { GroupStory, valuesOf } from '../group/group-story.ts';
+import { GroupScenario, valuesOf } from '../group/group-scenario.ts';
 
 describe('a transactional producer', () => {
   let fixture: Fixture;
@@ -327,20 +327,20 @@ describe('a transactional producer', () => {
 
 describe('offsets in a transaction', () => {
   let fixture: Fixture;
-  let story: GroupStory;
+  let scenario: GroupScenario;
   let producer: Producer<string, string>;
   beforeEach(async () => {
     fixture = await startFixture(2);
-    story = new GroupStory(fixture);
+    scenario = new GroupScenario(fixture);
     producer = fixture.producer({ config: { 'transactional.id': 'copy' } });
   });
   afterEach(() => fixture.stop());
 
   it('are the positions of the consumer, sent with its generation', async () => {
-    story.place(0, 'a', 'b');
-    const consumer = story.member({ 'enable.auto.commit': false });
+    scenario.place(0, 'a', 'b');
+    const consumer = scenario.member({ 'enable.auto.commit': false });
     consumer.subscribe(['orders']);
-    await story.read(consumer, 2);
+    await scenario.read(consumer, 2);
     await producer.transaction((tx) => tx.sendOffsets(consumer));
     const { generationId } = consumer.groupMetadata();
     const { transactions } = fixture.cluster;
@@ -356,10 +356,10 @@ describe('offsets in a transaction', () => {
   });
 
   it('are also sent if the consumer reads below the committed offset', async () => {
-    story.place(0, 'a', 'b', 'c');
-    const consumer = story.member({ 'enable.auto.commit': false });
+    scenario.place(0, 'a', 'b', 'c');
+    const consumer = scenario.member({ 'enable.auto.commit': false });
     consumer.subscribe(['orders']);
-    await story.read(consumer, 3);
+    await scenario.read(consumer, 3);
     await producer.transaction((tx) => tx.sendOffsets(consumer));
     consumer.seek(orders(0), 'start');
     expect(await pollValues(consumer, 1)).to.deep.equal(['a']);
@@ -368,10 +368,10 @@ describe('offsets in a transaction', () => {
   });
 
   it('are sent again if seekToCommitted() was called while they were on their way', async () => {
-    story.place(0, 'a', 'b');
-    const consumer = story.member({ 'enable.auto.commit': false });
+    scenario.place(0, 'a', 'b');
+    const consumer = scenario.member({ 'enable.auto.commit': false });
     consumer.subscribe(['orders']);
-    await story.read(consumer, 2);
+    await scenario.read(consumer, 2);
     const failed = producer.transaction(async (tx) => {
       const sending = tx.sendOffsets(consumer);
       consumer.seekToCommitted();
@@ -379,19 +379,19 @@ describe('offsets in a transaction', () => {
       throw new Error('the application has failed');
     });
     await rejection(failed);
-    expect(valuesOf(await story.read(consumer, 2))).to.deep.equal(['a', 'b']);
+    expect(valuesOf(await scenario.read(consumer, 2))).to.deep.equal(['a', 'b']);
     await producer.transaction((tx) => tx.sendOffsets(consumer));
     const { requests } = fixture.cluster.transactions;
     expect(requests).to.deep.equal(['init', 'offsets', 'abort', 'offsets', 'commit']);
   });
 
   describe('are not lost if the transaction is repeated without seekToCommitted()', () => {
-    let consumer: ReturnType<GroupStory['member']>;
+    let consumer: ReturnType<GroupScenario['member']>;
     beforeEach(async () => {
-      story.place(0, 'a', 'b');
-      consumer = story.member({ 'enable.auto.commit': false, 'max.poll.interval.ms': 60_000 });
+      scenario.place(0, 'a', 'b');
+      consumer = scenario.member({ 'enable.auto.commit': false, 'max.poll.interval.ms': 60_000 });
       consumer.subscribe(['orders']);
-      await story.read(consumer, 2);
+      await scenario.read(consumer, 2);
       const failed = producer.transaction(async (tx) => {
         await tx.sendOffsets(consumer);
         throw new Error('the application has failed');
@@ -410,7 +410,7 @@ describe('offsets in a transaction', () => {
     });
 
     it('but rejected if other members read the records again', async () => {
-      await story.pass(60_000);
+      await scenario.pass(60_000);
       await until(() => consumer.assignment.length === 0);
       const error = await rejection(producer.transaction((tx) => tx.sendOffsets(consumer)));
       expect(error).to.be.instanceOf(CommitFailed);
@@ -419,13 +419,13 @@ describe('offsets in a transaction', () => {
   });
 
   it('are rejected if the group reassigns a partition before the transaction is aborted', async () => {
-    story.place(0, 'a', 'b');
-    const consumer = story.member({ 'enable.auto.commit': false, 'max.poll.interval.ms': 60_000 });
+    scenario.place(0, 'a', 'b');
+    const consumer = scenario.member({ 'enable.auto.commit': false, 'max.poll.interval.ms': 60_000 });
     consumer.subscribe(['orders']);
-    await story.read(consumer, 2);
+    await scenario.read(consumer, 2);
     const failed = producer.transaction(async (tx) => {
       await tx.sendOffsets(consumer);
-      await story.pass(60_000);
+      await scenario.pass(60_000);
       await until(() => consumer.assignment.length === 0);
       throw new Error('the application has failed');
     });
@@ -437,17 +437,17 @@ describe('offsets in a transaction', () => {
   });
 
   it('are rejected if the consumer also commits automatically', async () => {
-    const consumer = story.member();
+    const consumer = scenario.member();
     const error = await rejection(producer.transaction((tx) => tx.sendOffsets(consumer)));
     expect(error.message).to.include('set enable.auto.commit=false');
   });
 
   it('are rejected if the group has reassigned partitions whose records are being processed', async () => {
-    story.place(0, 'a', 'b');
-    const consumer = story.member({ 'enable.auto.commit': false, 'max.poll.interval.ms': 60_000 });
+    scenario.place(0, 'a', 'b');
+    const consumer = scenario.member({ 'enable.auto.commit': false, 'max.poll.interval.ms': 60_000 });
     consumer.subscribe(['orders']);
-    await story.read(consumer, 2);
-    await story.pass(60_000);
+    await scenario.read(consumer, 2);
+    await scenario.pass(60_000);
     await until(() => consumer.assignment.length === 0);
     // The consumer is back in the group, but the records of the transaction belong to its former assignment.
     await consumer.poll({ timeoutMs: 1 });
@@ -457,7 +457,7 @@ describe('offsets in a transaction', () => {
       expect(error.message).to.match(/orders-0@2 failed.*call consumer.seekToCommitted\(\)/);
     }
     consumer.seekToCommitted();
-    expect(valuesOf(await story.read(consumer, 2))).to.deep.equal(['a', 'b']);
+    expect(valuesOf(await scenario.read(consumer, 2))).to.deep.equal(['a', 'b']);
     await producer.transaction((tx) => tx.sendOffsets(consumer));
     expect(fixture.cluster.transactions.offsets.map(({ offset }) => offset)).to.deep.equal([2]);
   });

@@ -1,8 +1,8 @@
 // The types of fields in Kafka's requests and responses. `schema.ts` shows how they combine.
 
-import { WireError, type WireReader } from './reader.ts';
+import { ProtocolError, type WireReader } from './reader.ts';
 import { Field, type CodecOf, type Primitive } from './schema.ts';
-import { isTooLong, MAX_STRING_BYTES, type WireWriter } from './writer.ts';
+import { exceedsMaxStringBytes, MAX_STRING_BYTES, type WireWriter } from './writer.ts';
 
 export { struct } from './struct.ts';
 
@@ -94,7 +94,7 @@ function withLength<R, S>(
       read: (reader) => {
         const length = readLength(reader);
         if (length >= 0) return read(reader, length);
-        if (length < -1 || !isNullable) throw new WireError(`a length is ${length}`);
+        if (length < -1 || !isNullable) throw new ProtocolError(`a length is ${length}`);
         return null as R;
       },
       write: (writer, value) => {
@@ -109,7 +109,7 @@ function withLength<R, S>(
 const MAX_CODE_UNITS = Math.floor(MAX_STRING_BYTES / 3);
 
 /** Error messages can be too long, because they quote what the client has sent. All other strings have their own limits. */
-const cut = (text: string): string => (isTooLong(text) ? text.slice(0, MAX_CODE_UNITS) : text);
+const cut = (text: string): string => (exceedsMaxStringBytes(text) ? text.slice(0, MAX_CODE_UNITS) : text);
 
 export const string = new Field<string>(
   { type: 'string' },

@@ -4,8 +4,8 @@
 import { decodeUtf8Strict, readInt16, readInt32, readInt64, readUuid, uuidCache } from '@tidemark/core';
 
 /** The message is malformed. A connection cannot be used any further, because the meaning of its bytes is unknown. */
-export class WireError extends Error {
-  override readonly name = 'WireError';
+export class ProtocolError extends Error {
+  override readonly name = 'ProtocolError';
 }
 
 /**
@@ -56,7 +56,7 @@ export class WireReader {
   /** Returns the position before the next `length` bytes and skips them. */
   #take(length: number): number {
     if (length < 0 || length > this.#end - this.#at) {
-      throw new WireError(`the message ends ${length - this.remaining} bytes too early`);
+      throw new ProtocolError(`the message ends ${length - this.remaining} bytes too early`);
     }
     const at = this.#at;
     this.#at += length;
@@ -111,7 +111,7 @@ export class WireReader {
         return value;
       }
     }
-    throw new WireError('a varint is longer than 32 bits');
+    throw new ProtocolError('a varint is longer than 32 bits');
   }
 
   /** Returns 22 characters of base64url, or an empty string for the zero UUID. */
@@ -147,7 +147,7 @@ export class WireReader {
       if (seen < 0x80) return String.fromCharCode(...codes);
     }
     const text = decodeUtf8Strict(this.#bytes.subarray(at, end));
-    if (text === undefined) throw new WireError('a string is not valid UTF-8');
+    if (text === undefined) throw new ProtocolError('a string is not valid UTF-8');
     return text;
   }
 
@@ -164,10 +164,11 @@ export class WireReader {
   /** Checks the length of an array before it is allocated. Each element takes at least one byte. */
   count(length: number, areNumbers = false): number {
     if (length > this.remaining)
-      throw new WireError(`an array of ${length} elements does not fit the message`);
+      throw new ProtocolError(`an array of ${length} elements does not fit the message`);
     const { max, numberWeight } = this.#items.limit;
     this.#items.count += areNumbers ? length * numberWeight : length;
-    if (this.#items.count > max) throw new WireError(`the message has more than ${max} elements: split it`);
+    if (this.#items.count > max)
+      throw new ProtocolError(`the message has more than ${max} elements: split it`);
     return length;
   }
 }

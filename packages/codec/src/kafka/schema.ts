@@ -50,13 +50,13 @@ export type Primitive =
   | 'records';
 
 /** The type of a field on the wire, for code that walks a schema. */
-export type Shape =
+export type FieldShape =
   | { readonly type: Primitive }
   | { readonly type: 'array'; readonly element: FieldDescription }
   | { readonly type: 'struct'; readonly fields: Readonly<Record<string, FieldDescription>> };
 
 export interface FieldDescription {
-  readonly shape: Shape;
+  readonly shape: FieldShape;
   readonly absent: unknown;
   readonly rules: Rules;
 }
@@ -65,13 +65,13 @@ export interface FieldDescription {
 export class Field<Received, Sent = Received> {
   /** Only for type inference. */
   declare readonly types: { readonly received: Received; readonly sent: Sent };
-  readonly shape: Shape;
+  readonly shape: FieldShape;
   readonly codecOf: CodecOf<Received, Sent>;
   /** The value if the version or the message lacks the field. */
   readonly absent: Received;
   readonly rules: Rules;
 
-  constructor(shape: Shape, codecOf: CodecOf<Received, Sent>, absent: Received, rules = always) {
+  constructor(shape: FieldShape, codecOf: CodecOf<Received, Sent>, absent: Received, rules = always) {
     this.shape = shape;
     this.codecOf = codecOf;
     this.absent = absent;
@@ -139,14 +139,14 @@ export class OptionalField<Received, Sent = Received> extends Field<Received, Se
 
 export type AnyFields = Record<string, Field<any, any>>; // oxlint-disable-line typescript/no-explicit-any
 
-export type Received<F extends AnyFields> = {
+export type DecodedFields<F extends AnyFields> = {
   readonly [K in keyof F]: F[K] extends { readonly types: { readonly received: infer R } } ? R : never;
 };
 type SentOf<T> = T extends { readonly types: { readonly sent: infer S } } ? S : never;
 type OptionalKeys<F extends AnyFields> = {
   [K in keyof F]: F[K] extends { readonly isOptional: true } ? K : never;
 }[keyof F];
-export type Sent<F extends AnyFields> = {
+export type EncodableFields<F extends AnyFields> = {
   readonly [K in Exclude<keyof F, OptionalKeys<F>>]: SentOf<F[K]>;
 } & { readonly [K in OptionalKeys<F>]?: SentOf<F[K]> | undefined };
 

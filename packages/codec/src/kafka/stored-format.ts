@@ -3,7 +3,7 @@
 
 import { readInt16 } from '@tidemark/core';
 import { MalformedRecord } from '../field-codec.ts';
-import { WireError, WireReader, type ItemLimit } from './reader.ts';
+import { ProtocolError, WireReader, type ItemLimit } from './reader.ts';
 import { MessageSchema, type Field } from './schema.ts';
 import { WireWriter } from './writer.ts';
 
@@ -51,7 +51,7 @@ export class StoredFormat<Decoded, Encoded> {
       const value = this.#schema.read(reader, this.#known(version));
       if (reader.remaining === 0 || this.#options.isExtensible === true) return value;
     } catch (error) {
-      throw error instanceof WireError ? new MalformedRecord(`is malformed: ${error.message}`) : error;
+      throw error instanceof ProtocolError ? new MalformedRecord(`is malformed: ${error.message}`) : error;
     }
     throw new MalformedRecord(`has ${reader.remaining} unexpected bytes at its end`);
   }

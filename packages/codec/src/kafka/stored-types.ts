@@ -7,7 +7,7 @@ import { MalformedRecord } from '../field-codec.ts';
 import * as kafka from './kafka-types.ts';
 import { ZERO_UUID } from './reader.ts';
 import { Field, type OptionalField } from './schema.ts';
-import { isTooLong, MAX_STRING_BYTES } from './writer.ts';
+import { exceedsMaxStringBytes, MAX_STRING_BYTES } from './writer.ts';
 
 export { struct } from './struct.ts';
 
@@ -58,7 +58,7 @@ export const string = new Field<string>(
   kafka.string.shape,
   (version, isFlexible, isNullable) => {
     const { read, write } = kafka.string.codecOf(version, isFlexible, isNullable);
-    const isAboveLimit = (text: string | null): boolean => text !== null && isTooLong(text);
+    const isAboveLimit = (text: string | null): boolean => text !== null && exceedsMaxStringBytes(text);
     const problem = `a string above the limit of ${MAX_STRING_BYTES} bytes`;
     return {
       read: (reader) => {

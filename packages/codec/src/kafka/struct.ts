@@ -1,7 +1,14 @@
 // Structs of Kafka's formats: the fields in order, followed by tagged fields in flexible versions (KIP-482).
 
 import type { WireReader } from './reader.ts';
-import { Field, type AnyFields, type Codec, type CodecOf, type Received, type Sent } from './schema.ts';
+import {
+  Field,
+  type AnyFields,
+  type Codec,
+  type CodecOf,
+  type DecodedFields,
+  type EncodableFields,
+} from './schema.ts';
 import type { WireWriter } from './writer.ts';
 
 interface StructField {
@@ -67,11 +74,14 @@ function compile(fields: AnyFields, version: number, isFlexible: boolean): reado
 }
 
 /** Without `hasTags`, the struct does not end with tagged fields even in flexible versions. Kafka has no such structs. */
-export function struct<F extends AnyFields>(fields: F, { hasTags = true } = {}): Field<Received<F>, Sent<F>> {
+export function struct<F extends AnyFields>(
+  fields: F,
+  { hasTags = true } = {},
+): Field<DecodedFields<F>, EncodableFields<F>> {
   const absent = Object.fromEntries(
     Object.entries(fields).map(([name, field]) => [name, field.absent as unknown]),
   );
-  const codecOf = (version: number, isFlexible: boolean): Codec<Received<F>, Sent<F>> => {
+  const codecOf = (version: number, isFlexible: boolean): Codec<DecodedFields<F>, EncodableFields<F>> => {
     const all = compile(fields, version, isFlexible);
     const tagged = all.filter(({ tag }) => tag !== undefined).sort((a, b) => a.tag! - b.tag!);
     return structCodec(
@@ -83,7 +93,7 @@ export function struct<F extends AnyFields>(fields: F, { hasTags = true } = {}):
       isFlexible && hasTags ? tagged : undefined,
     );
   };
-  return new Field({ type: 'struct', fields }, nullableStruct(codecOf), absent as Received<F>);
+  return new Field({ type: 'struct', fields }, nullableStruct(codecOf), absent as DecodedFields<F>);
 }
 
 /** A nullable struct starts with one byte: -1 for null, else 1. */
@@ -102,7 +112,7 @@ const nullableStruct =
   };
 
 /** Skips the tagged fields at the end of a struct. */
-export const skipTagged = (reader: WireReader): void => readTagged(reader, [], {});
+export const skipTaggedFields = (reader: WireReader): void => readTagged(reader, [], {});
 
 function readTagged(reader: WireReader, known: readonly Compiled[], value: Record<string, unknown>): void {
   const count = reader.uvarint();

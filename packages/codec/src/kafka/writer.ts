@@ -13,7 +13,7 @@ const MIN_NEXT_BYTES = 512;
 export const MAX_STRING_BYTES = 2 ** 15 - 1;
 
 /** Whether a string is too long for an int16 length. */
-export function isTooLong(text: string): boolean {
+export function exceedsMaxStringBytes(text: string): boolean {
   // A code unit takes at most three bytes, so most strings need not be encoded.
   return text.length * 3 > MAX_STRING_BYTES && encodeUtf8(text).length > MAX_STRING_BYTES;
 }
@@ -53,14 +53,14 @@ export class WireWriter {
     return this.#doneBytes + this.#at - this.#from;
   }
 
-  #room(bytes: number): number {
+  #reserve(bytes: number): number {
     if (this.#at + bytes > this.#buffer.length) this.#grow(bytes);
     const at = this.#at;
     this.#at += bytes;
     return at;
   }
 
-  /** Separate from `#room`, which must stay small enough to be inlined. */
+  /** Separate from `#reserve`, which must stay small enough to be inlined. */
   #grow(bytes: number): void {
     this.#close();
     this.#buffer = this.#allocate(Math.max(bytes, MIN_NEXT_BYTES, 2 * this.#buffer.length));
@@ -76,56 +76,56 @@ export class WireWriter {
   }
 
   int8(value: number): void {
-    const at = this.#room(1);
+    const at = this.#reserve(1);
     this.#buffer[at] = inRange(value, -0x80, 0x7f);
   }
 
   int16(value: number): void {
-    const at = this.#room(2);
+    const at = this.#reserve(2);
     writeInt16(this.#buffer, at, inRange(value, -0x8000, 0x7fff));
   }
 
   uint16(value: number): void {
-    const at = this.#room(2);
+    const at = this.#reserve(2);
     writeInt16(this.#buffer, at, inRange(value, 0, 0xffff));
   }
 
   int32(value: number): void {
-    const at = this.#room(4);
+    const at = this.#reserve(4);
     writeInt32(this.#buffer, at, inRange(value, -0x8000_0000, 0x7fff_ffff));
   }
 
   uint32(value: number): void {
-    const at = this.#room(4);
+    const at = this.#reserve(4);
     writeInt32(this.#buffer, at, inRange(value, 0, 0xffff_ffff));
   }
 
   int64(value: number): void {
-    const at = this.#room(8);
+    const at = this.#reserve(8);
     const high = Math.floor(value / 2 ** 32);
     writeInt32(this.#buffer, at, inRange(high, -0x8000_0000, 0x7fff_ffff));
     writeInt32(this.#buffer, at + 4, value - high * 2 ** 32);
   }
 
   float64(value: number): void {
-    const at = this.#room(8);
+    const at = this.#reserve(8);
     new DataView(this.#buffer.buffer, this.#buffer.byteOffset + at, 8).setFloat64(0, value);
   }
 
   uvarint(value: number): void {
     let left = value;
     while (left >= 0x80) {
-      const at = this.#room(1);
+      const at = this.#reserve(1);
       this.#buffer[at] = (left % 0x80) + 0x80;
       left = Math.floor(left / 0x80);
     }
-    const at = this.#room(1);
+    const at = this.#reserve(1);
     this.#buffer[at] = left;
   }
 
   /** `text` has 22 characters of base64url, or none for the zero UUID. */
   uuid(text: string): void {
-    const at = this.#room(16);
+    const at = this.#reserve(16);
     const isValid = writeUuid(this.#buffer, at, text === '' ? ZERO_UUID : text);
     if (!isValid) throw new RangeError(`${JSON.stringify(text)} is not a UUID`);
   }
@@ -138,7 +138,7 @@ export class WireWriter {
       this.#doneBytes += bytes.length;
       return;
     }
-    const at = this.#room(bytes.length);
+    const at = this.#reserve(bytes.length);
     this.#buffer.set(bytes, at);
   }
 
@@ -151,7 +151,7 @@ export class WireWriter {
       return;
     }
     writeLength(this, text.length);
-    const at = this.#room(text.length);
+    const at = this.#reserve(text.length);
     for (let index = 0; index < text.length; index++) this.#buffer[at + index] = text.charCodeAt(index);
   }
 
@@ -163,7 +163,7 @@ export class WireWriter {
   /** Appends everything that another writer has written. */
   append(other: WireWriter): void {
     for (const part of other.#done) this.bytes(part);
-    const at = this.#room(other.#at - other.#from);
+    const at = this.#reserve(other.#at - other.#from);
     other.#copyRest(this.#buffer, at);
   }
 

@@ -5,7 +5,7 @@ import type { BrokerConfig } from './broker-configs.ts';
 import {
   isListenerKind,
   listenerKind,
-  listenersOf,
+  parseListeners,
   type Listener,
   type ListenerAddress,
 } from './listeners.ts';
@@ -24,12 +24,12 @@ const isKafkaName = ({ name }: ListenerAddress): boolean => !isListenerKind(list
 /** Whether the configuration was written for Kafka: it names a controller listener, or a listener has a name of Kafka. */
 export function isKafkaConfig(config: BrokerConfig): boolean {
   const given = config.isSet('listeners') ? config.get('listeners') : config.get('advertised.listeners');
-  return controllerListenerName(config) !== '' || listenersOf(given).some(isKafkaName);
+  return controllerListenerName(config) !== '' || parseListeners(given).some(isKafkaName);
 }
 
 /** The default of `listeners` for a Kafka configuration. Like Kafka's image, it binds the advertised ports. */
 export function defaultKafkaListeners(config: BrokerConfig): readonly string[] {
-  const advertised = listenersOf(config.get('advertised.listeners'));
+  const advertised = parseListeners(config.get('advertised.listeners'));
   if (advertised.length === 0) return ['PLAINTEXT://:9092'];
   return advertised.map(({ name, port }) => `${name}://:${port}`);
 }
@@ -50,11 +50,11 @@ function listenerAt(address: ListenerAddress, config: BrokerConfig): Listener {
 }
 
 /** The name of a listener in the settings and in messages about them. */
-export const configuredName = ({ name, alias = name }: Listener): string => alias;
+export const configuredListenerName = ({ name, alias = name }: Listener): string => alias;
 
 /** The listeners in `listeners`. */
 export function configuredListeners(config: BrokerConfig): readonly Listener[] {
-  return listenersOf(config.get('listeners')).map((address) =>
+  return parseListeners(config.get('listeners')).map((address) =>
     listenerAt({ ...address, host: address.host || '0.0.0.0' }, config),
   );
 }
@@ -64,7 +64,7 @@ export function interBrokerListener(config: BrokerConfig): Listener | undefined 
   const name = config.get('inter.broker.listener.name').toUpperCase();
   const listeners = configuredListeners(config);
   const named = listeners.find(
-    (each) => configuredName(each) === (name || config.get('security.inter.broker.protocol')),
+    (each) => configuredListenerName(each) === (name || config.get('security.inter.broker.protocol')),
   );
   return name === '' ? (named ?? listeners.find(({ kind }) => kind === 'KAFKA')) : named;
 }
@@ -93,7 +93,9 @@ export function brokerListeners(config: BrokerConfig): readonly Listener[] {
  * the defaults for missing ones.
  */
 export function brokerAdvertisedListeners(config: BrokerConfig): readonly Listener[] {
-  const advertised = listenersOf(config.get('advertised.listeners')).map((each) => listenerAt(each, config));
+  const advertised = parseListeners(config.get('advertised.listeners')).map((each) =>
+    listenerAt(each, config),
+  );
   const peer = brokerListeners(config).find(({ kind, isImplicit }) => kind === 'PEER' && isImplicit === true);
   const interBroker = interBrokerListener(config)?.name;
   const host = advertised.find(({ name }) => name === interBroker)?.host;

@@ -2,17 +2,17 @@
 
 import { configTable, type Config, type ConfigRule } from '../config.ts';
 import type { ConfigSpec } from '../descriptor.ts';
-import { aliasDefaults, aliasRule } from '../kafka/kafka-aliases.ts';
+import { aliasDefaults, checkAliases } from '../kafka/kafka-aliases.ts';
 import { kafkaCompatibility } from '../kafka/kafka-compatibility.ts';
 import { kafkaSpecOf } from '../kafka/kafka-settings.ts';
 import type { ConfigProblem } from '../problem.ts';
 import { listenerSpecOf } from '../security/security-configs.ts';
-import { securityRule } from '../security/security-rules.ts';
+import { checkSecuritySettings } from '../security/security-rules.ts';
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from './broker-configs.ts';
 import { defaultKafkaListeners, isKafkaConfig } from './broker-listeners.ts';
-import { defaultHostId, hostRule } from './host-layout.ts';
-import { advertisedRule, listenerNamesRule } from './listener-rules.ts';
-import { nodeRole, roleListenersRule, roleRule, sessionRule } from './node-role.ts';
+import { defaultHostId, checkHostSettings } from './host-layout.ts';
+import { checkAdvertisedListeners, checkListenerNames } from './listener-rules.ts';
+import { nodeRole, checkRoleListeners, checkNodeRole, checkSessionSettings } from './node-role.ts';
 
 const groupRules: readonly ConfigRule<BrokerSpecs>[] = [
   (config: Config<BrokerSpecs>) => {
@@ -42,19 +42,19 @@ const groupRules: readonly ConfigRule<BrokerSpecs>[] = [
 ];
 
 const rules: readonly ConfigRule<BrokerSpecs>[] = [
-  aliasRule,
-  roleRule,
-  sessionRule,
-  hostRule,
+  checkAliases,
+  checkNodeRole,
+  checkSessionSettings,
+  checkHostSettings,
   (config) =>
     config.get('log.dirs').length === 1
       ? []
       : [config.problem('log.dirs', 'this version supports exactly one log directory', 'Set one directory.')],
-  listenerNamesRule,
-  roleListenersRule,
-  advertisedRule,
+  checkListenerNames,
+  checkRoleListeners,
+  checkAdvertisedListeners,
   ...groupRules,
-  securityRule,
+  checkSecuritySettings,
   (config) =>
     atLeast(
       config,

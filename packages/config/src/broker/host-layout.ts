@@ -17,7 +17,7 @@ export const hostDirectoryName = (nodeId: number): string => `node.${nodeId}`;
 export const nodeIdsWithDirectory = (names: readonly string[]): readonly number[] =>
   names.flatMap((name) => (/^node\.\d+$/.test(name) ? [Number(name.slice('node.'.length))] : []));
 
-export function hostRule(config: BrokerConfig): readonly ConfigProblem[] {
+export function checkHostSettings(config: BrokerConfig): readonly ConfigProblem[] {
   if (config.get('host.brokers') === 1) return [];
   if (!config.get('process.roles').includes('broker')) {
     return [

@@ -5,23 +5,23 @@ import type { BrokerConfig } from './broker-configs.ts';
 import {
   brokerAdvertisedListeners,
   configuredListeners,
-  configuredName,
+  configuredListenerName,
   interBrokerListener,
 } from './broker-listeners.ts';
 import { isWildcardHost } from './listeners.ts';
 
-export function listenerNamesRule(config: BrokerConfig): readonly ConfigProblem[] {
+export function checkListenerNames(config: BrokerConfig): readonly ConfigProblem[] {
   const listeners = configuredListeners(config);
   const controllers = config.get('controller.listener.names').map((name) => name.toUpperCase());
   const problems = listeners.flatMap((listener) => {
     const { name, kind } = listener;
     const first = listeners.find((other) => other.name === name)!;
     if (first !== listener) {
-      const cause = `${configuredName(first)} and ${configuredName(listener)} are both the listener ${name}`;
+      const cause = `${configuredListenerName(first)} and ${configuredListenerName(listener)} are both the listener ${name}`;
       return [config.problem('listeners', cause, 'Remove or rename one of them.')];
     }
-    if (controllers.indexOf(configuredName(listener)) > 0) {
-      const cause = `${configuredName(listener)} is a second controller listener, but nodes use only one`;
+    if (controllers.indexOf(configuredListenerName(listener)) > 0) {
+      const cause = `${configuredListenerName(listener)} is a second controller listener, but nodes use only one`;
       return [config.problem('listeners', cause, `Remove it and keep ${controllers[0]!}.`)];
     }
     if (name === kind || kind === 'CLIENT' || kind === 'KAFKA') return [];
@@ -34,17 +34,17 @@ export function listenerNamesRule(config: BrokerConfig): readonly ConfigProblem[
     config.get('inter.broker.listener.name') !== '' &&
     interBrokerListener(config) === undefined
   ) {
-    const cause = `is not among listeners (${listeners.map(configuredName).join(', ')})`;
+    const cause = `is not among listeners (${listeners.map(configuredListenerName).join(', ')})`;
     problems.push(config.problem('inter.broker.listener.name', cause, 'Use one of them, or remove it.'));
   }
   return problems;
 }
 
-export function advertisedRule(config: BrokerConfig): readonly ConfigProblem[] {
-  const names = configuredListeners(config).map(configuredName);
+export function checkAdvertisedListeners(config: BrokerConfig): readonly ConfigProblem[] {
+  const names = configuredListeners(config).map(configuredListenerName);
   return brokerAdvertisedListeners(config).flatMap((listener) => {
     if (listener.isImplicit === true) return [];
-    const name = configuredName(listener);
+    const name = configuredListenerName(listener);
     if (!names.includes(name)) {
       const cause = `${name} is not among listeners (${names.join(', ')})`;
       const remedy = `Add ${name} to listeners, or remove it from advertised.listeners.`;

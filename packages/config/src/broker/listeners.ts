@@ -57,7 +57,7 @@ export function parseListener(text: string): ParsedListener {
 }
 
 /** Throws if a value is invalid. Settings are already validated. */
-export function listenersOf(texts: readonly string[]): readonly ListenerAddress[] {
+export function parseListeners(texts: readonly string[]): readonly ListenerAddress[] {
   return texts.map((text) => {
     const parsed = parseListener(text);
     if (!parsed.ok) throw new RangeError(`${parsed.cause}. ${parsed.remedy}`);
@@ -115,8 +115,13 @@ export function advertisedListeners(
 ): readonly Listener[] {
   return listeners.map((listener) => {
     const bound = boundPorts.get(listener.name) ?? listener.port;
-    const told = advertised.find(({ name }) => name === listener.name);
-    if (told !== undefined) return { ...listener, host: told.host || hostName, port: told.port || bound };
+    const advertisedListener = advertised.find(({ name }) => name === listener.name);
+    if (advertisedListener !== undefined)
+      return {
+        ...listener,
+        host: advertisedListener.host || hostName,
+        port: advertisedListener.port || bound,
+      };
     return { ...listener, port: bound, host: isWildcardHost(listener.host) ? hostName : listener.host };
   });
 }

@@ -5,7 +5,12 @@ import type { ConfigProblem } from '../problem.ts';
 import type { BrokerConfig } from './broker-configs.ts';
 import { brokerAdvertisedListeners, brokerListeners, controllerListenerName } from './broker-listeners.ts';
 import { isWildcardHost } from './listeners.ts';
-import { bootstrapServersOf, votersOf, type BootstrapServer, type ConfiguredVoter } from './quorum-voters.ts';
+import {
+  parseBootstrapServers,
+  parseVoters,
+  type BootstrapServer,
+  type ConfiguredVoter,
+} from './quorum-voters.ts';
 
 /** The configured role of a node in the metadata quorum. The metadata log can change it later. */
 export type QuorumMembership =
@@ -31,10 +36,10 @@ export interface NodeRole {
 export function nodeRole(config: BrokerConfig): NodeRole {
   const roles = config.get('process.roles');
   const isController = roles.includes('controller');
-  const voters = votersOf(config.get('controller.quorum.voters'));
+  const voters = parseVoters(config.get('controller.quorum.voters'));
   const isBroker = roles.includes('broker');
   const servers =
-    voters.length > 0 ? [] : bootstrapServersOf(config.get('controller.quorum.bootstrap.servers'));
+    voters.length > 0 ? [] : parseBootstrapServers(config.get('controller.quorum.bootstrap.servers'));
   if (isController && voters.length === 0 && servers.every((server) => isOwnAddress(config, server))) {
     return { isBroker, isController, membership: 'alone', voters, bootstrapServers: [] };
   }
@@ -63,13 +68,13 @@ export function hasOtherNodes(config: BrokerConfig): boolean {
   return bootstrapServers.length > 0 || voters.some(({ nodeId }) => nodeId !== config.get('node.id'));
 }
 
-export function roleRule(config: BrokerConfig): readonly ConfigProblem[] {
+export function checkNodeRole(config: BrokerConfig): readonly ConfigProblem[] {
   const roles = config.get('process.roles');
   if (roles.length === 0) {
     return [config.problem('process.roles', 'is empty', 'Set broker, controller or both.')];
   }
   if (roles.includes('controller')) return [];
-  const voters = votersOf(config.get('controller.quorum.voters'));
+  const voters = parseVoters(config.get('controller.quorum.voters'));
   if (voters.length === 0 && config.get('controller.quorum.bootstrap.servers').length === 0) {
     const cause = 'is empty, but a node without the controller role needs it to find the controllers';
     return [
@@ -87,7 +92,7 @@ export function roleRule(config: BrokerConfig): readonly ConfigProblem[] {
   return [config.problem('controller.quorum.voters', cause, remedy)];
 }
 
-export function roleListenersRule(config: BrokerConfig): readonly ConfigProblem[] {
+export function checkRoleListeners(config: BrokerConfig): readonly ConfigProblem[] {
   const kinds = brokerListeners(config).map(({ kind }) => kind);
   const problems: ConfigProblem[] = [];
   const isBroker = config.get('process.roles').includes('broker');
@@ -113,7 +118,7 @@ export function roleListenersRule(config: BrokerConfig): readonly ConfigProblem[
   return problems;
 }
 
-export function sessionRule(config: BrokerConfig): readonly ConfigProblem[] {
+export function checkSessionSettings(config: BrokerConfig): readonly ConfigProblem[] {
   const heartbeatMs = config.get('broker.heartbeat.interval.ms');
   if (config.get('broker.session.timeout.ms') > heartbeatMs) return [];
   const cause = `is not above broker.heartbeat.interval.ms (${heartbeatMs}), so every broker would be fenced between two heartbeats`;

@@ -48,7 +48,7 @@ export function parseVoter(text: string): ParsedVoter {
 }
 
 /** Returns the voters sorted by ID. Throws if a value is invalid. Settings are already validated. */
-export function votersOf(texts: readonly string[]): readonly ConfiguredVoter[] {
+export function parseVoters(texts: readonly string[]): readonly ConfiguredVoter[] {
   return texts
     .map((text) => {
       const parsed = parseVoter(text);
@@ -91,8 +91,8 @@ export type BootstrapServer = Omit<ConfiguredVoter, 'nodeId'>;
 const withIds = (texts: readonly string[]): readonly string[] => texts.map((text, at) => `${at}@${text}`);
 
 /** Throws if a value is invalid. Settings are already validated. */
-export function bootstrapServersOf(texts: readonly string[]): readonly BootstrapServer[] {
-  return votersOf(withIds(texts)).map(({ host, port }) => ({ host, port }));
+export function parseBootstrapServers(texts: readonly string[]): readonly BootstrapServer[] {
+  return parseVoters(withIds(texts)).map(({ host, port }) => ({ host, port }));
 }
 
 export function checkBootstrapServers(texts: readonly string[]): ReturnType<typeof checkVoters> {

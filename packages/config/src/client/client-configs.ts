@@ -3,14 +3,14 @@
 
 import { configTable, type Config, type ConfigRule, type ConfigTable } from '../config.ts';
 import { boolean, int, list, long, oneOf, string } from '../descriptor.ts';
-import { offsetResetProblem } from '../group/offset-reset.ts';
+import { validateOffsetReset } from '../group/offset-reset.ts';
 import { NO_LIMIT } from '../no-limit.ts';
 import {
-  clientSecurityElsewhere,
-  clientSecurityRule,
+  unsupportedClientSecurityHints,
+  checkClientSecurity,
   clientSecuritySpecs,
 } from './client-security-configs.ts';
-import { otherClientNames } from './other-client-names.ts';
+import { otherClientSettingNames } from './other-client-setting-names.ts';
 
 const MIB = 1_048_576;
 const scope = 'client';
@@ -172,7 +172,7 @@ const canBeIdempotent = (config: ProducerConfig) =>
 
 const producerRules: readonly ConfigRule<ProducerSpecs>[] = [
   rangeRule as unknown as ConfigRule<ProducerSpecs>,
-  clientSecurityRule as unknown as ConfigRule<ProducerSpecs>,
+  checkClientSecurity as unknown as ConfigRule<ProducerSpecs>,
   (config) =>
     !config.get('enable.idempotence') || canBeIdempotent(config)
       ? []
@@ -228,7 +228,7 @@ const useBrokers = 'Use the `brokers` option of the client, outside `config`.';
 const useFunction = (option: string): string =>
   `Use the \`${option}\` option of the client, outside \`config\`, with a function.`;
 const clientElsewhere = {
-  ...clientSecurityElsewhere,
+  ...unsupportedClientSecurityHints,
   'bootstrap.servers': useBrokers,
   'metadata.broker.list': useBrokers,
   brokers: useBrokers,
@@ -237,7 +237,7 @@ const clientElsewhere = {
 export const producerConfigs = configTable<ProducerSpecs>({
   title: 'producer',
   specs: producerSpecs,
-  synonyms: otherClientNames,
+  synonyms: otherClientSettingNames,
   // As in Kafka (KIP-679), acks=1 disables idempotence unless enable.idempotence is set explicitly.
   derived: { 'enable.idempotence': canBeIdempotent },
   rules: producerRules,
@@ -280,7 +280,7 @@ const consumerSpecs = {
   }),
   'auto.offset.reset': string('latest', {
     scope,
-    check: offsetResetProblem,
+    check: validateOffsetReset,
     doc: 'Where to start if there is no committed offset, or if it is no longer in the log: `latest` at the end, `earliest` at the beginning, `by_duration:PT1H` at the first record that is at most this old (ISO 8601, KIP-1106), `none` fails. `tidemark consume` starts at the beginning by default.',
   }),
   'isolation.level': oneOf(['read_uncommitted', 'read_committed'], 'read_uncommitted', {
@@ -369,10 +369,10 @@ export function groupProtocolOf(config: ConsumerConfig): 'classic' | 'consumer' 
 export const consumerConfigs = configTable<ConsumerSpecs>({
   title: 'consumer',
   specs: consumerSpecs,
-  synonyms: otherClientNames,
+  synonyms: otherClientSettingNames,
   rules: [
     rangeRule as unknown as ConfigRule<ConsumerSpecs>,
-    clientSecurityRule as unknown as ConfigRule<ConsumerSpecs>,
+    checkClientSecurity as unknown as ConfigRule<ConsumerSpecs>,
     (config) =>
       config.get('fetch.min.bytes') <= config.get('fetch.max.bytes')
         ? []
@@ -435,10 +435,10 @@ export type AdminConfig = Config<AdminSpecs>;
 export const adminConfigs: ConfigTable<AdminSpecs> = configTable<AdminSpecs>({
   title: 'admin client',
   specs: adminSpecs,
-  synonyms: otherClientNames,
+  synonyms: otherClientSettingNames,
   rules: [
     rangeRule as unknown as ConfigRule<AdminSpecs>,
-    clientSecurityRule as unknown as ConfigRule<AdminSpecs>,
+    checkClientSecurity as unknown as ConfigRule<AdminSpecs>,
   ],
   elsewhere: clientElsewhere,
 });
@@ -449,7 +449,7 @@ export type ClientConfig = Config<ClientSpecs>;
 export const clientConfigs = configTable<ClientSpecs>({
   title: 'client',
   specs: clientSpecs,
-  synonyms: otherClientNames,
+  synonyms: otherClientSettingNames,
   elsewhere: clientElsewhere,
-  rules: [rangeRule, clientSecurityRule as unknown as ConfigRule<ClientSpecs>],
+  rules: [rangeRule, checkClientSecurity as unknown as ConfigRule<ClientSpecs>],
 });

@@ -4,7 +4,7 @@ import { scramMechanisms } from '@tidemark/core';
 import type { Config, ConfigRule } from '../config.ts';
 import { oneOf, password, string } from '../descriptor.ts';
 import { isSasl, isTls, securityProtocols } from '../security/security-protocol.ts';
-import { tlsElsewhere, tlsSpecs } from '../security/tls-configs.ts';
+import { unsupportedTlsHints, tlsSpecs } from '../security/tls-configs.ts';
 
 const scope = 'client';
 
@@ -30,8 +30,8 @@ export function saslLogin(config: ClientSecurityConfig): {
   readonly password: string;
 } {
   const jaas = config.get('sasl.jaas.config');
-  const said = jaas === '' ? undefined : jaasLogin(jaas);
-  return said ?? { user: config.get('sasl.username'), password: config.get('sasl.password') };
+  const reported = jaas === '' ? undefined : jaasLogin(jaas);
+  return reported ?? { user: config.get('sasl.username'), password: config.get('sasl.password') };
 }
 
 export const clientSecuritySpecs = {
@@ -54,12 +54,12 @@ export const clientSecuritySpecs = {
 };
 export type ClientSecurityConfig = Config<typeof clientSecuritySpecs>;
 
-export const clientSecurityElsewhere: Readonly<Record<string, string>> = tlsElsewhere;
+export const unsupportedClientSecurityHints: Readonly<Record<string, string>> = unsupportedTlsHints;
 
 const tlsKeys = ['ssl.keystore.location', 'ssl.keystore.key.location', 'ssl.truststore.location'] as const;
 
 /** Rejects unused credentials and certificates, because the connection would be less secure than the user expects. */
-export const clientSecurityRule: ConfigRule<typeof clientSecuritySpecs> = (config) => {
+export const checkClientSecurity: ConfigRule<typeof clientSecuritySpecs> = (config) => {
   const protocol = config.get('security.protocol');
   const { user, password: secret } = saslLogin(config);
   if (isSasl(protocol) && (user === '' || secret === '')) {

@@ -17,9 +17,9 @@ import { kafkaGroupSpecs } from '../kafka/kafka-overrides.ts';
 import { NO_LIMIT } from '../no-limit.ts';
 import { checkOverrides, type ConfigOverrides } from '../overrides.ts';
 import type { ConfigProblem, ConfigSource } from '../problem.ts';
-import { offsetResetProblem } from './offset-reset.ts';
-import { shareFilterRule, shareFilterSpecs } from './share-filter.ts';
-import { shareRetryRule, shareRetrySpecs } from './share-retry.ts';
+import { validateOffsetReset } from './offset-reset.ts';
+import { checkShareFilter, shareFilterSpecs } from './share-filter.ts';
+import { checkShareRetry, shareRetrySpecs } from './share-retry.ts';
 
 export const DEAD_LETTER_TOPIC_CONFIG = 'errors.deadletterqueue.topic.name';
 export const PAUSED_CONFIG = 'share.paused';
@@ -44,7 +44,7 @@ const groupToBrokerConfig = {
 const ofGroup = { scope: 'group', dynamic: true } as const;
 
 function shareResetProblem(value: ConfigValue) {
-  if (value !== 'none') return offsetResetProblem(value);
+  if (value !== 'none') return validateOffsetReset(value);
   return {
     cause: 'is not possible for share groups',
     remedy: 'Use latest, earliest or by_duration:DURATION.',
@@ -153,7 +153,7 @@ export const groupConfigs = configTable<GroupSpecs>({
     ),
     ...groupOnlySpecs,
   } as unknown as GroupSpecs,
-  rules: [shareRetryRule, shareFilterRule],
+  rules: [checkShareRetry, checkShareFilter],
 });
 
 const SOURCE: ConfigSource = { kind: 'dynamic-group', where: 'group config' };

@@ -22,7 +22,7 @@ export function parseOffsetReset(text: string): OffsetReset | undefined {
   return Number.isSafeInteger(durationMs) ? { kind: 'by-duration', durationMs } : undefined;
 }
 
-export function offsetResetProblem(value: ConfigValue) {
+export function validateOffsetReset(value: ConfigValue) {
   if (parseOffsetReset(String(value)) !== undefined) return undefined;
   return {
     cause: 'is not latest, earliest, none or by_duration:DURATION',

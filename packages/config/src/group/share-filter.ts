@@ -25,7 +25,7 @@ export interface ShareFilterConfig {
   problem(name: keyof typeof shareFilterSpecs, cause: string, remedy: string): ConfigProblem;
 }
 
-export function shareFilterRule(config: ShareFilterConfig): readonly ConfigProblem[] {
+export function checkShareFilter(config: ShareFilterConfig): readonly ConfigProblem[] {
   const names = [SELECTOR_SETTING, TAGS_SETTING] as const;
   if (names.some((name) => config.getString(name) === '')) return [];
   // Both are reported, because the request may have changed either of them.

@@ -93,7 +93,7 @@ export function retryDelayMs(policy: RetryPolicy, failures: number): number {
 }
 
 /** The rules that involve several of the settings. */
-export function shareRetryRule(config: ShareRetryConfig): readonly ConfigProblem[] {
+export function checkShareRetry(config: ShareRetryConfig): readonly ConfigProblem[] {
   const firstMs = config.getInt('share.retry.backoff.ms');
   const maxMs = config.getInt('share.retry.backoff.max.ms');
   if (config.getString('share.retry.delays') !== '') {

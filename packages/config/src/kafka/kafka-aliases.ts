@@ -54,7 +54,7 @@ export function aliasedSettings(config: BrokerConfig): ReadonlyMap<string, Confi
   return settings;
 }
 
-export function aliasRule(config: BrokerConfig): readonly ConfigProblem[] {
+export function checkAliases(config: BrokerConfig): readonly ConfigProblem[] {
   const [brokerId, nodeId] = [config.get('broker.id'), config.get('node.id')];
   if (brokerId === -1 || brokerId === nodeId) return [];
   return [config.problem('broker.id', `differs from node.id (${nodeId})`, 'Remove one of the two.')];

@@ -2,7 +2,7 @@
 
 import type { BrokerConfig, BrokerSpecs } from '../broker/broker-configs.ts';
 import { brokerListeners, isKafkaConfig } from '../broker/broker-listeners.ts';
-import type { Compatibility, ConfigKeys, GivenSetting } from '../config.ts';
+import type { KafkaCompatibility, ConfigKeys, RawSetting } from '../config.ts';
 import { isSasl, isTls, type SecurityProtocol } from '../security/security-protocol.ts';
 import { listenerProtocol } from '../security/security-rules.ts';
 import { formatConfigValue } from '../value.ts';
@@ -21,7 +21,7 @@ export function initialClusterId(config: BrokerConfig): string {
 }
 
 /** Kafka's defaults of some settings are not valid here. They are ignored where that is harmless. */
-function tolerates({ name, value }: GivenSetting, config: BrokerConfig): string | undefined {
+function tolerates({ name, value }: RawSetting, config: BrokerConfig): string | undefined {
   const isUsed = (feature: (protocol: SecurityProtocol) => boolean): boolean =>
     brokerListeners(config).some((listener) => feature(listenerProtocol(config, listener.name)));
   switch (`${name}=${formatConfigValue(value).trim()}`) {
@@ -39,7 +39,7 @@ function tolerates({ name, value }: GivenSetting, config: BrokerConfig): string 
   }
 }
 
-export function kafkaCompatibility(table: ConfigKeys): Compatibility<BrokerSpecs> {
+export function kafkaCompatibility(table: ConfigKeys): KafkaCompatibility<BrokerSpecs> {
   return {
     variables: (environment) => kafkaVariables(table, environment),
     tolerates,

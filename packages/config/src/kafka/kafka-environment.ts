@@ -1,8 +1,8 @@
 // Reads the variables of the `apache/kafka` image: `KAFKA_` and the name of a setting, and `CLUSTER_ID`. The prefix is also used by Kafka's
 // scripts, by client applications and by Kubernetes, so an unknown variable is an error only if it could affect security or durability.
 
-import { specOf, type ConfigKeys, type GivenSetting, type IgnoredSetting } from '../config.ts';
-import { configNameOf, isServiceLink } from '../environment.ts';
+import { specOf, type ConfigKeys, type RawSetting, type IgnoredSetting } from '../config.ts';
+import { configNameOf, isKubernetesServiceVariable } from '../environment.ts';
 import type { ConfigProblem, ConfigSource } from '../problem.ts';
 
 /** With one of these, the environment is that of a broker and not of a client. */
@@ -15,7 +15,7 @@ const IS_CRITICAL =
 export function kafkaVariables(table: ConfigKeys, environment: Readonly<Record<string, string | undefined>>) {
   const variables = Object.keys(environment).sort();
   const isOfBroker = variables.some((variable) => OF_A_BROKER.test(variable));
-  const given: GivenSetting[] = [];
+  const given: RawSetting[] = [];
   const ignored: IgnoredSetting[] = [];
   const problems: ConfigProblem[] = [];
   for (const variable of variables) {
@@ -31,7 +31,7 @@ export function kafkaVariables(table: ConfigKeys, environment: Readonly<Record<s
           'Remove it, and create users with `tidemark user create` (docs/operations/security.md).';
         problems.push({ name: variable, value: undefined, source, cause, remedy });
       } else ignored.push({ name: variable, source, reason: 'It belongs to Kafka’s scripts or the JVM.' });
-    } else if (isServiceLink(variable)) continue;
+    } else if (isKubernetesServiceVariable(variable)) continue;
     // It is reported as an unknown setting.
     else if (isOfBroker && IS_CRITICAL.test(name)) given.push({ name, value, source });
     else ignored.push({ name: variable, source, reason: 'It is not a broker setting.' });

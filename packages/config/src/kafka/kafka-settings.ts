@@ -3,7 +3,7 @@
 // ignored.
 
 import { string, type ConfigSpec } from '../descriptor.ts';
-import { tlsElsewhere } from '../security/tls-configs.ts';
+import { unsupportedTlsHints } from '../security/tls-configs.ts';
 import { ignoredKafkaSettings } from './kafka-ignored-settings.ts';
 
 const NO_PLUGINS = 'Java plugins are not supported; remove it.';
@@ -91,7 +91,7 @@ export function kafkaSpecOf(prefixed: string): ConfigSpec | undefined {
   // Secrets must not be stored in the metadata.
   if (reason !== undefined) return ignoredSpec(name, reason, { dynamic: !name.startsWith('sasl.') });
   if (Object.hasOwn(fixed, name)) return fixedSpec(name, ...fixed[name]!);
-  if (Object.hasOwn(tlsElsewhere, name)) return fixedSpec(name, undefined, tlsElsewhere[name]!);
+  if (Object.hasOwn(unsupportedTlsHints, name)) return fixedSpec(name, undefined, unsupportedTlsHints[name]!);
   if (name === prefixed || !NOT_PER_LISTENER.test(name)) return undefined;
   return fixedSpec(name, undefined, `Set ${name} for all listeners.`);
 }

@@ -6,7 +6,7 @@ export const ANONYMOUS = 'User:ANONYMOUS';
 export const userPrincipal = (name: string): string => `User:${name}`;
 
 /** Splits a list of principals and ignores empty items. */
-export function principalsOf(text: string): readonly string[] {
+export function parsePrincipals(text: string): readonly string[] {
   return text
     .split(';')
     .map((member) => member.trim())
@@ -21,7 +21,7 @@ export function matchesPrincipal(patterns: readonly string[], principal: string)
 }
 
 export function checkPrincipals(text: string): { cause: string; remedy: string } | undefined {
-  const alien = principalsOf(text).find((member) => !/^User:.+$/.test(member));
+  const alien = parsePrincipals(text).find((member) => !/^User:.+$/.test(member));
   return alien === undefined
     ? undefined
     : {
@@ -31,7 +31,7 @@ export function checkPrincipals(text: string): { cause: string; remedy: string }
 }
 
 export function checkPrincipalPatterns(text: string): { cause: string; remedy: string } | undefined {
-  const everybody = principalsOf(text).find((member) => /^User:\*?$/.test(member));
+  const everybody = parsePrincipals(text).find((member) => /^User:\*?$/.test(member));
   if (everybody === undefined) return checkPrincipals(text);
   return {
     cause: `${JSON.stringify(everybody)} matches every principal`,

@@ -9,12 +9,12 @@ export const isSasl = (protocol: SecurityProtocol): boolean => protocol.startsWi
 
 const EXAMPLE = 'Use NAME:PROTOCOL[,NAME:PROTOCOL...], for example CLIENT:SSL,PEER:SSL.';
 
-export function isProtocol(text: string): text is SecurityProtocol {
+export function isSecurityProtocol(text: string): text is SecurityProtocol {
   return (securityProtocols as readonly string[]).includes(text);
 }
 
 /** `members` must be valid according to `checkProtocolMap`. */
-export function protocolMapOf(members: readonly string[]): ReadonlyMap<string, SecurityProtocol> {
+export function parseProtocolMap(members: readonly string[]): ReadonlyMap<string, SecurityProtocol> {
   return new Map(
     members.map((member) => {
       const [name = '', protocol = ''] = member.split(':', 2).map((part) => part.trim().toUpperCase());
@@ -30,7 +30,7 @@ export function checkProtocolMap(members: readonly string[]): { cause: string; r
     if (match === null) return { cause: `${JSON.stringify(member)} has no protocol`, remedy: EXAMPLE };
     const name = match[1]!.toUpperCase();
     const protocol = match[2]!.toUpperCase();
-    if (!isProtocol(protocol)) {
+    if (!isSecurityProtocol(protocol)) {
       return {
         cause: `${JSON.stringify(match[2])} is not a security protocol`,
         remedy: `Use one of ${securityProtocols.join(', ')}.`,

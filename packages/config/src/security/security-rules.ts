@@ -3,7 +3,7 @@
 import type { BrokerConfig } from '../broker/broker-configs.ts';
 import {
   brokerListeners,
-  configuredName,
+  configuredListenerName,
   controllerListenerName,
   interBrokerListener,
   isKafkaConfig,
@@ -13,7 +13,13 @@ import { hasOtherNodes } from '../broker/node-role.ts';
 import type { ValueOf } from '../descriptor.ts';
 import type { ConfigProblem } from '../problem.ts';
 import type { listenerSpecs, ListenerKey } from './security-configs.ts';
-import { isProtocol, isSasl, isTls, protocolMapOf, type SecurityProtocol } from './security-protocol.ts';
+import {
+  isSecurityProtocol,
+  isSasl,
+  isTls,
+  parseProtocolMap,
+  type SecurityProtocol,
+} from './security-protocol.ts';
 
 const prefixed = (listener: string, key: ListenerKey): string =>
   `listener.name.${listener.toLowerCase()}.${key}`;
@@ -35,10 +41,10 @@ export function listenerConfig<K extends ListenerKey>(
 /** A listener that is named after a protocol has that protocol by default, as in Kafka. Others use PLAINTEXT. */
 export function listenerProtocol(config: BrokerConfig, listener: string): SecurityProtocol {
   const name = nameInSettings(config, listener);
-  return protocolMapOf(config.get(MAP)).get(name) ?? (isProtocol(name) ? name : 'PLAINTEXT');
+  return parseProtocolMap(config.get(MAP)).get(name) ?? (isSecurityProtocol(name) ? name : 'PLAINTEXT');
 }
 
-export function securityRule(config: BrokerConfig): readonly ConfigProblem[] {
+export function checkSecuritySettings(config: BrokerConfig): readonly ConfigProblem[] {
   const listeners = brokerListeners(config);
   return [
     ...mapProblems(config, listeners),
@@ -66,8 +72,8 @@ function oauthbearerProblems(config: BrokerConfig): ConfigProblem[] {
 const MAP = 'listener.security.protocol.map';
 
 function mapProblems(config: BrokerConfig, listeners: readonly Listener[]): ConfigProblem[] {
-  const names = listeners.map(configuredName);
-  const mapped = [...protocolMapOf(config.get(MAP)).keys()];
+  const names = listeners.map(configuredListenerName);
+  const mapped = [...parseProtocolMap(config.get(MAP)).keys()];
   // Nodes of Kafka share one map, which also has the listeners of other roles. Tidemark's own names in it are a mistake, though.
   const isOfOtherNode = (name: string): boolean =>
     isKafkaConfig(config) && mapped.includes(name) && !listeners.some((each) => each.name === name);
@@ -100,10 +106,10 @@ function mapProblems(config: BrokerConfig, listeners: readonly Listener[]): Conf
  * listener is secured.
  */
 function unmappedProblems(config: BrokerConfig, listeners: readonly Listener[]): ConfigProblem[] {
-  const map = protocolMapOf(config.get(MAP));
+  const map = parseProtocolMap(config.get(MAP));
   const isSecured = listeners.some(({ name }) => listenerProtocol(config, name) !== 'PLAINTEXT');
   return listeners.flatMap(({ alias, kind }) => {
-    if (alias === undefined || map.has(alias) || isProtocol(alias)) return [];
+    if (alias === undefined || map.has(alias) || isSecurityProtocol(alias)) return [];
     if (kind !== 'KAFKA' && !isSecured) return [];
     const remedy = `Add ${alias}:PLAINTEXT, or another protocol. Tidemark's own listeners are called CLIENT, KAFKA, PEER and HTTP.`;
     return [config.problem(MAP, `has no security protocol for the listener ${alias}`, remedy)];
@@ -131,7 +137,7 @@ function interBrokerProblems(config: BrokerConfig): ConfigProblem[] {
 
 function listenerProblems(config: BrokerConfig, listener: Listener): ConfigProblem[] {
   const { kind } = listener;
-  const name = configuredName(listener);
+  const name = configuredListenerName(listener);
   const protocol = listenerProtocol(config, listener.name);
   const setting = <K extends ListenerKey>(of: K) => listenerConfig(config, listener.name, of);
   const key = (of: ListenerKey): string => prefixed(name, of);

@@ -54,7 +54,7 @@ export function tlsSpecs(scope: 'broker' | 'client') {
 }
 
 /** Kafka's other TLS settings, with what to do instead. */
-export const tlsElsewhere: Readonly<Record<string, string>> = {
+export const unsupportedTlsHints: Readonly<Record<string, string>> = {
   'ssl.keystore.certificate.chain': 'Store it in a file and set ssl.keystore.location.',
   'ssl.keystore.key': 'Store it in a file and set ssl.keystore.key.location.',
   'ssl.keystore.password':

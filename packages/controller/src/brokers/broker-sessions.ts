@@ -1,11 +1,11 @@
 // Broker sessions of the active controller (KIP-631). They are soft state and not part of the metadata log. A newly active controller
 // starts with `reset`, which grants each broker a full session.
 //
-// The owner calls `touch` for each accepted registration and heartbeat, and `refused` for each refused connection. Handlers and duties
+// The owner calls `touch` for each accepted registration and heartbeat, and `onConnectionRefused` for each refused connection. Handlers and duties
 // only read. A session that expires too early only causes a leader change, because broker epochs and leader epochs fence the broker.
 
 import type { BrokerEpoch, BrokerId, Offset } from '@tidemark/core';
-import type { OfflineReplica } from '../fields.ts';
+import type { OfflineReplica } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 
 /** Read access to the sessions for handlers and duties. */
@@ -55,7 +55,7 @@ export class BrokerSessions implements SessionsView {
   readonly #reports = new Map<BrokerId, ReplicaReport>();
 
   /**
-   * `broker.session.timeout.ms` and `broker.refused.timeout.ms`; 0 ignores refused connections. `isReachable` is determined by round
+   * `broker.session.timeout.ms` and `broker.onConnectionRefused.timeout.ms`; 0 ignores refused connections. `isReachable` is determined by round
    * trips to the broker. By default, all brokers are reachable.
    */
   constructor(
@@ -129,13 +129,13 @@ export class BrokerSessions implements SessionsView {
    * Records a refused connection. The session ends if connections are refused for the whole timeout without a message from the broker. A
    * single refusal only allows another incarnation to register. Returns true if this call has ended the session.
    */
-  refused(id: BrokerId, nowMs: number): boolean {
+  onConnectionRefused(id: BrokerId, nowMs: number): boolean {
     const session = this.#sessions.get(id);
     if (this.#refusedTimeoutMs === 0 || session === undefined || session.deadlineMs <= nowMs) return false;
     const { refusedSinceMs = nowMs } = session;
-    const isOver = nowMs - refusedSinceMs >= this.#refusedTimeoutMs;
-    this.#sessions.set(id, { ...session, refusedSinceMs, ...(isOver ? { deadlineMs: nowMs } : {}) });
-    return isOver;
+    const isExpired = nowMs - refusedSinceMs >= this.#refusedTimeoutMs;
+    this.#sessions.set(id, { ...session, refusedSinceMs, ...(isExpired ? { deadlineMs: nowMs } : {}) });
+    return isExpired;
   }
 
   /** Ends the session because the broker is unreachable. Returns false if there was none. */
@@ -195,7 +195,7 @@ export class BrokerSessions implements SessionsView {
    * was last heard from, because its silence caused the election. It keeps at least half a session, since it may only have lost the
    * election.
    */
-  reset(image: MetadataImage, nowMs: number, known: KnownOfBrokers = {}): void {
+  reset(image: MetadataImage, nowMs: number, known: InitialBrokerLiveness = {}): void {
     const { self, refusals, before } = known;
     this.#sessions.clear();
     this.#reports.clear();
@@ -209,8 +209,8 @@ export class BrokerSessions implements SessionsView {
       this.#sessions.set(id, { epoch, heardMs: -Infinity, deadlineMs, appliedOffset: undefined, isProof });
       const refused = refusals?.of(id, nowMs);
       if (refused === undefined) continue;
-      this.refused(id, refused.sinceMs);
-      this.refused(id, refused.lastMs);
+      this.onConnectionRefused(id, refused.sinceMs);
+      this.onConnectionRefused(id, refused.lastMs);
     }
   }
 }
@@ -219,7 +219,7 @@ export class BrokerSessions implements SessionsView {
  * Refused connections seen by an inactive controller, in case it becomes active. Refusals of a broker form a series as long as the gaps
  * are shorter than the timeout. Older ones are irrelevant, since the broker may be listening again.
  */
-export class RecentRefusals {
+export class RefusedConnections {
   readonly #refusedTimeoutMs: number;
   readonly #refused = new Map<BrokerId, { readonly sinceMs: number; readonly lastMs: number }>();
 
@@ -241,10 +241,10 @@ export class RecentRefusals {
 }
 
 /** Information about brokers that a newly active controller already has. */
-export interface KnownOfBrokers {
+export interface InitialBrokerLiveness {
   /** The broker in the same process. */
   readonly self?: BrokerId | undefined;
-  readonly refusals?: RecentRefusals | undefined;
+  readonly refusals?: RefusedConnections | undefined;
   /** The previous active controller, and when it was last heard from. Undefined if unknown. */
   readonly before?: { readonly id: BrokerId; readonly heardMs: number } | undefined;
 }

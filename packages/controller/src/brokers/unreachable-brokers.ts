@@ -10,13 +10,13 @@ import type { MetadataImage } from '../image/metadata-image.ts';
 import { isWitness } from './broker-witnesses.ts';
 
 /** A broker that has not answered a witness for the whole timeout. */
-export interface SilentBroker {
+export interface UnresponsiveBroker {
   readonly brokerId: BrokerId;
   readonly brokerEpoch: BrokerEpoch;
 }
 
 /** Measurements of the controller's own node. */
-export interface OwnProbes {
+export interface LocalProbeResults {
   /** How long the broker has not answered, in ms. Undefined if it is not probed or its version does not support probes. */
   silentMs(id: BrokerId): number | undefined;
 }
@@ -52,7 +52,7 @@ export class UnreachableBrokers {
   }
 
   /** Replaces the witness's previous report. An empty list withdraws it. Reports are also stored while this controller is inactive. */
-  reported(witness: BrokerId, silent: readonly SilentBroker[], nowMs: number): void {
+  reported(witness: BrokerId, silent: readonly UnresponsiveBroker[], nowMs: number): void {
     if (silent.length === 0) this.#reports.delete(witness);
     else {
       const epochs = new Map(silent.map(({ brokerId, brokerEpoch }) => [brokerId, brokerEpoch]));
@@ -61,10 +61,10 @@ export class UnreachableBrokers {
   }
 
   /** Returns the brokers to fence now. `self` is the broker in the controller's process, if any. */
-  judge(
+  brokersToFence(
     image: MetadataImage,
     self: BrokerId | undefined,
-    own: OwnProbes,
+    own: LocalProbeResults,
     nowMs: number,
   ): readonly BrokerId[] {
     for (const [witness, { atMs }] of this.#reports) {

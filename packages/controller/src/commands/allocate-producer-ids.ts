@@ -2,26 +2,26 @@
 // its ids were not used.
 
 import { failure, type ProducerId } from '@tidemark/core';
-import { brokerIncarnation, int32, int64 } from '../fields.ts';
-import { checkedBroker } from './fence-broker.ts';
-import { command, handled } from './command.ts';
+import { brokerIncarnation, int32, int64 } from '../field-codecs.ts';
+import { defineCommand, commandResult } from './command.ts';
+import { checkBrokerEpoch } from './fence-broker.ts';
 
 const BLOCK_LENGTH = 1000;
 
-export const allocateProducerIds = command({
+export const allocateProducerIds = defineCommand({
   type: 'allocateProducerIds',
   code: 15,
   fields: brokerIncarnation,
   response: { firstProducerId: int64(), length: int32() },
   handle: ({ brokerId, brokerEpoch }, { image }) => {
-    const broker = checkedBroker(image, brokerId, brokerEpoch);
+    const broker = checkBrokerEpoch(image, brokerId, brokerEpoch);
     if ('error' in broker) return broker;
     const firstProducerId = image.nextProducerId;
     const nextProducerId = firstProducerId + BLOCK_LENGTH;
     if (!Number.isSafeInteger(nextProducerId)) {
       return failure('UNKNOWN_SERVER_ERROR', 'All producer IDs are in use.');
     }
-    return handled({ firstProducerId, length: BLOCK_LENGTH }, [
+    return commandResult({ firstProducerId, length: BLOCK_LENGTH }, [
       { type: 'producerIds', nextProducerId: nextProducerId as ProducerId },
     ]);
   },

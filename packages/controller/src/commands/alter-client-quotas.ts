@@ -1,8 +1,8 @@
 // AlterClientQuotas (KIP-546).
 
-import { flag, listOf, nullable, struct, text, type TypeOf } from '@tidemark/codec';
+import { flag, listOf, nullable, struct, text, type CodecValue } from '@tidemark/codec';
 import { failure } from '@tidemark/core';
-import { isName, MAX_PRINCIPAL, tooMany } from '../access-names.ts';
+import { isValidName, MAX_PRINCIPAL_LENGTH, tooManyEntriesFailure } from '../access-names.ts';
 import {
   IP_QUOTA,
   quotaEntity,
@@ -12,9 +12,9 @@ import {
   type QuotaEntity,
   type QuotaName,
 } from '../access.ts';
-import { double, plainResult } from '../fields.ts';
+import { double, plainResultCodec } from '../field-codecs.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { command, handled } from './command.ts';
+import { defineCommand, commandResult } from './command.ts';
 
 /** All nodes keep the quotas in memory. */
 const MAX_QUOTAS = 100_000;
@@ -24,22 +24,22 @@ const alteration = struct({
   /** A null `value` removes the quota. */
   changes: listOf(struct({ name: quotaName, value: nullable(double) })),
 });
-export type QuotaAlteration = TypeOf<typeof alteration> & QuotaEntity;
+export type QuotaAlteration = CodecValue<typeof alteration> & QuotaEntity;
 
 /** Errors: INVALID_REQUEST, POLICY_VIOLATION. */
-export const alterClientQuotas = command({
+export const alterClientQuotas = defineCommand({
   type: 'alterClientQuotas',
   code: 20,
   fields: { alterations: listOf(alteration), validateOnly: flag },
   /** The IP address of each alteration, or null for those of users and clients. */
   optional: { ips: listOf(nullable(text)) },
-  response: { results: listOf(plainResult) },
+  response: { results: listOf(plainResultCodec) },
   handle: ({ alterations, validateOnly, ips = [] }, { image }) => {
     const { quotas } = image.access;
     const records: MetadataRecord[] = [];
     const added = new Set<string>();
     const seen = new Set<string>();
-    const results = alterations.map((given, at): TypeOf<typeof plainResult> => {
+    const results = alterations.map((given, at): CodecValue<typeof plainResultCodec> => {
       const ip = ips[at] ?? undefined;
       const wanted = { ...given, ip };
       const { changes } = wanted;
@@ -50,7 +50,7 @@ export const alterClientQuotas = command({
       if (wrong !== undefined) return failure('INVALID_REQUEST', wrong);
       seen.add(key);
       if (quotas.get(key) === undefined && changes.some(({ value }) => value !== null)) {
-        if (quotas.size + added.size >= MAX_QUOTAS) return tooMany(MAX_QUOTAS);
+        if (quotas.size + added.size >= MAX_QUOTAS) return tooManyEntriesFailure(MAX_QUOTAS);
         added.add(key);
       }
       const entity = quotaEntity(wanted);
@@ -65,7 +65,7 @@ export const alterClientQuotas = command({
       }
       return { ok: true };
     });
-    return handled({ results }, validateOnly ? [] : records);
+    return commandResult({ results }, validateOnly ? [] : records);
   },
 });
 
@@ -78,7 +78,7 @@ function alterationProblem({ user, clientId, ip, changes }: QuotaAlteration): st
     return 'Invalid quota entity combination: a quota for an IP address cannot have a user or client ID';
   }
   for (const name of [user, clientId, ip]) {
-    if (name !== undefined && name !== '' && !isName(name, MAX_PRINCIPAL)) {
+    if (name !== undefined && name !== '' && !isValidName(name, MAX_PRINCIPAL_LENGTH)) {
       return `${JSON.stringify(name)} is not a valid name of a user, client or IP address`;
     }
   }

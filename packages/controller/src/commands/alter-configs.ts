@@ -1,7 +1,16 @@
 // AlterConfigs: sets and removes overrides of topics, brokers and groups, atomically for each resource (KIP-339). The resulting config is
 // validated with the same descriptors as a node's config file.
 
-import { flag, listOf, optional, ownerCodec, struct, text, type Owner, type TypeOf } from '@tidemark/codec';
+import {
+  flag,
+  listOf,
+  optional,
+  ownerCodec,
+  struct,
+  text,
+  type Owner,
+  type CodecValue,
+} from '@tidemark/codec';
 import {
   brokerConfigs,
   checkBrokerOverrides,
@@ -18,37 +27,37 @@ import {
   type ConfigProblem,
 } from '@tidemark/config';
 import { failure, isFailure, type BrokerId, type Failure } from '@tidemark/core';
-import { checkConfigLevel } from '../config-levels.ts';
-import { checkCleanupPolicy, ownerRecords } from '../dead-letter-topics.ts';
-import { resultOf, wordOf } from '../fields.ts';
+import { checkConfigMetadataVersion } from '../config-metadata-versions.ts';
+import { checkCleanupPolicy, deadLetterOwnerRecords } from '../dead-letter-topics.ts';
+import { resultCodec, enumOf } from '../field-codecs.ts';
 import { checkGroupFilter } from '../group-filter.ts';
 import { applyRecords } from '../image/image-builder.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { changePartition } from '../partitions/partition-change.ts';
-import { topicsOf } from '../partitions/partition-settling.ts';
+import { topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
-import { command, handled, type CommandContext } from './command.ts';
+import { defineCommand, commandResult, type CommandContext } from './command.ts';
 
 /** A topic name, a group ID, or a broker id in decimal. An empty broker name stands for all brokers. */
-const configResource = struct({ type: wordOf('topic', 'broker', 'group'), name: text });
-export type ConfigResource = TypeOf<typeof configResource>;
-const resourceResult = resultOf({ resource: configResource }, { resource: configResource });
+const configResource = struct({ type: enumOf('topic', 'broker', 'group'), name: text });
+export type ConfigResource = CodecValue<typeof configResource>;
+const resourceResult = resultCodec({ resource: configResource }, { resource: configResource });
 
 /** An undefined `value` removes the override. Other configs stay unchanged. */
 const configChange = struct({ name: text, value: optional(text) });
 
-type ConfigChange = TypeOf<typeof configChange>;
+type ConfigChange = CodecValue<typeof configChange>;
 
 /** Adds items to a config of type list, or removes them (KIP-339). */
 const listChange = struct({
   resource: configResource,
   name: text,
-  operation: wordOf('append', 'subtract'),
+  operation: enumOf('append', 'subtract'),
   value: text,
 });
-type ListChange = TypeOf<typeof listChange>;
+type ListChange = CodecValue<typeof listChange>;
 
 const expectation = struct({ resource: configResource, names: listOf(text) });
 
@@ -62,7 +71,7 @@ interface Target {
   readonly record: (name: string, value: string | null) => MetadataRecord;
 }
 
-export const alterConfigs = command({
+export const alterConfigs = defineCommand({
   type: 'alterConfigs',
   code: 14,
   fields: {
@@ -98,7 +107,7 @@ export const alterConfigs = command({
       if (known === undefined) edits.set(keyOf(edit.resource), [edit]);
       else known.push(edit);
     }
-    const results = resources.map(({ resource, changes }): TypeOf<typeof resourceResult> => {
+    const results = resources.map(({ resource, changes }): CodecValue<typeof resourceResult> => {
       if (times.get(keyOf(resource))! > 1) {
         const message = `The request contains ${resource.type} ${resource.name} more than once.`;
         return { ...failure('INVALID_REQUEST', message), resource };
@@ -124,8 +133,8 @@ export const alterConfigs = command({
       records.push(...altered.records, ...owners);
       return { ok: true, resource };
     });
-    if (validateOnly) return handled({ resources: results });
-    return handled({ resources: results }, [...records, ...endedEligibility(records, context)]);
+    if (validateOnly) return commandResult({ resources: results });
+    return commandResult({ resources: results }, [...records, ...endedEligibility(records, context)]);
   },
 });
 
@@ -143,7 +152,7 @@ function deadLetterRecords(
   }
   const change =
     type === 'group' ? changes.find((each) => each.name === DEAD_LETTER_TOPIC_CONFIG) : undefined;
-  return change === undefined ? [] : ownerRecords(image, name, change.value, owner);
+  return change === undefined ? [] : deadLetterOwnerRecords(image, name, change.value, owner);
 }
 
 /**
@@ -267,7 +276,7 @@ function alter(
     names.add(name);
     const text = value === undefined ? undefined : storedConfigText(image, table, name, value);
     if (text === current.get(name)) continue;
-    const tooNew = text === undefined ? undefined : checkConfigLevel(image, name, text);
+    const tooNew = text === undefined ? undefined : checkConfigMetadataVersion(image, name, text);
     if (tooNew !== undefined) return tooNew;
     if (text === undefined) next.delete(name);
     else next.set(name, text);

@@ -2,7 +2,7 @@
 // if all members are active in the incarnation that caught up (KIP-497, KIP-841, KIP-903; Kafka's
 // ReplicationControlManager.validateAlterPartitionData).
 
-import { listOf, struct, type TypeOf } from '@tidemark/codec';
+import { listOf, struct, type CodecValue } from '@tidemark/codec';
 import { failure, type BrokerId, type Failure, type LeaderEpoch, type PartitionEpoch } from '@tidemark/core';
 import {
   brokerIds,
@@ -11,16 +11,16 @@ import {
   leaderId,
   leaderRecoveryState,
   partitionId,
-  resultOf,
-} from '../fields.ts';
+  resultCodec,
+} from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition } from '../partitions/partition-change.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { applyPartitionChange } from '../records/partition.ts';
-import { command, handled, type CommandOf, type ResponseOf } from './command.ts';
-import { checkedBroker } from './fence-broker.ts';
+import { defineCommand, commandResult, type CommandOf, type ResponseOf } from './command.ts';
+import { checkBrokerEpoch } from './fence-broker.ts';
 
 const proposal = struct({
   ...partitionId,
@@ -30,14 +30,14 @@ const proposal = struct({
   /** With the broker epochs of the incarnations that caught up. */
   newIsr: listOf(struct(brokerIncarnation)),
 });
-export type AlterPartition = TypeOf<typeof proposal>;
+export type AlterPartition = CodecValue<typeof proposal>;
 
 /**
  * The partition's state after the change, or a failure. After FENCED_LEADER_EPOCH or INVALID_UPDATE_VERSION, the leader must refresh its
  * metadata and propose again. NOT_CONTROLLER means that the leader has newer metadata than this controller. Other errors:
  * INELIGIBLE_REPLICA, INVALID_REQUEST, NEW_LEADER_ELECTED, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION.
  */
-const altered = resultOf(
+const altered = resultCodec(
   {
     ...partitionId,
     leader: leaderId,
@@ -53,41 +53,41 @@ const altered = resultOf(
 export const MAX_CHANGED_PARTITIONS = 10_000;
 
 /** A leader proposes a new ISR for partitions that it leads (KIP-497, KIP-841, KIP-903). */
-export const alterPartition = command({
+export const alterPartition = defineCommand({
   type: 'alterPartition',
   code: 7,
   /** `brokerId` is the leader. */
   fields: { ...brokerIncarnation, partitions: listOf(proposal) },
   response: { partitions: listOf(altered) },
   handle: ({ brokerId: proposer, brokerEpoch, partitions: proposals }, { image, config }) => {
-    const leader = checkedBroker(image, proposer, brokerEpoch);
+    const leader = checkBrokerEpoch(image, proposer, brokerEpoch);
     if ('error' in leader) return leader;
     const rules = new TopicRules(config, image, (id) => image.isActive(id));
     const records: PartitionChangeRecord[] = [];
     const seen = new Set<string>();
-    const partitions = proposals.map((proposed): TypeOf<typeof altered> => {
+    const partitions = proposals.map((proposed): CodecValue<typeof altered> => {
       const { topicId, partition } = proposed;
-      const refuse = (refusal: Failure) => ({ ...refusal, topicId, partition });
+      const reject = (error: Failure) => ({ ...error, topicId, partition });
       const key = `${topicId}-${partition}`;
       if (seen.has(key))
-        return refuse(failure('INVALID_REQUEST', 'The request contains the partition more than once.'));
+        return reject(failure('INVALID_REQUEST', 'The request contains the partition more than once.'));
       seen.add(key);
       const topic = image.topicById(topicId);
-      if (topic === undefined) return refuse(failure('UNKNOWN_TOPIC_ID'));
+      if (topic === undefined) return reject(failure('UNKNOWN_TOPIC_ID'));
       const before = topic.partitions[partition];
-      if (before === undefined) return refuse(failure('UNKNOWN_TOPIC_OR_PARTITION'));
-      const refusal = refuseProposal(proposed, before, proposer, image);
-      if (refusal !== undefined) return refuse(refusal);
-      if (records.length >= MAX_CHANGED_PARTITIONS) return refuse(failure('OPERATION_NOT_ATTEMPTED'));
+      if (before === undefined) return reject(failure('UNKNOWN_TOPIC_OR_PARTITION'));
+      const error = rejectProposal(proposed, before, proposer, image);
+      if (error !== undefined) return reject(error);
+      if (records.length >= MAX_CHANGED_PARTITIONS) return reject(failure('OPERATION_NOT_ATTEMPTED'));
       const isr = proposed.newIsr.map(({ brokerId }) => brokerId);
       const record = changePartition(topicId, before, { isr, recovered: true }, rules.of(topic));
       if (record !== undefined) records.push(record);
       const after = record === undefined ? before : applyPartitionChange(before, record);
       // The proposal has completed a reassignment that removes the leader. The change is applied, and the proposing broker no longer leads.
-      if (after.leader !== proposer) return refuse(failure('NEW_LEADER_ELECTED'));
+      if (after.leader !== proposer) return reject(failure('NEW_LEADER_ELECTED'));
       return { ok: true, topicId, ...stateOf(after) };
     });
-    return handled({ partitions }, records);
+    return commandResult({ partitions }, records);
   },
 });
 export type AlterPartitionCommand = CommandOf<typeof alterPartition>;
@@ -104,7 +104,7 @@ function stateOf({
   return { partition, leader, leaderEpoch, isr, partitionEpoch, leaderRecoveryState };
 }
 
-function refuseProposal(
+function rejectProposal(
   { leaderEpoch, partitionEpoch, newIsr }: AlterPartition,
   before: PartitionImage,
   proposer: BrokerId,

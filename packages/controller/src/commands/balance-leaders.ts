@@ -2,16 +2,16 @@
 
 import type { BrokerConfig } from '@tidemark/config';
 import type { BrokerId } from '@tidemark/core';
-import { int32 } from '../fields.ts';
+import { int32 } from '../field-codecs.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition } from '../partitions/partition-change.ts';
-import { MAX_SETTLED_PARTITIONS, topicsOf } from '../partitions/partition-settling.ts';
+import { MAX_RECONCILED_PARTITIONS, topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
-import { command, handled } from './command.ts';
+import { defineCommand, commandResult } from './command.ts';
 
-export const balanceLeaders = command({
+export const balanceLeaders = defineCommand({
   type: 'balanceLeaders',
   code: 9,
   fields: {},
@@ -21,16 +21,17 @@ export const balanceLeaders = command({
     const rules = new TopicRules(config, image, (id) => image.isActive(id));
     const records: PartitionChangeRecord[] = [];
     for (const preferred of imbalancedBrokers(image, config)) {
-      for (const topic of topicsOf(image, image.holdings(preferred).topics)) {
+      for (const topic of topicsOf(image, image.replicaCounts(preferred).topics)) {
         for (const partition of givenBack(topic, preferred)) {
-          if (records.length >= MAX_SETTLED_PARTITIONS) return handled({ changed: records.length }, records);
+          if (records.length >= MAX_RECONCILED_PARTITIONS)
+            return commandResult({ changed: records.length }, records);
           const wanted = { election: 'preferred' } as const;
           const record = changePartition(topic.id, partition, wanted, rules.of(topic));
           if (record !== undefined) records.push(record);
         }
       }
     }
-    return handled({ changed: records.length }, records);
+    return commandResult({ changed: records.length }, records);
   },
 });
 
@@ -41,8 +42,8 @@ export function imbalancedBrokers(image: MetadataImage, config: BrokerConfig): r
     .brokers()
     .map(({ id }) => id)
     .filter((id) => {
-      const { prefers, prefersInVain } = image.holdings(id);
-      return image.isActive(id) && !image.isDrained(id) && prefersInVain * 100 > prefers * percentage;
+      const { prefers, preferredNotLeading } = image.replicaCounts(id);
+      return image.isActive(id) && !image.isDrained(id) && preferredNotLeading * 100 > prefers * percentage;
     });
 }
 

@@ -10,7 +10,7 @@ import type { SessionsView } from '../brokers/broker-sessions.ts';
 import type { OptionalFields } from '../frame.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import type { Versioned } from '../metadata-version.ts';
+import type { VersionedSchema } from '../metadata-version.ts';
 
 /** The state that a command is based on. */
 export interface CommandInput {
@@ -29,11 +29,11 @@ export interface CommandContext extends CommandInput {
   readonly config: BrokerConfig;
 }
 
-export type Handled<R> =
+export type CommandResult<R> =
   | { readonly ok: true; readonly records: readonly MetadataRecord[]; readonly response: R }
   | Failure;
 
-export function handled<R>(response: R, records: readonly MetadataRecord[] = []): Handled<R> {
+export function commandResult<R>(response: R, records: readonly MetadataRecord[] = []): CommandResult<R> {
   return { ok: true, records, response };
 }
 
@@ -42,7 +42,7 @@ export interface CommandSchema<
   F extends FieldCodecs,
   O extends FieldCodecs,
   R extends FieldCodecs,
-> extends Versioned<keyof O> {
+> extends VersionedSchema<keyof O> {
   readonly type: T;
   /** Must never change or be reused, because nodes of different versions exchange commands. */
   readonly code: number;
@@ -53,10 +53,10 @@ export interface CommandSchema<
   readonly handle: (
     command: FieldsOf<F> & OptionalFields<O>,
     context: CommandContext,
-  ) => Handled<FieldsOf<R>>;
+  ) => CommandResult<FieldsOf<R>>;
 }
 
-export function command<
+export function defineCommand<
   const T extends string,
   F extends FieldCodecs,
   R extends FieldCodecs,
@@ -68,7 +68,7 @@ export function command<
 
 interface Handler {
   readonly type: string;
-  readonly handle: (command: never, context: CommandContext) => Handled<unknown>;
+  readonly handle: (command: never, context: CommandContext) => CommandResult<unknown>;
 }
 /** The type of a command. */
 export type CommandOf<C> = C extends Handler

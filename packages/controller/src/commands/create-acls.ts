@@ -1,36 +1,36 @@
 // CreateAcls: creating an existing ACL has no effect.
 
-import { listOf, struct, type TypeOf } from '@tidemark/codec';
+import { listOf, struct, type CodecValue } from '@tidemark/codec';
 import { failure } from '@tidemark/core';
-import { isName, MAX_PRINCIPAL, tooMany } from '../access-names.ts';
+import { isValidName, MAX_PRINCIPAL_LENGTH, tooManyEntriesFailure } from '../access-names.ts';
 import { aclFields, aclKey, CLUSTER_RESOURCE, type AclBinding } from '../access.ts';
-import { plainResult } from '../fields.ts';
+import { plainResultCodec } from '../field-codecs.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { command, handled } from './command.ts';
+import { defineCommand, commandResult } from './command.ts';
 
 /** All nodes keep the ACLs in memory, and each uncached authorization checks all of them. */
 const MAX_ACLS = 50_000;
 
-export const createAcls = command({
+export const createAcls = defineCommand({
   type: 'createAcls',
   code: 18,
   fields: { bindings: listOf(struct(aclFields)) },
-  response: { results: listOf(plainResult) },
+  response: { results: listOf(plainResultCodec) },
   handle: ({ bindings }, { image }) => {
     const { acls } = image.access;
     const records: MetadataRecord[] = [];
     const added = new Set<string>();
-    const results = bindings.map((binding): TypeOf<typeof plainResult> => {
+    const results = bindings.map((binding): CodecValue<typeof plainResultCodec> => {
       const wrong = bindingProblem(binding);
       if (wrong !== undefined) return failure('INVALID_REQUEST', wrong);
       const key = aclKey(binding);
       if (acls.get(key) !== undefined || added.has(key)) return { ok: true };
-      if (acls.size + added.size >= MAX_ACLS) return tooMany(MAX_ACLS);
+      if (acls.size + added.size >= MAX_ACLS) return tooManyEntriesFailure(MAX_ACLS);
       added.add(key);
       records.push({ type: 'acl', ...binding });
       return { ok: true };
     });
-    return handled({ results }, records);
+    return commandResult({ results }, records);
   },
 });
 
@@ -41,11 +41,11 @@ function bindingProblem({
   principal,
   host,
 }: AclBinding): string | undefined {
-  if (!isName(resourceName)) return `${JSON.stringify(resourceName)} is not a valid resource name`;
+  if (!isValidName(resourceName)) return `${JSON.stringify(resourceName)} is not a valid resource name`;
   if (resourceType === 'cluster' && (resourceName !== CLUSTER_RESOURCE || patternType !== 'literal')) {
     return `the name of the cluster resource is ${CLUSTER_RESOURCE}, with pattern type literal`;
   }
-  if (!isName(principal, MAX_PRINCIPAL) || !/^User:./.test(principal)) {
+  if (!isValidName(principal, MAX_PRINCIPAL_LENGTH) || !/^User:./.test(principal)) {
     return `${JSON.stringify(principal)} is not a principal: use User:NAME, or User:* for all users`;
   }
   if (host !== '*' && !/^[0-9a-fA-F:.]{2,45}$/.test(host)) {

@@ -1,9 +1,9 @@
 // CreatePartitions: adds partitions with the topic's replication factor. Removing partitions is not supported, since their records would
 // be lost. New records with a key may go to another partition than before, as in Kafka.
 
-import { flag, listOf, struct, text, type TypeOf } from '@tidemark/codec';
+import { flag, listOf, struct, text, type CodecValue } from '@tidemark/codec';
 import { failure, isInternalTopic, type Failure } from '@tidemark/core';
-import { resultOf, signed } from '../fields.ts';
+import { resultCodec, signedVarint } from '../field-codecs.ts';
 import type { TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { PartitionQuota } from '../partitions/partition-quota.ts';
@@ -15,18 +15,18 @@ import {
   replicaAssignments,
   type Placement,
 } from '../partitions/replica-assignment.ts';
-import { command, handled, type CommandContext } from './command.ts';
+import { defineCommand, commandResult, type CommandContext } from './command.ts';
 
 const newPartitions = struct({
   name: text,
   /** The new total number of partitions. */
-  totalCount: signed,
+  totalCount: signedVarint,
   /** Replicas of the new partitions. If empty, the controller places them. */
   assignments: replicaAssignments,
 });
-const topicResult = resultOf({ name: text }, { name: text });
+const topicResult = resultCodec({ name: text }, { name: text });
 
-export const createPartitions = command({
+export const createPartitions = defineCommand({
   type: 'createPartitions',
   code: 13,
   fields: { topics: listOf(newPartitions), validateOnly: flag },
@@ -36,35 +36,35 @@ export const createPartitions = command({
     const times = new Map<string, number>();
     for (const { name } of topics) times.set(name, (times.get(name) ?? 0) + 1);
     const records: MetadataRecord[] = [];
-    const results = topics.map((wanted): TypeOf<typeof topicResult> => {
+    const results = topics.map((wanted): CodecValue<typeof topicResult> => {
       const { name } = wanted;
-      const refuse = (refusal: Failure) => ({ ...refusal, name });
+      const reject = (error: Failure) => ({ ...error, name });
       if (times.get(name)! > 1) {
-        return refuse(failure('INVALID_REQUEST', `The request contains topic ${name} more than once.`));
+        return reject(failure('INVALID_REQUEST', `The request contains topic ${name} more than once.`));
       }
       const topic = context.image.topicByName(name);
       if (topic === undefined) {
-        return refuse(failure('UNKNOWN_TOPIC_OR_PARTITION', `Topic ${name} does not exist.`));
+        return reject(failure('UNKNOWN_TOPIC_OR_PARTITION', `Topic ${name} does not exist.`));
       }
       if (isInternalTopic(name)) {
         // Clients would look for groups and transactions in the wrong partitions.
         const message = `The number of partitions of ${name} cannot change, because it determines the coordinator of each key.`;
-        return refuse(failure('INVALID_TOPIC_EXCEPTION', message));
+        return reject(failure('INVALID_TOPIC_EXCEPTION', message));
       }
       const placed = place(topic, wanted, quota, context);
-      if (!placed.ok) return refuse(placed);
+      if (!placed.ok) return reject(placed);
       placed.replicas.forEach((ids, index) =>
         records.push(partitionRecord(context.image, topic.id, topic.partitions.length + index, ids)),
       );
       return { ok: true, name };
     });
-    return handled({ topics: results }, validateOnly ? [] : records);
+    return commandResult({ topics: results }, validateOnly ? [] : records);
   },
 });
 
 function place(
   topic: TopicImage,
-  { totalCount, assignments }: TypeOf<typeof newPartitions>,
+  { totalCount, assignments }: CodecValue<typeof newPartitions>,
   quota: PartitionQuota,
   context: CommandContext,
 ): Placement {
@@ -87,11 +87,11 @@ function place(
     );
   }
   // Check the quota before computing the placement, but consume it only if the placement succeeds.
-  const overQuota = quota.wouldRefuse(added);
+  const overQuota = quota.checkLimit(added);
   if (overQuota !== undefined) return overQuota;
   const placement = manual
     ? manualPlacement(context.image, assignments, existing, factor)
     : automaticPlacement(context, added, factor);
-  if (placement.ok) quota.take(added);
+  if (placement.ok) quota.charge(added);
   return placement;
 }

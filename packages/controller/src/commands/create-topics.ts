@@ -1,7 +1,7 @@
 // CreateTopics: validates each topic against the image and the preceding topics of the request, and places its partitions. A rejected
 // topic leaves no records and does not affect the others.
 
-import { flag, listOf, optional, struct, text, uuid, type TypeOf } from '@tidemark/codec';
+import { flag, listOf, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
 import {
   checkTopicOverrides,
   defaultReplicationFactor,
@@ -18,10 +18,10 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
-import { checkConfigLevel } from '../config-levels.ts';
-import { recreationRecords } from '../dead-letter-topics.ts';
-import { int32, resultOf, signed, textMap } from '../fields.ts';
-import { metricName, type MetadataImage, type TopicImage } from '../image/metadata-image.ts';
+import { checkConfigMetadataVersion } from '../config-metadata-versions.ts';
+import { deadLetterRecreationRecords } from '../dead-letter-topics.ts';
+import { int32, resultCodec, signedVarint, textMap } from '../field-codecs.ts';
+import { topicCollisionKey, type MetadataImage, type TopicImage } from '../image/metadata-image.ts';
 import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { PartitionQuota } from '../partitions/partition-quota.ts';
@@ -32,14 +32,20 @@ import {
   replicaAssignments,
   type Placement,
 } from '../partitions/replica-assignment.ts';
-import { command, handled, type CommandContext, type CommandOf, type ResponseOf } from './command.ts';
+import {
+  defineCommand,
+  commandResult,
+  type CommandContext,
+  type CommandOf,
+  type ResponseOf,
+} from './command.ts';
 
 const newTopic = struct({
   name: text,
   /** 0 selects `num.partitions`. */
-  partitionCount: signed,
+  partitionCount: signedVarint,
   /** 0 selects `default.replication.factor`. */
-  replicationFactor: signed,
+  replicationFactor: signedVarint,
   /** Replicas of each partition. If empty, the controller places them. Cannot be combined with the two counts. */
   assignments: replicaAssignments,
   configs: textMap,
@@ -49,9 +55,9 @@ const newTopic = struct({
    */
   topicId: optional(uuid<TopicId>()),
 });
-export type NewTopic = TypeOf<typeof newTopic>;
+export type NewTopic = CodecValue<typeof newTopic>;
 
-const topicResult = resultOf(
+const topicResult = resultCodec(
   {
     name: text,
     /** Undefined with `validateOnly`, because the id is generated on creation. */
@@ -61,12 +67,12 @@ const topicResult = resultOf(
   },
   { name: text },
 );
-type TopicResult = TypeOf<typeof topicResult>;
+type TopicResult = CodecValue<typeof topicResult>;
 
 /** The name of the metadata log's directory. */
 const RESERVED_NAMES: ReadonlySet<string> = new Set(['__cluster_metadata']);
 
-export const createTopics = command({
+export const createTopics = defineCommand({
   type: 'createTopics',
   code: 11,
   fields: {
@@ -91,8 +97,8 @@ export const createTopics = command({
       const { name } = topic;
       const known = topic.topicId === undefined ? undefined : context.image.topicById(topic.topicId);
       if (known?.name === name && !validateOnly) return existing(known);
-      const refusal = refuseName(name, named, newNames, context.image);
-      if (refusal !== undefined) return { ...refusal, name };
+      const error = rejectName(name, named, newNames, context.image);
+      if (error !== undefined) return { ...error, name };
       const placement = place(topic, quota, context);
       if (!placement.ok) return { ...placement, name };
       const { replicas } = placement;
@@ -100,18 +106,18 @@ export const createTopics = command({
       const problems = checkTopicOverrides(topic.configs);
       if (problems.length > 0) return { ...failure('INVALID_CONFIG', describeProblems(problems)), name };
       for (const [key, value] of topic.configs) {
-        const tooNew = checkConfigLevel(context.image, key, value);
+        const tooNew = checkConfigMetadataVersion(context.image, key, value);
         if (tooNew !== undefined) return { ...tooNew, name };
       }
 
-      quota.take(replicas.length);
-      newNames.set(metricName(name), name);
+      quota.charge(replicas.length);
+      newNames.set(topicCollisionKey(name), name);
       const result = { ok: true, name, partitionCount: replicas.length, replicationFactor } as const;
       if (validateOnly) return { ...result, topicId: undefined };
       const topicId =
         topic.topicId !== undefined && known === undefined && !drawn.has(topic.topicId)
           ? topic.topicId
-          : drawTopicId(context.prng, context.image);
+          : generateTopicId(context.prng, context.image);
       drawn.add(topicId);
       created.set(name, topicId);
       records.push({ type: 'topic', topicId, name: name as TopicName });
@@ -122,8 +128,8 @@ export const createTopics = command({
       replicas.forEach((ids, index) => records.push(partitionRecord(context.image, topicId, index, ids)));
       return { ...result, topicId };
     });
-    records.push(...recreationRecords(context.image, created, creator));
-    return handled({ topics: results }, records);
+    records.push(...deadLetterRecreationRecords(context.image, created, creator));
+    return commandResult({ topics: results }, records);
   },
 });
 export type CreateTopicsCommand = CommandOf<typeof createTopics>;
@@ -135,7 +141,7 @@ function existing({ id, name, partitions }: TopicImage): TopicResult {
   return { ok: true, name, topicId: id, partitionCount: partitions.length, replicationFactor };
 }
 
-function refuseName(
+function rejectName(
   name: string,
   named: ReadonlyMap<string, number>,
   newNames: ReadonlyMap<string, string>,
@@ -148,7 +154,7 @@ function refuseName(
   if ((named.get(name) ?? 0) > 1) {
     return failure('INVALID_REQUEST', `The request contains topic ${name} more than once.`);
   }
-  const taken = image.topicByMetricName(name)?.name ?? newNames.get(metricName(name));
+  const taken = image.topicByMetricName(name)?.name ?? newNames.get(topicCollisionKey(name));
   if (taken === name) return failure('TOPIC_ALREADY_EXISTS', `Topic ${name} already exists.`);
   if (taken === undefined) return undefined;
   return failure(
@@ -164,7 +170,7 @@ function place(topic: NewTopic, quota: PartitionQuota, context: CommandContext):
     if (partitionCount > 0 || replicationFactor > 0) {
       return failure('INVALID_REQUEST', 'Set either the two counts or the assignments, not both.');
     }
-    return quota.wouldRefuse(assignments.length) ?? manualPlacement(image, assignments, 0, undefined);
+    return quota.checkLimit(assignments.length) ?? manualPlacement(image, assignments, 0, undefined);
   }
   if (!Number.isInteger(partitionCount) || partitionCount < 0) {
     return failure(
@@ -181,7 +187,7 @@ function place(topic: NewTopic, quota: PartitionQuota, context: CommandContext):
   const count = partitionCount || config.get('num.partitions');
   // Check the quota first, so that a request for 2^31 partitions is rejected without computing the placement.
   return (
-    quota.wouldRefuse(count) ??
+    quota.checkLimit(count) ??
     automaticPlacement(
       context,
       count,
@@ -191,7 +197,7 @@ function place(topic: NewTopic, quota: PartitionQuota, context: CommandContext):
 }
 
 /** Generates an unused random UUID (RFC 9562, version 4). It must not start with "-", which shells would treat as an option. */
-export function drawTopicId(prng: Prng, image: MetadataImage): TopicId {
+export function generateTopicId(prng: Prng, image: MetadataImage): TopicId {
   for (;;) {
     const bytes = prng.bytes(16);
     bytes[6] = (bytes[6]! & 0x0f) | 0x40;

@@ -1,25 +1,25 @@
 // DeleteAcls: deletes the ACLs that match a filter.
 
-import { listOf, optional, struct, text, type TypeOf } from '@tidemark/codec';
+import { listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
 import { aclOperations, aclPatternTypes, aclPermissions, aclResourceTypes } from '@tidemark/core';
 import { aclFields, type AclBinding } from '../access.ts';
-import { wordOf } from '../fields.ts';
+import { enumOf } from '../field-codecs.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { command, handled } from './command.ts';
+import { defineCommand, commandResult } from './command.ts';
 
 /** An undefined field matches any value. */
 const aclFilter = struct({
-  resourceType: optional(wordOf(...aclResourceTypes)),
+  resourceType: optional(enumOf(...aclResourceTypes)),
   resourceName: optional(text),
-  patternType: optional(wordOf(...aclPatternTypes)),
+  patternType: optional(enumOf(...aclPatternTypes)),
   principal: optional(text),
   host: optional(text),
-  operation: optional(wordOf(...aclOperations)),
-  permission: optional(wordOf(...aclPermissions)),
+  operation: optional(enumOf(...aclOperations)),
+  permission: optional(enumOf(...aclPermissions)),
 });
-export type AclFilter = TypeOf<typeof aclFilter>;
+export type AclFilter = CodecValue<typeof aclFilter>;
 
-export const deleteAcls = command({
+export const deleteAcls = defineCommand({
   type: 'deleteAcls',
   code: 19,
   fields: { filters: listOf(aclFilter) },
@@ -32,7 +32,7 @@ export const deleteAcls = command({
     const records = results.flatMap(({ deleted }) =>
       deleted.map((binding): MetadataRecord => ({ type: 'removeAcl', ...binding })),
     );
-    return handled({ results }, records);
+    return commandResult({ results }, records);
   },
 });
 
@@ -63,7 +63,7 @@ function firstMatchOf(filters: readonly AclFilter[]): (binding: AclBinding) => n
 }
 
 /** Whether the ACL matches the filter. */
-export function fitsAclFilter(binding: AclBinding, filter: AclFilter): boolean {
+export function matchesAclFilter(binding: AclBinding, filter: AclFilter): boolean {
   return (Object.keys(filter) as (keyof AclFilter)[]).every(
     (key) => filter[key] === undefined || filter[key] === binding[key],
   );

@@ -1,21 +1,21 @@
 // DeleteTopics: deletes topics by name, id or both, which must match. A client that gives the id cannot accidentally delete a new topic
 // with the same name (KIP-516).
 
-import { listOf, optional, struct, text, topicName, uuid, type TypeOf } from '@tidemark/codec';
+import { listOf, optional, struct, text, topicName, uuid, type CodecValue } from '@tidemark/codec';
 import { failure, isInternalTopic, type Failure, type TopicId, type TopicName } from '@tidemark/core';
-import { resultOf } from '../fields.ts';
+import { resultCodec } from '../field-codecs.ts';
 import { deletedTopicTable, MAX_DELETED_TOPICS } from '../image/deleted-topics.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { command, handled } from './command.ts';
+import { defineCommand, commandResult } from './command.ts';
 
 /** A topic name, id or both. If both are given, they must match. */
 const nameOrId = { name: optional(text), topicId: optional(uuid<TopicId>()) };
 const deleteTopic = struct(nameOrId);
-export type DeleteTopic = TypeOf<typeof deleteTopic>;
-const topicResult = resultOf({ name: topicName, topicId: uuid<TopicId>() }, nameOrId);
+export type DeleteTopic = CodecValue<typeof deleteTopic>;
+const topicResult = resultCodec({ name: topicName, topicId: uuid<TopicId>() }, nameOrId);
 
-export const deleteTopics = command({
+export const deleteTopics = defineCommand({
   type: 'deleteTopics',
   code: 12,
   fields: { topics: listOf(deleteTopic) },
@@ -26,7 +26,7 @@ export const deleteTopics = command({
     );
     const times = new Map<TopicId, number>();
     for (const topic of found) if ('id' in topic) times.set(topic.id, (times.get(topic.id) ?? 0) + 1);
-    const results = found.map((topic, index): TypeOf<typeof topicResult> => {
+    const results = found.map((topic, index): CodecValue<typeof topicResult> => {
       if (!('id' in topic)) return { ...topic, ...topics[index] };
       if (times.get(topic.id)! > 1) {
         const message = `The request contains topic ${topic.name} more than once.`;
@@ -36,7 +36,7 @@ export const deleteTopics = command({
     });
     const deleted = results.filter((result) => result.ok);
     const names = new Set(deleted.map(({ name }) => name));
-    return handled({ topics: results }, [
+    return commandResult({ topics: results }, [
       ...deleted.map(({ topicId }) => ({ type: 'removeTopic', topicId }) as const),
       ...rememberDeleted(names, image),
     ]);

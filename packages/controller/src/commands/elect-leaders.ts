@@ -1,29 +1,29 @@
 // ElectLeaders (KIP-460): an operator requests the preferred leader, or any leader with possible data loss.
 
-import { listOf, struct, text, type TypeOf } from '@tidemark/codec';
+import { listOf, struct, text, type CodecValue } from '@tidemark/codec';
 import { failure, type Failure } from '@tidemark/core';
-import { NO_LEADER, resultOf, signed, wordOf } from '../fields.ts';
+import { NO_LEADER, resultCodec, signedVarint, enumOf } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition, preferredLeader } from '../partitions/partition-change.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { applyPartitionChange } from '../records/partition.ts';
 import { MAX_CHANGED_PARTITIONS } from './alter-partition.ts';
-import { command, handled, type CommandOf } from './command.ts';
+import { defineCommand, commandResult, type CommandOf } from './command.ts';
 
-export const topicPartition = { topic: text, partition: signed };
+export const topicPartition = { topic: text, partition: signedVarint };
 const topicPartitionName = struct(topicPartition);
-export type TopicPartitionName = TypeOf<typeof topicPartitionName>;
-export const topicPartitionResult = resultOf(topicPartition, topicPartition);
-export type TopicPartitionResult = TypeOf<typeof topicPartitionResult>;
+export type TopicPartitionName = CodecValue<typeof topicPartitionName>;
+export const topicPartitionResult = resultCodec(topicPartition, topicPartition);
+export type TopicPartitionResult = CodecValue<typeof topicPartitionResult>;
 
 /** Errors: ELECTION_NOT_NEEDED, PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE, UNKNOWN_TOPIC_OR_PARTITION. */
-export const electLeaders = command({
+export const electLeaders = defineCommand({
   type: 'electLeaders',
   code: 8,
   fields: {
     /** `preferred` elects the first replica if it is in sync. `unclean` elects any replica for partitions without a leader. */
-    election: wordOf('preferred', 'unclean'),
+    election: enumOf('preferred', 'unclean'),
   },
   /** Default: all partitions. The response then omits partitions that need no election. */
   optional: { partitions: listOf(topicPartitionName) },
@@ -33,37 +33,37 @@ export const electLeaders = command({
     const records: PartitionChangeRecord[] = [];
     const seen = new Set<string>();
     const elect = ({ topic: name, partition }: TopicPartitionName): TopicPartitionResult => {
-      const refuse = (refusal: Failure) => ({ ...refusal, topic: name, partition });
+      const reject = (error: Failure) => ({ ...error, topic: name, partition });
       const topic = image.topicByName(name);
       const before = topic?.partitions[partition];
-      if (topic === undefined || before === undefined) return refuse(failure('UNKNOWN_TOPIC_OR_PARTITION'));
+      if (topic === undefined || before === undefined) return reject(failure('UNKNOWN_TOPIC_OR_PARTITION'));
       const key = `${name}-${partition}`;
       if (seen.has(key))
-        return refuse(failure('INVALID_REQUEST', 'The request contains the partition more than once.'));
+        return reject(failure('INVALID_REQUEST', 'The request contains the partition more than once.'));
       seen.add(key);
       const wanted =
         election === 'preferred'
           ? preferredLeader(before.replicas, (id) => image.isDrained(id))
           : before.leader;
-      if (before.leader === wanted && wanted !== NO_LEADER) return refuse(failure('ELECTION_NOT_NEEDED'));
-      if (records.length >= MAX_CHANGED_PARTITIONS) return refuse(failure('OPERATION_NOT_ATTEMPTED'));
+      if (before.leader === wanted && wanted !== NO_LEADER) return reject(failure('ELECTION_NOT_NEEDED'));
+      if (records.length >= MAX_CHANGED_PARTITIONS) return reject(failure('OPERATION_NOT_ATTEMPTED'));
       const isr = before.isr.filter((id) => image.isActive(id));
       const record = changePartition(topic.id, before, { isr, election }, rules.of(topic));
       const leader = record === undefined ? before.leader : applyPartitionChange(before, record).leader;
       if (election === 'preferred' && leader !== wanted) {
-        return refuse(failure('PREFERRED_LEADER_NOT_AVAILABLE'));
+        return reject(failure('PREFERRED_LEADER_NOT_AVAILABLE'));
       }
-      if (leader === NO_LEADER) return refuse(failure('ELIGIBLE_LEADERS_NOT_AVAILABLE'));
+      if (leader === NO_LEADER) return reject(failure('ELIGIBLE_LEADERS_NOT_AVAILABLE'));
       records.push(record!);
       return { ok: true, topic: name, partition };
     };
-    if (partitions !== undefined) return handled({ partitions: partitions.map(elect) }, records);
+    if (partitions !== undefined) return commandResult({ partitions: partitions.map(elect) }, records);
     const results: TopicPartitionResult[] = [];
     for (const named of allPartitions(image)) {
       const result = elect(named);
       if (result.ok || result.error !== 'ELECTION_NOT_NEEDED') results.push(result);
     }
-    return handled({ partitions: results }, records);
+    return commandResult({ partitions: results }, records);
   },
 });
 export type ElectLeadersCommand = CommandOf<typeof electLeaders>;

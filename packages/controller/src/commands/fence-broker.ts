@@ -2,35 +2,35 @@
 
 import { flag } from '@tidemark/codec';
 import { failure, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
-import { brokerIncarnation } from '../fields.ts';
+import { brokerIncarnation } from '../field-codecs.ts';
 import type { BrokerImage, MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { isUnsettled, settleBroker } from '../partitions/partition-settling.ts';
-import { command, handled, type CommandContext } from './command.ts';
+import { needsReconciliation, reconcilePartitions } from '../partitions/partition-reconciliation.ts';
+import { defineCommand, commandResult, type CommandContext } from './command.ts';
 
-export const fenceBroker = command({
+export const fenceBroker = defineCommand({
   type: 'fenceBroker',
   code: 3,
   fields: brokerIncarnation,
   response: { fenced: flag },
   handle: ({ brokerId, brokerEpoch }, context) => {
-    const broker = checkedBroker(context.image, brokerId, brokerEpoch);
+    const broker = checkBrokerEpoch(context.image, brokerId, brokerEpoch);
     if ('error' in broker) return broker;
-    return handled({ fenced: true }, broker.fenced ? [] : fencingRecords(broker, true, context));
+    return commandResult({ fenced: true }, broker.fenced ? [] : fencingRecords(broker, true, context));
   },
 });
 
-export const unfenceBroker = command({
+export const unfenceBroker = defineCommand({
   type: 'unfenceBroker',
   code: 4,
   fields: brokerIncarnation,
   response: { fenced: flag },
   handle: ({ brokerId, brokerEpoch }, context) => {
-    const broker = checkedBroker(context.image, brokerId, brokerEpoch);
+    const broker = checkBrokerEpoch(context.image, brokerId, brokerEpoch);
     if ('error' in broker) return broker;
-    if (!broker.fenced) return handled({ fenced: false });
-    if (isUnsettled(context.image, brokerId)) return handled({ fenced: true });
-    return handled({ fenced: false }, fencingRecords(broker, false, context));
+    if (!broker.fenced) return commandResult({ fenced: false });
+    if (needsReconciliation(context.image, brokerId)) return commandResult({ fenced: true });
+    return commandResult({ fenced: false }, fencingRecords(broker, false, context));
   },
 });
 
@@ -42,11 +42,15 @@ export function fencingRecords(
 ): readonly MetadataRecord[] {
   const change: MetadataRecord = { type: 'brokerChange', brokerId, brokerEpoch, fenced };
   const isActive = !fenced && !inControlledShutdown;
-  return [change, ...settleBroker(image, config, { brokerId, isActive })];
+  return [change, ...reconcilePartitions(image, config, { brokerId, isActive })];
 }
 
 /** Returns the broker if `epoch` belongs to its current incarnation. */
-export function checkedBroker(image: MetadataImage, id: BrokerId, epoch: BrokerEpoch): BrokerImage | Failure {
+export function checkBrokerEpoch(
+  image: MetadataImage,
+  id: BrokerId,
+  epoch: BrokerEpoch,
+): BrokerImage | Failure {
   const broker = image.broker(id);
   if (broker === undefined) return failure('BROKER_ID_NOT_REGISTERED', `Broker ${id} is not registered.`);
   if (broker.epoch === epoch) return broker;

@@ -3,12 +3,12 @@
 
 import { flag, type FieldsOf } from '@tidemark/codec';
 import type { BrokerId, Offset } from '@tidemark/core';
-import { brokerIncarnation, int64 } from '../fields.ts';
+import { brokerIncarnation, int64 } from '../field-codecs.ts';
 import type { BrokerImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { isUnsettled, settleBroker } from '../partitions/partition-settling.ts';
-import { command, handled, type CommandContext } from './command.ts';
-import { checkedBroker, fencingRecords } from './fence-broker.ts';
+import { needsReconciliation, reconcilePartitions } from '../partitions/partition-reconciliation.ts';
+import { defineCommand, commandResult, type CommandContext } from './command.ts';
+import { checkBrokerEpoch, fencingRecords } from './fence-broker.ts';
 
 const fields = {
   ...brokerIncarnation,
@@ -31,17 +31,17 @@ export type HeartbeatCommand = FieldsOf<typeof fields> & { readonly type: 'heart
 export type HeartbeatResponse = FieldsOf<typeof response>;
 
 /** Sent by each broker every broker.heartbeat.interval.ms. Errors: STALE_BROKER_EPOCH, BROKER_ID_NOT_REGISTERED. */
-export const heartbeat = command({
+export const heartbeat = defineCommand({
   type: 'heartbeat',
   code: 5,
   fields,
   response,
-  handle: (wishes, context) => {
-    const broker = checkedBroker(context.image, wishes.brokerId, wishes.brokerEpoch);
+  handle: (requested, context) => {
+    const broker = checkBrokerEpoch(context.image, requested.brokerId, requested.brokerEpoch);
     if ('error' in broker) return broker;
-    const caughtUp = wishes.appliedOffset > broker.epoch;
-    const state = nextState(broker, wishes, context);
-    return handled({ ...state, caughtUp }, stateRecords(broker, state, context));
+    const caughtUp = requested.appliedOffset > broker.epoch;
+    const state = nextState(broker, requested, context);
+    return commandResult({ ...state, caughtUp }, stateRecords(broker, state, context));
   },
 });
 
@@ -63,7 +63,7 @@ function nextState(
     // The broker must know its own registration, so that it does not act on an outdated state. Its previous partitions must be settled.
     const isReady =
       appliedOffset > broker.epoch &&
-      !isUnsettled(image, broker.id) &&
+      !needsReconciliation(image, broker.id) &&
       // The broker's heartbeats arrive, but others may be unable to reach it.
       sessions.isReachable(broker.id, broker.epoch, nowMs);
     return wantFence || !isReady ? FENCED : UNFENCED;
@@ -76,11 +76,11 @@ function nextState(
 /** Whether the broker has no more duties, and all brokers that might still contact it know this. */
 function isReleased({ id, controlledShutdownOffset }: BrokerImage, context: CommandContext): boolean {
   const { image, sessions, nowMs } = context;
-  if (isUnsettled(image, id)) return false;
-  const isThere = (other: BrokerId) => image.isActive(other) && (sessions.deadlineMs(other) ?? 0) > nowMs;
+  if (needsReconciliation(image, id)) return false;
+  const isPresent = (other: BrokerId) => image.isActive(other) && (sessions.deadlineMs(other) ?? 0) > nowMs;
   return image
     .brokers()
-    .filter((other) => other.id !== id && isThere(other.id))
+    .filter((other) => other.id !== id && isPresent(other.id))
     .every((other) => (sessions.appliedOffset(other.id) ?? 0) > controlledShutdownOffset);
 }
 
@@ -94,6 +94,6 @@ function stateRecords(
   const { id: brokerId, epoch: brokerEpoch } = broker;
   return [
     { type: 'brokerChange', brokerId, brokerEpoch, inControlledShutdown },
-    ...settleBroker(context.image, context.config, { brokerId, isActive: false }),
+    ...reconcilePartitions(context.image, context.config, { brokerId, isActive: false }),
   ];
 }

@@ -2,14 +2,14 @@
 
 import { flag, listOf, struct } from '@tidemark/codec';
 import { failure, METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
-import { brokerIncarnation, int32 } from '../fields.ts';
-import { command, handled } from './command.ts';
+import { brokerIncarnation, int32 } from '../field-codecs.ts';
+import { defineCommand, commandResult } from './command.ts';
 
 /**
  * The sender has confirmed that every node supports `level`, so this command never reaches a controller that does not know it. Idempotent.
  * Errors: INVALID_UPDATE_VERSION; FEATURE_UPDATE_FAILED if a broker has registered since the confirmation, possibly with another version.
  */
-export const raiseMetadataVersion = command({
+export const raiseMetadataVersion = defineCommand({
   type: 'raiseMetadataVersion',
   code: 30,
   fields: {
@@ -21,7 +21,7 @@ export const raiseMetadataVersion = command({
   response: { previousLevel: int32() },
   handle: ({ level, brokers, validateOnly }, { image }) => {
     const previousLevel = image.metadataVersion;
-    if (level === previousLevel) return handled({ previousLevel });
+    if (level === previousLevel) return commandResult({ previousLevel });
     if (level < previousLevel) {
       return failure(
         'INVALID_UPDATE_VERSION',
@@ -43,6 +43,6 @@ export const raiseMetadataVersion = command({
       );
     }
     const record = { type: 'featureLevel', feature: METADATA_VERSION, level } as const;
-    return handled({ previousLevel }, validateOnly ? [] : [record]);
+    return commandResult({ previousLevel }, validateOnly ? [] : [record]);
   },
 });

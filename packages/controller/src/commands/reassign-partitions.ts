@@ -1,32 +1,32 @@
 // ReassignPartitions (KIP-455): changes the replicas of partitions, or cancels a reassignment. A new target replaces the ongoing one, and
 // replicas added only by the old one are removed at once.
 
-import { flag, listOf, optional, struct, type TypeOf } from '@tidemark/codec';
+import { flag, listOf, optional, struct, type CodecValue } from '@tidemark/codec';
 import { failure, type BrokerId, type Failure } from '@tidemark/core';
-import { signed } from '../fields.ts';
+import { signedVarint } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
 import { isReassigning } from '../image/replica-index.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
-import { changePartition, type WantedChange } from '../partitions/partition-change.ts';
+import { changePartition, type RequestedPartitionChange } from '../partitions/partition-change.ts';
 import { originalReplicas } from '../partitions/reassignment.ts';
-import { sharedHost } from '../partitions/replica-assignment.ts';
+import { checkDistinctHosts } from '../partitions/replica-assignment.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { MAX_CHANGED_PARTITIONS } from './alter-partition.ts';
-import { command, handled } from './command.ts';
+import { defineCommand, commandResult } from './command.ts';
 import { topicPartition, topicPartitionResult, type TopicPartitionResult } from './elect-leaders.ts';
 
 const reassignment = struct({
   ...topicPartition,
   /** Preferred leader first. Undefined cancels the ongoing reassignment. */
-  replicas: optional(listOf(signed)),
+  replicas: optional(listOf(signedVarint)),
 });
-export type PartitionReassignment = TypeOf<typeof reassignment>;
+export type PartitionReassignment = CodecValue<typeof reassignment>;
 
-type Planned = { readonly ok: true; readonly wanted: WantedChange } | Failure;
+type Planned = { readonly ok: true; readonly wanted: RequestedPartitionChange } | Failure;
 
 /** Errors: NO_REASSIGNMENT_IN_PROGRESS, INVALID_REPLICA_ASSIGNMENT, INVALID_REPLICATION_FACTOR, UNKNOWN_TOPIC_OR_PARTITION. */
-export const reassignPartitions = command({
+export const reassignPartitions = defineCommand({
   type: 'reassignPartitions',
   code: 10,
   fields: {
@@ -41,22 +41,22 @@ export const reassignPartitions = command({
     const seen = new Set<string>();
     const results = partitions.map((wanted): TopicPartitionResult => {
       const { topic: name, partition } = wanted;
-      const refuse = (refusal: Failure) => ({ ...refusal, topic: name, partition });
+      const reject = (error: Failure) => ({ ...error, topic: name, partition });
       const key = `${name}-${partition}`;
       if (seen.has(key))
-        return refuse(failure('INVALID_REQUEST', 'The request contains the partition more than once.'));
+        return reject(failure('INVALID_REQUEST', 'The request contains the partition more than once.'));
       seen.add(key);
       const topic = image.topicByName(name);
       const before = topic?.partitions[partition];
-      if (topic === undefined || before === undefined) return refuse(failure('UNKNOWN_TOPIC_OR_PARTITION'));
-      if (records.length >= MAX_CHANGED_PARTITIONS) return refuse(failure('OPERATION_NOT_ATTEMPTED'));
+      if (topic === undefined || before === undefined) return reject(failure('UNKNOWN_TOPIC_OR_PARTITION'));
+      if (records.length >= MAX_CHANGED_PARTITIONS) return reject(failure('OPERATION_NOT_ATTEMPTED'));
       const planned = plan(wanted, before, allowReplicationFactorChange, image);
-      if (!planned.ok) return refuse(planned);
+      if (!planned.ok) return reject(planned);
       const record = changePartition(topic.id, before, planned.wanted, rules.of(topic));
       if (record !== undefined) records.push(record);
       return { ok: true, topic: name, partition };
     });
-    return handled({ partitions: results }, records);
+    return commandResult({ partitions: results }, records);
   },
 });
 
@@ -71,8 +71,8 @@ function plan(
     if (!isReassigning(before)) return failure('NO_REASSIGNMENT_IN_PROGRESS');
     return withReplicas(before, original, [], []);
   }
-  const refusal = refuseTarget(target, original, allowFactorChange, image);
-  if (refusal !== undefined) return refusal;
+  const error = rejectTarget(target, original, allowFactorChange, image);
+  if (error !== undefined) return error;
   const wanted = target as readonly BrokerId[];
   const adding = wanted.filter((id) => !original.includes(id));
   const removing = original.filter((id) => !wanted.includes(id));
@@ -98,20 +98,20 @@ function withReplicas(
   return { ok: true, wanted: { replicas, isr, adding, removing } };
 }
 
-function refuseTarget(
+function rejectTarget(
   target: readonly number[],
   original: readonly BrokerId[],
   allowFactorChange: boolean,
   image: MetadataImage,
 ): Failure | undefined {
-  const refuse = (message: string) => failure('INVALID_REPLICA_ASSIGNMENT', message);
-  if (target.length === 0) return refuse('A partition needs at least one replica.');
+  const reject = (message: string) => failure('INVALID_REPLICA_ASSIGNMENT', message);
+  if (target.length === 0) return reject('A partition needs at least one replica.');
   if (new Set(target).size < target.length)
-    return refuse(`[${target.join()}] contains a broker more than once.`);
+    return reject(`[${target.join()}] contains a broker more than once.`);
   const unknown = target.find((id) => image.broker(id) === undefined);
-  if (unknown !== undefined) return refuse(`Broker ${unknown} is not registered.`);
-  const shared = sharedHost(image, target);
-  if (shared !== undefined) return refuse(shared);
+  if (unknown !== undefined) return reject(`Broker ${unknown} is not registered.`);
+  const shared = checkDistinctHosts(image, target);
+  if (shared !== undefined) return reject(shared);
   if (allowFactorChange || target.length === original.length) return undefined;
   return failure(
     'INVALID_REPLICATION_FACTOR',

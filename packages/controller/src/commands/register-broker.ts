@@ -6,14 +6,14 @@
 
 import { listOf, text, uuid, type FieldsOf } from '@tidemark/codec';
 import { failure, isTopicId, type BrokerEpoch, type BrokerId, type Failure } from '@tidemark/core';
-import { endpoint, int32, int64, wordOf } from '../fields.ts';
+import { endpoint, int32, int64, enumOf } from '../field-codecs.ts';
 import type { OptionalFields } from '../frame.ts';
 import type { BrokerImage, MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { settleBroker, type Lost } from '../partitions/partition-settling.ts';
+import { reconcilePartitions, type BrokerDataLoss } from '../partitions/partition-reconciliation.ts';
 import { originalReplicas, targetReplicas } from '../partitions/reassignment.ts';
 import { brokerFlushPolicy } from '../partitions/topic-rules.ts';
-import { command, handled, type CommandContext } from './command.ts';
+import { defineCommand, commandResult, type CommandContext } from './command.ts';
 
 const fields = {
   clusterId: text,
@@ -31,7 +31,7 @@ const fields = {
    */
   previousBrokerEpoch: int64<BrokerEpoch | -1>(-1),
   /** `flush.policy` from the broker's config file. Applies if no dynamic value is set. */
-  flushPolicy: wordOf('ack', 'os'),
+  flushPolicy: enumOf('ack', 'os'),
 };
 const optional = {
   /** `host.id`, if it is set. */
@@ -45,7 +45,7 @@ export type RegisterBrokerCommand = Registration & { readonly type: 'registerBro
  * DUPLICATE_BROKER_REGISTRATION while another incarnation is alive, and with INVALID_REQUEST if a new `host.id` would put two replicas of
  * a partition on one host.
  */
-export const registerBroker = command({
+export const registerBroker = defineCommand({
   type: 'registerBroker',
   code: 2,
   fields,
@@ -57,9 +57,9 @@ export const registerBroker = command({
       registration;
     const { image, nextOffset, config } = context;
     const before = image.broker(brokerId);
-    const refusal = refuseRegistration(registration, before, context) ?? checkHost(registration, image);
-    if (refusal !== undefined) return refusal;
-    if (before?.incarnationId === incarnationId) return handled({ brokerEpoch: before.epoch });
+    const error = rejectRegistration(registration, before, context) ?? checkHost(registration, image);
+    if (error !== undefined) return error;
+    if (before?.incarnationId === incarnationId) return commandResult({ brokerEpoch: before.epoch });
     const brokerEpoch = nextOffset as number as BrokerEpoch;
     const record: MetadataRecord = {
       type: 'registerBroker',
@@ -73,12 +73,12 @@ export const registerBroker = command({
       ...(hostId === undefined ? {} : { hostId }),
     };
     const isUnclean = before !== undefined && previousBrokerEpoch !== before.epoch;
-    const changes = settleBroker(image, config, {
+    const changes = reconcilePartitions(image, config, {
       brokerId,
       isActive: false,
       ...(isUnclean ? { lost: lostBy(before, registration, image) } : {}),
     });
-    return handled({ brokerEpoch }, [record, ...changes]);
+    return commandResult({ brokerEpoch }, [record, ...changes]);
   },
 });
 
@@ -104,12 +104,12 @@ function lostBy(
   before: BrokerImage,
   { brokerId, directoryId, flushPolicy }: Registration,
   image: MetadataImage,
-): Lost {
+): BrokerDataLoss {
   if (before.directoryId !== directoryId) return 'disk';
   return { flushPolicy: brokerFlushPolicy(image, brokerId) ?? flushPolicy };
 }
 
-function refuseRegistration(
+function rejectRegistration(
   { clusterId, brokerId, incarnationId, directoryId }: Registration,
   before: BrokerImage | undefined,
   { image, nowMs, sessions }: CommandContext,

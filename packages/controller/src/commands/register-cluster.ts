@@ -2,11 +2,11 @@
 
 import { text } from '@tidemark/codec';
 import { failure, METADATA_VERSION } from '@tidemark/core';
-import { int32 } from '../fields.ts';
-import { command, handled } from './command.ts';
+import { int32 } from '../field-codecs.ts';
+import { defineCommand, commandResult } from './command.ts';
 
 /** The first command in a cluster's life. Idempotent. */
-export const registerCluster = command({
+export const registerCluster = defineCommand({
   type: 'registerCluster',
   code: 1,
   fields: { clusterId: text },
@@ -18,7 +18,7 @@ export const registerCluster = command({
   handle: ({ clusterId }, { image, config }) => {
     if (clusterId === '') return failure('INVALID_REQUEST', 'The cluster ID is empty.');
     if (image.clusterId === clusterId) {
-      return handled({ clusterId, metadataVersion: image.metadataVersion });
+      return commandResult({ clusterId, metadataVersion: image.metadataVersion });
     }
     if (image.clusterId !== '') {
       return failure(
@@ -27,7 +27,7 @@ export const registerCluster = command({
       );
     }
     const level = config.get('metadata.version.initial');
-    return handled({ clusterId, metadataVersion: level }, [
+    return commandResult({ clusterId, metadataVersion: level }, [
       { type: 'cluster', clusterId },
       { type: 'featureLevel', feature: METADATA_VERSION, level },
     ]);

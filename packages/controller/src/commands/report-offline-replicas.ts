@@ -9,21 +9,21 @@
 
 import { listOf } from '@tidemark/codec';
 import type { BrokerId } from '@tidemark/core';
-import { brokerIncarnation, damagedReplica, int32, offlineReplica, type LeaderId } from '../fields.ts';
+import { brokerIncarnation, damagedReplica, int32, offlineReplica, type LeaderId } from '../field-codecs.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 import { changePartition } from '../partitions/partition-change.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
 import { applyPartitionChange } from '../records/partition.ts';
 import { MAX_CHANGED_PARTITIONS } from './alter-partition.ts';
-import { command, handled, type CommandOf, type ResponseOf } from './command.ts';
-import { checkedBroker } from './fence-broker.ts';
+import { defineCommand, commandResult, type CommandOf, type ResponseOf } from './command.ts';
+import { checkBrokerEpoch } from './fence-broker.ts';
 
 /**
  * All replicas that the broker cannot open, up to a limit; empty once it has opened all of them. They leave the ISR and ELR and lose
  * leadership if another replica can lead without data loss. Otherwise, the metadata stays unchanged, and the controller only records why
  * the partition is unavailable. The replicas return like any other, after they are opened and have caught up with the leader.
  */
-export const reportOfflineReplicas = command({
+export const reportOfflineReplicas = defineCommand({
   type: 'reportOfflineReplicas',
   code: 21,
   /** Deleted partitions, and those without a replica on the broker, are ignored. */
@@ -33,7 +33,7 @@ export const reportOfflineReplicas = command({
   /** Number of changed partitions. */
   response: { changed: int32() },
   handle: ({ brokerId, brokerEpoch, partitions, damaged = [] }, { image, config }) => {
-    const broker = checkedBroker(image, brokerId, brokerEpoch);
+    const broker = checkBrokerEpoch(image, brokerId, brokerEpoch);
     if ('error' in broker) return broker;
     const isActive = (id: BrokerId): boolean => id !== brokerId && image.isActive(id);
     const rules = new TopicRules(config, image, isActive);
@@ -58,7 +58,7 @@ export const reportOfflineReplicas = command({
         records.push(record);
       }
     }
-    return handled({ changed: records.length }, records);
+    return commandResult({ changed: records.length }, records);
   },
 });
 export type ReportOfflineReplicasCommand = CommandOf<typeof reportOfflineReplicas>;

@@ -1,13 +1,13 @@
 // RotateScramCredentials: replaces passwords with an overlap in which the old password stays valid. The server sends the salt and iteration
 // count before the client proves its password (RFC 5802, section 3), so both credentials must share them.
 
-import { listOf, struct, type TypeOf } from '@tidemark/codec';
+import { listOf, struct, type CodecValue } from '@tidemark/codec';
 import { failure, type Failure } from '@tidemark/core';
 import { previousScramCredential, scramKey, scramName, scramSecret, type AccessImage } from '../access.ts';
-import { int64, signed } from '../fields.ts';
+import { int64, signedVarint } from '../field-codecs.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { credentialProblem, judgeOf, scramResult } from './alter-scram-credentials.ts';
-import { command, handled } from './command.ts';
+import { validateCredential, scramResultBuilder, scramResult } from './alter-scram-credentials.ts';
+import { defineCommand, commandResult } from './command.ts';
 
 const DAY_MS = 86_400_000;
 const MAX_OVERLAP_DAYS = 365;
@@ -17,12 +17,12 @@ const scramRotation = struct({
   ...scramName,
   ...scramSecret,
   /** In milliseconds. 0 revokes the old password at once. */
-  overlapMs: signed,
+  overlapMs: signedVarint,
 });
-export type ScramRotation = TypeOf<typeof scramRotation>;
+export type ScramRotation = CodecValue<typeof scramRotation>;
 
 /** Errors: RESOURCE_NOT_FOUND, UNACCEPTABLE_CREDENTIAL, DUPLICATE_RESOURCE, INVALID_REQUEST. */
-export const rotateScramCredentials = command({
+export const rotateScramCredentials = defineCommand({
   type: 'rotateScramCredentials',
   code: 22,
   fields: {
@@ -35,10 +35,10 @@ export const rotateScramCredentials = command({
   /** Results of rotations, followed by those of discards. */
   response: { results: listOf(scramResult) },
   handle: ({ rotations, discards, wallMs }, { image: { access } }) => {
-    const judge = judgeOf([...rotations, ...discards]);
+    const evaluate = scramResultBuilder([...rotations, ...discards]);
     const records: MetadataRecord[] = [];
     const replaced = rotations.map((rotation) =>
-      judge(rotation, () => {
+      evaluate(rotation, () => {
         const decided = rotated(rotation, access, wallMs);
         if ('error' in decided) return decided;
         records.push(...decided.records);
@@ -46,7 +46,7 @@ export const rotateScramCredentials = command({
       }),
     );
     const discarded = discards.map((name) =>
-      judge(name, () => {
+      evaluate(name, () => {
         const current = access.scram.get(scramKey(name));
         if (name.user === '' || current === undefined) {
           return failure('RESOURCE_NOT_FOUND', 'The credential does not exist.');
@@ -58,7 +58,7 @@ export const rotateScramCredentials = command({
         return undefined;
       }),
     );
-    return handled({ results: [...replaced, ...discarded] }, records);
+    return commandResult({ results: [...replaced, ...discarded] }, records);
   },
 });
 
@@ -72,7 +72,7 @@ function rotated(
   if (user === '' || current === undefined) {
     return failure('RESOURCE_NOT_FOUND', 'The credential to rotate does not exist.');
   }
-  const wrong = credentialProblem(credential);
+  const wrong = validateCredential(credential);
   if (wrong !== undefined) return wrong;
   if (overlapMs < 0 || overlapMs > MAX_OVERLAP_DAYS * DAY_MS) {
     const message = `The overlap is ${overlapMs} ms; it must be from 0 to ${MAX_OVERLAP_DAYS} days.`;

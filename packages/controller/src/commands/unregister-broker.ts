@@ -2,12 +2,12 @@
 // would fail and end its process. A broker with replicas is rejected, because its partitions would keep replicas on a missing broker.
 
 import { failure, type BrokerId, type Failure } from '@tidemark/core';
-import { int32 } from '../fields.ts';
+import { int32 } from '../field-codecs.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { command, handled } from './command.ts';
+import { defineCommand, commandResult } from './command.ts';
 
 /** Also removes the broker's dynamic configs. Errors: BROKER_ID_NOT_REGISTERED, INVALID_REQUEST. */
-export const unregisterBroker = command({
+export const unregisterBroker = defineCommand({
   type: 'unregisterBroker',
   code: 16,
   fields: { brokerId: int32<BrokerId>() },
@@ -18,7 +18,7 @@ export const unregisterBroker = command({
       return failure('BROKER_ID_NOT_REGISTERED', `Broker ${brokerId} is not registered.`);
     }
     if (!broker.fenced || sessions.isAlive(brokerId, nowMs)) return alive(brokerId, broker.fenced);
-    const { replicas, topics } = image.holdings(brokerId);
+    const { replicas, topics } = image.replicaCounts(brokerId);
     if (replicas > 0) {
       const named = [...topics.entries()].slice(0, 3).map(([id]) => image.topicById(id)!.name);
       return failure(
@@ -29,7 +29,10 @@ export const unregisterBroker = command({
     const own = [...image.brokerConfigs(brokerId).keys()].map((name): MetadataRecord => {
       return { type: 'brokerConfig', brokerId, name, value: null };
     });
-    return handled({ brokerId }, [...own, { type: 'unregisterBroker', brokerId, brokerEpoch: broker.epoch }]);
+    return commandResult({ brokerId }, [
+      ...own,
+      { type: 'unregisterBroker', brokerId, brokerEpoch: broker.epoch },
+    ]);
   },
 });
 

@@ -4,7 +4,7 @@
 // is not an operating error.
 
 import { invariant } from '@tidemark/core';
-import { replay, type MetadataRecord } from '../metadata-record.ts';
+import { replayRecord, type MetadataRecord } from '../metadata-record.ts';
 import { ImageDraft } from './image-draft.ts';
 import type { MetadataImage } from './metadata-image.ts';
 
@@ -22,7 +22,7 @@ export class ImageBuilder {
       offset,
       after: parts.offset,
     });
-    replay(this.#draft, record, offset);
+    replayRecord(this.#draft, record, offset);
     parts.offset = offset;
   }
 

@@ -3,17 +3,17 @@
 
 import { MalformedRecord } from '@tidemark/codec';
 import { invariant, type TopicId, type TopicName } from '@tidemark/core';
-import { accessOf } from '../access.ts';
+import { accessImageOf } from '../access.ts';
 import {
-  metricName,
+  topicCollisionKey,
   MetadataImage,
   type BrokerImage,
-  type ImageParts,
+  type ImageContents,
   type TopicImage,
 } from './metadata-image.ts';
 import type { PartitionImage } from './partition-image.ts';
 import { PersistentMap } from './persistent-map.ts';
-import { IndexUpdate, type ReplicaIndex } from './replica-index.ts';
+import { ReplicaIndexUpdate, type ReplicaIndex } from './replica-index.ts';
 
 type Draft<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -29,18 +29,18 @@ const NOTHING = { partitions: [], configs: new Map<string, string>() };
 
 export class ImageDraft {
   /** Topics change only through the methods below. */
-  readonly parts: Draft<ImageParts>;
+  readonly parts: Draft<ImageContents>;
   readonly #isLoading: boolean;
   readonly #topics = new Map<TopicId, TopicDraft>();
   #index: ReplicaIndex;
-  #indexUpdate: IndexUpdate;
+  #indexUpdate: ReplicaIndexUpdate;
 
   /** `isLoading`: the records come from a file or another node, so one that does not fit is not a bug of this process. */
   constructor(base: MetadataImage, isLoading = false) {
     this.parts = { ...base.parts };
     this.#isLoading = isLoading;
     this.#index = base.index;
-    this.#indexUpdate = new IndexUpdate(base.index);
+    this.#indexUpdate = new ReplicaIndexUpdate(base.index);
   }
 
   /** Throws if a record does not fit the image: InvariantViolation, or MalformedRecord while an image is loaded. */
@@ -57,7 +57,7 @@ export class ImageDraft {
 
   addTopic(id: TopicId, name: TopicName): void {
     const { parts } = this;
-    const key = metricName(name);
+    const key = topicCollisionKey(name);
     this.check(parts.topicIds.get(key) === undefined, 'two topics with the same name', { name });
     const isKnown = this.#topics.has(id) || parts.topics.get(id) !== undefined;
     this.check(!isKnown, 'two topics with the same ID', { topicId: id });
@@ -69,7 +69,7 @@ export class ImageDraft {
     const { before, partitions } = this.#topic(id);
     const { parts } = this;
     parts.partitionCount -= (partitions ?? before.partitions).length;
-    parts.topicIds = parts.topicIds.delete(metricName(before.name));
+    parts.topicIds = parts.topicIds.delete(topicCollisionKey(before.name));
     parts.topics = parts.topics.delete(id);
     this.#indexUpdate.topic(id, before.partitions, []);
     this.#topics.delete(id);
@@ -107,8 +107,8 @@ export class ImageDraft {
     else for (const [id, topic] of changed) parts.topics = parts.topics.set(id, topic);
     this.#topics.clear();
     this.#index = this.#indexUpdate.build();
-    this.#indexUpdate = new IndexUpdate(this.#index);
-    return new MetadataImage({ ...parts, access: accessOf(parts.tables) }, this.#index);
+    this.#indexUpdate = new ReplicaIndexUpdate(this.#index);
+    return new MetadataImage({ ...parts, access: accessImageOf(parts.tables) }, this.#index);
   }
 
   #topic(id: TopicId): TopicDraft {

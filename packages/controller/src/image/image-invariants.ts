@@ -2,14 +2,14 @@
 // images do not share.
 
 import { partitionName, type BrokerId } from '@tidemark/core';
-import { NO_LEADER } from '../fields.ts';
+import { NO_LEADER } from '../field-codecs.ts';
 import { changedTopics, type TopicChange } from './image-changes.ts';
 import type { BrokerImage, MetadataImage } from './metadata-image.ts';
 import type { PartitionImage } from './partition-image.ts';
 import { isReassigning } from './replica-index.ts';
 
 /** Returns a sentence for each violation. `image` must result from `previous` by replay. */
-export function imageInvariants(image: MetadataImage, previous: MetadataImage): readonly string[] {
+export function checkImageInvariants(image: MetadataImage, previous: MetadataImage): readonly string[] {
   if (image === previous) return [];
   const changes = changedTopics(image, previous);
   return [

@@ -9,15 +9,21 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
-import { NO_ACCESS, type AccessImage } from '../access.ts';
-import type { Endpoint } from '../fields.ts';
-import { formatLevels, type Format } from '../metadata-version.ts';
+import { EMPTY_ACCESS_IMAGE, type AccessImage } from '../access.ts';
+import type { Endpoint } from '../field-codecs.ts';
+import { formatLevels, type VersionedFormat } from '../metadata-version.ts';
 import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
 import { deadLetterOwnerTable, type DeadLetterOwner, groupConfigTable } from './group-tables.ts';
 import type { ImageTables } from './image-table.ts';
 import type { PartitionImage } from './partition-image.ts';
 import { PersistentMap } from './persistent-map.ts';
-import { EMPTY_INDEX, IndexUpdate, NO_HOLDINGS, type Holdings, type ReplicaIndex } from './replica-index.ts';
+import {
+  EMPTY_REPLICA_INDEX,
+  ReplicaIndexUpdate,
+  ZERO_REPLICA_COUNTS,
+  type ReplicaCounts,
+  type ReplicaIndex,
+} from './replica-index.ts';
 
 export interface TopicImage {
   readonly name: TopicName;
@@ -51,13 +57,13 @@ export interface BrokerImage {
 }
 
 /** The contents of an image, for the builder. */
-export interface ImageParts {
+export interface ImageContents {
   readonly offset: number;
   readonly clusterId: string;
   readonly features: ReadonlyMap<string, number>;
   readonly brokers: ReadonlyMap<BrokerId, BrokerImage>;
   readonly topics: PersistentMap<TopicId, TopicImage>;
-  /** Topic ids by metric name, which must be unique; see `metricName`. */
+  /** Topic ids by metric name, which must be unique; see `topicCollisionKey`. */
   readonly topicIds: PersistentMap<string, TopicId>;
   readonly partitionCount: number;
   /** Those of all brokers have the key null. */
@@ -74,16 +80,16 @@ const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
  * Metric names replace `.` with `_`, so `a.b` and `a_b` would collide. Like Kafka (`Topic.hasCollision`), the controller rejects the
  * second of two such topics.
  */
-export function metricName(topic: string): string {
+export function topicCollisionKey(topic: string): string {
   return topic.replaceAll('.', '_');
 }
 
 export class MetadataImage {
-  readonly parts: ImageParts;
+  readonly parts: ImageContents;
   #index: ReplicaIndex | undefined;
 
   /** `index` is passed if it was kept up to date. Otherwise, it is computed on first access. */
-  constructor(parts: ImageParts, index?: ReplicaIndex) {
+  constructor(parts: ImageContents, index?: ReplicaIndex) {
     // The result of a spread can get a new hidden class each time. Each change of the metadata would then deoptimize the code of all requests.
     this.parts = {
       offset: parts.offset,
@@ -115,9 +121,9 @@ export class MetadataImage {
         brokerConfigs: new Map(),
         nextProducerId: 0 as ProducerId,
         tables: {},
-        access: NO_ACCESS,
+        access: EMPTY_ACCESS_IMAGE,
       },
-      EMPTY_INDEX,
+      EMPTY_REPLICA_INDEX,
     );
   }
 
@@ -142,7 +148,7 @@ export class MetadataImage {
   }
 
   /** Whether the cluster has been raised to the level of `format`, so that every node can read it. */
-  allows(format: Format): boolean {
+  allows(format: VersionedFormat): boolean {
     return this.metadataVersion >= formatLevels[format];
   }
 
@@ -167,7 +173,7 @@ export class MetadataImage {
 
   /** The topic with this name, or with a name that has the same metric name. */
   topicByMetricName(name: string): TopicImage | undefined {
-    const id = this.parts.topicIds.get(metricName(name));
+    const id = this.parts.topicIds.get(topicCollisionKey(name));
     return id === undefined ? undefined : this.parts.topics.get(id);
   }
 
@@ -216,12 +222,12 @@ export class MetadataImage {
 
   /** Index of replicas by broker. */
   get index(): ReplicaIndex {
-    this.#index ??= indexOf(this.topics());
+    this.#index ??= buildReplicaIndex(this.topics());
     return this.#index;
   }
 
-  holdings(id: BrokerId): Holdings {
-    return this.index.brokers.get(id) ?? NO_HOLDINGS;
+  replicaCounts(id: BrokerId): ReplicaCounts {
+    return this.index.brokers.get(id) ?? ZERO_REPLICA_COUNTS;
   }
 
   /** Whether the broker may lead partitions and join the ISR: it is registered, unfenced and not shutting down. */
@@ -250,8 +256,8 @@ export class MetadataImage {
 }
 
 /** Computes the index from all partitions. */
-export function indexOf(topics: Iterable<TopicImage>): ReplicaIndex {
-  const update = new IndexUpdate(EMPTY_INDEX);
+export function buildReplicaIndex(topics: Iterable<TopicImage>): ReplicaIndex {
+  const update = new ReplicaIndexUpdate(EMPTY_REPLICA_INDEX);
   for (const { id, partitions } of topics) update.topic(id, [], partitions);
   return update.build();
 }

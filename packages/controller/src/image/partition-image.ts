@@ -1,7 +1,7 @@
 // The state of a partition in the metadata image.
 
 import type { BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex } from '@tidemark/core';
-import type { LeaderId, LeaderRecoveryState } from '../fields.ts';
+import type { LeaderId, LeaderRecoveryState } from '../field-codecs.ts';
 
 export interface PartitionImage {
   readonly partition: PartitionIndex;

@@ -9,7 +9,7 @@ import {
   type PartitionEpoch,
   type ProducerId,
 } from '@tidemark/core';
-import { NO_LEADER } from '../fields.ts';
+import { NO_LEADER } from '../field-codecs.ts';
 import { formatLevels } from '../metadata-version.ts';
 import { MetadataImage } from './metadata-image.ts';
 import type { PartitionImage } from './partition-image.ts';

@@ -3,7 +3,7 @@
 // by replay compute it on first access.
 
 import type { BrokerId, TopicId } from '@tidemark/core';
-import { NO_LEADER } from '../fields.ts';
+import { NO_LEADER } from '../field-codecs.ts';
 import type { PartitionImage } from './partition-image.ts';
 import { PersistentMap } from './persistent-map.ts';
 
@@ -11,7 +11,7 @@ import { PersistentMap } from './persistent-map.ts';
 export type TopicCounts = PersistentMap<TopicId, number>;
 
 /** Partition counts of a broker. */
-export interface Holdings {
+export interface ReplicaCounts {
   readonly replicas: number;
   readonly leads: number;
   readonly inSync: number;
@@ -21,13 +21,13 @@ export interface Holdings {
   /** Partitions whose preferred leader is this broker. */
   readonly prefers: number;
   /** Partitions that prefer this broker, but have another leader or none. */
-  readonly prefersInVain: number;
+  readonly preferredNotLeading: number;
   /** Topics with replicas on this broker. */
   readonly topics: TopicCounts;
 }
 
 export interface ReplicaIndex {
-  readonly brokers: ReadonlyMap<BrokerId, Holdings>;
+  readonly brokers: ReadonlyMap<BrokerId, ReplicaCounts>;
   readonly leaderless: TopicCounts;
   readonly withElr: TopicCounts;
   readonly reassigning: TopicCounts;
@@ -35,18 +35,18 @@ export interface ReplicaIndex {
 
 const NO_TOPICS: TopicCounts = PersistentMap.empty();
 
-export const NO_HOLDINGS: Holdings = {
+export const ZERO_REPLICA_COUNTS: ReplicaCounts = {
   replicas: 0,
   leads: 0,
   inSync: 0,
   eligible: 0,
   couldLead: 0,
   prefers: 0,
-  prefersInVain: 0,
+  preferredNotLeading: 0,
   topics: NO_TOPICS,
 };
 
-export const EMPTY_INDEX: ReplicaIndex = {
+export const EMPTY_REPLICA_INDEX: ReplicaIndex = {
   brokers: new Map(),
   leaderless: NO_TOPICS,
   withElr: NO_TOPICS,
@@ -63,7 +63,7 @@ export function isReassigning({ addingReplicas, removingReplicas }: PartitionIma
   return addingReplicas.length > 0 || removingReplicas.length > 0;
 }
 
-type Counts = { -readonly [K in keyof Omit<Holdings, 'topics'>]: number };
+type Counts = { -readonly [K in keyof Omit<ReplicaCounts, 'topics'>]: number };
 
 interface Draft {
   readonly counts: Counts;
@@ -75,7 +75,7 @@ interface Draft {
 type TopicList = 'leaderless' | 'withElr' | 'reassigning';
 
 /** Collects the changes of several topics. */
-export class IndexUpdate {
+export class ReplicaIndexUpdate {
   readonly #base: ReplicaIndex;
   readonly #brokers = new Map<BrokerId, Draft>();
   readonly #lists: Record<TopicList, TopicCounts>;
@@ -131,7 +131,7 @@ export class IndexUpdate {
     }
     const preferred = this.#draft(replicas[0]!).counts;
     preferred.prefers += sign;
-    if (replicas[0] !== leader) preferred.prefersInVain += sign;
+    if (replicas[0] !== leader) preferred.preferredNotLeading += sign;
     if (elr.length > 0) inLists.withElr += sign;
     if (isReassigning(partition)) inLists.reassigning += sign;
   }
@@ -139,7 +139,7 @@ export class IndexUpdate {
   #draft(id: BrokerId): Draft {
     let draft = this.#brokers.get(id);
     if (draft === undefined) {
-      const { topics, ...counts } = this.#base.brokers.get(id) ?? NO_HOLDINGS;
+      const { topics, ...counts } = this.#base.brokers.get(id) ?? ZERO_REPLICA_COUNTS;
       draft = { counts, topics, inTopic: 0 };
       this.#brokers.set(id, draft);
     }

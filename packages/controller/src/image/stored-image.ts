@@ -5,16 +5,16 @@
 
 import { MalformedRecord } from '@tidemark/codec';
 import type { Failure, KeyValueEntry, KeyValueRange, KeyValueWrite } from '@tidemark/core';
-import { undecodable } from '../frame.ts';
+import { decodeFailure } from '../frame.ts';
 import {
   decodeEntry,
   entryKey,
   entryValue,
   IMAGE_PREFIX,
   recordSchemas,
-  replay,
-  WRITTEN_BY_NEWER,
-  type AnySchema,
+  replayRecord,
+  NEWER_VERSION_MESSAGE,
+  type AnyRecordSchema,
 } from '../metadata-record.ts';
 import { changedTopics } from './image-changes.ts';
 import { ImageDraft } from './image-draft.ts';
@@ -60,7 +60,7 @@ export function* topicWrites(
 }
 
 function* writesOf(
-  schema: AnySchema,
+  schema: AnyRecordSchema,
   changes: Iterable<readonly [key: object, fields: object | undefined]>,
 ): Iterable<KeyValueWrite> {
   for (const [key, fields] of changes) {
@@ -89,7 +89,7 @@ export class ImageLoader {
       this.#lastKey = entry.key;
       const record = decodeEntry(entry);
       if (record.type === 'snapshotHeader') this.#partitionCount = record.partitionCount;
-      replay(this.#draft, record, -1);
+      replayRecord(this.#draft, record, -1);
       return undefined;
     });
   }
@@ -112,7 +112,7 @@ export class ImageLoader {
     try {
       return work();
     } catch (error) {
-      this.#failure = undecodable(error, 'stored metadata image', WRITTEN_BY_NEWER);
+      this.#failure = decodeFailure(error, 'stored metadata image', NEWER_VERSION_MESSAGE);
       return this.#failure;
     }
   }

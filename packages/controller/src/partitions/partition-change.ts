@@ -6,12 +6,12 @@
 // replica if its disk was lost. A partition is thus never given up while a replica exists that may have its records.
 
 import type { BrokerId, TopicId } from '@tidemark/core';
-import { NO_LEADER, type LeaderId } from '../fields.ts';
+import { NO_LEADER, type LeaderId } from '../field-codecs.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
 import type { PartitionChangeRecord } from '../metadata-record.ts';
 
 /** The requested changes. Undefined fields stay unchanged. */
-export interface WantedChange {
+export interface RequestedPartitionChange {
   readonly isr?: readonly BrokerId[];
   readonly replicas?: readonly BrokerId[];
   readonly adding?: readonly BrokerId[];
@@ -61,7 +61,7 @@ interface Elected {
 export function changePartition(
   topicId: TopicId,
   before: PartitionImage,
-  wanted: WantedChange,
+  wanted: RequestedPartitionChange,
   rules: PartitionRules,
 ): PartitionChangeRecord | undefined {
   const target = targetOf(before, wanted);
@@ -97,7 +97,7 @@ export function changePartition(
 
 function targetOf(
   before: PartitionImage,
-  { isr, replicas, adding, removing, unclean }: WantedChange,
+  { isr, replicas, adding, removing, unclean }: RequestedPartitionChange,
 ): Target {
   const wantedIsr = isr ?? before.isr;
   return {
@@ -132,7 +132,7 @@ function completeReassignment(target: Target): void {
 function eligibleReplicas(
   before: PartitionImage,
   { replicas, isr }: Target,
-  { unclean }: WantedChange,
+  { unclean }: RequestedPartitionChange,
   { minInSync }: PartitionRules,
 ): readonly BrokerId[] {
   if (isr.length >= minInSync(replicas.length)) return [];
@@ -156,7 +156,7 @@ export function preferredLeader(
 function electLeader(
   before: PartitionImage,
   { replicas, isr, elr }: Target,
-  { election = 'online' }: WantedChange,
+  { election = 'online' }: RequestedPartitionChange,
   { isActive, isDrained, mayElectUnclean }: PartitionRules,
 ): Elected {
   const mayLead = (id: LeaderId): id is BrokerId =>
@@ -187,7 +187,7 @@ function lastKnownLeader(
   before: PartitionImage,
   { replicas, isr }: Target,
   leader: LeaderId,
-  { emptied }: WantedChange,
+  { emptied }: RequestedPartitionChange,
   { isActive }: PartitionRules,
 ): readonly BrokerId[] {
   if (leader !== NO_LEADER) return [];

@@ -17,7 +17,7 @@ export class PartitionQuota {
   }
 
   /** Returns an error if `count` more partitions would exceed a limit. */
-  wouldRefuse(count: number): Failure | undefined {
+  checkLimit(count: number): Failure | undefined {
     const taken = this.#taken + count;
     if (taken > this.#perRequest) {
       return failure(
@@ -34,8 +34,8 @@ export class PartitionQuota {
     return undefined;
   }
 
-  /** Counts partitions that were accepted by `wouldRefuse`. */
-  take(count: number): void {
+  /** Counts partitions that were accepted by `checkLimit`. */
+  charge(count: number): void {
     this.#taken += count;
   }
 }

@@ -6,7 +6,7 @@ import type { BrokerId, TopicName } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
 import { isReassigning } from '../image/replica-index.ts';
-import { topicsOf } from './partition-settling.ts';
+import { topicsOf } from './partition-reconciliation.ts';
 
 export interface OngoingReassignment {
   readonly topic: TopicName;

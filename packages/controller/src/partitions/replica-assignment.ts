@@ -1,6 +1,6 @@
 // Creates the records of new partitions, with replicas placed by the controller or given by the request, and validates the latter.
 
-import { listOf, struct, type TypeOf } from '@tidemark/codec';
+import { listOf, struct, type CodecValue } from '@tidemark/codec';
 import {
   failure,
   hostCount,
@@ -12,13 +12,13 @@ import {
   type TopicId,
 } from '@tidemark/core';
 import type { CommandContext } from '../commands/command.ts';
-import { signed } from '../fields.ts';
+import { signedVarint } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { PartitionRecord } from '../metadata-record.ts';
 import { placeReplicas } from './replica-placer.ts';
 
 /** Broker ids, preferred leader first, for each partition. */
-export const replicaAssignments = listOf(struct({ partition: signed, replicas: listOf(signed) }));
+export const replicaAssignments = listOf(struct({ partition: signedVarint, replicas: listOf(signedVarint) }));
 
 export type Placement = { readonly ok: true; readonly replicas: readonly (readonly BrokerId[])[] } | Failure;
 
@@ -61,11 +61,11 @@ export function automaticPlacement(
  */
 export function manualPlacement(
   image: MetadataImage,
-  assignments: TypeOf<typeof replicaAssignments>,
+  assignments: CodecValue<typeof replicaAssignments>,
   first: number,
   replicationFactor: number | undefined,
 ): Placement {
-  const refuse = (message: string) => failure('INVALID_REPLICA_ASSIGNMENT', message);
+  const reject = (message: string) => failure('INVALID_REPLICA_ASSIGNMENT', message);
   const sorted = assignments.toSorted((a, b) => a.partition - b.partition);
   const factor = replicationFactor ?? sorted[0]?.replicas.length ?? 0;
   for (const [index, { partition, replicas }] of sorted.entries()) {
@@ -74,24 +74,24 @@ export function manualPlacement(
         index > 0 && partition === sorted[index - 1]!.partition
           ? 'appears more than once'
           : 'does not follow';
-      return refuse(
+      return reject(
         `Assign consecutive partitions, starting with ${first}: partition ${partition} ${found}.`,
       );
     }
-    if (replicas.length === 0) return refuse(`Partition ${partition} has no replicas.`);
+    if (replicas.length === 0) return reject(`Partition ${partition} has no replicas.`);
     if (replicas.length !== factor) {
-      return refuse(`Partition ${partition} has ${replicas.length} replicas; it must have ${factor}.`);
+      return reject(`Partition ${partition} has ${replicas.length} replicas; it must have ${factor}.`);
     }
     if (new Set(replicas).size < replicas.length)
-      return refuse(`Partition ${partition} is assigned to a broker more than once.`);
+      return reject(`Partition ${partition} is assigned to a broker more than once.`);
     const unknown = replicas.find((id) => image.broker(id) === undefined);
     if (unknown !== undefined) {
-      return refuse(`Partition ${partition} is assigned to broker ${unknown}, which is not registered.`);
+      return reject(`Partition ${partition} is assigned to broker ${unknown}, which is not registered.`);
     }
-    const shared = sharedHost(image, replicas);
-    if (shared !== undefined) return refuse(`Partition ${partition}: ${shared}`);
+    const shared = checkDistinctHosts(image, replicas);
+    if (shared !== undefined) return reject(`Partition ${partition}: ${shared}`);
     if (!replicas.some((id) => image.isActive(id as BrokerId))) {
-      return refuse(
+      return reject(
         `All brokers of partition ${partition} are fenced or shutting down, so it would have no leader.`,
       );
     }
@@ -100,7 +100,7 @@ export function manualPlacement(
 }
 
 /** Returns an error message if two of the brokers are on one host. */
-export function sharedHost(image: MetadataImage, replicas: readonly number[]): string | undefined {
+export function checkDistinctHosts(image: MetadataImage, replicas: readonly number[]): string | undefined {
   const seen = new Map<string, number>();
   for (const id of replicas) {
     const hostId = image.broker(id)?.hostId;

@@ -19,13 +19,13 @@ import {
   type QuotaEntity,
   type QuotaName,
 } from '../access.ts';
-import { double } from '../fields.ts';
+import { double } from '../field-codecs.ts';
 import type { ImageDraft } from '../image/image-draft.ts';
-import type { ImageParts } from '../image/metadata-image.ts';
-import { changedValues, record } from './record.ts';
+import type { ImageContents } from '../image/metadata-image.ts';
+import { changedValues, defineRecord } from './record.ts';
 
 /** Also removes the previous credential. */
-export const scramCredential = record({
+export const scramCredential = defineRecord({
   type: 'scramCredential',
   code: 10,
   key: scramName,
@@ -38,7 +38,7 @@ export const scramCredential = record({
 });
 
 /** Follows the `scramCredential` record of a rotation in the same batch. */
-export const previousScramCredential = record({
+export const previousScramCredential = defineRecord({
   type: 'previousScramCredential',
   code: 11,
   key: scramName,
@@ -47,7 +47,7 @@ export const previousScramCredential = record({
   stored: (now, before) => previousScramTable.changes(now, before),
 });
 
-export const removeScramCredential = record({
+export const removeScramCredential = defineRecord({
   type: 'removeScramCredential',
   code: 20,
   key: scramName,
@@ -58,7 +58,7 @@ export const removeScramCredential = record({
   },
 });
 
-export const acl = record({
+export const acl = defineRecord({
   type: 'acl',
   code: 12,
   key: aclFields,
@@ -67,7 +67,7 @@ export const acl = record({
   stored: (now, before) => aclTable.changes(now, before),
 });
 
-export const removeAcl = record({
+export const removeAcl = defineRecord({
   type: 'removeAcl',
   code: 21,
   key: aclFields,
@@ -90,7 +90,7 @@ function applyQuota({ parts }: ImageDraft, { name, value, ...entity }: QuotaReco
 }
 
 /** Returns the changed quotas with the value of each, or undefined if it was removed. */
-const changedQuotas = (now: ImageParts, before: ImageParts) =>
+const changedQuotas = (now: ImageContents, before: ImageContents) =>
   quotaTable
     .changes(now, before)
     .flatMap(([quota, after]) =>
@@ -100,7 +100,7 @@ const changedQuotas = (now: ImageParts, before: ImageParts) =>
     );
 
 /** A null `value` removes the quota. */
-export const clientQuota = record({
+export const clientQuota = defineRecord({
   type: 'clientQuota',
   code: 13,
   key: { ...quotaEntityFields, name: quotaName },
@@ -113,7 +113,7 @@ export const clientQuota = record({
 });
 
 /** The same for an IP address. */
-export const ipQuota = record({
+export const ipQuota = defineRecord({
   type: 'ipQuota',
   code: 22,
   key: { ip: text, name: quotaName },

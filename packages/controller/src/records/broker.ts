@@ -2,14 +2,14 @@
 
 import { constant, flag, listOf, nullable, text, uuid } from '@tidemark/codec';
 import type { BrokerEpoch, BrokerId } from '@tidemark/core';
-import { endpoint, int64, sortedInt32 } from '../fields.ts';
+import { endpoint, int64, sortedInt32 } from '../field-codecs.ts';
 import type { ImageDraft } from '../image/image-draft.ts';
-import { changedValues, record } from './record.ts';
+import { changedValues, defineRecord } from './record.ts';
 
 const key = { brokerId: sortedInt32<BrokerId>() };
 
 /** Registers a new incarnation of a broker, which replaces the previous one. */
-export const registerBroker = record({
+export const registerBroker = defineRecord({
   type: 'registerBroker',
   code: 4,
   key,
@@ -46,7 +46,7 @@ export const registerBroker = record({
 });
 
 /** Undefined fields stay unchanged. A controlled shutdown lasts until the next incarnation registers. */
-export const brokerChange = record({
+export const brokerChange = defineRecord({
   type: 'brokerChange',
   code: 16,
   key,
@@ -61,7 +61,7 @@ export const brokerChange = record({
 });
 
 /** Removes the broker. No partition may have a replica on it. */
-export const unregisterBroker = record({
+export const unregisterBroker = defineRecord({
   type: 'unregisterBroker',
   code: 17,
   key,
@@ -76,7 +76,7 @@ export const unregisterBroker = record({
 });
 
 /** A null `brokerId` stands for all brokers. A null `value` removes the override. */
-export const brokerConfig = record({
+export const brokerConfig = defineRecord({
   type: 'brokerConfig',
   code: 5,
   key: { brokerId: nullable(sortedInt32<BrokerId>()), name: text },

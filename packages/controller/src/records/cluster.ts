@@ -1,12 +1,12 @@
 // Records about the cluster as a whole.
 
 import { text } from '@tidemark/codec';
-import { int32, int64 } from '../fields.ts';
+import { int32, int64 } from '../field-codecs.ts';
 import type { ImageDraft } from '../image/image-draft.ts';
-import { changedValues, record } from './record.ts';
+import { changedValues, defineRecord } from './record.ts';
 
 /** Only in stored images and snapshots, where it is the first record. */
-export const snapshotHeader = record({
+export const snapshotHeader = defineRecord({
   type: 'snapshotHeader',
   code: 1,
   key: {},
@@ -26,7 +26,7 @@ export const snapshotHeader = record({
   },
 });
 
-export const cluster = record({
+export const cluster = defineRecord({
   type: 'cluster',
   code: 2,
   key: {},
@@ -41,7 +41,7 @@ export const cluster = record({
 });
 
 /** From this record on, records and rules up to `level` of the feature may be used. */
-export const featureLevel = record({
+export const featureLevel = defineRecord({
   type: 'featureLevel',
   code: 3,
   key: { feature: text },

@@ -3,10 +3,10 @@
 import { nullable, ownerCodec, text, uuid } from '@tidemark/codec';
 import type { TopicId } from '@tidemark/core';
 import { deadLetterOwnerTable, groupConfigTable } from '../image/group-tables.ts';
-import { changedValues, record } from './record.ts';
+import { changedValues, defineRecord } from './record.ts';
 
 /** A null `value` removes the override. */
-export const groupConfig = record({
+export const groupConfig = defineRecord({
   type: 'groupConfig',
   code: 23,
   key: { groupId: text, name: text },
@@ -27,7 +27,7 @@ export const groupConfig = record({
     ),
 });
 
-export const deadLetterOwner = record({
+export const deadLetterOwner = defineRecord({
   type: 'deadLetterOwner',
   code: 44,
   format: 'deadLetterOwners',
@@ -39,7 +39,7 @@ export const deadLetterOwner = record({
     deadLetterOwnerTable.changes(now, before).map(([{ groupId }, after]) => [{ groupId }, after]),
 });
 
-export const removeDeadLetterOwner = record({
+export const removeDeadLetterOwner = defineRecord({
   type: 'removeDeadLetterOwner',
   code: 45,
   format: 'deadLetterOwners',

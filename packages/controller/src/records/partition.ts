@@ -2,10 +2,10 @@
 
 import { uuid } from '@tidemark/codec';
 import type { BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId } from '@tidemark/core';
-import { brokerIds, int32, leaderId, leaderRecoveryState, sortedInt32 } from '../fields.ts';
+import { brokerIds, int32, leaderId, leaderRecoveryState, sortedInt32 } from '../field-codecs.ts';
 import type { ImageDraft } from '../image/image-draft.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
-import { record, type RecordOf } from './record.ts';
+import { defineRecord, type RecordOf } from './record.ts';
 
 const key = { topicId: uuid<TopicId>(), partition: sortedInt32<PartitionIndex>() };
 
@@ -27,7 +27,7 @@ const NO_IDS: readonly BrokerId[] = [];
 const unlessEmpty = (ids: readonly BrokerId[]) => (ids.length === 0 ? undefined : ids);
 
 /** Adds a partition. The partitions of a topic are added in order, without gaps. */
-export const partition = record({
+export const partition = defineRecord({
   type: 'partition',
   code: 8,
   key,
@@ -96,7 +96,7 @@ export const partition = record({
  * Changes a partition. Undefined fields stay unchanged. Replay increments the partition epoch. It also increments the leader epoch if
  * `leader` is set, even to the same leader (like Kafka's PartitionChangeRecord).
  */
-export const partitionChange = record({
+export const partitionChange = defineRecord({
   type: 'partitionChange',
   code: 19,
   key,

@@ -1,10 +1,10 @@
 import type { ProducerId } from '@tidemark/core';
-import { int64 } from '../fields.ts';
+import { int64 } from '../field-codecs.ts';
 import type { ImageDraft } from '../image/image-draft.ts';
-import { record } from './record.ts';
+import { defineRecord } from './record.ts';
 
 /** All ids below `nextProducerId` were assigned to brokers. */
-export const producerIds = record({
+export const producerIds = defineRecord({
   type: 'producerIds',
   code: 9,
   key: {},

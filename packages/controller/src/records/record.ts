@@ -4,8 +4,8 @@
 import type { FieldCodecs, FieldsOf } from '@tidemark/codec';
 import type { OptionalFields } from '../frame.ts';
 import type { ImageDraft } from '../image/image-draft.ts';
-import type { ImageParts, TopicImage } from '../image/metadata-image.ts';
-import type { Versioned } from '../metadata-version.ts';
+import type { ImageContents, TopicImage } from '../image/metadata-image.ts';
+import type { VersionedSchema } from '../metadata-version.ts';
 
 /** A record to store, as key and other fields, or undefined in their place to delete it. */
 export type StoredChange<K extends FieldCodecs, F extends FieldCodecs, O extends FieldCodecs> = readonly [
@@ -18,7 +18,7 @@ export interface RecordSchema<
   K extends FieldCodecs,
   F extends FieldCodecs,
   O extends FieldCodecs,
-> extends Versioned<keyof O> {
+> extends VersionedSchema<keyof O> {
   readonly type: T;
   /** Must never change or be reused. Stored images are loaded in the order of codes, so a topic precedes its partitions. */
   readonly code: number;
@@ -34,7 +34,7 @@ export interface RecordSchema<
     offset: number,
   ) => void;
   /** Changes that turn the stored `before` into `now`. Must skip shared parts, and must not depend on the history of the images. */
-  readonly stored?: (now: ImageParts, before: ImageParts) => Iterable<StoredChange<K, F, O>>;
+  readonly stored?: (now: ImageContents, before: ImageContents) => Iterable<StoredChange<K, F, O>>;
   /** Like `stored`, for state that belongs to a topic. `now` is undefined if the topic was deleted. */
   readonly storedOfTopic?: (
     now: TopicImage | undefined,
@@ -42,7 +42,7 @@ export interface RecordSchema<
   ) => Iterable<StoredChange<K, F, O>>;
 }
 
-export function record<
+export function defineRecord<
   const T extends string,
   K extends FieldCodecs,
   F extends FieldCodecs,

@@ -2,13 +2,13 @@
 
 import { nullable, text, topicName, uuid } from '@tidemark/codec';
 import type { ProducerId, TopicId } from '@tidemark/core';
-import { int64 } from '../fields.ts';
+import { int64 } from '../field-codecs.ts';
 import { deletedTopicTable } from '../image/deleted-topics.ts';
-import { changedValues, record } from './record.ts';
+import { changedValues, defineRecord } from './record.ts';
 
 const key = { topicId: uuid<TopicId>() };
 
-export const topic = record({
+export const topic = defineRecord({
   type: 'topic',
   code: 6,
   key,
@@ -21,7 +21,7 @@ export const topic = record({
 });
 
 /** A null `value` removes the override. */
-export const topicConfig = record({
+export const topicConfig = defineRecord({
   type: 'topicConfig',
   code: 7,
   key: { ...key, name: text },
@@ -39,7 +39,7 @@ export const topicConfig = record({
 });
 
 /** Removes the topic with its partitions and configs. */
-export const removeTopic = record({
+export const removeTopic = defineRecord({
   type: 'removeTopic',
   code: 18,
   key,
@@ -48,7 +48,7 @@ export const removeTopic = record({
 });
 
 /** Stays when the name is used again, because replicas and partitions of the new topic can be created much later. */
-export const deletedTopic = record({
+export const deletedTopic = defineRecord({
   type: 'deletedTopic',
   code: 24,
   format: 'deletedTopics',
@@ -60,7 +60,7 @@ export const deletedTopic = record({
     deletedTopicTable.changes(now, before).map(([{ name }, after]) => [{ name }, after]),
 });
 
-export const removeDeletedTopic = record({
+export const removeDeletedTopic = defineRecord({
   type: 'removeDeletedTopic',
   code: 25,
   format: 'deletedTopics',

@@ -1,5 +1,5 @@
 // Coordinates one partition of an internal topic during one leadership of this broker: loads the partition into its shard, serves requests,
-// and resigns. This class decides whether to accept a request; `coordinator-turns.ts` executes it.
+// and resigns. This class decides whether to accept a request; `coordinator-event-loop.ts` executes it.
 //
 // Contract: created when the leadership begins; `end` is the last call. Requests are served only after all loaded records are committed,
 // and only while the controllers are reachable. Every request gets a response.
@@ -16,15 +16,15 @@ import {
   type ShardTypes,
 } from '@tidemark/core';
 import type { PartitionWatcher } from '@tidemark/replica';
+import { CoordinatorEventLoop, type ShardInputResult } from './coordinator-event-loop.ts';
 import type { CoordinatedPartitionOptions } from './coordinator-options.ts';
-import { CoordinatorTurns, type Outcome } from './coordinator-turns.ts';
-import { answered, ParkedRequests, type Asking } from './parked-requests.ts';
 import { loadPartition } from './partition-loader.ts';
+import { immediateResponse, PendingRequests, type PendingResponse } from './pending-requests.ts';
 
 export type CoordinatorState = 'loading' | 'active' | 'failed' | 'over';
 
 /** A request without its `requestId`. */
-export type Unnumbered<R> = R extends unknown ? Omit<R, 'requestId'> : never;
+export type WithoutRequestId<R> = R extends unknown ? Omit<R, 'requestId'> : never;
 
 const ISOLATED = failure(
   'COORDINATOR_NOT_AVAILABLE',
@@ -36,8 +36,8 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
   protected readonly options: CoordinatedPartitionOptions;
   protected readonly sleeper: Sleeper;
   readonly #shard: Shard<T>;
-  readonly #parked = new ParkedRequests();
-  readonly #turns: CoordinatorTurns<T>;
+  readonly #parked = new PendingRequests();
+  readonly #eventLoop: CoordinatorEventLoop<T>;
   #committedTo = -1;
   #isLoaded = false;
   #state: CoordinatorState = 'loading';
@@ -49,7 +49,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     this.options = options;
     this.sleeper = new Sleeper(options.clock);
     this.#shard = shard;
-    this.#turns = new CoordinatorTurns({
+    this.#eventLoop = new CoordinatorEventLoop({
       ...options,
       shard,
       parked: this.#parked,
@@ -73,7 +73,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
   }
 
   get uncommittedBytes(): number {
-    return this.#turns.uncommittedBytes;
+    return this.#eventLoop.uncommittedBytes;
   }
 
   begin(): void {
@@ -87,17 +87,17 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     this.#state = 'over';
     this.options.partition.unwatch(this);
     this.sleeper.close();
-    this.#turns.resign();
+    this.#eventLoop.resign();
   }
 
   /** `payloadBytes`: what the request keeps in memory while it waits, apart from its names. */
-  ask(request: Unnumbered<T['request']>, payloadBytes = 0): Asking<T['reply']['response']> {
-    const refused = this.refusal() ?? this.overload(payloadBytes);
-    return refused === undefined ? this.submit(request, payloadBytes) : answered(refused);
+  send(request: WithoutRequestId<T['request']>, payloadBytes = 0): PendingResponse<T['reply']['response']> {
+    const error = this.rejection() ?? this.overload(payloadBytes);
+    return error === undefined ? this.submit(request, payloadBytes) : immediateResponse(error);
   }
 
   /** Why the partition currently cannot answer requests. Reads must check it, too. */
-  refusal(): Failure | undefined {
+  rejection(): Failure | undefined {
     switch (this.#state) {
       case 'over':
         return failure('NOT_COORDINATOR');
@@ -116,21 +116,21 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     }
   }
 
-  progressed(): void {
+  onHighWatermark(): void {
     this.#watermarkMoved();
   }
 
-  disturbed(): void {
+  onInvalidated(): void {
     this.#watermarkMoved();
     if (!this.options.leading.isIsolated) return;
     this.#wasIsolated = true;
     // These requests cannot complete here, so clients must look up the coordinator again.
     if (this.#state !== 'active') return;
-    this.#turns.input((time) => this.#shard.answerParked?.(ISOLATED, time) ?? NO_OUTPUT);
+    this.#eventLoop.input((time) => this.#shard.respondToPending?.(ISOLATED, time) ?? NO_OUTPUT);
   }
 
-  fellShort(why: Failure): void {
-    this.#turns.fellShort(why);
+  onUnderMinIsr(why: Failure): void {
+    this.#eventLoop.onUnderMinIsr(why);
   }
 
   protected get name(): string {
@@ -140,7 +140,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
 
   /** End offset of all replayed records. */
   protected get endOffset(): number {
-    return this.#turns.endOffset;
+    return this.#eventLoop.endOffset;
   }
 
   /** Called once, when the partition begins to serve requests. */
@@ -166,10 +166,13 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
   }
 
   /** Passes a request to the shard without further checks. */
-  protected submit(request: Unnumbered<T['request']>, payloadBytes = 0): Asking<T['reply']['response']> {
-    const { requestId, answer } = this.#parked.park(payloadBytes);
-    this.#turns.input((time) => this.#shard.handle({ ...request, requestId }, time));
-    return { answer, cancel: () => this.#parked.settle(requestId, ABANDONED) };
+  protected submit(
+    request: WithoutRequestId<T['request']>,
+    payloadBytes = 0,
+  ): PendingResponse<T['reply']['response']> {
+    const { requestId, response } = this.#parked.park(payloadBytes);
+    this.#eventLoop.input((time) => this.#shard.handle({ ...request, requestId }, time));
+    return { response, cancel: () => this.#parked.settle(requestId, ABANDONED) };
   }
 
   /**
@@ -183,13 +186,13 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     const { limits, onError } = this.options;
     let maxRecords = maxRecordsPerWrite;
     for (;;) {
-      if (this.refusal() !== undefined) return false;
+      if (this.rejection() !== undefined) return false;
       if (this.uncommittedBytes >= limits.maxUncommittedBytes) {
         await this.sleeper.sleep(limits.retryMs);
         continue;
       }
-      let outcome = 'failed' as Outcome;
-      this.#turns.input(
+      let outcome = 'failed' as ShardInputResult;
+      this.#eventLoop.input(
         (time) => next(time, maxRecords),
         (came) => {
           outcome = came;
@@ -209,7 +212,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     const { partition } = this.options;
     // Tells the state about the high watermark after each chunk, even if it has not moved, so that it keeps a single version of records
     // below it.
-    const onChunk = (): void => this.#turns.committed(partition.highWatermark);
+    const onChunk = (): void => this.#eventLoop.committed(partition.highWatermark);
     const failed = await loadPartition(this.options, this.#shard, this.sleeper, onChunk);
     if (this.#state === 'over') return;
     if (failed !== undefined) {
@@ -227,8 +230,8 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     if (!this.#isLoaded || this.#state !== 'loading' || highWatermark < leading.epochStartOffset) return;
     this.#state = 'active';
     this.#committedTo = highWatermark;
-    this.#turns.committed(highWatermark);
-    this.#turns.input((time) => this.#shard.activate(time));
+    this.#eventLoop.committed(highWatermark);
+    this.#eventLoop.input((time) => this.#shard.activate(time));
     this.onActive?.();
   }
 
@@ -249,7 +252,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     const isServed = this.#state === 'loading' || this.#state === 'active';
     if (isServed && highWatermark > this.#committedTo) {
       this.#committedTo = highWatermark;
-      this.#turns.committed(highWatermark);
+      this.#eventLoop.committed(highWatermark);
       if (this.#state === 'active') this.onCommitted?.();
     }
     this.#activate();

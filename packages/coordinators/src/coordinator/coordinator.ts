@@ -8,16 +8,16 @@ import type { MetadataImage } from '@tidemark/controller';
 import {
   failure,
   isFailure,
-  partitionFor,
+  coordinatorPartitionFor,
   type BrokerId,
   type Failure,
   type ShardTypes,
   type TopicName,
 } from '@tidemark/core';
 import type { Partition, LeadershipListener, LeadingReplica } from '@tidemark/replica';
-import type { CoordinatedPartition, CoordinatorState, Unnumbered } from './coordinated-partition.ts';
+import type { CoordinatedPartition, CoordinatorState, WithoutRequestId } from './coordinated-partition.ts';
 import type { CoordinatedPartitionOptions, CoordinatorOptions } from './coordinator-options.ts';
-import { answered, type Asking } from './parked-requests.ts';
+import { immediateResponse, type PendingResponse } from './pending-requests.ts';
 
 export interface CoordinatorConfig<P> extends CoordinatorOptions {
   readonly self: BrokerId;
@@ -81,9 +81,9 @@ export class Coordinator<
   }
 
   /** Sends a request to the coordinator of `key`, if it is this broker. */
-  ask(key: string, request: Unnumbered<T['request']>): Asking<T['reply']['response']> {
+  send(key: string, request: WithoutRequestId<T['request']>): PendingResponse<T['reply']['response']> {
     const found = this.find(key);
-    return isFailure(found) ? answered(found) : found.ask(request);
+    return isFailure(found) ? immediateResponse(found) : found.send(request);
   }
 
   /** The partition that coordinates `key`, or an error if this broker does not lead it. */
@@ -94,7 +94,7 @@ export class Coordinator<
       const message = `${name} does not exist yet: call FindCoordinator to create it`;
       return failure('COORDINATOR_NOT_AVAILABLE', message);
     }
-    const index = partitionFor(key, topic.partitions.length);
+    const index = coordinatorPartitionFor(key, topic.partitions.length);
     const led = this.#led.get(index);
     if (led !== undefined) return led.served;
     const { leader } = topic.partitions[index]!;
@@ -102,10 +102,10 @@ export class Coordinator<
       const message = `this broker is taking over ${name}-${index}: try again`;
       return failure('COORDINATOR_LOAD_IN_PROGRESS', message);
     }
-    const whom = leader === -1 ? 'which has no coordinator at the moment' : `broker ${leader} does`;
+    const target = leader === -1 ? 'which has no coordinator at the moment' : `broker ${leader} does`;
     return failure(
       'NOT_COORDINATOR',
-      `this broker does not coordinate ${keyName} ${key.slice(0, 64)}, ${whom}: call FindCoordinator`,
+      `this broker does not coordinate ${keyName} ${key.slice(0, 64)}, ${target}: call FindCoordinator`,
     );
   }
 

@@ -1,4 +1,8 @@
-export { CoordinatedPartition, type CoordinatorState, type Unnumbered } from './coordinated-partition.ts';
+export {
+  CoordinatedPartition,
+  type CoordinatorState,
+  type WithoutRequestId,
+} from './coordinated-partition.ts';
 export { Coordinator, type CoordinatorConfig, type CoordinatorStatus } from './coordinator.ts';
 export {
   defaultCoordinatorLimits,
@@ -7,4 +11,4 @@ export {
   type CoordinatorOptions,
 } from './coordinator-options.ts';
 export { coordinatorOf, InternalTopic, type InternalTopicSettings } from './internal-topic.ts';
-export { type Asking } from './parked-requests.ts';
+export { type PendingResponse } from './pending-requests.ts';

@@ -6,7 +6,7 @@ import {
   partitionName,
   failure,
   isFailure,
-  partitionFor,
+  coordinatorPartitionFor,
   type Failure,
   type TopicName,
 } from '@tidemark/core';
@@ -60,16 +60,16 @@ export class InternalTopic {
       validateOnly: false,
       topics: [{ ...topic, configs: new Map(Object.entries(configs)) }],
     };
-    const answer = await this.#metadata.submit(command, timeoutMs);
-    const refused = isFailure(answer) ? answer : answer.topics[0];
+    const response = await this.#metadata.submit(command, timeoutMs);
+    const rejected = isFailure(response) ? response : response.topics[0];
     this.isRejected = false;
-    if (isFailure(refused) && refused.error !== 'TOPIC_ALREADY_EXISTS') {
-      this.isRejected = !isFailure(answer);
+    if (isFailure(rejected) && rejected.error !== 'TOPIC_ALREADY_EXISTS') {
+      this.isRejected = !isFailure(response);
       const needs =
-        refused.error === 'INVALID_REPLICATION_FACTOR'
+        rejected.error === 'INVALID_REPLICATION_FACTOR'
           ? `: it needs ${replicationFactor} brokers (${replicationFactorSetting}); start more brokers or lower the setting`
           : '';
-      const message = `the internal topic ${name} could not be created${needs} (${refused.error}: ${refused.message})`;
+      const message = `the internal topic ${name} could not be created${needs} (${rejected.error}: ${rejected.message})`;
       return failure('COORDINATOR_NOT_AVAILABLE', message);
     }
     // This node's image must contain the topic before it responds.
@@ -80,7 +80,7 @@ export class InternalTopic {
 
 /** The broker that coordinates `key`: the leader of its partition. */
 export function coordinatorOf(image: MetadataImage, topic: TopicImage, key: string): BrokerImage | Failure {
-  const index = partitionFor(key, topic.partitions.length);
+  const index = coordinatorPartitionFor(key, topic.partitions.length);
   const message = `${partitionName(topic.name, index)} has no leader: restart a broker that has an in-sync replica`;
   return image.broker(topic.partitions[index]!.leader) ?? failure('COORDINATOR_NOT_AVAILABLE', message);
 }

@@ -35,7 +35,7 @@ export async function loadPartition<T extends ShardTypes>(
   onChunk: () => void,
 ): Promise<Failure | undefined> {
   const { log } = partition;
-  const isOver = (): boolean => sleeper.isClosed;
+  const shouldStop = (): boolean => sleeper.isClosed;
   const name = partitionName(partition.topic, partition.index);
   const endOffset = leading.epochStartOffset;
   const cursor = new RecordCursor({ codecs });
@@ -49,10 +49,10 @@ export async function loadPartition<T extends ShardTypes>(
   const latest = shard.skipsReplaced === true ? new LatestRecords() : undefined;
   const take = latest === undefined ? replay : latest.take;
   let offset = log.logStartOffset;
-  while (offset < endOffset && !isOver()) {
+  while (offset < endOffset && !shouldStop()) {
     const options = { maxBytes: limits.loadChunkBytes, upTo: endOffset, atLeastOne: true };
     const read = await readLog(() => log.read(offset, options));
-    if (isOver()) break;
+    if (shouldStop()) break;
     if (isFailure(read)) {
       if (read.error === 'CORRUPT_MESSAGE') return read;
       onError(read, `loading ${name}`);
@@ -73,7 +73,7 @@ export async function loadPartition<T extends ShardTypes>(
   }
   let replayedBytes = 0;
   for (const record of latest?.records ?? []) {
-    if (isOver()) break;
+    if (shouldStop()) break;
     const failed = replay(record);
     if (failed !== undefined) return located(failed, record.offset);
     replayedBytes += record.value?.length ?? 0;

@@ -16,7 +16,7 @@ import {
   type TimestampMs,
 } from '@tidemark/core';
 import { BatchBuilder, validateBatches } from '@tidemark/record';
-import type { Appended } from '@tidemark/replica';
+import type { SuccessfulAppend } from '@tidemark/replica';
 import type { CoordinatedPartitionOptions } from './coordinator-options.ts';
 
 /** Maximum overhead of a record in a batch, besides its key and value. */
@@ -93,8 +93,8 @@ export class UncommittedWrites<T extends ShardTypes> {
 
   /** Encodes the records, or returns the error if they cannot be written now or at all. */
   encode(records: readonly T['record'][], timestampMs: TimestampMs): EncodedRecords | Failure {
-    const refused = this.#refusal();
-    if (refused !== undefined) return refused;
+    const error = this.#rejectionReason();
+    if (error !== undefined) return error;
     const { maxBatchBytes } = this.#options.partition.settings;
     const encoded: EncodedRecord[] = [];
     let sizeBytes = 0;
@@ -130,9 +130,9 @@ export class UncommittedWrites<T extends ShardTypes> {
   }
 
   /** Appends the collected records as one batch. On failure nothing changes, and the caller must revert to `logEndOffset`. */
-  append(): Appended | Failure {
-    const refused = this.#refusal();
-    if (refused !== undefined) return refused;
+  append(): SuccessfulAppend | Failure {
+    const error = this.#rejectionReason();
+    if (error !== undefined) return error;
     const { maxBatchBytes } = this.#options.partition.settings;
     const bytes = builderOf(this.#records, this.#gatheredBytes).build();
     const valid = validateBatches(bytes, {
@@ -221,7 +221,7 @@ export class UncommittedWrites<T extends ShardTypes> {
     this.#gatheredBytes = 0;
   }
 
-  #refusal(): Failure | undefined {
+  #rejectionReason(): Failure | undefined {
     const { partition, leading } = this.#options;
     return partition.checkLeader(leading.leaderEpoch) ?? partition.checkAppend('all');
   }

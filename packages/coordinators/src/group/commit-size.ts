@@ -2,13 +2,13 @@
 
 import { failure, type Failure } from '@tidemark/core';
 import type { CommitOffsetsRequest, GroupRequest } from '@tidemark/group';
-import type { Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-options.ts';
-import { OFFSET_RECORD_BYTES } from './offset-pieces.ts';
+import { OFFSET_RECORD_BYTES } from './offset-chunks.ts';
 
 /** Each offset record contains the group id, so a small request can produce many bytes. */
 export function checkCommitSize(
-  { groupId, offsets }: Unnumbered<CommitOffsetsRequest>,
+  { groupId, offsets }: WithoutRequestId<CommitOffsetsRequest>,
   uncommittedBytes: number,
   { limits: { maxUncommittedBytes }, partition }: CoordinatedPartitionOptions,
 ): Failure | undefined {
@@ -34,7 +34,7 @@ export function checkCommitSize(
 }
 
 /** Bytes that a waiting request keeps in memory, apart from its names. */
-export function payloadBytes(request: Unnumbered<GroupRequest>): number {
+export function payloadBytes(request: WithoutRequestId<GroupRequest>): number {
   let bytes = 0;
   if (request.type === 'join') for (const { metadata } of request.protocols) bytes += metadata.length;
   else if (request.type === 'sync') for (const each of request.assignments.values()) bytes += each.length;

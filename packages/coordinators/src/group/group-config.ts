@@ -28,7 +28,7 @@ function overridesIn(configs: ConfigOverrides, type: 'share' | 'consumer'): Part
 }
 
 /** Where a share group starts in partitions that exist when it subscribes to them. */
-export function shareResetOf(
+export function shareOffsetResetPolicy(
   config: BrokerConfig,
   configs: ConfigOverrides,
 ): { readonly reset: OffsetReset; readonly isCommitted: boolean } {

@@ -22,21 +22,21 @@ import {
   type GroupRequest,
   type GroupSettings,
   type GroupSummary,
-  type GroupTypes,
+  type GroupShardTypes,
   type MemberId,
-  type OffsetPlace,
+  type OffsetPartition,
 } from '@tidemark/group';
 import type { LeadershipListener, TransactionMarker } from '@tidemark/replica';
-import type { Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatorOptions } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
-import { answered, type Asking } from '../coordinator/parked-requests.ts';
+import { immediateResponse, type PendingResponse } from '../coordinator/pending-requests.ts';
 import { GroupPartition } from './group-partition.ts';
-import type { ServedOffsets } from './offset-topics.ts';
+import type { ResolvedOffsets } from './offset-topics.ts';
 import type { ShareReset } from './share-groups.ts';
 import type { UninitializedPartition } from './share-initializer.ts';
-import type { FoundStart } from './share-starts.ts';
-import type { SharePlace, ShareStatePort } from './share-states.ts';
+import type { ResolvedStartOffset } from './share-start-offset-resolver.ts';
+import type { SharePartitionRef, ShareStatePort } from './share-state-port.ts';
 
 export interface GroupCoordinatorOptions extends Omit<CoordinatorOptions, 'commitTimeout'> {
   readonly self: BrokerId;
@@ -48,9 +48,11 @@ export interface GroupCoordinatorOptions extends Omit<CoordinatorOptions, 'commi
   readonly image: () => MetadataImage;
   /** Finds where a share group starts in a partition, and where the partition ends for it. Default: 0 for all. */
   readonly shareOffsets?: {
-    readonly start: (partition: UninitializedPartition) => Promise<FoundStart | Failure>;
-    readonly end: (partition: SharePlace) => Promise<FoundStart | Failure>;
-    readonly highWatermark: (partition: Omit<SharePlace, 'groupId'>) => Promise<FoundStart | Failure>;
+    readonly start: (partition: UninitializedPartition) => Promise<ResolvedStartOffset | Failure>;
+    readonly end: (partition: SharePartitionRef) => Promise<ResolvedStartOffset | Failure>;
+    readonly highWatermark: (
+      partition: Omit<SharePartitionRef, 'groupId'>,
+    ) => Promise<ResolvedStartOffset | Failure>;
   };
 }
 
@@ -60,18 +62,21 @@ export interface GroupCoordinatorSources {
   onImage(listener: (image: MetadataImage, previous: MetadataImage) => void): () => void;
 }
 
-export type ResponseOf<T extends GroupReply['type']> = Extract<GroupReply, { readonly type: T }>['response'];
+export type GroupResponseOf<T extends GroupReply['type']> = Extract<
+  GroupReply,
+  { readonly type: T }
+>['response'];
 
-export type AskingOf<T extends GroupReply['type']> = Asking<ResponseOf<T>>;
+export type PendingGroupResponse<T extends GroupReply['type']> = PendingResponse<GroupResponseOf<T>>;
 
-type RequestOf<T extends GroupReply['type']> = Unnumbered<Extract<GroupRequest, { readonly type: T }>>;
+type RequestOf<T extends GroupReply['type']> = WithoutRequestId<Extract<GroupRequest, { readonly type: T }>>;
 
-const START: FoundStart = { ok: true, offset: 0 };
+const START: ResolvedStartOffset = { ok: true, offset: 0 };
 const NO_SHARE_STATES = failure('COORDINATOR_NOT_AVAILABLE', 'this broker has no access to share states');
 
 export class GroupCoordinator {
   readonly #options: GroupCoordinatorOptions;
-  readonly #coordinator: Coordinator<GroupTypes, GroupPartition>;
+  readonly #coordinator: Coordinator<GroupShardTypes, GroupPartition>;
   #shareStates: ShareStatePort | undefined;
   #stopListening: (() => void) | undefined;
   #expiry: PeriodicTask | undefined;
@@ -122,10 +127,10 @@ export class GroupCoordinator {
   }
 
   /** Sends a request to the group's coordinator, if it is this broker. */
-  ask<T extends GroupReply['type']>(request: RequestOf<T>): AskingOf<T> {
-    const asked = request as unknown as Unnumbered<GroupRequest>;
-    const found = this.#coordinator.find(asked.groupId);
-    return (isFailure(found) ? answered(found) : found.ask(asked)) as AskingOf<T>;
+  send<T extends GroupReply['type']>(request: RequestOf<T>): PendingGroupResponse<T> {
+    const requested = request as unknown as WithoutRequestId<GroupRequest>;
+    const found = this.#coordinator.find(requested.groupId);
+    return (isFailure(found) ? immediateResponse(found) : found.send(requested)) as PendingGroupResponse<T>;
   }
 
   /**
@@ -141,8 +146,8 @@ export class GroupCoordinator {
     const served = this.#coordinator.find(groupId);
     if (isFailure(served)) return served;
     const before = served.latestMarker(producerId);
-    const refused = served.refusal() ?? (await join());
-    if (refused !== undefined) return refused;
+    const error = served.rejection() ?? (await join());
+    if (error !== undefined) return error;
     if (this.#coordinator.find(groupId) !== served) {
       return failure('NOT_COORDINATOR', 'the coordinator changed while the group joined the transaction');
     }
@@ -154,9 +159,9 @@ export class GroupCoordinator {
   }
 
   /** Committed offsets of the given partitions. `undefined` selects all committed offsets of the group in existing topics. */
-  fetchOffsets(groupId: GroupId, places: readonly OffsetPlace[] | undefined): ServedOffsets {
+  fetchOffsets(groupId: GroupId, partitions: readonly OffsetPartition[] | undefined): ResolvedOffsets {
     const found = this.#coordinator.find(groupId);
-    return isFailure(found) ? found : found.fetchOffsets(groupId, places);
+    return isFailure(found) ? found : found.fetchOffsets(groupId, partitions);
   }
 
   /** Whether members of the group have recently committed offsets in transactions. */
@@ -190,7 +195,7 @@ export class GroupCoordinator {
   }
 
   /** Whether a partition never had a record, not even in an open transaction. False if its leader cannot tell. */
-  async isPartitionEmpty(partition: Omit<SharePlace, 'groupId'>): Promise<boolean> {
+  async isPartitionEmpty(partition: Omit<SharePartitionRef, 'groupId'>): Promise<boolean> {
     const end = (await this.#options.shareOffsets?.highWatermark(partition)) ?? START;
     return end.ok && end.offset === 0;
   }

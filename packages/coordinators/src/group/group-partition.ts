@@ -13,26 +13,26 @@ import {
   type GroupRequest,
   type GroupSettings,
   type GroupSummary,
-  type GroupTypes,
+  type GroupShardTypes,
   type MemberId,
-  type OffsetPlace,
+  type OffsetPartition,
 } from '@tidemark/group';
 import type { TransactionMarker } from '@tidemark/replica';
-import { CoordinatedPartition, type Unnumbered } from '../coordinator/coordinated-partition.ts';
+import { CoordinatedPartition, type WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-options.ts';
-import { answered, type Asking } from '../coordinator/parked-requests.ts';
+import { immediateResponse, type PendingResponse } from '../coordinator/pending-requests.ts';
 import { checkCommitSize, payloadBytes } from './commit-size.ts';
 import { DeletedTopics } from './deleted-topics.ts';
 import { topicsOfImage } from './image-topics.ts';
 import { MarkerEpochs } from './marker-epochs.ts';
-import { OFFSET_RECORD_BYTES, type GroupResponse } from './offset-pieces.ts';
-import { askForExisting, askInPieces } from './offset-requests.ts';
-import { servedOffsets, type ServedOffsets } from './offset-topics.ts';
+import { OFFSET_RECORD_BYTES, type GroupResponse } from './offset-chunks.ts';
+import { sendForExistingPartitions, sendInChunks } from './offset-requests.ts';
+import { resolveCommittedOffsets, type ResolvedOffsets } from './offset-topics.ts';
 import { ShareGroups, type SharePorts, type ShareReset } from './share-groups.ts';
 
 const MAX_TOPIC_NAME_BYTES = 249;
 
-export class GroupPartition extends CoordinatedPartition<GroupTypes> {
+export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
   readonly #shard: GroupShard;
   readonly #settings: GroupSettings;
   /** Metadata image that is at least as new as the leadership. */
@@ -71,36 +71,39 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
       sleeper: this.sleeper,
       onFatal: options.onFatal,
       isActive: () => this.state === 'active',
-      submit: (request) => this.submit(request).answer,
+      submit: (request) => this.submit(request).response,
     });
   }
 
-  override ask(request: Unnumbered<GroupRequest>): Asking<GroupResponse> {
+  override send(request: WithoutRequestId<GroupRequest>): PendingResponse<GroupResponse> {
     const bytes = payloadBytes(request);
-    const refused =
-      this.#refusal(request.groupId) ?? this.#overload(request, bytes) ?? this.#checkTransaction(request);
-    if (refused !== undefined) return answered(refused);
+    const error =
+      this.#rejectionReason(request.groupId) ??
+      this.#overload(request, bytes) ??
+      this.#checkTransaction(request);
+    if (error !== undefined) return immediateResponse(error);
     const { maxBatchBytes } = this.options.partition.settings;
     const limits = { maxBatchBytes, offsetMetadataMaxBytes: this.#settings.offsetMetadataMaxBytes };
-    const submit = (piece: Unnumbered<GroupRequest>): Asking<GroupResponse> => this.submit(piece);
+    const submit = (chunk: WithoutRequestId<GroupRequest>): PendingResponse<GroupResponse> =>
+      this.submit(chunk);
     switch (request.type) {
       case 'commitOffsets':
-        return askForExisting(request.offsets, this.#image(), (offsets) =>
-          askInPieces({ ...request, offsets }, limits, submit),
+        return sendForExistingPartitions(request.offsets, this.#image(), (offsets) =>
+          sendInChunks({ ...request, offsets }, limits, submit),
         );
       case 'deleteOffsets':
-        return askForExisting(request.partitions, this.#image(), (partitions) =>
-          askInPieces({ ...request, partitions }, limits, submit),
+        return sendForExistingPartitions(request.partitions, this.#image(), (partitions) =>
+          sendInChunks({ ...request, partitions }, limits, submit),
         );
       case 'refreshOffsets':
-        return askInPieces(request, limits, submit);
+        return sendInChunks(request, limits, submit);
       case 'deleteGroup':
         if (this.#shard.sharedPartitions(request.groupId) !== undefined) {
-          return { answer: this.#deleteShareGroup(request), cancel: () => undefined };
+          return { response: this.#deleteShareGroup(request), cancel: () => undefined };
         }
         if (!this.#isLarge(request.groupId)) return this.submit(request);
         // The deletion continues if the client disconnects.
-        return { answer: this.#deleteInPieces(request), cancel: () => undefined };
+        return { response: this.#deleteInChunks(request), cancel: () => undefined };
       case 'join':
       case 'sync':
       case 'heartbeat':
@@ -114,10 +117,10 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
     }
   }
 
-  fetchOffsets(groupId: GroupId, places: readonly OffsetPlace[] | undefined): ServedOffsets {
-    const refused = this.#refusal(groupId);
-    if (refused !== undefined) return refused;
-    return servedOffsets(this.#image(), places, (at) => this.#shard.fetchOffsets(groupId, at));
+  fetchOffsets(groupId: GroupId, partitions: readonly OffsetPartition[] | undefined): ResolvedOffsets {
+    const error = this.#rejectionReason(groupId);
+    if (error !== undefined) return error;
+    return resolveCommittedOffsets(this.#image(), partitions, (at) => this.#shard.fetchOffsets(groupId, at));
   }
 
   usesTransactions(groupId: GroupId): boolean {
@@ -125,7 +128,7 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
   }
 
   checkEpoch(groupId: GroupId, memberId: MemberId, memberEpoch: number): Failure | undefined {
-    return this.#refusal(groupId) ?? this.#shard.checkEpoch(groupId, memberId, memberEpoch);
+    return this.#rejectionReason(groupId) ?? this.#shard.checkEpoch(groupId, memberId, memberEpoch);
   }
 
   hasEpoch(groupId: GroupId, memberId: MemberId): boolean {
@@ -134,15 +137,15 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
 
   /** Returns undefined if the member is in this share group. */
   checkShareMember(groupId: GroupId, memberId: MemberId): Failure | undefined {
-    return this.#refusal(groupId) ?? this.#shard.checkShareMember(groupId, memberId);
+    return this.#rejectionReason(groupId) ?? this.#shard.checkShareMember(groupId, memberId);
   }
 
   describe(groupId: GroupId): { readonly ok: true; readonly group: GroupDescription } | Failure {
-    return this.refusal() ?? this.#shard.describe(groupId);
+    return this.rejection() ?? this.#shard.describe(groupId);
   }
 
   list(): { readonly ok: true; readonly groups: readonly GroupSummary[] } | Failure {
-    return this.refusal() ?? this.#shard.list();
+    return this.rejection() ?? this.#shard.list();
   }
 
   /** See `MarkerEpochs.latest`. */
@@ -153,10 +156,10 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
   /** Makes the offsets of a transaction visible or drops them. Resolves with undefined when that is committed. */
   async endTransaction(marker: TransactionMarker): Promise<Failure | undefined> {
     const { producerId, producerEpoch, transactionVersion, committed } = marker;
-    const refused = this.refusal() ?? this.#markerEpochs.check(marker);
-    if (refused !== undefined) return refused;
+    const error = this.rejection() ?? this.#markerEpochs.check(marker);
+    if (error !== undefined) return error;
     for (let isDone = false; !isDone;) {
-      const asking = this.ask({
+      const pending = this.send({
         type: 'endTransaction',
         groupId: '' as GroupId,
         producerId,
@@ -165,9 +168,9 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
         raisesEpoch: transactionVersion === 2,
         maxBytes: this.options.partition.settings.maxBatchBytes / 2,
       });
-      const answer = await asking.answer;
-      if (!answer.ok) return answer;
-      isDone = 'isDone' in answer && answer.isDone;
+      const response = await pending.response;
+      if (!response.ok) return response;
+      isDone = 'isDone' in response && response.isDone;
     }
     return undefined;
   }
@@ -230,17 +233,17 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
     return this.waitingRequests < this.options.limits.maxWaitingRequests / 2;
   }
 
-  #overload(request: Unnumbered<GroupRequest>, bytes: number): Failure | undefined {
+  #overload(request: WithoutRequestId<GroupRequest>, bytes: number): Failure | undefined {
     // Heartbeats write little or nothing. Rejecting them would make all groups rebalance.
     if (request.type === 'heartbeat' || request.type === 'endWait') return undefined;
     if (request.type === 'consumerHeartbeat' && request.memberEpoch !== 0) return undefined;
-    const refused = this.overload(bytes);
-    if (refused !== undefined || request.type !== 'commitOffsets') return refused;
+    const error = this.overload(bytes);
+    if (error !== undefined || request.type !== 'commitOffsets') return error;
     return checkCommitSize(request, this.uncommittedBytes, this.options);
   }
 
   /** The transaction may have ended since its coordinator added the offsets to it. */
-  #checkTransaction(request: Unnumbered<GroupRequest>): Failure | undefined {
+  #checkTransaction(request: WithoutRequestId<GroupRequest>): Failure | undefined {
     if (request.type !== 'commitOffsets' || request.producer === undefined) return undefined;
     const { producerId, producerEpoch } = request.producer;
     return this.#markerEpochs.checkOffsets(producerId, producerEpoch);
@@ -257,20 +260,20 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
    * The tombstones of a large group do not fit into one batch, so its offsets are removed in several writes, and the group itself in the last
    * one. Other requests are rejected meanwhile. If the coordinator stops halfway, the group can be deleted again.
    */
-  async #deleteInPieces(request: Unnumbered<DeleteGroupRequest>): Promise<GroupResponse> {
+  async #deleteInChunks(request: WithoutRequestId<DeleteGroupRequest>): Promise<GroupResponse> {
     const { groupId } = request;
     this.#deletions.add(groupId);
     const isEmptied = await this.#remove((time, max) => this.#shard.emptyGroup(groupId, time, max));
     // The rest is deleted in the same turn, so that no other request of the group runs in between.
     this.#deletions.delete(groupId);
-    if (isEmptied) return this.submit(request).answer;
+    if (isEmptied) return this.submit(request).response;
     const message = `some offsets of group ${groupId.slice(0, 64)} could not be deleted: delete the group again`;
     return failure('COORDINATOR_NOT_AVAILABLE', message);
   }
 
   shareOffsets(groupId: GroupId): ReturnType<ShareGroups['offsets']> {
-    const refused = this.#refusal(groupId);
-    return refused === undefined ? this.#shares.offsets(groupId) : Promise.resolve(refused);
+    const error = this.#rejectionReason(groupId);
+    return error === undefined ? this.#shares.offsets(groupId) : Promise.resolve(error);
   }
 
   resetShares(groupId: GroupId, partitions: readonly ShareReset[]): ReturnType<ShareGroups['reset']> {
@@ -284,8 +287,8 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
 
   /** Other requests of the group are rejected until the action is finished. */
   async #alone<T>(groupId: GroupId, action: () => Promise<T>): Promise<T | Failure> {
-    const refused = this.#refusal(groupId);
-    if (refused !== undefined) return refused;
+    const error = this.#rejectionReason(groupId);
+    if (error !== undefined) return error;
     this.#deletions.add(groupId);
     try {
       return await action();
@@ -294,10 +297,10 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
     }
   }
 
-  #deleteShareGroup(request: Unnumbered<DeleteGroupRequest>): Promise<GroupResponse> {
+  #deleteShareGroup(request: WithoutRequestId<DeleteGroupRequest>): Promise<GroupResponse> {
     return this.#alone(request.groupId, async () => {
       const emptied = await this.#shares.deleteStates(request.groupId);
-      return emptied.ok ? this.submit(request).answer : emptied;
+      return emptied.ok ? this.submit(request).response : emptied;
     });
   }
 
@@ -305,9 +308,9 @@ export class GroupPartition extends CoordinatedPartition<GroupTypes> {
     return this.writeAll(next, this.#settings.maxRecordsPerWrite);
   }
 
-  #refusal(groupId: GroupId): Failure | undefined {
-    const refused = this.refusal();
-    if (refused !== undefined || !this.#deletions.has(groupId)) return refused;
+  #rejectionReason(groupId: GroupId): Failure | undefined {
+    const error = this.rejection();
+    if (error !== undefined || !this.#deletions.has(groupId)) return error;
     const message = `group ${groupId.slice(0, 64)} is being changed or deleted: try again`;
     return failure('COORDINATOR_LOAD_IN_PROGRESS', message);
   }

@@ -1,13 +1,18 @@
 export {
   GroupCoordinator,
-  type AskingOf,
+  type PendingGroupResponse,
   type GroupCoordinatorOptions,
   type GroupCoordinatorSources,
-  type ResponseOf,
+  type GroupResponseOf,
 } from './group-coordinator.ts';
-export { type ServedOffset, type ServedOffsets } from './offset-topics.ts';
-export { memberOverrides, shareResetOf } from './group-config.ts';
-export { ShareStarts, type FoundStart, type ShareStart, type ShareStartsOptions } from './share-starts.ts';
+export { type ResolvedOffset, type ResolvedOffsets } from './offset-topics.ts';
+export { memberOverrides, shareOffsetResetPolicy } from './group-config.ts';
+export {
+  ShareStartOffsetResolver,
+  type ResolvedStartOffset,
+  type ShareStartOffsetQuery,
+  type ShareStartOffsetResolverOptions,
+} from './share-start-offset-resolver.ts';
 export type { UninitializedPartition } from './share-initializer.ts';
-export type { ShareStatePort } from './share-states.ts';
+export type { ShareStatePort } from './share-state-port.ts';
 export { offsetsTopicSettings } from './offsets-topic.ts';

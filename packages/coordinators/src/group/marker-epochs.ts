@@ -33,7 +33,7 @@ export class MarkerEpochs {
 
   /** Returns INVALID_PRODUCER_EPOCH if the transaction of this producer has ended. */
   checkOffsets(producerId: number, producerEpoch: number): Failure | undefined {
-    const isOver = producerEpoch < (this.#epochs.get(producerId as ProducerId)?.producerEpoch ?? -1);
-    return isOver ? failure('INVALID_PRODUCER_EPOCH', 'the transaction has ended') : undefined;
+    const isEnded = producerEpoch < (this.#epochs.get(producerId as ProducerId)?.producerEpoch ?? -1);
+    return isEnded ? failure('INVALID_PRODUCER_EPOCH', 'the transaction has ended') : undefined;
   }
 }

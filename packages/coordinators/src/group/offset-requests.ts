@@ -1,45 +1,52 @@
 // Prepares offset requests for the group state machine: adds topic ids to offsets, and splits a request that is too large for one batch.
 // Contract: one response, with a result for each partition in request order.
 
-import { isFailure } from '@tidemark/core';
 import type { MetadataImage } from '@tidemark/controller';
-import type { OffsetPlace } from '@tidemark/group';
-import type { Asking } from '../coordinator/parked-requests.ts';
-import { joinedAnswer, piecesOf, type GroupResponse, type OffsetsRequest } from './offset-pieces.ts';
-import type { PieceLimits } from './offset-pieces.ts';
-import { withTopic } from './offset-topics.ts';
+import { isFailure } from '@tidemark/core';
+import type { OffsetPartition } from '@tidemark/group';
+import type { PendingResponse } from '../coordinator/pending-requests.ts';
+import {
+  mergeOffsetsResponses,
+  splitOffsetsRequest,
+  type GroupResponse,
+  type OffsetsRequest,
+  type OffsetChunkLimits,
+} from './offset-chunks.ts';
+import { resolveOffsetTopic } from './offset-topics.ts';
 
 /** Passes a request to the groups immediately. */
-export type AskGroups = (request: OffsetsRequest) => Asking<GroupResponse>;
+export type SendGroupRequest = (request: OffsetsRequest) => PendingResponse<GroupResponse>;
 
 /** Nonexistent partitions fail individually. The group accepts or rejects the rest. */
-export function askForExisting<Place extends OffsetPlace>(
-  places: readonly Place[],
+export function sendForExistingPartitions<PartitionRef extends OffsetPartition>(
+  topicPartitions: readonly PartitionRef[],
   image: MetadataImage,
-  ask: (existing: readonly Place[]) => Asking<GroupResponse>,
-): Asking<GroupResponse> {
-  const checked = places.map((place) => withTopic(image, place));
-  const asking = ask(checked.filter((each): each is Place => !isFailure(each)));
-  if (!checked.some(isFailure)) return asking;
-  const answer = asking.answer.then((response): GroupResponse => {
+  send: (existing: readonly PartitionRef[]) => PendingResponse<GroupResponse>,
+): PendingResponse<GroupResponse> {
+  const checked = topicPartitions.map((topicPartition) => resolveOffsetTopic(image, topicPartition));
+  const pending = send(checked.filter((each): each is PartitionRef => !isFailure(each)));
+  if (!checked.some(isFailure)) return pending;
+  const response = pending.response.then((response): GroupResponse => {
     if (!response.ok || !('partitions' in response)) return response;
     let next = 0;
-    const partitions = places.map(({ topic, partition }, at) => {
-      const refused = checked[at]!;
-      return isFailure(refused) ? { topic, partition, outcome: refused } : response.partitions[next++]!;
+    const partitions = topicPartitions.map(({ topic, partition }, at) => {
+      const rejected = checked[at]!;
+      return isFailure(rejected) ? { topic, partition, outcome: rejected } : response.partitions[next++]!;
     });
     return { ok: true, partitions };
   });
-  return { answer, cancel: () => asking.cancel() };
+  return { response, cancel: () => pending.cancel() };
 }
 
-export function askInPieces(
+export function sendInChunks(
   request: OffsetsRequest,
-  limits: PieceLimits,
-  ask: AskGroups,
-): Asking<GroupResponse> {
-  const askings = piecesOf(request, limits).map(ask);
-  if (askings.length === 1) return askings[0]!;
-  const answer = Promise.all(askings.map((asking) => asking.answer)).then(joinedAnswer);
-  return { answer, cancel: () => askings.forEach((asking) => asking.cancel()) };
+  limits: OffsetChunkLimits,
+  send: SendGroupRequest,
+): PendingResponse<GroupResponse> {
+  const pendingResponses = splitOffsetsRequest(request, limits).map(send);
+  if (pendingResponses.length === 1) return pendingResponses[0]!;
+  const response = Promise.all(pendingResponses.map((pending) => pending.response)).then(
+    mergeOffsetsResponses,
+  );
+  return { response, cancel: () => pendingResponses.forEach((pending) => pending.cancel()) };
 }

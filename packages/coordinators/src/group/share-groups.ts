@@ -4,25 +4,25 @@
 import type { Sleeper } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import { failure, isFailure, type Failure, type PartitionIndex, type TopicId } from '@tidemark/core';
-import type { DeleteGroupRequest, GroupId, GroupShard, SharedTopic } from '@tidemark/group';
-import type { Unnumbered } from '../coordinator/coordinated-partition.ts';
-import type { GroupResponse } from './offset-pieces.ts';
+import type { DeleteGroupRequest, GroupId, GroupShard, ShareGroupTopic } from '@tidemark/group';
+import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
+import type { GroupResponse } from './offset-chunks.ts';
 import { ShareInitializer, type UninitializedPartition } from './share-initializer.ts';
-import type { FoundStart } from './share-starts.ts';
-import type { ShareOffsets, SharePlace } from './share-states.ts';
+import type { ResolvedStartOffset } from './share-start-offset-resolver.ts';
+import type { ShareOffsets, SharePartitionRef } from './share-state-port.ts';
 
 /** How soon to try again to create a share state, in ms. Leaders of new topics need a moment. */
 const RETRY_MS = 100;
 
 /** How far a share group is in a partition. */
-export interface SharedOffset {
+export interface SharePartitionOffset {
   readonly topic: string;
   readonly topicId: TopicId;
   readonly partition: PartitionIndex;
   readonly found: (ShareOffsets & { readonly lag: number }) | Failure;
 }
 
-export interface ShareReset extends Omit<SharedOffset, 'found'> {
+export interface ShareReset extends Omit<SharePartitionOffset, 'found'> {
   readonly startOffset: number;
 }
 
@@ -30,14 +30,14 @@ export interface SharePorts {
   /** Creates the share state of a partition where the group starts. Resolves with undefined when it is stored. */
   initialize(partition: UninitializedPartition): Promise<Failure | undefined>;
   /** Resolves with undefined when there is no state. */
-  delete(partition: SharePlace): Promise<Failure | undefined>;
+  delete(partition: SharePartitionRef): Promise<Failure | undefined>;
   /** Replaces the share state of a partition. */
   reset(
-    partition: SharePlace & { readonly stateEpoch: number; readonly startOffset: number },
+    partition: SharePartitionRef & { readonly stateEpoch: number; readonly startOffset: number },
   ): Promise<Failure | undefined>;
-  describe(partition: SharePlace): Promise<ShareOffsets | Failure>;
+  describe(partition: SharePartitionRef): Promise<ShareOffsets | Failure>;
   /** The end of the partition for the group. */
-  end(partition: SharePlace): Promise<FoundStart | Failure>;
+  end(partition: SharePartitionRef): Promise<ResolvedStartOffset | Failure>;
 }
 
 export interface ShareGroupsOptions {
@@ -47,7 +47,7 @@ export interface ShareGroupsOptions {
   readonly image: () => MetadataImage;
   readonly isActive: () => boolean;
   readonly submit: (
-    request: Unnumbered<DeleteGroupRequest> | Unnumbered<ChangeShares>,
+    request: WithoutRequestId<DeleteGroupRequest> | WithoutRequestId<ChangeShares>,
   ) => Promise<GroupResponse>;
   readonly onFatal: (cause: unknown) => void;
 }
@@ -102,7 +102,7 @@ export class ShareGroups {
   /** How far the group is. Partitions without a share state have the offset -1. */
   async offsets(
     groupId: GroupId,
-  ): Promise<{ readonly ok: true; readonly offsets: readonly SharedOffset[] } | Failure> {
+  ): Promise<{ readonly ok: true; readonly offsets: readonly SharePartitionOffset[] } | Failure> {
     const { shard, ports } = this.#options;
     const shared = shard.sharedPartitions(groupId);
     if (shared === undefined) {
@@ -112,10 +112,10 @@ export class ShareGroups {
         : described;
     }
     const lists = shared.initialized.map(({ topic, topicId, partitions }) =>
-      partitions.map(async (index): Promise<SharedOffset> => {
-        const place = { groupId, topicId, partition: index as PartitionIndex };
-        const [found, end] = await Promise.all([ports.describe(place), ports.end(place)]);
-        const at = { topic, topicId, partition: place.partition };
+      partitions.map(async (index): Promise<SharePartitionOffset> => {
+        const topicPartition = { groupId, topicId, partition: index as PartitionIndex };
+        const [found, end] = await Promise.all([ports.describe(topicPartition), ports.end(topicPartition)]);
+        const at = { topic, topicId, partition: topicPartition.partition };
         return { ...at, found: isFailure(found) ? found : { ...found, lag: lagOf(found, end) } };
       }),
     );
@@ -150,11 +150,11 @@ export class ShareGroups {
     return stored.ok ? { ok: true, failures } : stored;
   }
 
-  #partitionsOf(groupId: GroupId): readonly SharedTopic[] {
+  #partitionsOf(groupId: GroupId): readonly ShareGroupTopic[] {
     const { shard, image } = this.#options;
     const shared = shard.sharedPartitions(groupId);
     if (shared === undefined) return [];
-    const deleting = shared.deleting.map((topic): SharedTopic => {
+    const deleting = shared.deleting.map((topic): ShareGroupTopic => {
       const count = image().topicById(topic.topicId)?.partitions.length ?? 0;
       return { ...topic, partitions: Array.from({ length: count }, (_, partition) => partition) };
     });
@@ -173,7 +173,7 @@ const UNKNOWN = {
   lag: -1,
 } as const;
 
-function lagOf({ startOffset, completeCount }: ShareOffsets, end: FoundStart | Failure): number {
+function lagOf({ startOffset, completeCount }: ShareOffsets, end: ResolvedStartOffset | Failure): number {
   if (isFailure(end) || startOffset < 0 || completeCount < 0) return -1;
   return Math.max(0, end.offset - startOffset - completeCount);
 }

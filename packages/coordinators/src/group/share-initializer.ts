@@ -3,11 +3,11 @@
 
 import { Backoff, type Sleeper } from '@tidemark/async';
 import type { Failure, PartitionIndex } from '@tidemark/core';
-import type { GroupId, SharedTopic, UninitializedShare, UninitializedShares } from '@tidemark/group';
-import type { SharePlace } from './share-states.ts';
+import type { GroupId, ShareGroupTopic, UninitializedShare, UninitializedShares } from '@tidemark/group';
+import type { SharePartitionRef } from './share-state-port.ts';
 
 export type UninitializedPartition = Omit<UninitializedShare, 'partition'> &
-  SharePlace & { readonly stateEpoch: number };
+  SharePartitionRef & { readonly stateEpoch: number };
 
 export interface ShareInitializerOptions {
   readonly sleeper: Sleeper;
@@ -22,7 +22,7 @@ export interface ShareInitializerOptions {
   /** Resolves with `ok` when the group knows that these states exist. */
   readonly report: (
     groupId: GroupId,
-    partitions: readonly SharedTopic[],
+    partitions: readonly ShareGroupTopic[],
   ) => Promise<{ readonly ok: boolean }>;
   /** A bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;

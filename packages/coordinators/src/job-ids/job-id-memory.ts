@@ -7,18 +7,18 @@ import { failure, type Failure } from '@tidemark/core';
 const JOB_BYTES = 180;
 const USER_FACTOR = 4;
 
-export const sizeOfJob = (id: string): number => JOB_BYTES + 2 * id.length;
+export const jobIdSizeBytes = (id: string): number => JOB_BYTES + 2 * id.length;
 
 /** The bytes of a topic or a user. Jobs refer to it, so that they share the text of its name. */
-export interface Account {
+export interface JobIdMemoryAccount {
   readonly name: string;
   sizeBytes: number;
 }
 
 export class JobIdMemory {
   readonly #maxBytes: number;
-  readonly #topics = new Map<string, Account>();
-  readonly #users = new Map<string, Account>();
+  readonly #topics = new Map<string, JobIdMemoryAccount>();
+  readonly #users = new Map<string, JobIdMemoryAccount>();
   #sizeBytes = 0;
 
   /** `maxBytes`: `job.ids.max.bytes` */
@@ -41,14 +41,14 @@ export class JobIdMemory {
   }
 
   /** Never fails, because stored IDs must not be forgotten. Negative bytes release memory. Returns the account of the user. */
-  add(topic: string, user: string, bytes: number): Account {
+  add(topic: string, user: string, bytes: number): JobIdMemoryAccount {
     this.#sizeBytes += bytes;
     addTo(this.#topics, topic, bytes);
     return addTo(this.#users, user, bytes);
   }
 }
 
-function addTo(accounts: Map<string, Account>, name: string, bytes: number): Account {
+function addTo(accounts: Map<string, JobIdMemoryAccount>, name: string, bytes: number): JobIdMemoryAccount {
   const account = accounts.get(name) ?? { name, sizeBytes: 0 };
   if (account.sizeBytes === 0) accounts.set(name, account);
   account.sizeBytes += bytes;

@@ -6,7 +6,7 @@
 import type { Sleeper } from '@tidemark/async';
 import { failure, isFailure, partitionName, type Failure } from '@tidemark/core';
 import {
-  allBatches,
+  allStateBatches,
   includesOffset,
   mergeBatches,
   type SharePartitionId,
@@ -14,9 +14,9 @@ import {
   type StateBatch,
 } from '@tidemark/queue';
 import type { Partition } from '@tidemark/replica';
-import { JOB_ID_STATE_GROUP, type ShareStates } from '../queue/index.ts';
+import { JOB_ID_STATE_GROUP, type ShareStateClient } from '../queue/index.ts';
 
-export type JobIdStates = Pick<ShareStates, 'initialize' | 'isEmpty' | 'read' | 'summary' | 'write'>;
+export type JobIdStates = Pick<ShareStateClient, 'initialize' | 'isEmpty' | 'read' | 'summary' | 'write'>;
 
 /** They take about 8 MB, and each cancellation copies their list. */
 const MAX_CANCELLED_RANGES = 100_000;
@@ -48,7 +48,7 @@ export class JobIdState {
 
   /** Creates the state if the partition has none, and reads it. */
   open(): Promise<Failure | undefined> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       let state = await this.#read();
       if (isFailure(state) && state.error === 'RESOURCE_NOT_FOUND') {
         const startOffset = this.#partition.highWatermark;
@@ -63,7 +63,7 @@ export class JobIdState {
 
   /** Reads the ranges of cancelled jobs, and fails if there is a later leader that could add some. */
   cancelled(): Promise<readonly StateBatch[] | Failure> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const state = await this.#read();
       if (!isFailure(state)) return state.batches;
       return state.error === 'RESOURCE_NOT_FOUND' ? [] : state;
@@ -78,7 +78,7 @@ export class JobIdState {
   /** Only after `open`. POLICY_VIOLATION if the state is full. */
   cancel(offset: number): Promise<Failure | undefined> {
     this.#unwritten.add(offset);
-    return (this.#nextWrite ??= this.#inTurn(async () => {
+    return (this.#nextWrite ??= this.#serialize(async () => {
       const offsets = [...this.#unwritten].sort((one, other) => one - other);
       this.#unwritten.clear();
       this.#nextWrite = undefined;
@@ -97,7 +97,7 @@ export class JobIdState {
 
   /** Raises the start offset up to `offset`. Keeps the cancellations until the share group of the queue has passed them. Only after `open`. */
   advance(offset: number): Promise<Failure | undefined> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const { startOffset, batches } = this.#state!;
       let next = offset;
       if ((batches[0]?.firstOffset ?? Infinity) < offset) {
@@ -117,7 +117,7 @@ export class JobIdState {
     if (this.#states.isEmpty) return failure('RESOURCE_NOT_FOUND');
     const state = await this.#states.read(this.#id, this.#leaderEpoch, this.#sleeper);
     if (isFailure(state)) return state;
-    const batches = [...allBatches(state)].filter((batch) => batch.state !== 'available');
+    const batches = [...allStateBatches(state)].filter((batch) => batch.state !== 'available');
     return { ...state, batches };
   }
 
@@ -130,7 +130,7 @@ export class JobIdState {
     return undefined;
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+  #serialize<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#last.then(work);
     this.#last = result;
     return result;

@@ -8,7 +8,7 @@
 
 import { Backoff, retry, Sleeper, withTimeout } from '@tidemark/async';
 import { ANONYMOUS } from '@tidemark/config';
-import { levelTooLow } from '@tidemark/controller';
+import { metadataVersionTooLowMessage } from '@tidemark/controller';
 import {
   failure,
   isFailure,
@@ -23,11 +23,11 @@ import {
 } from '@tidemark/core';
 import type { StateBatch } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
-import { JOB_ID_HEADER, jobIdFault } from '@tidemark/record';
+import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
 import {
-  CLAIM_LOST,
-  type Claim,
-  type ClaimRequest,
+  JOB_ID_CLAIM_LOST,
+  type JobIdClaim,
+  type JobIdClaimRequest,
   type JobIdClaims,
   brokerCalls,
   leaderOf,
@@ -39,12 +39,18 @@ import {
   type JobTransaction,
 } from '@tidemark/replica';
 import { checkOwner, type Requester } from '@tidemark/schedule';
-import { sizeOfJob } from './job-id-memory.ts';
+import { jobIdSizeBytes } from './job-id-memory.ts';
+import {
+  jobIdHoldersCodec,
+  jobIdQueryCodec,
+  topicVersion,
+  type JobIdHolder,
+  type JobIdQuery,
+} from './job-id-queries.ts';
 import { JobIdState, type JobIdStates } from './job-id-state.ts';
-import { holdersCodec, queryCodec, topicVersion, type IdHolder, type JobQuery } from './job-queries.ts';
-import { PartitionJobs, type JobCancellation, type PartitionJobsOptions } from './partition-jobs.ts';
+import { PartitionJobIds, type JobCancellation, type PartitionJobIdsOptions } from './partition-job-ids.ts';
 
-export interface JobIdsOptions extends CallContext, PartitionJobsOptions {
+export interface JobIdsOptions extends CallContext, PartitionJobIdsOptions {
   readonly replicas: Pick<ReplicaManager, 'findPartition'>;
   readonly states: JobIdStates;
 }
@@ -54,7 +60,7 @@ interface Leadership {
   readonly state: JobIdState;
   /** The IDs of each claim. An ID is removed when another claim wins it. */
   readonly claims: Set<Set<string>>;
-  jobs: PartitionJobs | undefined;
+  jobs: PartitionJobIds | undefined;
 }
 
 const QUERY_TIMEOUT_MS = 2_000;
@@ -65,7 +71,7 @@ const YIELD_MS = 200;
 
 export class JobIds implements JobIdClaims, LeadershipListener {
   readonly #options: JobIdsOptions;
-  readonly #calls: BrokerCalls<JobQuery, readonly IdHolder[]>;
+  readonly #calls: BrokerCalls<JobIdQuery, readonly JobIdHolder[]>;
   readonly #led = new Map<Partition, Leadership>();
   #isClosed = false;
 
@@ -74,8 +80,8 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     this.#calls = brokerCalls(options, {
       kind: requestKinds.jobIds,
       timeoutMs: QUERY_TIMEOUT_MS,
-      request: queryCodec,
-      response: () => holdersCodec,
+      request: jobIdQueryCodec,
+      response: () => jobIdHoldersCodec,
       handle: (query) => this.#within(QUERY_TIMEOUT_MS, this.#handle(query)),
     });
   }
@@ -100,14 +106,17 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   checkIds({ topic, settings }: Partition, ids: Iterable<string>): Failure | undefined {
     const image = this.#options.image();
     if (!image.allows('jobIds')) {
-      return failure('POLICY_VIOLATION', levelTooLow('A job ID', 'jobIds', image.metadataVersion));
+      return failure(
+        'POLICY_VIOLATION',
+        metadataVersionTooLowMessage('A job ID', 'jobIds', image.metadataVersion),
+      );
     }
     if (settings.requiresKeys || isInternalTopic(topic)) {
       const message = `${topic} is compacted, which would remove jobs and their IDs: use a topic with cleanup.policy=delete, or remove the header ${JOB_ID_HEADER}`;
       return failure('INVALID_RECORD', message);
     }
     for (const id of ids) {
-      const fault = jobIdFault(id);
+      const fault = validateJobId(id);
       if (fault !== undefined) return failure('INVALID_RECORD', `a job ID (${JOB_ID_HEADER}) ${fault}`);
     }
     return undefined;
@@ -121,13 +130,13 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   }
 
   /**
-   * Calls `append` with a claim, and again if it returns `CLAIM_LOST`. Waits while other jobs with these IDs are undecided. Errors: those of the
+   * Calls `append` with a claim, and again if it returns `JOB_ID_CLAIM_LOST`. Waits while other jobs with these IDs are undecided. Errors: those of the
    * leadership, REQUEST_TIMED_OUT, and TRANSACTION_ABORTABLE if a transaction has to give way to another one.
    */
   async claim<T>(
     partition: Partition,
-    request: ClaimRequest,
-    append: (claim: Claim) => Promise<T | Failure>,
+    request: JobIdClaimRequest,
+    append: (claim: JobIdClaim) => Promise<T | Failure>,
   ): Promise<T | Failure> {
     const { clock } = this.#options;
     const startedMs = clock.monotonicMs();
@@ -140,9 +149,9 @@ export class JobIds implements JobIdClaims, LeadershipListener {
       led.claims.add(claimed);
       try {
         const claim = await this.#tryClaim(partition, led, claimed, request, startedMs);
-        const result = isFailure(claim) ? CLAIM_LOST : await append(claim);
-        if (result !== CLAIM_LOST) return result;
-        error = isFailure(claim) ? claim : CLAIM_LOST;
+        const result = isFailure(claim) ? JOB_ID_CLAIM_LOST : await append(claim);
+        if (result !== JOB_ID_CLAIM_LOST) return result;
+        error = isFailure(claim) ? claim : JOB_ID_CLAIM_LOST;
       } finally {
         led.claims.delete(claimed);
       }
@@ -157,10 +166,10 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   }
 
   /** The job that holds an ID, in any partition of the topic. Errors other than those of `checkIds` are retriable. */
-  async find(partition: Partition, id: string): Promise<IdHolder | undefined | Failure> {
+  async find(partition: Partition, id: string): Promise<JobIdHolder | undefined | Failure> {
     const led = this.#leadership(partition);
     if (isFailure(led)) return led;
-    const attempt = async (): Promise<IdHolder | undefined | Failure> => {
+    const attempt = async (): Promise<JobIdHolder | undefined | Failure> => {
       const version = this.#versionOf(partition);
       const holders = await this.#query(partition, [id], -1, undefined);
       if (isFailure(holders)) return holders;
@@ -215,9 +224,9 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     partition: Partition,
     led: Leadership,
     claimed: ReadonlySet<string>,
-    { ids, owner = ANONYMOUS, transaction }: ClaimRequest,
+    { ids, owner = ANONYMOUS, transaction }: JobIdClaimRequest,
     startedMs: number,
-  ): Promise<Claim | Failure> {
+  ): Promise<JobIdClaim | Failure> {
     const { clock, memory } = this.#options;
     const version = this.#versionOf(partition);
     const holders = await this.#query(partition, [...claimed], partition.index, transaction);
@@ -225,7 +234,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     const taken = new Set(holders.filter(({ isUndecided }) => !isUndecided).map(({ id }) => id));
     const undecided = holders.filter(({ id }) => !taken.has(id));
     if (undecided.length > 0) {
-      const isYounger = ({ transactionOf }: IdHolder): boolean =>
+      const isYounger = ({ transactionOf }: JobIdHolder): boolean =>
         transactionOf >= 0 && transactionOf < (transaction?.producerId ?? -1);
       return undecided.some(isYounger) && clock.monotonicMs() - startedMs >= YIELD_MS ? YIELDED : UNDECIDED;
     }
@@ -239,11 +248,11 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     const { jobs } = led;
     const check = (): Failure | undefined => {
       if (jobs?.isLoaded !== true || jobs.isClosed || this.#versionOf(partition) !== version)
-        return CLAIM_LOST;
+        return JOB_ID_CLAIM_LOST;
       let addedBytes = 0;
       for (const id of added) {
-        if (!claimed.has(id) || jobs.index.get(id)?.isCancelled === false) return CLAIM_LOST;
-        addedBytes += sizeOfJob(id);
+        if (!claimed.has(id) || jobs.index.get(id)?.isCancelled === false) return JOB_ID_CLAIM_LOST;
+        addedBytes += jobIdSizeBytes(id);
       }
       return memory.check(partition.topic, owner, addedBytes);
     };
@@ -256,7 +265,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     ids: readonly string[],
     claimant: number,
     { producerId, producerEpoch }: JobTransaction = { producerId: -1, producerEpoch: -1 },
-  ): Promise<readonly IdHolder[] | Failure> {
+  ): Promise<readonly JobIdHolder[] | Failure> {
     const topic = this.#options.image().topicById(topicId);
     const byLeader = new Map<BrokerId, number[]>();
     for (let index = 0; index < (topic?.partitions.length ?? 1); index++) {
@@ -273,7 +282,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     return allHolders(await Promise.all(calls));
   }
 
-  async #handle(query: JobQuery): Promise<readonly IdHolder[] | Failure> {
+  async #handle(query: JobIdQuery): Promise<readonly JobIdHolder[] | Failure> {
     const { replicas, image } = this.#options;
     const { topicId, version, partitions } = query;
     // Otherwise, this broker could claim the same IDs later without querying the sender.
@@ -294,7 +303,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     return allHolders(await Promise.all(lookups));
   }
 
-  async #holdersIn(partition: Partition, query: JobQuery): Promise<readonly IdHolder[] | Failure> {
+  async #holdersIn(partition: Partition, query: JobIdQuery): Promise<readonly JobIdHolder[] | Failure> {
     const jobs = await this.#jobsOf(partition);
     if (isFailure(jobs)) return jobs;
     const failed = await jobs.refresh(query.ids);
@@ -306,7 +315,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     const { index, highWatermark, log } = partition;
     const { claimant, producerId, producerEpoch } = query;
     const rivals = claimant === -1 || claimant === index ? [] : [...this.#led.get(partition)!.claims];
-    const holders: IdHolder[] = [];
+    const holders: JobIdHolder[] = [];
     for (const id of query.ids) {
       const job = jobs.index.get(id);
       if (job !== undefined && !job.isCancelled) {
@@ -347,10 +356,10 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     return holders;
   }
 
-  async #jobsOf(partition: Partition): Promise<PartitionJobs | Failure> {
+  async #jobsOf(partition: Partition): Promise<PartitionJobIds | Failure> {
     const led = this.#leadership(partition);
     if (isFailure(led)) return led;
-    if (led.jobs?.isClosed !== false) led.jobs = new PartitionJobs(partition, led.state, this.#options);
+    if (led.jobs?.isClosed !== false) led.jobs = new PartitionJobIds(partition, led.state, this.#options);
     const { jobs } = led;
     return (await jobs.loaded) ?? jobs;
   }
@@ -405,6 +414,10 @@ function retriable<T>(result: T | Failure): T | Failure {
   return failure('LEADER_NOT_AVAILABLE', result.message);
 }
 
-function allHolders(results: readonly (readonly IdHolder[] | Failure)[]): readonly IdHolder[] | Failure {
-  return results.find((result) => isFailure(result)) ?? (results as readonly (readonly IdHolder[])[]).flat();
+function allHolders(
+  results: readonly (readonly JobIdHolder[] | Failure)[],
+): readonly JobIdHolder[] | Failure {
+  return (
+    results.find((result) => isFailure(result)) ?? (results as readonly (readonly JobIdHolder[])[]).flat()
+  );
 }

@@ -1,13 +1,13 @@
 // The latest job of each ID in one partition, in the order in which they were added. Synchronous.
 
 import type { StoredJob } from '@tidemark/replica';
-import { sizeOfJob, type Account, type JobIdMemory } from './job-id-memory.ts';
+import { jobIdSizeBytes, type JobIdMemoryAccount, type JobIdMemory } from './job-id-memory.ts';
 
 export interface IndexedJob {
   readonly offset: number;
   /** When its window began, in ms since the Unix epoch. */
   readonly addedMs: number;
-  readonly owner: Account;
+  readonly owner: JobIdMemoryAccount;
   /** Only for a delayed job: the offset of its control record, or -1 if `__schedules` is known to have accepted it. */
   readonly sourceOffset: number | undefined;
   /** The producer whose open transaction contains the job. */
@@ -46,7 +46,7 @@ export class JobIndex {
     this.#jobs.set(id, {
       offset,
       addedMs,
-      owner: this.#memory.add(this.#topic, owner, sizeOfJob(id)),
+      owner: this.#memory.add(this.#topic, owner, jobIdSizeBytes(id)),
       sourceOffset: source?.offset,
       transactionOf,
       decidedAt: offset,
@@ -62,7 +62,7 @@ export class JobIndex {
   delete(id: string, job: IndexedJob): void {
     if (this.#jobs.get(id) !== job) return;
     this.#jobs.delete(id);
-    this.#memory.add(this.#topic, job.owner.name, -sizeOfJob(id));
+    this.#memory.add(this.#topic, job.owner.name, -jobIdSizeBytes(id));
   }
 
   /** Applies the marker at `offset`. */

@@ -6,7 +6,7 @@
 import { Mutex } from '@tidemark/async';
 import { isFailure, type Clock, type Failure } from '@tidemark/core';
 import { batchRecordCount, RecordCursor, type Codecs } from '@tidemark/record';
-import { type Partition, Pace } from '@tidemark/replica';
+import { type Partition, CpuThrottle } from '@tidemark/replica';
 import { readJobBatches, type JobBatches } from './job-batches.ts';
 
 export interface BacklogRange {
@@ -58,7 +58,7 @@ export class BacklogCounter {
     const isUsable = isCommitted === this.#isCommitted && (kept[0]?.from ?? from) <= from;
     const chunks = (this.#chunks = isUsable ? kept : []);
     this.#isCommitted = isCommitted;
-    const pace = new Pace(this.#clock);
+    const pace = new CpuThrottle(this.#clock);
     let [at, count, index] = [from, 0, 0];
     while (at < to) {
       const chunk = chunks[index];

@@ -16,7 +16,7 @@ import {
   type Offset,
   type PartitionIndex,
 } from '@tidemark/core';
-import { sourceKey } from '@tidemark/queue';
+import { deadLetterSourceKey } from '@tidemark/queue';
 import {
   JOB_OWNER_HEADER,
   jobHeaders,
@@ -24,13 +24,23 @@ import {
   type Codecs,
   type DeadLetterHeaders,
 } from '@tidemark/record';
-import { type InternalProducer, type Partition, committedWithin, type FoundRecord } from '@tidemark/replica';
+import { type InternalProducer, type Partition, waitForCommit, type FoundRecord } from '@tidemark/replica';
 import type { JobIds } from '../job-ids/index.ts';
-import { closureBatch, type Closure, type ClosureRecord, type ResendProducer } from './closure-records.ts';
+import {
+  deadLetterClosureBatch,
+  type DeadLetterClosure,
+  type DeadLetterClosureRecord,
+  type ResendProducer,
+} from './dead-letter-closures.ts';
 import { DeadLetterScan, MAX_OPEN_DEAD_LETTERS, type PendingResend } from './dead-letter-scan.ts';
-import { checkCurrent } from './job-batches.ts';
+import { checkLeaderCaughtUp } from './job-batches.ts';
 import type { ResendProducers } from './resend-producers.ts';
-import { originIn, readLetters, resentBatch, type StoredLetter } from './stored-dead-letters.ts';
+import {
+  readDeadLetterOrigin,
+  readStoredDeadLetters,
+  buildResendBatch,
+  type StoredDeadLetter,
+} from './stored-dead-letters.ts';
 
 export interface DeadLetterIndexOptions {
   readonly clock: Clock;
@@ -69,7 +79,7 @@ export interface DeadLetterPage {
   readonly sizeBytes: number;
 }
 
-export interface CloseRequest {
+export interface DeadLetterCloseRequest {
   readonly topic: string;
   /** Of dead letters, in ascending order. */
   readonly offsets: readonly number[];
@@ -87,7 +97,7 @@ export interface ClosedDeadLetters {
   readonly nextOffset: number | undefined;
 }
 
-interface OpenLetter extends StoredLetter {
+interface OpenLetter extends StoredDeadLetter {
   readonly origin: DeadLetterHeaders;
 }
 
@@ -153,12 +163,12 @@ export class DeadLetterIndex {
       };
     });
     if (isFailure(page) || !withContent) return page;
-    const read = await readLetters(this.#partition, this.#options.codecs, page.offsets, PAGE_BYTES);
+    const read = await readStoredDeadLetters(this.#partition, this.#options.codecs, page.offsets, PAGE_BYTES);
     return isFailure(read) ? read : { ...page, records: read.letters, sizeBytes: read.sizeBytes };
   }
 
   /** Ignores dead letters that are not open. After a retriable error, the same request also returns what it has closed before. */
-  async close(request: CloseRequest): Promise<ClosedDeadLetters | Failure> {
+  async close(request: DeadLetterCloseRequest): Promise<ClosedDeadLetters | Failure> {
     const deadlineMs = (): number => this.#options.clock.monotonicMs() + TIMEOUT_MS;
     const result = await this.#mutex.run(() => this.#close(request, deadlineMs()));
     if (isFailure(result)) return result;
@@ -183,14 +193,14 @@ export class DeadLetterIndex {
     this.#sleeper.close();
   }
 
-  async #close(request: CloseRequest, deadlineMs: number): Promise<ClosedDeadLetters | Failure> {
+  async #close(request: DeadLetterCloseRequest, deadlineMs: number): Promise<ClosedDeadLetters | Failure> {
     const { topic, offsets, requestId, resender } = request;
     const behind = await this.#readAll(deadlineMs);
     if (behind !== undefined) return behind;
-    const read = await readLetters(this.#partition, this.#options.codecs, offsets, CLOSE_BYTES);
+    const read = await readStoredDeadLetters(this.#partition, this.#options.codecs, offsets, CLOSE_BYTES);
     if (isFailure(read)) return read;
     const open = read.letters.flatMap((letter): OpenLetter[] => {
-      const origin = originIn(letter.headers, this.#groupId);
+      const origin = readDeadLetterOrigin(letter.headers, this.#groupId);
       return origin?.topic === topic && this.#scan.open.isOpen(origin, letter.offset)
         ? [{ ...letter, origin }]
         : [];
@@ -215,9 +225,9 @@ export class DeadLetterIndex {
         continue;
       }
       if (id !== undefined) takenIds?.add(id);
-      const letters = bySource.get(sourceKey(origin)) ?? [];
+      const letters = bySource.get(deadLetterSourceKey(origin)) ?? [];
       letters.push(letter);
-      bySource.set(sourceKey(origin), letters);
+      bySource.set(deadLetterSourceKey(origin), letters);
     }
     for (const batches = [...bySource.values()]; batches.length > 0;) {
       const letters = batches.shift()!;
@@ -237,7 +247,7 @@ export class DeadLetterIndex {
   /** The IDs of these dead jobs that unfinished jobs have by now. Of two jobs with one ID, only one could be found or cancelled. */
   async #takenIds(
     topic: string,
-    letters: readonly StoredLetter[],
+    letters: readonly StoredDeadLetter[],
     deadlineMs: number,
   ): Promise<Set<string> | Failure | undefined> {
     const queue = topic === this.#groupId ? this.#options.image().topicByName(topic) : undefined;
@@ -253,11 +263,11 @@ export class DeadLetterIndex {
   /** Validation, ACLs and the quota apply here, because a resend cannot be rejected after its closure. */
   async #closeBatch(
     letters: readonly OpenLetter[],
-    { topic, requestId, resender }: CloseRequest,
+    { topic, requestId, resender }: DeadLetterCloseRequest,
   ): Promise<{ readonly invalid: Failure } | Failure | undefined> {
     const { clock, codecs, image, producer: writer, producers } = this.#options;
     const source = letters[0]!.origin;
-    let target: Closure['target'];
+    let target: DeadLetterClosure['target'];
     if (resender !== undefined) {
       const queue = image().topicByName(topic);
       if (queue === undefined)
@@ -268,14 +278,14 @@ export class DeadLetterIndex {
       };
       const blocked = writer.check({ topicId: queue.id, owner: resender, source: this.#partition.topic });
       if (blocked !== undefined) return blocked.type === 'throttled' ? THROTTLED : blocked.error;
-      const batch = resentBatch(letters, clock.wallMs(), { codecs });
+      const batch = buildResendBatch(letters, clock.wallMs(), { codecs });
       const invalid = writer.validate(queue.name, batch, letters.length === 1 ? ownerBytes(letters[0]!) : 0);
       if (invalid !== undefined) return { invalid };
       writer.charge(resender, batch.length);
     }
     const producer = await producers.acquire();
     if (isFailure(producer)) return producer;
-    const closure: Closure = {
+    const closure: DeadLetterClosure = {
       groupId: this.#groupId,
       requestId,
       source,
@@ -290,15 +300,15 @@ export class DeadLetterIndex {
     return error;
   }
 
-  async #append(record: ClosureRecord, producer: ResendProducer): Promise<Failure | undefined> {
+  async #append(record: DeadLetterClosureRecord, producer: ResendProducer): Promise<Failure | undefined> {
     const [partition, { clock }] = [this.#partition, this.#options];
     const error = this.#ended ?? partition.checkLeader(undefined) ?? partition.checkAppend('all');
     if (error !== undefined) return error;
-    const bytes = closureBatch(record, producer, clock.wallMs());
+    const bytes = deadLetterClosureBatch(record, producer, clock.wallMs());
     const appended = partition.append(bytes, [{ at: 0, ...readBatchHeader(bytes) }], {
       mayExceedSegment: true,
     });
-    return appended.ok ? committedWithin(partition, appended, { clock, timeoutMs: TIMEOUT_MS }) : appended;
+    return appended.ok ? waitForCommit(partition, appended, { clock, timeoutMs: TIMEOUT_MS }) : appended;
   }
 
   /** Includes closures that are not committed yet, such as those of requests that have timed out. */
@@ -317,7 +327,8 @@ export class DeadLetterIndex {
   /** Returns the number of offsets that are left at the deadline. */
   async #catchUp(endOffset: Offset, deadlineMs: number): Promise<number | Failure> {
     const scan = this.#scan;
-    const error = this.#ended ?? checkCurrent(this.#partition) ?? (await scan.readTo(endOffset, deadlineMs));
+    const error =
+      this.#ended ?? checkLeaderCaughtUp(this.#partition) ?? (await scan.readTo(endOffset, deadlineMs));
     if (error !== undefined) return error;
     if (scan.endOffset < endOffset) return endOffset - scan.endOffset;
     for (const offset of this.#resends.keys()) if (!scan.pending.has(offset)) this.#resends.delete(offset);
@@ -344,12 +355,12 @@ export class DeadLetterIndex {
 
   async #writeCopies({ closure, producer }: PendingResend): Promise<Failure | undefined> {
     const { clock, codecs, producer: writer } = this.#options;
-    const read = await readLetters(this.#partition, codecs, closure.offsets, Infinity);
+    const read = await readStoredDeadLetters(this.#partition, codecs, closure.offsets, Infinity);
     if (isFailure(read)) return read;
     // Retention has deleted them.
     if (read.letters.length === 0) return undefined;
     const batch = (): Promise<Uint8Array> =>
-      Promise.resolve(resentBatch(read.letters, clock.wallMs(), { ...producer, codecs }));
+      Promise.resolve(buildResendBatch(read.letters, clock.wallMs(), { ...producer, codecs }));
     const outcome = await writer.write({ ...closure.target!, owner: undefined, isAccepted: true, batch });
     if (outcome.type === 'throttled') return THROTTLED;
     const isWritten =
@@ -393,10 +404,10 @@ export class DeadLetterIndex {
 const THROTTLED = failure('THROTTLING_QUOTA_EXCEEDED', 'producer_byte_rate is used up: try again later');
 
 /** Produce has added this header without counting it against `max.message.bytes`. Its lengths take up to 5 bytes. */
-function ownerBytes({ headers }: StoredLetter): number {
+function ownerBytes({ headers }: StoredDeadLetter): number {
   const job = jobHeaders(headers);
   return job === undefined ? 0 : 5 + encodeUtf8(JOB_OWNER_HEADER + job.owner).length;
 }
 
-const rejected = ({ offset }: StoredLetter, { error, message }: Failure): Failure =>
+const rejected = ({ offset }: StoredDeadLetter, { error, message }: Failure): Failure =>
   failure(error, `the dead letter at offset ${offset} cannot be resent: ${message}`);

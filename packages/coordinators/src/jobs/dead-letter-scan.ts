@@ -3,14 +3,18 @@
 import type { Clock, Failure } from '@tidemark/core';
 import { OpenDeadLetters } from '@tidemark/queue';
 import { batchIsTransactional, RecordCursor, type Codecs } from '@tidemark/record';
-import { batchesIn, type Partition, Pace } from '@tidemark/replica';
-import { readClosureRecord, type Closure, type ResendProducer } from './closure-records.ts';
+import { fetchedBatches, type Partition, CpuThrottle } from '@tidemark/replica';
+import {
+  readDeadLetterClosure,
+  type DeadLetterClosure,
+  type ResendProducer,
+} from './dead-letter-closures.ts';
 import { readLog } from './job-batches.ts';
-import { originIn } from './stored-dead-letters.ts';
+import { readDeadLetterOrigin } from './stored-dead-letters.ts';
 
 /** A resend whose copies may not be stored yet. */
 export interface PendingResend {
-  readonly closure: Closure;
+  readonly closure: DeadLetterClosure;
   readonly producer: ResendProducer;
 }
 
@@ -54,7 +58,7 @@ export class DeadLetterScan {
   /** Reads at least up to `endOffset`, which must be committed, unless `deadlineMs` comes first. Calls must not overlap. */
   async readTo(endOffset: number, deadlineMs: number): Promise<Failure | undefined> {
     const { log } = this.#partition;
-    const pace = new Pace(this.#clock);
+    const pace = new CpuThrottle(this.#clock);
     for (let reads = 0; ; reads++) {
       this.open.logStartMoved(log.logStartOffset);
       if (Math.max(this.#endOffset, log.logStartOffset) >= endOffset) {
@@ -66,7 +70,7 @@ export class DeadLetterScan {
       const outcome = await readLog(this.#partition, this.#endOffset, READ_BYTES);
       if (outcome.failure !== undefined) return outcome.failure;
       pace.begin();
-      for (const batch of batchesIn(outcome)) {
+      for (const batch of fetchedBatches(outcome)) {
         // Brokers do not write dead letters in transactions.
         const error = batchIsTransactional(batch) ? undefined : this.#apply(batch);
         if (error !== undefined) return error;
@@ -81,16 +85,16 @@ export class DeadLetterScan {
     cursor.load(batch, this.#endOffset);
     while (cursor.next()) {
       this.#endOffset = cursor.offset + 1;
-      const origin = cursor.isControl ? undefined : originIn(cursor.headers(), this.#groupId);
+      const origin = cursor.isControl ? undefined : readDeadLetterOrigin(cursor.headers(), this.#groupId);
       if (origin !== undefined) this.open.add(origin, cursor.offset);
-      const record = cursor.isControl ? readClosureRecord(cursor) : undefined;
+      const record = cursor.isControl ? readDeadLetterClosure(cursor) : undefined;
       if (record?.type === 'completion') this.pending.delete(record.offset);
       else if (record?.closure.groupId === this.#groupId) this.#close(record.closure);
     }
     return cursor.failure;
   }
 
-  #close(closure: Closure): void {
+  #close(closure: DeadLetterClosure): void {
     const { source, offsets, recordOffsets, endOffset, requestId, target } = closure;
     this.open.close(source, recordOffsets, endOffset);
     const { producerId, producerEpoch } = this.#cursor.batch();

@@ -67,14 +67,14 @@ export async function readLog(
 }
 
 /** Why this broker does not know all committed records of the partition. */
-export function checkCurrent(partition: Partition): Failure | undefined {
+export function checkLeaderCaughtUp(partition: Partition): Failure | undefined {
   const error = partition.checkLeader(undefined) ?? partition.isolation;
   if (error !== undefined || partition.leading?.isHighWatermarkKnown === true) return error;
   return failure('OFFSET_NOT_AVAILABLE', `the new leader of ${partition.log.name} is not ready: try again`);
 }
 
 /** The current record of the cursor, without references to its batch. */
-export const copyOf = (cursor: RecordCursor): FoundRecord => ({
+export const copyCurrentRecord = (cursor: RecordCursor): FoundRecord => ({
   offset: cursor.offset,
   timestampMs: cursor.timestampMs,
   key: copied(cursor.key()),

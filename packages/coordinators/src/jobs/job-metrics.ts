@@ -22,7 +22,7 @@ export interface JobMetricsOptions {
   readonly onFatal: (cause: unknown) => void;
 }
 
-export interface GroupJobs {
+export interface GroupJobCounts {
   waiting: number;
   delayed: number;
   active: number;
@@ -46,14 +46,14 @@ const MAX_GROUPS = 1_000;
 
 export class JobMetrics {
   readonly #options: JobMetricsOptions;
-  #latest: ReadonlyMap<string, GroupJobs> = new Map();
+  #latest: ReadonlyMap<string, GroupJobCounts> = new Map();
   #counting: Promise<void> | undefined;
 
   constructor(options: JobMetricsOptions) {
     this.#options = options;
   }
 
-  async byGroup(): Promise<ReadonlyMap<string, Readonly<GroupJobs>>> {
+  async byGroup(): Promise<ReadonlyMap<string, Readonly<GroupJobCounts>>> {
     const { clock, image, onFatal } = this.#options;
     if (!image().allows('jobStates')) return this.#latest;
     const counting = (this.#counting ??= this.#count()
@@ -70,9 +70,12 @@ export class JobMetrics {
 
   async #count(): Promise<void> {
     const { clock, queries, deadLetters } = this.#options;
-    const groups = new Map<string, GroupJobs>();
+    const groups = new Map<string, GroupJobCounts>();
     const tasks: (() => Promise<void>)[] = [];
-    const plan = (groupId: string, count: (sum: GroupJobs, deadlineMs: number) => Promise<void>): void => {
+    const plan = (
+      groupId: string,
+      count: (sum: GroupJobCounts, deadlineMs: number) => Promise<void>,
+    ): void => {
       if (groups.size >= MAX_GROUPS && !groups.has(groupId)) return;
       const sum = groups.get(groupId) ?? noJobs();
       groups.set(groupId, sum);
@@ -132,7 +135,7 @@ export class JobMetrics {
   }
 }
 
-const noJobs = (): GroupJobs => ({
+const noJobs = (): GroupJobCounts => ({
   waiting: 0,
   delayed: 0,
   active: 0,

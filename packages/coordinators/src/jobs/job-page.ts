@@ -4,8 +4,8 @@ import { isFailure, type Clock, type Failure } from '@tidemark/core';
 import type { RecordFilter } from '@tidemark/filter';
 import type { JobDescription, JobState, JobStates } from '@tidemark/queue';
 import { RecordCursor, type Codecs } from '@tidemark/record';
-import { type Partition, Pace, type FoundRecord } from '@tidemark/replica';
-import { copyOf, readJobBatches, sizeOfRecord } from './job-batches.ts';
+import { type Partition, CpuThrottle, type FoundRecord } from '@tidemark/replica';
+import { copyCurrentRecord, readJobBatches, sizeOfRecord } from './job-batches.ts';
 
 /** A partition as one share group sees it. */
 export interface JobView {
@@ -50,7 +50,7 @@ export async function readJobPage(
   const end = Math.min(endOffset, partition.highWatermark);
   // The log has checked the batches.
   const cursor = new RecordCursor({ codecs, checkCrcs: false });
-  const pace = new Pace(clock);
+  const pace = new CpuThrottle(clock);
   const jobs: ListedJob[] = [];
   let sizeBytes = 0;
   const page = (nextOffset?: number): JobPage => ({ ok: true, jobs, nextOffset, sizeBytes });
@@ -67,7 +67,7 @@ export async function readJobPage(
         const job = states.describe(cursor.offset);
         if (job === undefined || job.state !== (state ?? job.state)) continue;
         if (job.state === 'waiting' && filter?.matches(cursor) === false) continue;
-        const record = copyOf(cursor);
+        const record = copyCurrentRecord(cursor);
         jobs.push({ ...job, record });
         sizeBytes += sizeOfRecord(record) + (job.lastError?.length ?? 0);
         if (jobs.length >= maxCount || sizeBytes >= MAX_PAGE_BYTES) return page(cursor.offset + 1);

@@ -8,9 +8,9 @@ import { JobStates } from '@tidemark/queue';
 import type { Codecs } from '@tidemark/record';
 import type { Partition, ReplicaManager, PartitionAddress } from '@tidemark/replica';
 import type { SharePartitions } from '../queue/index.ts';
-import type { CallAnswer, Schedules } from '../schedule/index.ts';
+import type { ScheduleCallResponse, ScheduleClient } from '../schedule/index.ts';
 import { BacklogCounter } from './backlog-counter.ts';
-import { checkCurrent } from './job-batches.ts';
+import { checkLeaderCaughtUp } from './job-batches.ts';
 import { readJobPage, type JobPage, type JobRange, type JobView } from './job-page.ts';
 
 export interface JobQueriesOptions {
@@ -18,10 +18,10 @@ export interface JobQueriesOptions {
   readonly codecs: Codecs;
   readonly replicas: Pick<ReplicaManager, 'findPartition'>;
   readonly sharePartitions: Pick<SharePartitions, 'cancelledJobs' | 'observe'>;
-  readonly schedules: Pick<Schedules, 'askWithin' | 'isUsed'>;
+  readonly schedules: Pick<ScheduleClient, 'sendWithTimeout' | 'isUsed'>;
 }
 
-export interface PartitionJobs {
+export interface PartitionJobCounts {
   readonly ok: true;
   readonly waiting: number;
   readonly delayed: number;
@@ -58,7 +58,7 @@ export class JobQueries {
     groupId: string,
     address: PartitionAddress,
     deadlineMs: number,
-  ): Promise<PartitionJobs | Failure> {
+  ): Promise<PartitionJobCounts | Failure> {
     const view = await this.#view(groupId, address, deadlineMs);
     if (isFailure(view)) return view;
     const { partition, jobs, isCommitted } = view;
@@ -119,7 +119,7 @@ export class JobQueries {
       if (observed.error !== 'FENCED_STATE_EPOCH') return observed;
       return failure('OFFSET_NOT_AVAILABLE', 'the offsets of the group were just changed: try again');
     }
-    const error = checkCurrent(partition);
+    const error = checkLeaderCaughtUp(partition);
     if (error !== undefined) return error;
     if (!isFailure(observed)) {
       const { records, settings, hasPausedDeadLetters } = observed;
@@ -147,16 +147,19 @@ export class JobQueries {
     return counter;
   }
 
-  async #scheduled({ topicId, index }: Partition): Promise<CallAnswer<'count'> | Failure | undefined> {
+  async #scheduled({
+    topicId,
+    index,
+  }: Partition): Promise<ScheduleCallResponse<'count'> | Failure | undefined> {
     const { schedules } = this.#options;
     if (!schedules.isUsed) return undefined;
     const destination = { topicId, partition: index };
-    return schedules.askWithin('count', { destination }, SCHEDULES_TIMEOUT_MS);
+    return schedules.sendWithTimeout('count', { destination }, SCHEDULES_TIMEOUT_MS);
   }
 }
 
 /** The coordinator learns of a delivery only after the log has it. The sequence of its producer tells how many of the counted records that are. */
-function undelivered({ log, highWatermark }: Partition, scheduled: CallAnswer<'count'>): number {
+function undelivered({ log, highWatermark }: Partition, scheduled: ScheduleCallResponse<'count'>): number {
   const { count, producerId, producerEpoch, sequence } = scheduled;
   const last = log.producers
     .get(producerId)

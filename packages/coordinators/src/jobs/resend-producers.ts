@@ -2,7 +2,7 @@
 // one by another broker. IDs are used again, because each takes memory in the logs that it writes to.
 
 import { isFailure, type Failure, type ProducerId } from '@tidemark/core';
-import type { ResendProducer } from './closure-records.ts';
+import type { ResendProducer } from './dead-letter-closures.ts';
 
 const MAX_EPOCH = 2 ** 15 - 2;
 const MAX_IDLE = 64;

@@ -13,15 +13,15 @@ import {
   type RecordHeader,
 } from '@tidemark/record';
 import { type Partition, deliverableBatches, type FoundRecord } from '@tidemark/replica';
-import { copyOf, readLog, sizeOfRecord } from './job-batches.ts';
+import { copyCurrentRecord, readLog, sizeOfRecord } from './job-batches.ts';
 
-export interface StoredLetter extends FoundRecord {
+export interface StoredDeadLetter extends FoundRecord {
   readonly compression: CompressionType;
 }
 
-export interface StoredLetters {
+export interface StoredDeadLetters {
   readonly ok: true;
-  readonly letters: readonly StoredLetter[];
+  readonly letters: readonly StoredDeadLetter[];
   /** The first of the requested offsets that was not read. */
   readonly nextOffset: number | undefined;
   readonly sizeBytes: number;
@@ -32,7 +32,10 @@ const READ_BYTES = 64 * 1024;
 const TOPIC_ID_LENGTH = 22;
 
 /** Undefined unless these are the headers of a dead letter of the group. */
-export function originIn(headers: readonly RecordHeader[], groupId: string): DeadLetterHeaders | undefined {
+export function readDeadLetterOrigin(
+  headers: readonly RecordHeader[],
+  groupId: string,
+): DeadLetterHeaders | undefined {
   const origin = readDeadLetterHeaders(headers);
   const { topic, topicId, partition, offset } = origin;
   const isValid = isTopicName(topic) && topicId.length <= TOPIC_ID_LENGTH && partition >= 0 && offset >= 0;
@@ -40,16 +43,16 @@ export function originIn(headers: readonly RecordHeader[], groupId: string): Dea
 }
 
 /** `offsets` are in ascending order. Those without a record are left out. `maxBytes` is exceeded by less than a record. */
-export async function readLetters(
+export async function readStoredDeadLetters(
   partition: Partition,
   codecs: Codecs,
   offsets: readonly number[],
   maxBytes: number,
-): Promise<StoredLetters | Failure> {
+): Promise<StoredDeadLetters | Failure> {
   const wanted = new Set(offsets);
   // The log has checked the batches.
   const cursor = new RecordCursor({ codecs, checkCrcs: false });
-  const letters: StoredLetter[] = [];
+  const letters: StoredDeadLetter[] = [];
   let [readTo, sizeBytes] = [0, 0];
   for (const offset of offsets) {
     if (offset < Math.max(readTo, partition.log.logStartOffset) || offset >= partition.highWatermark)
@@ -61,7 +64,7 @@ export async function readLetters(
       while (cursor.next()) {
         if (!wanted.has(cursor.offset)) continue;
         if (sizeBytes >= maxBytes) return { ok: true, letters, nextOffset: cursor.offset, sizeBytes };
-        const letter = { ...copyOf(cursor), compression: cursor.batch().compression };
+        const letter = { ...copyCurrentRecord(cursor), compression: cursor.batch().compression };
         letters.push(letter);
         sizeBytes += sizeOfRecord(letter);
       }
@@ -73,8 +76,8 @@ export async function readLetters(
 }
 
 /** The records as they were before they died, but without a delay and a time of expiry, whose headers have the prefix, too. */
-export function resentBatch(
-  letters: readonly StoredLetter[],
+export function buildResendBatch(
+  letters: readonly StoredDeadLetter[],
   nowMs: TimestampMs,
   options: BuildOptions,
 ): Uint8Array {

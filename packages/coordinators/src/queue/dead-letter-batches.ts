@@ -2,7 +2,7 @@
 // Kafka 4.4 (KIP-1191), whose copies lose the headers of the record itself. Kafka has no `reason`, `topic.id` and `missing`.
 
 import { encodeUtf8, EXPIRATION_HEADER, partitionName, type TimestampMs } from '@tidemark/core';
-import type { DeadLetter, DeathCause } from '@tidemark/queue';
+import type { DeadLetter, DeadLetterReason } from '@tidemark/queue';
 import {
   BatchBuilder,
   DEAD_LETTER_HEADER_PREFIX as PREFIX,
@@ -21,7 +21,7 @@ export interface DeadLetterOrigin {
 }
 
 /** The dead letter of one record. */
-export interface RecordCopy {
+export interface DeadLetterCopy {
   readonly offset: number;
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
@@ -39,7 +39,7 @@ const TIME_HEADERS: ReadonlySet<string> = new Set([
 ]);
 const MISSING = originHeader('missing', 'The record was deleted from its topic before it was copied.');
 
-const MESSAGES: Readonly<Record<DeathCause, (deliveryCount: number) => string>> = {
+const MESSAGES: Readonly<Record<DeadLetterReason, (deliveryCount: number) => string>> = {
   rejected: () => 'A consumer has rejected the record.',
   expired: () => 'The record has expired.',
   'deliveries exhausted': (count) => `The record was delivered ${count} times without success.`,
@@ -49,14 +49,14 @@ const MESSAGES: Readonly<Record<DeathCause, (deliveryCount: number) => string>> 
  * Copies at least one record of `letters`, which are in offset order, from `firstOffset` on, up to about `maxBytes`. `cursor` contains the batch with the first one, or is undefined
  * if it was deleted. The copies are views of its memory.
  */
-export function copyRecords(
+export function copyToDeadLetters(
   letters: readonly DeadLetter[],
   firstOffset: number,
   cursor: RecordCursor | undefined,
   origin: DeadLetterOrigin,
   maxBytes: number,
-): readonly RecordCopy[] {
-  const copies: RecordCopy[] = [];
+): readonly DeadLetterCopy[] {
+  const copies: DeadLetterCopy[] = [];
   let hasRecord = cursor?.next() === true;
   for (let at = 0, offset = firstOffset, sizeBytes = 0; sizeBytes < maxBytes; offset++) {
     if (offset > letters[at]!.lastOffset) at += 1;
@@ -76,8 +76,8 @@ export function copyRecords(
   return copies;
 }
 
-export function batchOf(
-  copies: readonly RecordCopy[],
+export function buildDeadLetterBatch(
+  copies: readonly DeadLetterCopy[],
   timestampMs: TimestampMs,
   options: BuildOptions,
 ): Uint8Array {
@@ -120,5 +120,5 @@ function originHeader(name: string, value: string | number): RecordHeader {
   return { key: PREFIX + name, value: encodeUtf8(String(value)) };
 }
 
-export const originName = ({ groupId, partition }: DeadLetterOrigin): string =>
+export const formatDeadLetterOrigin = ({ groupId, partition }: DeadLetterOrigin): string =>
   `dead letters of share group ${groupId} from ${partitionName(partition.topic, partition.index)}`;

@@ -25,7 +25,12 @@ import {
   readPartition,
   type ReplicaManager,
 } from '@tidemark/replica';
-import { batchOf, copyRecords, type DeadLetterOrigin, type RecordCopy } from './dead-letter-batches.ts';
+import {
+  buildDeadLetterBatch,
+  copyToDeadLetters,
+  type DeadLetterOrigin,
+  type DeadLetterCopy,
+} from './dead-letter-batches.ts';
 
 export interface DeadLetterWriterOptions extends CallContext {
   readonly codecs: Codecs;
@@ -43,7 +48,7 @@ type Destination = Omit<InternalWrite, 'batch'>;
 
 /** Copies of records, with the compression and the size of the batch that contains the records. */
 interface Source {
-  readonly copies: readonly RecordCopy[];
+  readonly copies: readonly DeadLetterCopy[];
   readonly compression: CompressionType;
   readonly sizeBytes: number;
 }
@@ -125,14 +130,14 @@ export class DeadLetterWriter {
       if (read.highWatermark <= firstOffset)
         return failure('OFFSET_NOT_AVAILABLE', 'a new leader cannot read the record yet');
       return {
-        copies: copyRecords(letters, firstOffset, undefined, origin, BATCH_BYTES),
+        copies: copyToDeadLetters(letters, firstOffset, undefined, origin, BATCH_BYTES),
         compression: 'none',
         sizeBytes: 0,
       };
     }
     const cursor = new RecordCursor({ codecs });
     cursor.load(part, firstOffset);
-    const copies = copyRecords(letters, firstOffset, cursor, origin, BATCH_BYTES);
+    const copies = copyToDeadLetters(letters, firstOffset, cursor, origin, BATCH_BYTES);
     const { compression, sizeBytes } = readBatchHeader(part);
     return cursor.failure ?? { copies, compression, sizeBytes };
   }
@@ -141,10 +146,10 @@ export class DeadLetterWriter {
   async #write(
     destination: Destination,
     source: Source,
-    copies: readonly RecordCopy[],
+    copies: readonly DeadLetterCopy[],
   ): Promise<readonly DeadLetterResult[]> {
     const { clock, codecs, producer } = this.#options;
-    const bytes = batchOf(copies, clock.wallMs(), { compression: source.compression, codecs });
+    const bytes = buildDeadLetterBatch(copies, clock.wallMs(), { compression: source.compression, codecs });
     // A record that fits into the topic as it was produced also fits as a dead letter, despite more headers and a weaker compression.
     const addedBytes =
       copies.length > 1 ? 0 : Math.max(copies[0]!.addedBytes, bytes.length - source.sizeBytes);

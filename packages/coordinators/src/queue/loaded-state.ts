@@ -1,7 +1,7 @@
 // Changes of a stored state that take effect when it is loaded.
 
 import {
-  allBatches,
+  allStateBatches,
   mergeBatches,
   type PagedState,
   type ShareStateChange,
@@ -9,7 +9,7 @@ import {
 } from '@tidemark/queue';
 
 /** Returns what has to be stored before the state is used, if anything. */
-export function changeAtStart(
+export function stateChangeOnLoad(
   state: PagedState,
   highWatermark: number,
   logEndOffset: number,
@@ -30,7 +30,7 @@ const startingAt = (startOffset: number): ShareStateChange => ({
  */
 function lostRecords(stored: PagedState, logEndOffset: number): ShareStateChange | undefined {
   const { startOffset } = stored;
-  const batches = [...allBatches(stored, Math.max(startOffset, logEndOffset))];
+  const batches = [...allStateBatches(stored, Math.max(startOffset, logEndOffset))];
   const firstOffset = Math.min(startOffset, logEndOffset);
   const lost = batches.filter(({ state, deliveryCount, acknowledgedPriority, marks }) => {
     return state !== 'available' || deliveryCount > 0 || (acknowledgedPriority ?? marks) !== undefined;
@@ -41,7 +41,7 @@ function lostRecords(stored: PagedState, logEndOffset: number): ShareStateChange
   return { startOffset: firstOffset, completeCount: 0, batches: [fresh] };
 }
 
-export function withChange(state: PagedState, change: ShareStateChange | undefined): PagedState {
+export function applyStateChange(state: PagedState, change: ShareStateChange | undefined): PagedState {
   if (change === undefined) return state;
   const { startOffset } = change;
   return {
@@ -52,7 +52,7 @@ export function withChange(state: PagedState, change: ShareStateChange | undefin
 }
 
 /** Makes finished records available again. `offsets` are in ascending order. Those before the start offset move it back. */
-export function withRedelivered(
+export function redeliveryStateChange(
   { startOffset, completeCount, batches }: ShareStateChange,
   offsets: readonly number[],
 ): ShareStateChange {

@@ -6,8 +6,8 @@
 import { Backoff, type Sleeper } from '@tidemark/async';
 import { failure, type Clock, type ErrorName, type Failure, type TopicName } from '@tidemark/core';
 import type { DeadLetter, SharePartition } from '@tidemark/queue';
-import type { Unwritten } from '@tidemark/replica';
-import { originName, type DeadLetterOrigin } from './dead-letter-batches.ts';
+import type { FailedWrite } from '@tidemark/replica';
+import { formatDeadLetterOrigin, type DeadLetterOrigin } from './dead-letter-batches.ts';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
 
 export interface PendingDeadLettersOptions {
@@ -117,7 +117,7 @@ export class PendingDeadLetters {
       }
       const tried = letters.slice(at, at + MAX_LETTERS);
       const startedMs = clock.monotonicMs();
-      let unwritten: Unwritten | undefined;
+      let unwritten: FailedWrite | undefined;
       let hasRejection = false;
       for (const { lastOffset, outcome } of await writer.write(tried, next, origin, topic)) {
         const concerned = within(tried, next, lastOffset);
@@ -147,7 +147,7 @@ export class PendingDeadLetters {
     this.#blocked = undefined;
   }
 
-  #wait(unwritten: Unwritten, backoff: Backoff): Promise<void> {
+  #wait(unwritten: FailedWrite, backoff: Backoff): Promise<void> {
     if (unwritten.type !== 'retriable' || backoff.isAtMax) {
       this.#blocked = unwritten.type === 'throttled' ? THROTTLED : unwritten.error;
       this.#log(this.#blocked, 'they are paused');
@@ -189,7 +189,7 @@ export class PendingDeadLetters {
     const nowMs = clock.monotonicMs();
     if (nowMs - (this.#loggedAtMs.get(error.error) ?? -Infinity) < LOG_INTERVAL_MS) return;
     this.#loggedAtMs.set(error.error, nowMs);
-    onError(error, `writing ${originName(origin)}: ${consequence}`);
+    onError(error, `writing ${formatDeadLetterOrigin(origin)}: ${consequence}`);
   }
 
   /** A method, so that the flag is read again after every await. */

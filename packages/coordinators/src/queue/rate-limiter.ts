@@ -4,7 +4,7 @@
 // `MAX_WAIT_MS` and the time of one write.
 
 import { DeadlineTimer, type Clock, type Failure, type ShardTime } from '@tidemark/core';
-import { RateWindow, type RateLimit, type StoredStarts } from '@tidemark/queue';
+import { RateWindow, type RateLimit, type StoredRateWindow } from '@tidemark/queue';
 
 export interface PermitResponse {
   /** Unique among all coordinators of the group. */
@@ -23,7 +23,7 @@ export interface RateLimiterOptions {
   readonly limit: () => RateLimit | undefined;
   readonly newGrantId: () => string;
   /** Resolves when the starts are committed. Undefined deletes them. */
-  readonly store: (starts: StoredStarts | undefined) => Promise<Failure | undefined>;
+  readonly store: (starts: StoredRateWindow | undefined) => Promise<Failure | undefined>;
   /** Called once, when the limiter has nothing to remember or is closed. */
   readonly onEnd: () => void;
 }
@@ -49,7 +49,7 @@ export class RateLimiter {
   #hasEnded = false;
 
   /** Call `request` or `update` next. */
-  constructor(options: RateLimiterOptions, limit: RateLimit, stored: StoredStarts | undefined) {
+  constructor(options: RateLimiterOptions, limit: RateLimit, stored: StoredRateWindow | undefined) {
     this.#options = options;
     this.#window = new RateWindow(limit, stored, this.#time);
     this.#timer = new DeadlineTimer(options.clock, () => this.update());

@@ -2,15 +2,15 @@
 
 import { EXPIRATION_HEADER } from '@tidemark/core';
 import type { RecordCursor } from '@tidemark/record';
-import { HeaderValue } from './header-value.ts';
+import { HeaderValueReader } from './header-value-reader.ts';
 
 export class RecordExpiration {
-  readonly #header: HeaderValue | undefined;
+  readonly #header: HeaderValueReader | undefined;
   readonly #ttlMs: number;
 
   /** `hasHeader`: whether the header counts (`share.expiration.enable`). `ttlMs`: `share.record.ttl.ms`. */
   constructor(hasHeader: boolean, ttlMs: number) {
-    this.#header = hasHeader ? new HeaderValue(EXPIRATION_HEADER, 15) : undefined;
+    this.#header = hasHeader ? new HeaderValueReader(EXPIRATION_HEADER, 15) : undefined;
     this.#ttlMs = ttlMs;
   }
 

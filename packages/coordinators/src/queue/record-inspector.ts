@@ -8,7 +8,7 @@ import { failure, type Clock, type Failure, type ShardTime } from '@tidemark/cor
 import type { SharePartition } from '@tidemark/queue';
 import { RecordCursor, type Codecs } from '@tidemark/record';
 import type { LogRead, ReadBatch } from '@tidemark/replica';
-import { Findings, type RecordRules } from './record-findings.ts';
+import { InspectionResults, type InspectionRules } from './inspection-results.ts';
 
 export interface RecordInspectorOptions {
   readonly clock: Clock;
@@ -30,7 +30,7 @@ export class RecordInspector {
    */
   async inspect(
     records: SharePartition,
-    rules: RecordRules,
+    rules: InspectionRules,
     { firstOffset: readFrom, endOffset, batches }: LogRead,
   ): Promise<number> {
     const begin = records.inspectFrom;
@@ -39,7 +39,7 @@ export class RecordInspector {
     const { clock, codecs } = this.#options;
     // The log has checked the batches.
     const cursor = new RecordCursor({ codecs, checkCrcs: false });
-    const findings = new Findings(rules, begin);
+    const findings = new InspectionResults(rules, begin);
     let left = RECORDS_PER_STEP;
     for (const { part, from, to, firstOffset, lastOffset } of batches) {
       if (lastOffset < begin) continue;
@@ -65,7 +65,7 @@ export class RecordInspector {
 
   /** Returns why the group would not get one of these records, which are in ascending order. */
   async check(
-    rules: RecordRules | undefined,
+    rules: InspectionRules | undefined,
     batches: readonly ReadBatch[],
     offsets: readonly number[],
   ): Promise<Failure | undefined> {
@@ -97,7 +97,7 @@ export class RecordInspector {
 
 function passedOver(
   cursor: RecordCursor,
-  rules: RecordRules | undefined,
+  rules: InspectionRules | undefined,
   wallMs: number,
 ): Failure | undefined {
   if (rules?.filter?.matches(cursor) === false) {

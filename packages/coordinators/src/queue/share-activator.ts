@@ -79,7 +79,12 @@ function hasWork(
   if (rules?.expiration !== undefined || topic.configs.has('share.record.ttl.ms')) return true;
   // A last attempt ends when its lock expires.
   return (
-    batches.some(({ death, deliveryCount }) => death !== undefined || deliveryCount >= deliveryLimit) ||
-    pages.some(({ hasDeaths, highestDeliveryCount }) => hasDeaths || highestDeliveryCount >= deliveryLimit)
+    batches.some(
+      ({ deadLetterReason, deliveryCount }) =>
+        deadLetterReason !== undefined || deliveryCount >= deliveryLimit,
+    ) ||
+    pages.some(
+      ({ hasDeadLetters, highestDeliveryCount }) => hasDeadLetters || highestDeliveryCount >= deliveryLimit,
+    )
   );
 }

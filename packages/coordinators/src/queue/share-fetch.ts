@@ -4,11 +4,11 @@
 
 import type { ByteBudget } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
-import { sizeOf as fetchedBytes, type ReplicaManager } from '@tidemark/replica';
-import type { Delivery, DeliveryWish } from './share-leader-types.ts';
+import { fetchSizeBytes as fetchedBytes, type ReplicaManager } from '@tidemark/replica';
+import type { AcquiredBatches, AcquireOptions } from './share-leader-types.ts';
 import type { SharePartitionLeader } from './share-partition-leader.ts';
 
-export interface ShareFetchRequest extends DeliveryWish {
+export interface ShareFetchRequest extends AcquireOptions {
   readonly member: string;
   readonly maxWaitMs: number;
   /** Bytes that the logs should have from the next records of the group on, before any is taken. Default: 1. */
@@ -17,11 +17,11 @@ export interface ShareFetchRequest extends DeliveryWish {
 }
 
 /** One result for each partition of the request. */
-export type ShareFetchAnswer = readonly (Delivery | Failure)[];
+export type ShareFetchResult = readonly (AcquiredBatches | Failure)[];
 
-export interface ShareFetching {
+export interface PendingShareFetch {
   /** The bytes stay reserved in the response budget. The caller gives them back. */
-  readonly answer: Promise<ShareFetchAnswer>;
+  readonly response: Promise<ShareFetchResult>;
   /** Called when the client has disconnected. Stops waiting. */
   cancel(): void;
 }
@@ -30,7 +30,7 @@ export interface ShareFetching {
 const PARTITION_BYTES = 1024 * 1024;
 /** A member that never waits would never get records, because their permits have to be requested first. In ms. */
 const PERMIT_WAIT_MS = 100;
-const NOTHING: Delivery = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
+const NOTHING: AcquiredBatches = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
 const OVERLOADED = failure(
   'THROTTLING_QUOTA_EXCEEDED',
   'too many fetches are waiting for memory: try again later',
@@ -59,13 +59,13 @@ export class ShareFetchPath {
     this.#maxWaiting = maxWaiting;
   }
 
-  fetch(request: ShareFetchRequest): ShareFetching {
+  fetch(request: ShareFetchRequest): PendingShareFetch {
     const wait = new Wait();
-    const answer = this.#fetch(request, wait).finally(() => {
+    const response = this.#fetch(request, wait).finally(() => {
       // This request may have been woken for records that it has not taken.
       for (const partition of request.partitions) partition.wakeNext();
     });
-    return { answer, cancel: () => wait.cancel() };
+    return { response, cancel: () => wait.cancel() };
   }
 
   /** Ends all waits. Later requests do not wait. */
@@ -74,7 +74,7 @@ export class ShareFetchPath {
     for (const end of [...this.#waiting]) end();
   }
 
-  async #fetch(request: ShareFetchRequest, wait: Wait): Promise<ShareFetchAnswer> {
+  async #fetch(request: ShareFetchRequest, wait: Wait): Promise<ShareFetchResult> {
     const { partitions, maxWaitMs, minBytes = 1 } = request;
     const minWaitMs = partitions[0]?.isRateLimited === true ? PERMIT_WAIT_MS : 0;
     const endMs = this.#clock.monotonicMs() + Math.max(maxWaitMs, minWaitMs);
@@ -110,44 +110,46 @@ export class ShareFetchPath {
       maxWaitMs: endMs - this.#clock.monotonicMs(),
     });
     wait.end = () => fetching.cancel();
-    const fetched = await fetching.answer;
-    if (!isFailure(fetched)) this.#responses.giveBack(fetchedBytes(fetched.outcomes));
+    const fetched = await fetching.response;
+    if (!isFailure(fetched)) this.#responses.release(fetchedBytes(fetched.outcomes));
   }
 
-  async #take({ member, partitions, ...wish }: ShareFetchRequest): Promise<ShareFetchAnswer> {
-    const results = partitions.map((): Promise<Delivery | Failure> => Promise.resolve(NOTHING));
-    if (!partitions.some((partition) => partition.hasNews(member))) {
+  async #take({ member, partitions, ...acquireOptions }: ShareFetchRequest): Promise<ShareFetchResult> {
+    const results = partitions.map((): Promise<AcquiredBatches | Failure> => Promise.resolve(NOTHING));
+    if (!partitions.some((partition) => partition.hasUpdates(member))) {
       return partitions.map(() => NOTHING);
     }
     const hasPriorities = partitions.length > 1 && partitions[0]!.hasPriorities;
-    const urgencies = hasPriorities ? await urgenciesOf(partitions, member, wish) : [];
-    const taken = Math.min(wish.maxBytes, partitions.length * PARTITION_BYTES);
-    if (!(await this.#responses.take(taken))) return partitions.map(() => OVERLOADED);
+    const urgencies = hasPriorities ? await urgenciesOf(partitions, member, acquireOptions) : [];
+    const taken = Math.min(acquireOptions.maxBytes, partitions.length * PARTITION_BYTES);
+    if (!(await this.#responses.acquire(taken))) return partitions.map(() => OVERLOADED);
     let leftBytes = taken;
-    let { maxRecords } = wish;
+    let { maxRecords } = acquireOptions;
     let minUrgency = 0;
     for (const at of this.#order(member, partitions, urgencies)) {
       // The member would not know which records of a response are the urgent ones.
       if (leftBytes <= 0 || maxRecords <= 0 || (urgencies[at] ?? 0) < minUrgency) break;
       const partition = partitions[at]!;
-      if (!partition.hasNews(member)) continue;
+      if (!partition.hasUpdates(member)) continue;
       const maxBytes = Math.min(leftBytes, PARTITION_BYTES);
-      const hasOthers = maxRecords < wish.maxRecords;
-      const result = await partition.deliver(member, { hasOthers, ...wish, maxBytes, maxRecords });
+      const hasOthers = maxRecords < acquireOptions.maxRecords;
+      const result = await partition.deliver(member, { hasOthers, ...acquireOptions, maxBytes, maxRecords });
       // Deliveries from several partitions are stored at the same time.
       results[at] = isFailure(result) ? Promise.resolve(result) : partition.confirm(member, result);
       if (isFailure(result)) continue;
       leftBytes -= result.sizeBytes;
       if (result.acquired.length > 0) minUrgency = urgencies[at] ?? 0;
-      if (wish.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
+      if (acquireOptions.reportsStarts !== true && result.acquired[0]?.start === 'alone') break;
       for (const { firstOffset, lastOffset } of result.acquired) maxRecords -= lastOffset + 1 - firstOffset;
     }
-    const answer = (await Promise.all(results)).map((result, at) =>
-      isFailure(result) ? result : partitions[at]!.send(member, result, wish.reportsStarts === true),
+    const response = (await Promise.all(results)).map((result, at) =>
+      isFailure(result)
+        ? result
+        : partitions[at]!.send(member, result, acquireOptions.reportsStarts === true),
     );
     // The first batch may be larger than the reserved size. The budget is then overdrawn.
-    this.#responses.giveBack(taken - sizeOf(answer));
-    return answer;
+    this.#responses.release(taken - shareFetchSizeBytes(response));
+    return response;
   }
 
   /** The indexes of the partitions with news: the most urgent first, and then the one that has not been first for the longest time. */
@@ -158,7 +160,7 @@ export class ShareFetchPath {
   ): readonly number[] {
     const lastFirst = (at: number): number => this.#lastFirst.get(partitions[at]!) ?? 0;
     const order = [...partitions.keys()]
-      .filter((at) => partitions[at]!.hasNews(member))
+      .filter((at) => partitions[at]!.hasUpdates(member))
       .sort(
         (one, other) => (urgencies[other] ?? 0) - (urgencies[one] ?? 0) || lastFirst(one) - lastFirst(other),
       );
@@ -196,9 +198,11 @@ class Wait {
 function urgenciesOf(
   partitions: readonly SharePartitionLeader[],
   member: string,
-  wish: DeliveryWish,
+  acquireOptions: AcquireOptions,
 ): Promise<readonly number[]> {
-  return Promise.all(partitions.map(async (each) => (each.hasNews(member) ? each.urgency(member, wish) : 0)));
+  return Promise.all(
+    partitions.map(async (each) => (each.hasUpdates(member) ? each.urgency(member, acquireOptions) : 0)),
+  );
 }
 
 function availabilities(partitions: readonly SharePartitionLeader[]): number {
@@ -206,6 +210,6 @@ function availabilities(partitions: readonly SharePartitionLeader[]): number {
 }
 
 /** Total size of the batches, in bytes. */
-export function sizeOf(results: ShareFetchAnswer): number {
+export function shareFetchSizeBytes(results: ShareFetchResult): number {
   return results.reduce((sum, result) => sum + (isFailure(result) ? 0 : result.sizeBytes), 0);
 }

@@ -10,18 +10,18 @@ import type {
 } from '@tidemark/queue';
 import type { Partition, LeadingReplica, PartitionAddress } from '@tidemark/replica';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
-import type { PermitSource } from './delivery-gate.ts';
+import type { PermitSource } from './delivery-throttle.ts';
 import type { PausedDeadLetters } from './pending-dead-letters.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import type { ShareGroupSettings } from './share-settings.ts';
-import type { ShareStates } from './share-states.ts';
+import type { ShareStateClient } from './share-state-client.ts';
 
 export interface SharePartitionLeaderOptions {
   readonly id: SharePartitionId;
   readonly partition: Partition;
   readonly leading: LeadingReplica;
   readonly clock: Clock;
-  readonly states: Pick<ShareStates, 'committed' | 'read' | 'write'>;
+  readonly states: Pick<ShareStateClient, 'committed' | 'read' | 'write'>;
   /** The current settings of the group. */
   readonly settings: () => ShareGroupSettings;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
@@ -40,7 +40,7 @@ export interface SharePartitionLeaderOptions {
   readonly onFatal: (cause: unknown) => void;
 }
 
-export interface DeliveryWish {
+export interface AcquireOptions {
   readonly maxBytes: number;
   /** See `ReadRecords`. */
   readonly maxRecords: number;
@@ -83,7 +83,7 @@ export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished'>;
 export type CancelOutcome = 'cancelled' | 'active' | 'finished';
 
 /** Records for a member, with the batches that contain them. */
-export interface Delivery {
+export interface AcquiredBatches {
   readonly acquired: readonly AcquiredRange[];
   readonly parts: readonly Uint8Array[];
   readonly sizeBytes: number;

@@ -9,7 +9,7 @@ import {
   failure,
   invariant,
   isFailure,
-  sizeOfParts,
+  totalByteLength,
   partitionName,
   type Failure,
   type Offset,
@@ -17,45 +17,50 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import {
-  DEFAULT_LEVEL,
+  DEFAULT_PRIORITY,
   SharePartition,
   type Acknowledgement,
   type AcquiredRange,
-  type Departure,
+  type MemberLeaveReason,
   type SharePartitionSettings,
   type SharePartitionStatus,
   type ShareSnapshot,
 } from '@tidemark/queue';
-import { type PartitionWatcher, type Partition, bytesOf, deliverableBatches } from '@tidemark/replica';
-import { DeliveryGate } from './delivery-gate.ts';
-import { changeAtStart, withChange, withRedelivered } from './loaded-state.ts';
+import {
+  type PartitionWatcher,
+  type Partition,
+  acquiredBatchBytes,
+  deliverableBatches,
+} from '@tidemark/replica';
+import { DeliveryThrottle } from './delivery-throttle.ts';
+import { stateChangeOnLoad, applyStateChange, redeliveryStateChange } from './loaded-state.ts';
 import { PendingDeadLetters, type PausedDeadLetters } from './pending-dead-letters.ts';
-import { RecordReader } from './record-reader.ts';
-import { checkRedeliverable } from './redeliverable.ts';
+import { checkRedeliverable } from './redelivery-check.ts';
 import type {
   SharePartitionLeaderOptions,
-  DeliveryWish,
+  AcquireOptions,
   NextRead,
   DescribedRecord,
   ObservedRecords,
   RecordProgress,
   CancelOutcome,
-  Delivery,
+  AcquiredBatches,
 } from './share-leader-types.ts';
-import { BROKER_MEMORY, withPriorities, type ShareGroupSettings } from './share-settings.ts';
+import { ShareRecordReader } from './share-record-reader.ts';
+import { LOW_MEMORY_LIMITS, withPriorities, type ShareGroupSettings } from './share-settings.ts';
 
 /** A request looks for records for this time before others have their turn, in ms. */
 const READ_MS = 100;
 /** The size of a read that is not for a member. */
 const READ_BYTES = 1024 * 1024;
 const STALL_LOG_MS = 60_000;
-const NOTHING: Delivery = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
+const NOTHING: AcquiredBatches = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
 
 export class SharePartitionLeader implements PartitionWatcher {
   readonly #options: SharePartitionLeaderOptions;
   readonly #sleeper: Sleeper;
-  readonly #reader: RecordReader;
-  readonly #gate: DeliveryGate;
+  readonly #reader: ShareRecordReader;
+  readonly #throttle: DeliveryThrottle;
   readonly #timer: DeadlineTimer;
   /** Resolves when the state is loaded, or with the reason why it cannot be. */
   readonly #loaded: Promise<Failure | undefined>;
@@ -65,15 +70,15 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Members since whose first request the state cannot have been replaced, because that needs a group without members. */
   readonly #members = new Set<string>();
   /** Deliveries that are not stored yet, with their members. */
-  readonly #unconfirmed = new Map<Delivery, string>();
+  readonly #unconfirmed = new Map<AcquiredBatches, string>();
   #ended: Failure | undefined;
   /** Members read one after the other, so that no two of them read the same records. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #queueTail: Promise<unknown> = Promise.resolve();
   /** Answers that wait until the state is stored. */
-  #unanswered: ((outcome: Failure | undefined) => void)[] = [];
+  #pending: ((outcome: Failure | undefined) => void)[] = [];
   #isStoring = false;
   readonly #cancellations: (() => Promise<CancelOutcome | Failure>)[] = [];
-  #cancelTurn: Promise<readonly (CancelOutcome | Failure)[]> | undefined;
+  #pendingCancel: Promise<readonly (CancelOutcome | Failure)[]> | undefined;
   /** Offsets of finished records that are to be delivered again. */
   #redelivered: number[] = [];
   /** Members that wait for records, in the order of their requests. */
@@ -88,8 +93,8 @@ export class SharePartitionLeader implements PartitionWatcher {
     const { clock, onFatal } = options;
     this.#options = options;
     this.#sleeper = new Sleeper(clock);
-    this.#reader = new RecordReader({ ...options, settings: () => this.#groupSettings });
-    this.#gate = new DeliveryGate({
+    this.#reader = new ShareRecordReader({ ...options, settings: () => this.#groupSettings });
+    this.#throttle = new DeliveryThrottle({
       ...options,
       groupId: options.id.groupId,
       onChange: () => this.#available(),
@@ -114,7 +119,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   get isRateLimited(): boolean {
-    return this.#gate.isLimited;
+    return this.#throttle.isLimited;
   }
 
   get ended(): Failure | undefined {
@@ -164,21 +169,21 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /** Locks records for the member and reads them. Returns nothing if none are available. They must not be sent before `confirm`. */
-  async deliver(member: string, wish: DeliveryWish): Promise<Delivery | Failure> {
-    const refused = await this.#ready(member, wish.endsFormerLocks);
-    if (refused !== undefined) return refused;
-    return this.#inTurn(() => this.#read(member, wish));
+  async deliver(member: string, acquireOptions: AcquireOptions): Promise<AcquiredBatches | Failure> {
+    const error = await this.#ready(member, acquireOptions.endsFormerLocks);
+    if (error !== undefined) return error;
+    return this.#serialize(() => this.#read(member, acquireOptions));
   }
 
   /** Looks for urgent records. See `SharePartition.urgency`. Infinity if `deliver` would fail, so that the member learns of it. */
-  async urgency(member: string, wish: DeliveryWish): Promise<number> {
-    if ((await this.#ready(member, wish.endsFormerLocks)) !== undefined) return Infinity;
-    await this.#inTurn(() => this.#reader.lookAhead(this.#records!, READ_BYTES));
-    return this.#records!.urgency(this.#time) ?? DEFAULT_LEVEL;
+  async urgency(member: string, acquireOptions: AcquireOptions): Promise<number> {
+    if ((await this.#ready(member, acquireOptions.endsFormerLocks)) !== undefined) return Infinity;
+    await this.#serialize(() => this.#reader.lookAhead(this.#records!, READ_BYTES));
+    return this.#records!.urgency(this.#time) ?? DEFAULT_PRIORITY;
   }
 
   /** Where `deliver` would read next. Undefined if it would fail, or while a limit of the group is reached. */
-  async nextRead(member: string, { endsFormerLocks }: DeliveryWish): Promise<NextRead | undefined> {
+  async nextRead(member: string, { endsFormerLocks }: AcquireOptions): Promise<NextRead | undefined> {
     if ((await this.#ready(member, endsFormerLocks)) !== undefined) return undefined;
     const { topic, topicId, index } = this.#options.partition;
     const { nextOffset } = this.#records!;
@@ -192,7 +197,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /** Resolves with the delivery when it is stored, or without records if the member has gone meanwhile. */
-  async confirm(member: string, delivery: Delivery): Promise<Delivery | Failure> {
+  async confirm(member: string, delivery: AcquiredBatches): Promise<AcquiredBatches | Failure> {
     if (delivery.acquired.length === 0) return delivery;
     const failed = await this.#stored();
     if (!this.#unconfirmed.delete(delivery)) return failed ?? NOTHING;
@@ -202,8 +207,9 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /** The last step of a confirmed delivery. Takes it back if the group was paused meanwhile, or its permits are too old. */
-  send(member: string, delivery: Delivery, reportsStarts: boolean): Delivery {
-    if (delivery.acquired.length === 0 || this.#gate.send(delivery.acquired, reportsStarts)) return delivery;
+  send(member: string, delivery: AcquiredBatches, reportsStarts: boolean): AcquiredBatches {
+    if (delivery.acquired.length === 0 || this.#throttle.send(delivery.acquired, reportsStarts))
+      return delivery;
     this.takeBack(member, delivery.acquired);
     return NOTHING;
   }
@@ -216,12 +222,12 @@ export class SharePartitionLeader implements PartitionWatcher {
     member: string,
     acknowledgements: readonly Acknowledgement[],
   ): Promise<Failure | undefined> {
-    const refused = await this.#ready(member);
-    if (refused !== undefined) return refused;
+    const error = await this.#ready(member);
+    if (error !== undefined) return error;
     const failed = this.#records!.acknowledge(member, acknowledgements, this.#time);
     this.#changed();
     if (failed !== undefined) return failed;
-    this.#gate.acknowledged(acknowledgements);
+    this.#throttle.acknowledged(acknowledgements);
     const unstored = await this.#stored();
     if (unstored === undefined || !acknowledgements.some(({ types }) => types.includes('release')))
       return unstored;
@@ -240,7 +246,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended;
     const records = this.#records!;
     records.settings = this.#settings;
-    if (records.needsPriorities) await this.#inTurn(() => this.#reader.lookAhead(records, READ_BYTES));
+    if (records.needsPriorities) await this.#serialize(() => this.#reader.lookAhead(records, READ_BYTES));
     const error =
       (await checkRedeliverable(this.#options.partition, this.#reader, offsets)) ??
       this.ended ??
@@ -256,7 +262,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (this.#isActivating) return;
     this.#isActivating = true;
     await this.#loaded;
-    while (this.#ended === undefined && (await this.#inTurn(() => this.#inspect('findExpiring'))))
+    while (this.#ended === undefined && (await this.#serialize(() => this.#inspect('findExpiring'))))
       await this.#sleeper.sleep(1);
     this.#isActivating = false;
   }
@@ -285,7 +291,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const records = this.#records!;
     records.settings = this.#settings;
     while (!records.isInspected && clock.monotonicMs() < deadlineMs && this.#ended === undefined) {
-      if (!(await this.#inTurn(() => this.#inspect('inspectAgain')))) break;
+      if (!(await this.#serialize(() => this.#inspect('inspectAgain')))) break;
       await this.#sleeper.sleep(1);
     }
     // A record whose dead letter is just being written would be counted here and in the dead-letter topic.
@@ -304,7 +310,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
     const records = this.#records!;
     records.settings = this.#settings;
-    if (records.needsPriorities) await this.#inTurn(() => this.#reader.lookAhead(records, READ_BYTES));
+    if (records.needsPriorities) await this.#serialize(() => this.#reader.lookAhead(records, READ_BYTES));
     return records;
   }
 
@@ -328,46 +334,46 @@ export class SharePartitionLeader implements PartitionWatcher {
     };
     // Cancellations that wait together share one turn, so that deliveries do not wait for a write of each.
     const at = this.#cancellations.push(run) - 1;
-    this.#cancelTurn ??= this.#inTurn(() => {
-      this.#cancelTurn = undefined;
+    this.#pendingCancel ??= this.#serialize(() => {
+      this.#pendingCancel = undefined;
       return Promise.all(this.#cancellations.splice(0).map((each) => each()));
     });
-    const outcome = (await this.#cancelTurn)[at]!;
+    const outcome = (await this.#pendingCancel)[at]!;
     return isFailure(outcome) ? outcome : ((await this.#stored()) ?? outcome);
   }
 
   /** The member has not received these records. */
   takeBack(member: string, acquired: readonly AcquiredRange[]): void {
     this.#records?.takeBack(member, acquired);
-    this.#gate.takenBack(acquired);
+    this.#throttle.takenBack(acquired);
     this.#unlocked();
   }
 
   /** The member has gone. Others get its records at once. Deliveries that are still being stored do not count. */
-  memberGone(member: string, departure: Departure): void {
+  memberGone(member: string, departure: MemberLeaveReason): void {
     this.#members.delete(member);
     for (const [delivery, receiver] of this.#unconfirmed) {
       if (receiver !== member) continue;
       this.#unconfirmed.delete(delivery);
       this.#records!.takeBack(member, delivery.acquired);
-      this.#gate.takenBack(delivery.acquired);
+      this.#throttle.takenBack(delivery.acquired);
     }
     this.#records?.memberGone(member, departure);
     this.#unlocked();
   }
 
   /** Whether `deliver` can return something: records or an error. Also true if the state has to be loaded or checked for this member. */
-  hasNews(member: string): boolean {
+  hasUpdates(member: string): boolean {
     return this.#ended !== undefined || !this.#members.has(member) || this.#canDeliver;
   }
 
   /** Call this when the settings of the group may have changed. */
   settingsChanged(): void {
-    this.#gate.settingsChanged();
+    this.#throttle.settingsChanged();
   }
 
   get #canDeliver(): boolean {
-    return this.#gate.isOpen && this.#hasRecords;
+    return this.#throttle.isOpen && this.#hasRecords;
   }
 
   get #hasRecords(): boolean {
@@ -386,7 +392,7 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /** Tells the next waiting member if there are records to deliver. */
   wakeNext(): void {
-    if (this.#gate.hasPermits && !this.#hasRecords) this.#gate.returnPermits();
+    if (this.#throttle.hasPermits && !this.#hasRecords) this.#throttle.returnPermits();
     if (this.#ended === undefined && !this.#canDeliver) return;
     const [next] = this.#waiting;
     if (next === undefined) return;
@@ -394,16 +400,16 @@ export class SharePartitionLeader implements PartitionWatcher {
     next();
   }
 
-  progressed(): void {
+  onHighWatermark(): void {
     if (!this.#reader.isCommitted) this.#available();
   }
 
-  stabilized(): void {
+  onLastStableOffset(): void {
     if (this.#reader.isCommitted) this.#available();
   }
 
   /** Records were deleted, or the leadership changes. */
-  disturbed(): void {
+  onInvalidated(): void {
     this.#records?.logStartMoved(this.#options.partition.log.logStartOffset);
     this.#available();
   }
@@ -415,8 +421,8 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#options.partition.unwatch(this);
     this.#sleeper.close();
     this.#timer.cancel();
-    this.#gate.close();
-    for (const answer of this.#unanswered.splice(0)) answer(why);
+    this.#throttle.close();
+    for (const respond of this.#pending.splice(0)) respond(why);
     while (this.#waiting.size > 0) this.wakeNext();
     this.#options.onEnd();
   }
@@ -435,7 +441,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const settings = this.#groupSettings;
     const hasDeadLetters = this.#deadLetterTopic !== undefined;
     const usual = { hasDeadLetters, inspection: settings.rules?.inspection, ...settings };
-    return this.#options.isMemoryLow() ? { ...usual, ...BROKER_MEMORY.limits } : usual;
+    return this.#options.isMemoryLow() ? { ...usual, ...LOW_MEMORY_LIMITS.limits } : usual;
   }
 
   /** Dead letters in the partition itself would be delivered again, without end. */
@@ -454,12 +460,12 @@ export class SharePartitionLeader implements PartitionWatcher {
     }
     // Writes need only the epochs.
     this.#state = { ...state, batches: [], pages: undefined } as ShareSnapshot;
-    const change = changeAtStart(state, partition.highWatermark, partition.log.logEndOffset);
+    const change = stateChangeOnLoad(state, partition.highWatermark, partition.log.logEndOffset);
     const failed = change && (await states.write(id, state, change, this.#sleeper));
     const cancelled = failed ?? (this.#options.cancelled && (await this.#options.cancelled())) ?? [];
     if (isFailure(cancelled)) this.end(cancelled);
     if (isFailure(cancelled) || this.ended !== undefined) return this.ended;
-    this.#records = new SharePartition(withChange(state, change), this.#settings, this.#time);
+    this.#records = new SharePartition(applyStateChange(state, change), this.#settings, this.#time);
     this.#records.logStartMoved(partition.log.logStartOffset);
     for (const { firstOffset, lastOffset } of cancelled) {
       this.#records.cancel(firstOffset, Math.min(lastOffset, partition.log.logEndOffset - 1));
@@ -509,9 +515,9 @@ export class SharePartitionLeader implements PartitionWatcher {
     return this.ended;
   }
 
-  #inTurn<T>(read: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(read);
-    this.#turn = result;
+  #serialize<T>(read: () => Promise<T>): Promise<T> {
+    const result = this.#queueTail.then(read);
+    this.#queueTail = result;
     return result;
   }
 
@@ -527,36 +533,36 @@ export class SharePartitionLeader implements PartitionWatcher {
     return true;
   }
 
-  async #read(member: string, wish: DeliveryWish): Promise<Delivery | Failure> {
+  async #read(member: string, acquireOptions: AcquireOptions): Promise<AcquiredBatches | Failure> {
     const { partition, clock } = this.#options;
     const records = this.#records;
     invariant(records !== undefined, 'the state is loaded');
     const endMs = clock.monotonicMs() + READ_MS;
-    await this.#reader.lookAhead(records, wish.maxBytes);
+    await this.#reader.lookAhead(records, acquireOptions.maxBytes);
     while (this.#ended === undefined) {
       const firstOffset = records.nextOffset;
       if (firstOffset === undefined || firstOffset >= this.#reader.endOffset) return NOTHING;
-      const wantedCount = wish.maxRecords * (1 + this.#waiting.size);
-      if (!this.#gate.admit(wantedCount, this.#reader.endOffset - records.startOffset)) return NOTHING;
-      const outcome = await this.#reader.read(firstOffset, wish.maxBytes);
+      const wantedCount = acquireOptions.maxRecords * (1 + this.#waiting.size);
+      if (!this.#throttle.admit(wantedCount, this.#reader.endOffset - records.startOffset)) return NOTHING;
+      const outcome = await this.#reader.read(firstOffset, acquireOptions.maxBytes);
       records.logStartMoved(partition.log.logStartOffset);
       // The records were deleted while they were read.
       if (outcome.failure !== undefined && records.startOffset > firstOffset) continue;
       if (outcome.failure !== undefined) return outcome.failure;
       const batches = deliverableBatches(
         outcome,
-        wish.withMarkers && this.#groupSettings.rules === undefined && !this.#gate.isLimited,
+        acquireOptions.withMarkers && this.#groupSettings.rules === undefined && !this.#throttle.isLimited,
       );
-      const read = { firstOffset, endOffset: outcome.nextOffset, batches, ...wish };
+      const read = { firstOffset, endOffset: outcome.nextOffset, batches, ...acquireOptions };
       await this.#reader.inspect(records, read);
       const time = this.#time;
-      const acquired = records.acquire(member, this.#gate.limited(read), time);
-      this.#gate.acquired(acquired);
+      const acquired = records.acquire(member, this.#throttle.limited(read), time);
+      this.#throttle.acquired(acquired);
       this.#timer.setAt(records.nextDeadlineMs);
       this.#deadLetters?.start();
       if (acquired.length > 0) {
-        const parts = bytesOf(batches, acquired);
-        const sizeBytes = sizeOfParts(parts);
+        const parts = acquiredBatchBytes(batches, acquired);
+        const sizeBytes = totalByteLength(parts);
         const delivery = { acquired, parts, sizeBytes, lockedAtMs: time.nowMs };
         this.#unconfirmed.set(delivery, member);
         return delivery;
@@ -589,7 +595,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (this.#ended !== undefined) return Promise.resolve(this.#ended);
     const { clock, onFatal } = this.#options;
     return this.#inTime((resolve) => {
-      this.#unanswered.push(resolve);
+      this.#pending.push(resolve);
       if (this.#isStoring) return;
       this.#isStoring = true;
       // At the end of the event loop's turn, so that the acknowledgements and the delivery of a request are written together.
@@ -612,18 +618,18 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Writes changes one after the other. Those that arrive during a write are written together. */
   async #store(): Promise<void> {
     const { id, states } = this.#options;
-    while (this.#unanswered.length > 0) {
+    while (this.#pending.length > 0) {
       const records = this.#records!;
       let change = records.takeChanges(this.#time);
       const redelivered = records.finishedOf(this.#redelivered.splice(0));
       if (redelivered.length > 0) {
-        change = withRedelivered(change ?? { ...records.completion, batches: [] }, redelivered);
+        change = redeliveryStateChange(change ?? { ...records.completion, batches: [] }, redelivered);
       }
-      const answers = this.#unanswered;
-      this.#unanswered = [];
+      const responses = this.#pending;
+      this.#pending = [];
       const failed = change && (await states.write(id, this.#state!, change, this.#sleeper));
       if (failed !== undefined) this.end(failed);
-      for (const answer of answers) answer(failed && this.#ended);
+      for (const respond of responses) respond(failed && this.#ended);
       if (redelivered.length > 0) this.end(RELOADING);
     }
     this.#isStoring = false;

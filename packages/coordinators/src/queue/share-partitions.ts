@@ -6,7 +6,7 @@ import { PeriodicTask } from '@tidemark/async';
 import { failure, isFailure, partitionName, type Clock, type Failure } from '@tidemark/core';
 import type {
   Acknowledgement,
-  Departure,
+  MemberLeaveReason,
   SharePartitionId,
   SharePartitionStatus,
   StateBatch,
@@ -19,10 +19,10 @@ import type {
   PartitionAddress,
 } from '@tidemark/replica';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
-import type { PermitSource } from './delivery-gate.ts';
+import type { PermitSource } from './delivery-throttle.ts';
 import type { PausedDeadLetters } from './pending-dead-letters.ts';
 import type { RecordInspector } from './record-inspector.ts';
-import { ShareFetchPath, type ShareFetching, type ShareFetchRequest } from './share-fetch.ts';
+import { ShareFetchPath, type PendingShareFetch, type ShareFetchRequest } from './share-fetch.ts';
 import type {
   CancelOutcome,
   DescribedRecord,
@@ -31,13 +31,13 @@ import type {
 } from './share-leader-types.ts';
 import { SharePartitionLeader } from './share-partition-leader.ts';
 import { ShareRetention, type RetentionHold, type ShareRetentionOptions } from './share-retention.ts';
-import { BROKER_MEMORY, settingsForTopic, type ShareGroupSettings } from './share-settings.ts';
-import type { ShareStates } from './share-states.ts';
+import { LOW_MEMORY_LIMITS, settingsForTopic, type ShareGroupSettings } from './share-settings.ts';
+import type { ShareStateClient } from './share-state-client.ts';
 
 export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
   readonly clock: Clock;
   readonly replicas: Pick<ReplicaManager, 'fetch' | 'findPartition' | 'followLeaderships' | 'responseBudget'>;
-  readonly states: Pick<ShareStates, 'committed' | 'isEmpty' | 'read' | 'write'>;
+  readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty' | 'read' | 'write'>;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
   readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
   readonly permits: PermitSource;
@@ -123,8 +123,8 @@ export class SharePartitions implements LeadershipListener {
     const { cancelledJobs } = this;
     const partition = replicas.findPartition(address);
     if (isFailure(partition)) return partition;
-    const refused = partition.checkLeader(undefined);
-    if (refused !== undefined) return refused;
+    const error = partition.checkLeader(undefined);
+    if (error !== undefined) return error;
     const led = this.#led.get(partition);
     if (led === undefined) return failure('LEADER_NOT_AVAILABLE', 'this broker is shutting down');
     const { groups, leading } = led;
@@ -150,7 +150,7 @@ export class SharePartitions implements LeadershipListener {
     return leader;
   }
 
-  fetch(request: ShareFetchRequest): ShareFetching {
+  fetch(request: ShareFetchRequest): PendingShareFetch {
     return this.#fetches.fetch(request);
   }
 
@@ -244,7 +244,7 @@ export class SharePartitions implements LeadershipListener {
   }
 
   /** The member has gone. Others get its records at once. */
-  memberGone(groupId: string, member: string, departure: Departure): void {
+  memberGone(groupId: string, member: string, departure: MemberLeaveReason): void {
     for (const { groups } of this.#led.values()) groups.get(groupId)?.memberGone(member, departure);
   }
 
@@ -319,7 +319,7 @@ export class SharePartitions implements LeadershipListener {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - this.#memory.checkedAtMs >= MEMORY_CHECK_MS) {
       const sizeBytes = this.#leaders().reduce((sum, leader) => sum + leader.sizeBytes, 0);
-      this.#memory = { isLow: sizeBytes > BROKER_MEMORY.maxBytes, checkedAtMs: nowMs };
+      this.#memory = { isLow: sizeBytes > LOW_MEMORY_LIMITS.maxBytes, checkedAtMs: nowMs };
     }
     return this.#memory.isLow;
   }

@@ -6,8 +6,8 @@
 
 import { Sleeper } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
-import type { Partition, Removal, RetentionHolder } from '@tidemark/replica';
-import type { ShareStates } from './share-states.ts';
+import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/replica';
+import type { ShareStateClient } from './share-state-client.ts';
 
 /** What a group keeps beyond the retention limits of a partition. */
 export interface RetentionHold {
@@ -22,7 +22,7 @@ export interface RetentionHold {
 
 export interface ShareRetentionOptions {
   readonly clock: Clock;
-  readonly states: Pick<ShareStates, 'committed' | 'isEmpty'>;
+  readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty'>;
   /** Called when a group begins to hold retention back, and then every hour. */
   readonly onRetentionHeld?: ((partition: Partition, hold: RetentionHold) => void) | undefined;
 }
@@ -52,7 +52,7 @@ export class ShareRetention implements RetentionHolder {
     this.#sleeper = new Sleeper(options.clock);
   }
 
-  neededFrom(partition: Partition, from: Offset, removal: Removal): number {
+  neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number {
     const groups = partition.settings.retentionGroups;
     if (groups.length === 0 || removal === 'deleteRecords') return Infinity;
     const { logStartOffset } = partition.log;
@@ -61,7 +61,7 @@ export class ShareRetention implements RetentionHolder {
     return Math.max(logStartOffset, Math.min(...groups.map((groupId) => startOffsets.get(groupId) ?? 0)));
   }
 
-  update(partition: Partition, removal: Removal): Promise<void> | undefined {
+  update(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined {
     const { retentionGroups, log } = partition.settings;
     if (retentionGroups.length === 0) return undefined;
     if (removal === 'retention') return this.#updateHolds(partition);

@@ -11,8 +11,8 @@ import { SHARE_STATE_TOPIC, type IsolationLevel, type TopicName } from '@tidemar
 import { parseSelector, parseTags } from '@tidemark/filter';
 import type { RateLimit, SharePartitionSettings } from '@tidemark/queue';
 import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
+import type { InspectionRules } from './inspection-results.ts';
 import { RecordExpiration } from './record-expiration.ts';
-import type { RecordRules } from './record-findings.ts';
 
 export interface ShareGroupSettings extends Omit<SharePartitionSettings, 'hasDeadLetters' | 'inspection'> {
   /** `share.isolation.level` */
@@ -22,7 +22,7 @@ export interface ShareGroupSettings extends Omit<SharePartitionSettings, 'hasDea
   /** `share.deduplication.window.ms` */
   readonly deduplicationWindowMs: number;
   /** Undefined if the group gets all records as they are in the log. */
-  readonly rules: RecordRules | undefined;
+  readonly rules: InspectionRules | undefined;
   /** `share.paused` */
   readonly isPaused?: boolean;
   readonly rateLimit?: RateLimit | undefined;
@@ -42,12 +42,12 @@ const MAX_UNPAGED_BATCHES = 15_000;
 const MEMORY_LIMITS = { maxIndexBytes: 64 * MIB, maxStateBytes: 128 * MIB };
 
 /** The limits of each partition while all those of a broker together take more than `maxBytes`. */
-export const BROKER_MEMORY = {
+export const LOW_MEMORY_LIMITS = {
   maxBytes: 512 * MIB,
   limits: { maxIndexBytes: 8 * MIB, maxStateBytes: 16 * MIB },
 };
 
-const NO_RULES: RecordRules = {
+const NO_RULES: InspectionRules = {
   inspection: '',
   filter: undefined,
   isOrdered: false,
@@ -93,7 +93,7 @@ export function settingsForTopic(
   };
 }
 
-function withTtl(rules: RecordRules, ttlMs: number): RecordRules {
+function withTtl(rules: InspectionRules, ttlMs: number): InspectionRules {
   return {
     ...rules,
     inspection: `${rules.inspection}\n${ttlMs}`,
@@ -101,7 +101,7 @@ function withTtl(rules: RecordRules, ttlMs: number): RecordRules {
   };
 }
 
-function recordRules(config: GroupConfig): RecordRules | undefined {
+function recordRules(config: GroupConfig): InspectionRules | undefined {
   const selector = config.get('share.filter.selector');
   const tags = config.get('share.filter.tags');
   const parsed = selector === '' ? parseTags(tags) : parseSelector(selector);

@@ -10,11 +10,11 @@ import {
   type SharePartitionId,
   type ShareSnapshot,
   type ShareStateRequest,
-  type ShareStateTypes,
-  type StoredStarts,
+  type ShareStateShardTypes,
+  type StoredRateWindow,
 } from '@tidemark/queue';
 import type { LeadershipListener } from '@tidemark/replica';
-import { CoordinatedPartition, type Unnumbered } from '../coordinator/coordinated-partition.ts';
+import { CoordinatedPartition, type WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions, CoordinatorOptions } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
 import { DeletedTopicCleaner } from '../coordinator/deleted-topic-cleaner.ts';
@@ -32,7 +32,7 @@ export interface ShareStateCoordinatorOptions extends CoordinatorOptions {
 
 const MAX_RECORDS_PER_WRITE = 1_000;
 
-class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
+class CoordinatedShareStates extends CoordinatedPartition<ShareStateShardTypes> {
   readonly #shard: ShareStateShard;
   readonly #rateLimit: ShareStateCoordinatorOptions['rateLimit'];
   /** By group. A group without one has no recent starts. */
@@ -56,7 +56,7 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
 
   /** Undefined if the group has no rate limit. */
   limiter(groupId: string): RateLimiter | Failure | undefined {
-    return this.refusal() ?? this.#limiters.get(groupId) ?? this.#openLimiter(groupId, undefined);
+    return this.rejection() ?? this.#limiters.get(groupId) ?? this.#openLimiter(groupId, undefined);
   }
 
   settingsChanged(): void {
@@ -64,11 +64,11 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
   }
 
   describe(id: SharePartitionId): ShareSnapshot | undefined | Failure {
-    return this.refusal() ?? this.#shard.describe(id);
+    return this.rejection() ?? this.#shard.describe(id);
   }
 
   states(): ReturnType<ShareStateShard['states']> | readonly [] {
-    return this.refusal() === undefined ? this.#shard.states() : [];
+    return this.rejection() === undefined ? this.#shard.states() : [];
   }
 
   async deleteMissing(exists: (topicId: TopicId) => boolean): Promise<void> {
@@ -83,7 +83,7 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
     }
   }
 
-  #openLimiter(groupId: string, stored: StoredStarts | undefined): RateLimiter | undefined {
+  #openLimiter(groupId: string, stored: StoredRateWindow | undefined): RateLimiter | undefined {
     const { clock, leading } = this.options;
     const limit = this.#rateLimit(groupId);
     if (limit === undefined) return undefined;
@@ -91,7 +91,7 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
       clock,
       limit: () => this.#rateLimit(groupId),
       newGrantId: () => `${leading.leaderEpoch}-${++this.#grantCount}`,
-      store: (starts: StoredStarts | undefined) => this.#storeStarts(groupId, starts),
+      store: (starts: StoredRateWindow | undefined) => this.#storeStarts(groupId, starts),
       onEnd: () => void this.#limiters.delete(groupId),
     };
     const limiter = new RateLimiter(options, limit, stored);
@@ -99,15 +99,15 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateTypes> {
     return limiter;
   }
 
-  async #storeStarts(groupId: string, value: StoredStarts | undefined): Promise<Failure | undefined> {
-    const response = await this.ask({ type: 'writeStarts', groupId, value }).answer;
+  async #storeStarts(groupId: string, value: StoredRateWindow | undefined): Promise<Failure | undefined> {
+    const response = await this.send({ type: 'writeStarts', groupId, value }).response;
     return response.ok ? undefined : response;
   }
 }
 
 export class ShareStateCoordinator {
   readonly #options: ShareStateCoordinatorOptions;
-  readonly #coordinator: Coordinator<ShareStateTypes, CoordinatedShareStates>;
+  readonly #coordinator: Coordinator<ShareStateShardTypes, CoordinatedShareStates>;
   #cleaning: DeletedTopicCleaner | undefined;
 
   constructor(options: ShareStateCoordinatorOptions) {
@@ -133,9 +133,11 @@ export class ShareStateCoordinator {
   }
 
   /** Sends a request to the coordinator of the share partition, if it is this broker. */
-  async ask(request: Unnumbered<ShareStateRequest>): Promise<{ readonly ok: true } | ReadShareStateResponse> {
+  async send(
+    request: WithoutRequestId<ShareStateRequest>,
+  ): Promise<{ readonly ok: true } | ReadShareStateResponse> {
     const found = this.#coordinator.find(shareStateKey(request.id));
-    return isFailure(found) ? found : found.ask(request).answer;
+    return isFailure(found) ? found : found.send(request).response;
   }
 
   /** The committed state without its pages. */

@@ -20,36 +20,36 @@ import {
   decodeScheduleRecord,
   deliveryBatch,
   ScheduleShard,
-  type Delivery,
+  type ScheduledDelivery,
   type RecurringRecord,
   type ScheduleRequest,
   type ScheduleSettings,
-  type ScheduleTypes,
+  type ScheduleShardTypes,
   type WaitingRecord,
 } from '@tidemark/schedule';
-import { CoordinatedPartition, type Unnumbered } from '../coordinator/coordinated-partition.ts';
+import { CoordinatedPartition, type WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-options.ts';
 import type { RecurringAdmission } from './recurring-admission.ts';
 
-export interface CoordinatedSchedulesParts {
+export interface CoordinatedSchedulesOptions {
   readonly settings: ScheduleSettings;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
   readonly producer: Pick<InternalProducer, 'authorizeHeaders' | 'charge' | 'check' | 'validate' | 'write'>;
   readonly admission: RecurringAdmission;
   /** Memory for deliveries of all partitions. */
-  readonly budget: Pick<ByteBudget, 'giveBack' | 'take'>;
+  readonly budget: Pick<ByteBudget, 'release' | 'acquire'>;
 }
 
-type Response = ScheduleTypes['reply']['response'];
+type Response = ScheduleShardTypes['reply']['response'];
 type Outcome = 'delivered' | 'gone' | 'restartSequence';
 
 const RETRY = { firstMs: 10, maxMs: 1_000 };
 
-export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
+export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardTypes> {
   readonly #shard: ScheduleShard;
-  readonly #parts: CoordinatedSchedulesParts;
+  readonly #parts: CoordinatedSchedulesOptions;
 
-  constructor(options: CoordinatedPartitionOptions, parts: CoordinatedSchedulesParts) {
+  constructor(options: CoordinatedPartitionOptions, parts: CoordinatedSchedulesOptions) {
     const shard = new ScheduleShard(parts.settings, {
       onDeliver: (delivery) => {
         // In a later microtask, because the shard must not be called now.
@@ -70,7 +70,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
 
   /** Undefined while this partition is not served. */
   get shard(): ScheduleShard | undefined {
-    return this.refusal() === undefined ? this.#shard : undefined;
+    return this.rejection() === undefined ? this.#shard : undefined;
   }
 
   wallMs(): TimestampMs {
@@ -114,8 +114,8 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
   async forget(exists: (topicId: TopicId) => boolean): Promise<void> {
     for (const destination of this.shard?.destinations ?? []) {
       if (exists(destination.topicId)) continue;
-      for (let isDone = false; !isDone && this.refusal() === undefined;) {
-        const response = await this.submit({ type: 'forget', destination }).answer;
+      for (let isDone = false; !isDone && this.rejection() === undefined;) {
+        const response = await this.submit({ type: 'forget', destination }).response;
         if (!response.ok) return;
         isDone = 'isDone' in response && response.isDone;
       }
@@ -128,26 +128,26 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
 
   async #useProducer(): Promise<void> {
     const producerId = await this.#retried('a producer ID', () => this.#parts.newProducerId());
-    if (producerId !== undefined) await this.#tell({ type: 'useProducer', producerId });
+    if (producerId !== undefined) await this.#submitWithRetry({ type: 'useProducer', producerId });
   }
 
   async #admit(destination: TopicIdPartition, record: RecurringRecord): Promise<void> {
     const { admission, budget } = this.#parts;
     let takenBytes = 0;
     const read = async (): Promise<Uint8Array | Failure> => {
-      if (!(await budget.take(record.sizeBytes))) return failure('NOT_COORDINATOR');
+      if (!(await budget.acquire(record.sizeBytes))) return failure('NOT_COORDINATOR');
       takenBytes = record.sizeBytes;
       return this.payloadOf(record);
     };
     const previous = this.#shard.pauseReason(destination, record.name);
     const pause = await admission
       .decide(destination, record, read, previous)
-      .finally(() => budget.giveBack(takenBytes));
+      .finally(() => budget.release(takenBytes));
     // Not repeated: if the write fails, the record is due again.
-    if (this.state === 'active') await this.submit({ type: 'admit', destination, record, pause }).answer;
+    if (this.state === 'active') await this.submit({ type: 'admit', destination, record, pause }).response;
   }
 
-  async #deliver(delivery: Delivery): Promise<void> {
+  async #deliver(delivery: ScheduledDelivery): Promise<void> {
     const { destination, producerEpoch, baseSequence, records } = delivery;
     const id = { destination, producerEpoch, baseSequence };
     const name = partitionName(destination.topicId, destination.partition);
@@ -159,7 +159,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
     const outcome = await this.#retried(`delivering scheduled records to ${name}`, async () => {
       let takenBytes = 0;
       const read = async (): Promise<Uint8Array | Failure> => {
-        if (!(await budget.take(sizeBytes))) return failure('NOT_COORDINATOR');
+        if (!(await budget.acquire(sizeBytes))) return failure('NOT_COORDINATOR');
         takenBytes = sizeBytes;
         const payloads = await this.payloads(records.map(({ storedAt }) => storedAt));
         return isFailure(payloads) ? payloads : deliveryBatch(delivery, payloads, this.wallMs());
@@ -167,17 +167,17 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleTypes> {
       // Gives the memory back before the next attempt, so that unavailable partitions do not delay others.
       // Produce has accepted and charged scheduled records, and `#admit` recurring ones.
       const write = { ...destination, owner: undefined, isAccepted: true, batch: read };
-      return outcomeOf(await producer.write(write).finally(() => budget.giveBack(takenBytes)));
+      return outcomeOf(await producer.write(write).finally(() => budget.release(takenBytes)));
     });
     // `forget` removes the records of a deleted topic.
     if (outcome === undefined || outcome === 'gone') return;
-    await this.#tell({ type: outcome, ...id });
+    await this.#submitWithRetry({ type: outcome, ...id });
   }
 
   /** Repeats the request until the shard has carried it out, or another coordinator takes over. */
-  async #tell(request: Unnumbered<ScheduleRequest>): Promise<void> {
+  async #submitWithRetry(request: WithoutRequestId<ScheduleRequest>): Promise<void> {
     await this.#retried('the progress of scheduled records', async (): Promise<Response> => {
-      return this.refusal() ?? (await this.submit(request).answer);
+      return this.rejection() ?? (await this.submit(request).response);
     });
   }
 

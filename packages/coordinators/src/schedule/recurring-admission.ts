@@ -21,7 +21,7 @@ import {
   type RecordHeader,
 } from '@tidemark/record';
 import type { InternalProducer } from '@tidemark/replica';
-import { decodePayload, type Pause, type RecurringRecord } from '@tidemark/schedule';
+import { decodePayload, type RecurringPause, type RecurringRecord } from '@tidemark/schedule';
 
 export interface RecurringAdmissionOptions {
   readonly clock: Clock;
@@ -79,7 +79,7 @@ export class RecurringAdmission {
     record: RecurringRecord,
     read: () => Promise<Uint8Array | Failure>,
     previous: Failure | undefined,
-  ): Promise<Pause | undefined> {
+  ): Promise<RecurringPause | undefined> {
     const pause = this.#checkOwner(destination, record) ?? this.#admit(destination, record, await read());
     if (pause !== undefined && pause.reason.error !== previous?.error) this.#log(destination, record, pause);
     return pause;
@@ -95,7 +95,7 @@ export class RecurringAdmission {
     destination: TopicIdPartition,
     record: RecurringRecord,
     payload: Uint8Array | Failure,
-  ): Pause | undefined {
+  ): RecurringPause | undefined {
     const { clock, image, producer } = this.#options;
     if (isFailure(payload)) return { reason: payload, scope: 'record', retryMs: RETRY_MS.transient };
     // Other records may have used up the quota during the read.
@@ -117,7 +117,7 @@ export class RecurringAdmission {
     return undefined;
   }
 
-  #checkOwner({ topicId }: TopicIdPartition, { owner }: RecurringRecord): Pause | undefined {
+  #checkOwner({ topicId }: TopicIdPartition, { owner }: RecurringRecord): RecurringPause | undefined {
     const blocked = this.#options.producer.check({ topicId, owner });
     if (blocked === undefined) return undefined;
     if (blocked.type !== 'throttled') {
@@ -131,7 +131,11 @@ export class RecurringAdmission {
     return { reason, scope: 'owner', retryMs: Math.min(blocked.throttleMs, RETRY_MS.owner) };
   }
 
-  #log({ topicId, partition }: TopicIdPartition, { name }: RecurringRecord, { reason }: Pause): void {
+  #log(
+    { topicId, partition }: TopicIdPartition,
+    { name }: RecurringRecord,
+    { reason }: RecurringPause,
+  ): void {
     const { clock, image, onPaused } = this.#options;
     const topic = image().topicById(topicId)?.name;
     // The records of a deleted topic are about to be removed.

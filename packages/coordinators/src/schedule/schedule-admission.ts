@@ -9,7 +9,7 @@ import { ANONYMOUS } from '@tidemark/config';
 import { failure, isFailure, partitionName, type Failure, type Clock } from '@tidemark/core';
 import type { ValidatedBatch, Codecs } from '@tidemark/record';
 import type { Partition } from '@tidemark/replica';
-import type { Schedules } from './schedules.ts';
+import type { ScheduleClient } from './schedule-client.ts';
 
 /** How long a produce request waits for the coordinator, in ms. */
 const COUNT_TIMEOUT_MS = 500;
@@ -30,7 +30,7 @@ export interface ScheduleForwarderOptions {
   readonly maxWaitingRecords: number;
   /** `schedules.max.records.per.user` */
   readonly maxOwnedRecords: number;
-  readonly schedules: Pick<Schedules, 'ask' | 'ensureTopic'>;
+  readonly schedules: Pick<ScheduleClient, 'send' | 'ensureTopic'>;
   /** Called when an error is retried, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;
   /** A bug. The process must end. */
@@ -67,7 +67,7 @@ export class ScheduleAdmission {
     this.#forwarded = this.#appended;
   }
 
-  /** See `ProducedSchedules.admit`. */
+  /** See `ScheduledRecordSink.admit`. */
   admit(
     first: ValidatedBatch,
     count: number,
@@ -134,7 +134,7 @@ export class ScheduleAdmission {
     if (this.#error !== undefined) return;
     const forwarded = this.#forwarded;
     const destination = { topicId: this.#partition.topicId, partition: this.#partition.index };
-    const request = schedules.ask('accept', { destination, sentAtMs: clock.wallMs(), records: [] });
+    const request = schedules.send('accept', { destination, sentAtMs: clock.wallMs(), records: [] });
     const timedOut = (): Failure =>
       failure('REQUEST_TIMED_OUT', `the coordinator has not responded within ${COUNT_TIMEOUT_MS} ms`);
     const response = await withTimeout(clock, COUNT_TIMEOUT_MS, () => request, timedOut);

@@ -20,30 +20,30 @@ import {
   checkOwner,
   decodePayload,
   type ScheduleShard,
-  type ScheduleTypes,
+  type ScheduleShardTypes,
   type WaitingRecord,
 } from '@tidemark/schedule';
-import type { Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatorOptions } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
 import { DeletedTopicCleaner } from '../coordinator/deleted-topic-cleaner.ts';
-import { CoordinatedSchedules, type CoordinatedSchedulesParts } from './coordinated-schedules.ts';
+import { CoordinatedSchedules, type CoordinatedSchedulesOptions } from './coordinated-schedules.ts';
 import { RecurringAdmission, type RecurringAdmissionOptions } from './recurring-admission.ts';
-import type { CallAnswer, CallRequest, ScheduleCall } from './schedule-messages.ts';
+import type { ScheduleCallResponse, ScheduleCallRequest, ScheduleCall } from './schedule-messages.ts';
 
 export interface ScheduleCoordinatorOptions
   extends
     CoordinatorOptions,
-    Omit<CoordinatedSchedulesParts, 'admission' | 'budget'>,
+    Omit<CoordinatedSchedulesOptions, 'admission' | 'budget'>,
     Pick<RecurringAdmissionOptions, 'onPaused'> {
   readonly self: BrokerId;
   /** The metadata image that the local partitions have applied. */
   readonly image: () => MetadataImage;
 }
 
-type Request = ScheduleTypes['request'];
+type Request = ScheduleShardTypes['request'];
 type ResponseTo<T extends Request['type']> = Extract<
-  ScheduleTypes['reply'],
+  ScheduleShardTypes['reply'],
   { readonly type: T }
 >['response'];
 
@@ -58,7 +58,7 @@ export const scheduleKey = ({ topicId, partition }: TopicIdPartition): string =>
 
 export class ScheduleCoordinator {
   readonly #options: ScheduleCoordinatorOptions;
-  readonly #coordinator: Coordinator<ScheduleTypes, CoordinatedSchedules>;
+  readonly #coordinator: Coordinator<ScheduleShardTypes, CoordinatedSchedules>;
   readonly #budget = new ByteBudget(MAX_DELIVERING_BYTES, Infinity);
   #cleaning: DeletedTopicCleaner | undefined;
 
@@ -87,12 +87,15 @@ export class ScheduleCoordinator {
   }
 
   /** Answers a request about records that this broker coordinates. */
-  async answer<T extends ScheduleCall>(call: T, request: CallRequest<T>): Promise<CallAnswer<T> | Failure> {
+  async respond<T extends ScheduleCall>(
+    call: T,
+    request: ScheduleCallRequest<T>,
+  ): Promise<ScheduleCallResponse<T> | Failure> {
     const found = this.#coordinator.find(scheduleKey(request.destination));
     if (isFailure(found)) return found;
-    const refused = found.refusal();
-    if (refused !== undefined) return refused;
-    return answers[call](found, request as never);
+    const error = found.rejection();
+    if (error !== undefined) return error;
+    return responses[call](found, request as never);
   }
 
   /** A waiting record that this broker coordinates, for observers. */
@@ -142,11 +145,11 @@ export class ScheduleCoordinator {
   }
 }
 
-const answers: {
+const responses: {
   readonly [T in ScheduleCall]: (
     served: CoordinatedSchedules,
-    request: CallRequest<T>,
-  ) => Promise<CallAnswer<T> | Failure>;
+    request: ScheduleCallRequest<T>,
+  ) => Promise<ScheduleCallResponse<T> | Failure>;
 } = {
   accept: (served, { destination, sentAtMs, records: requested, owners }) => {
     // Only the clock of the coordinator decides how long a delay is.
@@ -157,7 +160,7 @@ const answers: {
       dueMs: isDelay ? Math.max(0, dueMs + differenceMs) : dueMs,
     }));
     const payloadBytes = records.reduce((sum, { payload }) => sum + payload.length, 0);
-    return ask<'accept'>(served, { type: 'accept', destination, records }, payloadBytes);
+    return send<'accept'>(served, { type: 'accept', destination, records }, payloadBytes);
   },
   list: (served, { destination, fromOffset, maxCount }) => {
     const records = served.shard?.list(destination, fromOffset, Math.min(maxCount, MAX_LISTED)) ?? [];
@@ -171,7 +174,7 @@ const answers: {
   },
   count: ({ shard }, { destination }) =>
     Promise.resolve({ ...shard!.count(destination), producerId: shard!.producerId ?? (-1 as ProducerId) }),
-  cancel: (served, request) => ask<'cancel'>(served, { type: 'cancel', ...request }),
+  cancel: (served, request) => send<'cancel'>(served, { type: 'cancel', ...request }),
   reschedule: async (served, request) => {
     const waiting = served.shard?.find(request.destination, request.offset);
     const { destination, offset, requester } = request;
@@ -186,7 +189,7 @@ const answers: {
     if (isFailure(payload)) return payload;
     const expired = waiting && checkExpiration(decodePayload(payload).headers, request.dueMs);
     if (expired !== undefined) return expired;
-    return ask<'reschedule'>(served, { type: 'reschedule', ...request, payload }, payload.length);
+    return send<'reschedule'>(served, { type: 'reschedule', ...request, payload }, payload.length);
   },
   listRecurring: (served, { destination }) => {
     const records = served.shard?.listRecurring(destination) ?? [];
@@ -205,10 +208,10 @@ const answers: {
     // A record that cannot be read is replaced.
     const isSame = stored instanceof Uint8Array && stored.every((byte, at) => byte === payload[at]);
     const samePayloadAt = isSame ? known?.storedAt : undefined;
-    return ask<'repeat'>(served, { type: 'repeat', ...request, samePayloadAt }, payload.length);
+    return send<'repeat'>(served, { type: 'repeat', ...request, samePayloadAt }, payload.length);
   },
   cancelRecurring: (served, request) =>
-    ask<'cancelRecurring'>(served, { type: 'cancelRecurring', ...request }),
+    send<'cancelRecurring'>(served, { type: 'cancelRecurring', ...request }),
   listJobs: async (served, { destination, fromOffset }) => {
     const accepted = await committedPosition(served, destination);
     const { shard } = served;
@@ -249,20 +252,24 @@ async function committedPosition(
   served: CoordinatedSchedules,
   destination: TopicIdPartition,
 ): Promise<Offset | Failure> {
-  const response = await ask<'accept'>(served, { type: 'accept', destination, records: [] });
+  const response = await send<'accept'>(served, { type: 'accept', destination, records: [] });
   return response.ok ? response.accepted.offset : response;
 }
 
-async function ask<T extends Request['type']>(
+async function send<T extends Request['type']>(
   served: CoordinatedSchedules,
-  request: Unnumbered<Extract<Request, { readonly type: T }>>,
+  request: WithoutRequestId<Extract<Request, { readonly type: T }>>,
   payloadBytes = 0,
 ): Promise<ResponseTo<T>> {
-  const asked = request as unknown as Unnumbered<Request>;
-  return (await served.ask(asked, payloadBytes).answer) as ResponseTo<T>;
+  const requested = request as unknown as WithoutRequestId<Request>;
+  return (await served.send(requested, payloadBytes).response) as ResponseTo<T>;
 }
 
-const withOffset = ({ offset, dueMs, sizeBytes }: WaitingRecord): CallAnswer<'list'>['records'][number] => ({
+const withOffset = ({
+  offset,
+  dueMs,
+  sizeBytes,
+}: WaitingRecord): ScheduleCallResponse<'list'>['records'][number] => ({
   offset: offset as never,
   dueMs,
   sizeBytes,

@@ -8,17 +8,17 @@ import type { ValidatedBatch } from '@tidemark/record';
 import type {
   LeadershipListener,
   Partition,
-  ProducedSchedules,
+  ScheduledRecordSink,
   RetentionHolder,
   AppendedRange,
 } from '@tidemark/replica';
-import { ForwardedPartition } from './forwarded-partition.ts';
+import { PartitionScheduleForwarder } from './partition-schedule-forwarder.ts';
 import type { ScheduleForwarderOptions } from './schedule-admission.ts';
 
-export class ScheduleForwarder implements LeadershipListener, ProducedSchedules, RetentionHolder {
+export class ScheduleForwarder implements LeadershipListener, ScheduledRecordSink, RetentionHolder {
   readonly name = 'scheduled records that are not in __schedules yet';
   readonly #options: ScheduleForwarderOptions;
-  readonly #led = new Map<Partition, ForwardedPartition>();
+  readonly #led = new Map<Partition, PartitionScheduleForwarder>();
   #isClosed = false;
 
   constructor(options: ScheduleForwarderOptions) {
@@ -60,11 +60,11 @@ export class ScheduleForwarder implements LeadershipListener, ProducedSchedules,
   }
 
   /** The caller must have checked leadership in the same turn. */
-  #open(partition: Partition): ForwardedPartition | undefined {
+  #open(partition: Partition): PartitionScheduleForwarder | undefined {
     if (this.#isClosed) return undefined;
     let forwarded = this.#led.get(partition);
     if (forwarded === undefined) {
-      forwarded = new ForwardedPartition(partition, this.#options);
+      forwarded = new PartitionScheduleForwarder(partition, this.#options);
       this.#led.set(partition, forwarded);
     }
     return forwarded;

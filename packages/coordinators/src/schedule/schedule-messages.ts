@@ -10,10 +10,10 @@ import {
   ownerCodec,
   struct,
   text,
-  trailing,
+  trailingOptional,
   uuid,
   type FieldCodec,
-  type TypeOf,
+  type CodecValue,
 } from '@tidemark/codec';
 import type {
   LeaderEpoch,
@@ -27,7 +27,7 @@ import type {
 import type { Requester, ScheduledRecord, SourcePosition } from '@tidemark/schedule';
 
 /** `isDelay`: `dueMs` follows the wall clock of the sender, so that the coordinator can correct the difference to its own. */
-export interface SentRecord extends Omit<ScheduledRecord, 'owner'> {
+export interface ForwardedScheduledRecord extends Omit<ScheduledRecord, 'owner'> {
   readonly isDelay: boolean;
 }
 
@@ -49,9 +49,9 @@ const laterCount: FieldCodec<number> = {
 /** A waiting record without its content. */
 const waiting = struct({ offset, dueMs: timestamp, sizeBytes: count });
 const recurring = struct({ name: text, expression: text, timeZone: text, dueMs: timestamp });
-const requester = trailing(struct<Requester>({ caller: ownerCodec, mayDelete: flag }));
+const requester = trailingOptional(struct<Requester>({ caller: ownerCodec, mayDelete: flag }));
 /** The principal for each of the `records` of the message. */
-const owners = trailing(listOf(optional(text)));
+const owners = trailingOptional(listOf(optional(text)));
 
 /** What each request and its answer contain. */
 const codecs = {
@@ -61,43 +61,53 @@ const codecs = {
       destination,
       sentAtMs: timestamp,
       records: listOf(
-        struct<SentRecord>({ offset, source, isDelay: flag, dueMs: timestamp, payload: byteString }),
+        struct<ForwardedScheduledRecord>({
+          offset,
+          source,
+          isDelay: flag,
+          dueMs: timestamp,
+          payload: byteString,
+        }),
       ),
       owners,
     }),
-    answer: struct({
+    response: struct({
       accepted: source,
       waitingCount: laterCount,
-      ownerCounts: trailing(listOf(struct({ owner: text, count }))),
+      ownerCounts: trailingOptional(listOf(struct({ owner: text, count }))),
     }),
   },
   list: {
     request: struct({ destination, fromOffset: offset, maxCount: count }),
-    answer: struct({ records: listOf(waiting), owners }),
+    response: struct({ records: listOf(waiting), owners }),
   },
   /** The content of a waiting record. */
   read: {
     request: struct({ destination, offset }),
-    answer: struct({ isWaiting: flag, dueMs: timestamp, payload: byteString }),
+    response: struct({ isWaiting: flag, dueMs: timestamp, payload: byteString }),
   },
   /** See `ScheduleShard.count`. Only with the format `jobStates`. */
   count: {
     request: struct({ destination }),
-    answer: struct({
+    response: struct({
       count,
       producerId: integer<ProducerId>(Number.MAX_SAFE_INTEGER - 1, -1),
       producerEpoch: count,
       sequence: count,
     }),
   },
-  cancel: { request: struct({ destination, offset, requester }), answer: struct({ result: text }) },
+  cancel: { request: struct({ destination, offset, requester }), response: struct({ result: text }) },
   reschedule: {
     request: struct({ destination, offset, dueMs: timestamp, requester }),
-    answer: struct({ result: text }),
+    response: struct({ result: text }),
   },
   listRecurring: {
     request: struct({ destination }),
-    answer: struct({ records: listOf(recurring), owners, pauseReasons: trailing(listOf(optional(text))) }),
+    response: struct({
+      records: listOf(recurring),
+      owners,
+      pauseReasons: trailingOptional(listOf(optional(text))),
+    }),
   },
   repeat: {
     request: struct({
@@ -107,13 +117,13 @@ const codecs = {
       timeZone: text,
       payload: byteString,
       requester,
-      owner: trailing(ownerCodec),
+      owner: trailingOptional(ownerCodec),
     }),
-    answer: struct({ dueMs: timestamp }),
+    response: struct({ dueMs: timestamp }),
   },
   cancelRecurring: {
     request: struct({ destination, name: text, requester }),
-    answer: struct({ result: text }),
+    response: struct({ result: text }),
   },
   /**
    * The records with job IDs that wait or are being delivered. `nextOffset` is -1 after the last page. `accepted`: the offset of the last
@@ -121,7 +131,7 @@ const codecs = {
    */
   listJobs: {
     request: struct({ destination, fromOffset: offset }),
-    answer: struct({
+    response: struct({
       jobs: listOf(struct({ offset, id: text, owner: text })),
       nextOffset: offset,
       accepted: offset,
@@ -130,14 +140,14 @@ const codecs = {
   /** Whether each record waits or is being delivered. The removal of the others is committed, unless they come after `accepted`. */
   areWaiting: {
     request: struct({ destination, offsets: listOf(offset) }),
-    answer: struct({ areWaiting: listOf(flag), accepted: offset }),
+    response: struct({ areWaiting: listOf(flag), accepted: offset }),
   },
 } as const;
 
 type Codecs = typeof codecs;
 export type ScheduleCall = keyof Codecs;
-export type CallRequest<T extends ScheduleCall> = TypeOf<Codecs[T]['request']>;
-export type CallAnswer<T extends ScheduleCall> = TypeOf<Codecs[T]['answer']>;
+export type ScheduleCallRequest<T extends ScheduleCall> = CodecValue<Codecs[T]['request']>;
+export type ScheduleCallResponse<T extends ScheduleCall> = CodecValue<Codecs[T]['response']>;
 
 /** The position in this list is the number of a request, so the order never changes. */
 const calls: readonly ScheduleCall[] = [
@@ -155,15 +165,15 @@ const calls: readonly ScheduleCall[] = [
 ];
 
 /** A request with its type. */
-export interface CallMessage {
+export interface ScheduleCallMessage {
   readonly call: ScheduleCall;
-  readonly request: CallRequest<ScheduleCall>;
+  readonly request: ScheduleCallRequest<ScheduleCall>;
 }
 
-export const callCodec: FieldCodec<CallMessage> = {
+export const scheduleCallCodec: FieldCodec<ScheduleCallMessage> = {
   write: (writer, { call, request }) => {
     writer.byte(calls.indexOf(call));
-    (codecs[call].request as FieldCodec<CallMessage['request']>).write(writer, request);
+    (codecs[call].request as FieldCodec<ScheduleCallMessage['request']>).write(writer, request);
   },
   read: (reader) => {
     const call = calls[reader.byte()];
@@ -172,5 +182,5 @@ export const callCodec: FieldCodec<CallMessage> = {
   },
 };
 
-export const responseCodec = ({ call }: CallMessage) =>
-  codecs[call].answer as FieldCodec<CallAnswer<ScheduleCall>>;
+export const scheduleResponseCodec = ({ call }: ScheduleCallMessage) =>
+  codecs[call].response as FieldCodec<ScheduleCallResponse<ScheduleCall>>;

@@ -8,25 +8,25 @@ import {
   NEEDS_PRODUCER_ID,
   TransactionShard,
   type ListedTransaction,
-  type Producer,
+  type ProducerIdAndEpoch,
   type Transaction,
   type TransactionalId,
   type TransactionReply,
   type TransactionRequest,
   type TransactionSettings,
-  type TransactionTypes,
+  type TransactionShardTypes,
 } from '@tidemark/transaction';
-import { CoordinatedPartition, type Unnumbered } from '../coordinator/coordinated-partition.ts';
+import { CoordinatedPartition, type WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatedPartitionOptions } from '../coordinator/coordinator-options.ts';
-import type { Asking } from '../coordinator/parked-requests.ts';
+import type { PendingResponse } from '../coordinator/pending-requests.ts';
 import type { MarkerWriter } from './marker-writer.ts';
 
-export interface CoordinatedTransactionsParts {
+export interface CoordinatedTransactionsOptions {
   readonly settings: TransactionSettings;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
   readonly markers: Pick<MarkerWriter, 'write'>;
   /** A prepared transaction is being aborted because of its age. */
-  readonly onGivenUp: (prepared: ListedTransaction) => void;
+  readonly onAbandoned: (prepared: ListedTransaction) => void;
 }
 
 type Response = TransactionReply['response'];
@@ -36,11 +36,11 @@ const CONCURRENT = failure('CONCURRENT_TRANSACTIONS', 'the transaction is being 
 /** Memory of a partition in a waiting request, without its name. */
 const PARTITION_BYTES = 64;
 
-export class CoordinatedTransactions extends CoordinatedPartition<TransactionTypes> {
+export class CoordinatedTransactions extends CoordinatedPartition<TransactionShardTypes> {
   readonly #shard: TransactionShard;
-  readonly #parts: CoordinatedTransactionsParts;
+  readonly #parts: CoordinatedTransactionsOptions;
 
-  constructor(options: CoordinatedPartitionOptions, parts: CoordinatedTransactionsParts) {
+  constructor(options: CoordinatedPartitionOptions, parts: CoordinatedTransactionsOptions) {
     const shard = new TransactionShard(parts.settings, {
       onDecided: (decided) => {
         // In a later microtask, because the shard must not be called now.
@@ -48,45 +48,45 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionTyp
           .then((each) => this.#complete(each))
           .catch(options.onFatal);
       },
-      onGivenUp: parts.onGivenUp,
+      onAbandoned: parts.onAbandoned,
     });
     super(options, shard);
     this.#shard = shard;
     this.#parts = parts;
   }
 
-  override ask(request: Unnumbered<TransactionRequest>): Asking<Response> {
-    const asking = super.ask(request, payloadBytes(request));
-    const answer = asking.answer.then((response) =>
-      response === NEEDS_PRODUCER_ID ? this.#askWithProducerId(request) : response,
+  override send(request: WithoutRequestId<TransactionRequest>): PendingResponse<Response> {
+    const pending = super.send(request, payloadBytes(request));
+    const response = pending.response.then((response) =>
+      response === NEEDS_PRODUCER_ID ? this.#sendWithProducerId(request) : response,
     );
-    return { answer, cancel: () => asking.cancel() };
+    return { response, cancel: () => pending.cancel() };
   }
 
   describe(
     transactionalId: TransactionalId,
   ): { readonly ok: true; readonly transaction: Transaction } | Failure {
-    return this.refusal() ?? this.#shard.describe(transactionalId);
+    return this.rejection() ?? this.#shard.describe(transactionalId);
   }
 
   list(): { readonly ok: true; readonly transactions: Iterable<ListedTransaction> } | Failure {
-    return this.refusal() ?? { ok: true, transactions: this.#shard.list() };
+    return this.rejection() ?? { ok: true, transactions: this.#shard.list() };
   }
 
-  /** Returns prepared transactions to ask a producer about, as `TransactionShard.askOutcomes` does. None while this broker cannot end them. */
-  askOutcomes(
+  /** Returns prepared transactions to ask a producer about, as `TransactionShard.pollCheckBacks` does. None while this broker cannot end them. */
+  pollCheckBacks(
     maxCount: number,
-    isMeant: (transactionalId: TransactionalId) => boolean,
+    matches: (transactionalId: TransactionalId) => boolean,
   ): readonly ListedTransaction[] {
     const nowMs = this.options.clock.monotonicMs();
-    return this.refusal() === undefined ? this.#shard.askOutcomes(nowMs, maxCount, isMeant) : [];
+    return this.rejection() === undefined ? this.#shard.pollCheckBacks(nowMs, maxCount, matches) : [];
   }
 
   /**
    * Resolves with undefined when this producer cannot end a transaction of this epoch any more. If it can, it is fenced, and its open
    * transaction is aborted: the answer is CONCURRENT_TRANSACTIONS until that is complete.
    */
-  async release({ producerId, producerEpoch }: Producer): Promise<Failure | undefined> {
+  async release({ producerId, producerEpoch }: ProducerIdAndEpoch): Promise<Failure | undefined> {
     const listed = this.list();
     if (!listed.ok) return listed;
     for (const { transactionalId, transaction } of listed.transactions) {
@@ -95,7 +95,7 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionTyp
       if (transaction.producerEpoch !== producerEpoch) return undefined;
       const timeoutMs = Math.min(transaction.timeoutMs, this.#parts.settings.maxTimeoutMs);
       const fencing = { type: 'initProducerId', transactionalId, timeoutMs, expected: undefined } as const;
-      const fenced = await this.ask(fencing).answer;
+      const fenced = await this.send(fencing).response;
       return fenced.ok ? undefined : fenced;
     }
     return undefined;
@@ -109,11 +109,11 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionTyp
     );
   }
 
-  async #askWithProducerId(request: Unnumbered<TransactionRequest>): Promise<Response> {
+  async #sendWithProducerId(request: WithoutRequestId<TransactionRequest>): Promise<Response> {
     const newProducerId = await this.#parts.newProducerId();
     if (isFailure(newProducerId)) return failure('COORDINATOR_LOAD_IN_PROGRESS', newProducerId.message);
     // The transactional ID cannot need another ID now, unless its state has changed in the meantime. The client then tries again.
-    return super.ask({ ...request, newProducerId } as Unnumbered<TransactionRequest>).answer;
+    return super.send({ ...request, newProducerId } as WithoutRequestId<TransactionRequest>).response;
   }
 
   /** Writes the outcome of a transaction to all of its partitions, and then marks it as complete. */
@@ -127,19 +127,19 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionTyp
       committed: state === 'PrepareCommit',
     };
     const written = await Promise.all(
-      listPartitions(transaction.partitions).map((place) =>
-        this.#parts.markers.write(place, marker, this.sleeper),
+      listPartitions(transaction.partitions).map((topicPartition) =>
+        this.#parts.markers.write(topicPartition, marker, this.sleeper),
       ),
     );
     if (written.includes(false)) return;
     while (!this.sleeper.isClosed) {
       const request = { type: 'markersWritten', transactionalId, producerId, producerEpoch } as const;
-      if (this.refusal() === undefined && (await this.submit(request).answer).ok) return;
+      if (this.rejection() === undefined && (await this.submit(request).response).ok) return;
       await this.sleeper.sleep(this.options.limits.retryMs);
     }
   }
 }
 
-function payloadBytes(request: Unnumbered<TransactionRequest>): number {
+function payloadBytes(request: WithoutRequestId<TransactionRequest>): number {
   return 'partitions' in request ? request.partitions.length * PARTITION_BYTES : 0;
 }

@@ -116,8 +116,8 @@ export class HangingTransactions {
     }
     const partition = this.#options.partitions.partition(topic, index);
     if (partition === undefined) return failure('NOT_LEADER_OR_FOLLOWER');
-    const refused = partition.checkLeader(undefined);
-    if (refused !== undefined) return refused;
+    const error = partition.checkLeader(undefined);
+    if (error !== undefined) return error;
     const entry = partition.log.producers.get(producerId);
     if (entry === undefined || entry.currentTxnFirstOffset < 0) return undefined;
     if (entry.epoch <= producerEpoch) return { ok: true, epoch: entry.epoch as ProducerEpoch };
@@ -135,12 +135,12 @@ export class HangingTransactions {
         `${partitionName(TRANSACTIONS_TOPIC, orphan)} has no leader`,
       );
     }
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       coordinators.map(({ leader }, index) =>
         this.#calls.call(leader as BrokerId, { index, producerId, producerEpoch }),
       ),
     );
-    const failures = answers.filter((answer) => answer !== undefined);
+    const failures = responses.filter((response) => response !== undefined);
     // One coordinator is aborting the transaction. What the others answer does not matter.
     return failures.find(({ error }) => error === 'CONCURRENT_TRANSACTIONS') ?? failures[0];
   }

@@ -5,5 +5,5 @@ export {
   type TransactionResponseOf,
 } from './transaction-coordinator.ts';
 export { HangingTransactions, type HangingTransaction } from './hanging-transactions.ts';
-export { CoordinatorGate, type JoinRequest } from './coordinator-gate.ts';
+export { AddPartitionsToTxnManager, type AddPartitionsCall } from './add-partitions-to-txn-manager.ts';
 export { transactionTopicSettings } from './transaction-topic.ts';

@@ -70,13 +70,13 @@ export class MarkerWriter {
     });
   }
 
-  async write(place: TopicPartition, marker: TransactionMarker, sleeper: Sleeper): Promise<boolean> {
+  async write(topicPartition: TopicPartition, marker: TransactionMarker, sleeper: Sleeper): Promise<boolean> {
     const { image, onError, readBarrier } = this.#options;
-    const { partition } = place;
+    const { partition } = topicPartition;
     const backoff = new Backoff(RETRY);
     let isImageCurrent = false;
     while (!sleeper.isClosed) {
-      const topic = image().topicByName(place.topic);
+      const topic = image().topicByName(topicPartition.topic);
       if (topic?.partitions[partition] === undefined) {
         // Another broker may have added the partition with newer metadata.
         if (isImageCurrent) return true;
@@ -87,7 +87,7 @@ export class MarkerWriter {
         // The producer has begun a later transaction there, so this marker was written before.
         if (failed === undefined || failed.error === 'INVALID_PRODUCER_EPOCH') return true;
         if (backoff.isAtMax) {
-          onError(failed, `ending a transaction in ${place.topic}-${place.partition}`);
+          onError(failed, `ending a transaction in ${topicPartition.topic}-${topicPartition.partition}`);
         }
       }
       await sleeper.sleep(backoff.next());

@@ -6,21 +6,21 @@ import { failure, isFailure, TRANSACTIONS_TOPIC, type BrokerId, type Failure } f
 import type { LeadershipListener } from '@tidemark/replica';
 import type {
   ListedTransaction,
-  Producer,
+  ProducerIdAndEpoch,
   Transaction,
   TransactionalId,
   TransactionReply,
   TransactionRequest,
   TransactionSettings,
-  TransactionTypes,
+  TransactionShardTypes,
 } from '@tidemark/transaction';
-import type { Unnumbered } from '../coordinator/coordinated-partition.ts';
+import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
 import type { CoordinatorOptions } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
-import { answered, type Asking } from '../coordinator/parked-requests.ts';
-import { CoordinatedTransactions, type CoordinatedTransactionsParts } from './coordinated-transactions.ts';
+import { immediateResponse, type PendingResponse } from '../coordinator/pending-requests.ts';
+import { CoordinatedTransactions, type CoordinatedTransactionsOptions } from './coordinated-transactions.ts';
 
-export interface TransactionCoordinatorOptions extends CoordinatorOptions, CoordinatedTransactionsParts {
+export interface TransactionCoordinatorOptions extends CoordinatorOptions, CoordinatedTransactionsOptions {
   readonly self: BrokerId;
   readonly settings: TransactionSettings;
   /** `transaction.remove.expired.transaction.cleanup.interval.ms` */
@@ -34,21 +34,21 @@ export type TransactionResponseOf<T extends Type> = Extract<
   TransactionReply,
   { readonly type: T }
 >['response'];
-type RequestOf<T extends Type> = Unnumbered<Extract<TransactionRequest, { readonly type: T }>>;
+type RequestOf<T extends Type> = WithoutRequestId<Extract<TransactionRequest, { readonly type: T }>>;
 
 export class TransactionCoordinator {
   readonly #options: TransactionCoordinatorOptions;
-  readonly #coordinator: Coordinator<TransactionTypes, CoordinatedTransactions>;
+  readonly #coordinator: Coordinator<TransactionShardTypes, CoordinatedTransactions>;
   #expiry: PeriodicTask | undefined;
-  #givenUpCount = 0;
+  #abandonedCount = 0;
 
   constructor(options: TransactionCoordinatorOptions) {
     this.#options = options;
-    const parts: CoordinatedTransactionsParts = {
+    const parts: CoordinatedTransactionsOptions = {
       ...options,
-      onGivenUp: (prepared) => {
-        this.#givenUpCount++;
-        options.onGivenUp(prepared);
+      onAbandoned: (prepared) => {
+        this.#abandonedCount++;
+        options.onAbandoned(prepared);
       },
     };
     this.#coordinator = new Coordinator({
@@ -74,10 +74,12 @@ export class TransactionCoordinator {
   }
 
   /** Sends a request to the coordinator of the transactional ID, if it is this broker. */
-  ask<T extends Type>(request: RequestOf<T>): Asking<TransactionResponseOf<T>> {
-    const asked = request as unknown as Unnumbered<TransactionRequest>;
-    const found = this.#coordinator.find(asked.transactionalId);
-    return (isFailure(found) ? answered(found) : found.ask(asked)) as Asking<TransactionResponseOf<T>>;
+  send<T extends Type>(request: RequestOf<T>): PendingResponse<TransactionResponseOf<T>> {
+    const requested = request as unknown as WithoutRequestId<TransactionRequest>;
+    const found = this.#coordinator.find(requested.transactionalId);
+    return (isFailure(found) ? immediateResponse(found) : found.send(requested)) as PendingResponse<
+      TransactionResponseOf<T>
+    >;
   }
 
   describe(
@@ -95,24 +97,25 @@ export class TransactionCoordinator {
   }
 
   /** Returns up to `maxCount` prepared transactions whose outcome a live producer should find out now. */
-  askOutcomes(
+  pollCheckBacks(
     maxCount: number,
-    isMeant: (transactionalId: TransactionalId) => boolean,
+    matches: (transactionalId: TransactionalId) => boolean,
   ): readonly ListedTransaction[] {
-    const asked: ListedTransaction[] = [];
+    const requested: ListedTransaction[] = [];
     for (const served of this.#coordinator.partitions) {
-      if (asked.length < maxCount) asked.push(...served.askOutcomes(maxCount - asked.length, isMeant));
+      if (requested.length < maxCount)
+        requested.push(...served.pollCheckBacks(maxCount - requested.length, matches));
     }
-    return asked;
+    return requested;
   }
 
   /** Number of prepared transactions that this broker has aborted because of their age. */
-  get givenUpCount(): number {
-    return this.#givenUpCount;
+  get abandonedCount(): number {
+    return this.#abandonedCount;
   }
 
   /** See `CoordinatedTransactions.release`. `index` is a partition of `__transaction_state`. */
-  async release(index: number, producer: Producer): Promise<Failure | undefined> {
+  async release(index: number, producer: ProducerIdAndEpoch): Promise<Failure | undefined> {
     const served = this.#coordinator.served(index);
     return served === undefined ? failure('NOT_COORDINATOR') : served.release(producer);
   }

@@ -3,7 +3,7 @@
 //
 // Contract: requests never change the state. They return records, and `replay` changes the state. The coordinator replays the records of
 // an output at their future offsets before any other input, and sends the replies once the high watermark has passed the records. So a
-// shard has two versions of its state: the latest, which requests are checked against, and the committed, which reads return. `Timeline`
+// shard has two versions of its state: the latest, which requests are checked against, and the committed, which reads return. `TimelineMap`
 // keeps both.
 
 import type { Failure } from '../errors.ts';
@@ -80,7 +80,7 @@ export interface Shard<T extends ShardTypes> {
    */
   writeFailed?(records: readonly T['record'][], failed: Failure, time: ShardTime): ShardOutput<T>;
   /** Answers the requests that wait in the shard, because this broker has lost the controllers. */
-  answerParked?(failed: Failure, time: ShardTime): ShardOutput<T>;
+  respondToPending?(failed: Failure, time: ShardTime): ShardOutput<T>;
   /** Called instead of `tick` when the broker has found the controllers again: clients could not reach it in the meantime. */
   renewDeadlines?(time: ShardTime): ShardOutput<T>;
   /** The last call. The coordinator answers all remaining requests with NOT_COORDINATOR. */

@@ -9,7 +9,7 @@ export type NodeId = Brand<number, 'NodeId'>;
 /**
  * `control` is for small, urgent messages, `bulk` for large ones. The lanes do not block each other, and there is no order between them.
  */
-export type Lane = 'control' | 'bulk';
+export type NetworkLane = 'control' | 'bulk';
 
 export interface NetworkMessage {
   readonly from: NodeId;

@@ -35,16 +35,16 @@ export interface Assignor {
 export function sortedMembers(members: readonly AssignorMember[]): readonly AssignorMember[] {
   return [...members].sort((one, other) => {
     if (one.instanceId !== undefined && other.instanceId !== undefined) {
-      return compare(one.instanceId, other.instanceId);
+      return compareStrings(one.instanceId, other.instanceId);
     }
     if (one.instanceId !== undefined) return -1;
     if (other.instanceId !== undefined) return 1;
-    return compare(one.memberId, other.memberId);
+    return compareStrings(one.memberId, other.memberId);
   });
 }
 
 /** Compares UTF-16 code units, like Java. */
-export function compare(one: string, other: string): number {
+export function compareStrings(one: string, other: string): number {
   return one < other ? -1 : one > other ? 1 : 0;
 }
 
@@ -62,7 +62,7 @@ export function subscribersByTopic(
       else list.push(member);
     }
   }
-  return new Map([...subscribers].sort(([one], [other]) => compare(one, other)));
+  return new Map([...subscribers].sort(([one], [other]) => compareStrings(one, other)));
 }
 
 /** Converts the members of a JoinGroup response to assignor input. */

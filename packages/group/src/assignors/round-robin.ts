@@ -9,14 +9,14 @@ export const roundRobinAssignor: Assignor = {
   assign: (counts, members) => {
     const sorted = sortedMembers(members);
     const assigned = new Map<MemberId, TopicPartition[]>(sorted.map(({ memberId }) => [memberId, []]));
-    let turn = 0;
+    let nextIndex = 0;
     for (const [topic, subscribers] of subscribersByTopic(counts, sorted)) {
       const takers = new Set(subscribers);
       for (let partition = 0; partition < counts.get(topic)!; partition++) {
         // This terminates because the topic has at least one subscriber.
-        while (!takers.has(sorted[turn]!)) turn = (turn + 1) % sorted.length;
-        assigned.get(sorted[turn]!.memberId)!.push({ topic, partition: partition as PartitionIndex });
-        turn = (turn + 1) % sorted.length;
+        while (!takers.has(sorted[nextIndex]!)) nextIndex = (nextIndex + 1) % sorted.length;
+        assigned.get(sorted[nextIndex]!.memberId)!.push({ topic, partition: partition as PartitionIndex });
+        nextIndex = (nextIndex + 1) % sorted.length;
       }
     }
     return assigned;

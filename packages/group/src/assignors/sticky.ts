@@ -8,7 +8,7 @@ import type { PartitionIndex, TopicPartition } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';
 import { offsetKey as keyOf } from '../offset-key.ts';
 import {
-  compare,
+  compareStrings,
   sortedMembers,
   subscribersByTopic,
   type AssignedPartitions,
@@ -17,7 +17,7 @@ import {
   type PartitionCounts,
 } from './assignor.ts';
 
-interface Holding {
+interface MemberAssignment {
   readonly memberId: MemberId;
   readonly topics: ReadonlySet<string>;
   partitions: TopicPartition[];
@@ -39,17 +39,17 @@ export const cooperativeStickyAssignor: Assignor = {
   assign: (counts, members) => {
     const claims = claimsOf(members);
     const assigned = assignSticky(counts, members, claims);
-    const mayHave = (memberId: MemberId, place: TopicPartition): boolean => {
-      const key = keyOf(place);
+    const mayHave = (memberId: MemberId, topicPartition: TopicPartition): boolean => {
+      const key = keyOf(topicPartition);
       if (claims.keeper.get(key) === memberId) return true;
       const claimants = claims.claimants.get(key);
       // If two members claim a partition in the same generation, both give it up.
       return claimants === undefined || (claimants.size === 1 && claimants.has(memberId));
     };
     return new Map(
-      [...assigned].map(([memberId, places]) => [
+      [...assigned].map(([memberId, partitions]) => [
         memberId,
-        places.filter((place) => mayHave(memberId, place)),
+        partitions.filter((topicPartition) => mayHave(memberId, topicPartition)),
       ]),
     );
   },
@@ -79,12 +79,12 @@ function assignSticky(
   { keeper }: Claims,
 ): AssignedPartitions {
   const sorted = sortedMembers(members);
-  const holdings = sorted.map(({ memberId, topics }): Holding => ({
+  const assignments = sorted.map(({ memberId, topics }): MemberAssignment => ({
     memberId,
     topics: new Set(topics),
     partitions: [],
   }));
-  const byMember = new Map(holdings.map((holding) => [holding.memberId, holding]));
+  const byMember = new Map(assignments.map((assignment) => [assignment.memberId, assignment]));
   const takers = new Map(
     [...subscribersByTopic(counts, sorted)].map(([topic, subscribers]) => [
       topic,
@@ -94,50 +94,53 @@ function assignSticky(
   const free: TopicPartition[] = [];
   for (const topic of takers.keys()) {
     for (let partition = 0; partition < counts.get(topic)!; partition++) {
-      const place = { topic, partition: partition as PartitionIndex };
-      const owner = byMember.get(keeper.get(keyOf(place)) ?? ('' as MemberId));
-      if (owner?.topics.has(topic) === true) owner.partitions.push(place);
-      else free.push(place);
+      const topicPartition = { topic, partition: partition as PartitionIndex };
+      const owner = byMember.get(keeper.get(keyOf(topicPartition)) ?? ('' as MemberId));
+      if (owner?.topics.has(topic) === true) owner.partitions.push(topicPartition);
+      else free.push(topicPartition);
     }
   }
   // Assign partitions with the fewest possible owners first. The others then even out the differences.
-  const choice = (place: TopicPartition): number => takers.get(place.topic)!.length;
-  for (const place of free.sort((one, other) => choice(one) - choice(other))) {
-    fewest(takers.get(place.topic)!).partitions.push(place);
+  const choice = (topicPartition: TopicPartition): number => takers.get(topicPartition.topic)!.length;
+  for (const topicPartition of free.sort((one, other) => choice(one) - choice(other))) {
+    fewest(takers.get(topicPartition.topic)!).partitions.push(topicPartition);
   }
-  balance(holdings, keeper);
-  for (const { partitions } of holdings) {
-    partitions.sort((one, other) => compare(one.topic, other.topic) || one.partition - other.partition);
+  balance(assignments, keeper);
+  for (const { partitions } of assignments) {
+    partitions.sort(
+      (one, other) => compareStrings(one.topic, other.topic) || one.partition - other.partition,
+    );
   }
-  return new Map(holdings.map(({ memberId, partitions }) => [memberId, partitions]));
+  return new Map(assignments.map(({ memberId, partitions }) => [memberId, partitions]));
 }
 
-function fewest(holdings: readonly Holding[]): Holding {
-  let least = holdings[0]!;
-  for (const holding of holdings) {
-    if (holding.partitions.length < least.partitions.length) least = holding;
+function fewest(assignments: readonly MemberAssignment[]): MemberAssignment {
+  let least = assignments[0]!;
+  for (const assignment of assignments) {
+    if (assignment.partitions.length < least.partitions.length) least = assignment;
   }
   return least;
 }
 
 /** Terminates, because each move reduces the sum of the squared partition counts. */
-function balance(holdings: readonly Holding[], keeper: ReadonlyMap<string, MemberId>): void {
-  const size = (holding: Holding): number => holding.partitions.length;
+function balance(assignments: readonly MemberAssignment[], keeper: ReadonlyMap<string, MemberId>): void {
+  const size = (assignment: MemberAssignment): number => assignment.partitions.length;
   for (;;) {
-    const bySize = [...holdings].sort((one, other) => size(one) - size(other));
+    const bySize = [...assignments].sort((one, other) => size(one) - size(other));
     if (!bySize.some((to) => bySize.findLast((from) => move(from, to, keeper)) !== undefined)) return;
   }
 }
 
 /** Moves one partition if this improves the balance. Prefers a partition that `from` did not own before. */
-function move(from: Holding, to: Holding, keeper: ReadonlyMap<string, MemberId>): boolean {
+function move(from: MemberAssignment, to: MemberAssignment, keeper: ReadonlyMap<string, MemberId>): boolean {
   if (from.partitions.length <= to.partitions.length + 1) return false;
   const canMove = ({ topic }: TopicPartition): boolean => to.topics.has(topic);
-  const isNew = (place: TopicPartition): boolean => keeper.get(keyOf(place)) !== from.memberId;
-  const place =
+  const isNew = (topicPartition: TopicPartition): boolean =>
+    keeper.get(keyOf(topicPartition)) !== from.memberId;
+  const topicPartition =
     from.partitions.findLast((each) => canMove(each) && isNew(each)) ?? from.partitions.findLast(canMove);
-  if (place === undefined) return false;
-  from.partitions = from.partitions.filter((each) => each !== place);
-  to.partitions.push(place);
+  if (topicPartition === undefined) return false;
+  from.partitions = from.partitions.filter((each) => each !== topicPartition);
+  to.partitions.push(topicPartition);
   return true;
 }

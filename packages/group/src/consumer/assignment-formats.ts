@@ -2,7 +2,7 @@
 
 import { StoredFormat, storedTypes, type Field } from '@tidemark/codec';
 import type { GroupId, MemberId } from '../group-ids.ts';
-import type { OwnedPartitions } from './consumer-record.ts';
+import type { OwnedPartitions } from './consumer-group-record.ts';
 import { partitionKey, partitionsByTopic, type PartitionKey, type PartitionSet } from './partition-key.ts';
 
 const { array, branded, int32, int64, string, struct, tag, topicId } = storedTypes;

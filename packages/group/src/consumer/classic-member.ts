@@ -4,12 +4,12 @@
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic-group.ts';
 import { NO_MEMBER_ID, type Generation, type InstanceId, type MemberId } from '../group-ids.ts';
-import type { HeartbeatRequest, JoinRequest, Outcome, SyncRequest } from '../group-request.ts';
-import { replaceStatic } from './consumer-heartbeat.ts';
+import type { HeartbeatRequest, JoinRequest, GroupResult, SyncRequest } from '../group-request.ts';
+import { replaceStaticMember } from './consumer-heartbeat.ts';
+import { failWaitingHeartbeat, maybeBumpGroupEpoch, reconcileGroup } from './group-reconciliation.ts';
 import type { ConsumerContext, LiveGroup } from './live-group.ts';
-import { unknownMember } from './member-check.ts';
-import { classicAssignment, classicConsumer, keysOfPlaces, subscriptionIn } from './migration.ts';
-import { failWaiting, renewEpoch, settle } from './settle.ts';
+import { unknownMemberFailure } from './member-check.ts';
+import { classicAssignment, classicConsumer, toPartitionSet, classicSubscriptionOf } from './migration.ts';
 
 /** How long a join waits for partitions that other members still own, in ms. */
 const MAX_JOIN_WAIT_MS = 5_000;
@@ -18,10 +18,10 @@ export function classicJoin(live: LiveGroup, request: JoinRequest, context: Cons
   const { requestId, newMemberId, instanceId, protocols } = request;
   const { state } = live;
   const { groupId } = state;
-  const subscribed = subscriptionIn(protocols);
-  const refused = checkJoin(live, request, context);
-  if (refused !== undefined || isFailure(subscribed)) {
-    const response = { ...(refused ?? (subscribed as Failure)), memberId: request.memberId };
+  const subscribed = classicSubscriptionOf(protocols);
+  const error = checkJoin(live, request, context);
+  if (error !== undefined || isFailure(subscribed)) {
+    const response = { ...(error ?? (subscribed as Failure)), memberId: request.memberId };
     context.replies.push({ type: 'join', requestId, response });
     return;
   }
@@ -32,7 +32,7 @@ export function classicJoin(live: LiveGroup, request: JoinRequest, context: Cons
     return;
   }
   const holder = instanceId === undefined ? undefined : state.staticMembers.get(instanceId);
-  if (holder !== undefined && holder !== memberId) replaceStatic(live, holder, memberId, context);
+  if (holder !== undefined && holder !== memberId) replaceStaticMember(live, holder, memberId, context);
   const before = state.members.get(memberId);
   const value = classicConsumer(request, subscribed.subscription);
   if (JSON.stringify(before) !== JSON.stringify(value)) {
@@ -40,24 +40,28 @@ export function classicJoin(live: LiveGroup, request: JoinRequest, context: Cons
   }
   const isChanged = before?.topics.join() !== value.topics.join() || before.rack !== value.rack;
   const type = before === undefined ? 'memberJoined' : 'memberRejoined';
-  renewEpoch(live, isChanged ? { type, memberId, clientReason: request.reason } : undefined, context);
+  maybeBumpGroupEpoch(
+    live,
+    isChanged ? { type, memberId, clientReason: request.reason } : undefined,
+    context,
+  );
   const session = live.session(memberId);
-  failWaiting(live, memberId, session, context, failure('REBALANCE_IN_PROGRESS'));
+  failWaitingHeartbeat(live, memberId, session, context, failure('REBALANCE_IN_PROGRESS'));
   session.deadlineMs = context.time.nowMs + request.sessionTimeoutMs;
   session.revokeDeadlineMs = Infinity;
-  session.reported = keysOfPlaces(subscribed.subscription.ownedPartitions, context.topics);
-  const answerByMs = context.time.nowMs + Math.min(MAX_JOIN_WAIT_MS, request.sessionTimeoutMs);
+  session.reported = toPartitionSet(subscribed.subscription.ownedPartitions, context.topics);
+  const respondByMs = context.time.nowMs + Math.min(MAX_JOIN_WAIT_MS, request.sessionTimeoutMs);
   session.waiting = {
     requestId,
     epoch: -1,
     isFull: false,
     mayWait: true,
     canWait: true,
-    answerByMs,
+    respondByMs,
     isJoin: true,
   };
   live.noteDeadline(session);
-  settle(live, context);
+  reconcileGroup(live, context);
 }
 
 function checkJoin(
@@ -88,10 +92,10 @@ export function classicSync(
   { requestId, memberId, instanceId, generation }: SyncRequest,
   context: ConsumerContext,
 ): void {
-  const refused = checkGeneration(live, memberId, instanceId, generation);
+  const error = checkGeneration(live, memberId, instanceId, generation);
   const { assigned } = live.state.current(memberId);
   const protocol = live.state.members.get(memberId)?.classic?.protocols[0]?.name ?? '';
-  const response = refused ?? {
+  const response = error ?? {
     ok: true as const,
     protocolType: CONSUMER_PROTOCOL_TYPE,
     protocol,
@@ -106,7 +110,7 @@ export function classicHeartbeat(
   { requestId, memberId, instanceId, generation }: HeartbeatRequest,
   context: ConsumerContext,
 ): void {
-  let response: Outcome = checkGeneration(live, memberId, instanceId, generation) ?? { ok: true };
+  let response: GroupResult = checkGeneration(live, memberId, instanceId, generation) ?? { ok: true };
   if (response.ok) {
     const session = live.session(memberId);
     const { rebalanceTimeoutMs, classic } = live.state.members.get(memberId)!;
@@ -138,7 +142,7 @@ export function checkGeneration(
   const { groupId, members, staticMembers } = live.state;
   const holder = instanceId === undefined ? undefined : staticMembers.get(instanceId);
   if (holder !== undefined && holder !== memberId) return failure('FENCED_INSTANCE_ID');
-  if (members.get(memberId)?.classic === undefined) return unknownMember(live, memberId);
+  if (members.get(memberId)?.classic === undefined) return unknownMemberFailure(live, memberId);
   const { epoch } = live.state.current(memberId);
   if (generation === epoch) return undefined;
   return failure(

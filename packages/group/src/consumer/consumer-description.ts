@@ -1,15 +1,15 @@
 // The state of a group with the new protocol for operators. Subscriptions and assignments are also given in the format of classic groups, so
 // that tools can treat both alike.
 
-import type { Generation, MemberId } from '../group-ids.ts';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic-group.ts';
 import { encodeAssignment, encodeSubscription } from '../consumer-protocol.ts';
 import type { DescribedMember, GroupDescription, ListedGroup } from '../group-description.ts';
-import type { OffsetPlace } from '../group-request.ts';
-import type { RememberedRebalance } from '../rebalance-history.ts';
+import type { Generation, MemberId } from '../group-ids.ts';
+import type { OffsetPartition } from '../group-request.ts';
+import type { RebalanceHistoryEntry } from '../rebalance-history.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
+import { assignorOf } from './group-reconciliation.ts';
 import { parsePartitionKey, type PartitionKey } from './partition-key.ts';
-import { assignorOf } from './settle.ts';
 import type { TopicDirectory } from './topic-directory.ts';
 
 /** Kafka's name. */
@@ -28,7 +28,7 @@ export function listedConsumerGroup({ groupId, isShare, state, members }: Consum
 export function describeConsumerGroup(
   group: ConsumerGroup,
   topics: TopicDirectory,
-  rebalances: readonly RememberedRebalance[],
+  rebalances: readonly RebalanceHistoryEntry[],
 ): GroupDescription {
   return {
     ...listedConsumerGroup(group),
@@ -70,7 +70,7 @@ function describeMember(group: ConsumerGroup, memberId: MemberId, topics: TopicD
 }
 
 /** Partitions of deleted topics are left out. */
-function placesOf(partitions: Iterable<PartitionKey>, topics: TopicDirectory): readonly OffsetPlace[] {
+function placesOf(partitions: Iterable<PartitionKey>, topics: TopicDirectory): readonly OffsetPartition[] {
   return [...partitions]
     .flatMap((key) => {
       const { topicId, partition } = parsePartitionKey(key);

@@ -3,13 +3,13 @@
 
 import type { GroupId, InstanceId, MemberId } from '../group-ids.ts';
 import type {
-  ConsumerRecord,
+  ConsumerGroupRecord,
   CurrentAssignment,
-  SharedPartitions,
+  ShareGroupPartitions,
   StoredConsumer,
-} from './consumer-record.ts';
+} from './consumer-group-record.ts';
 import { NO_PARTITIONS, partitionKey, type PartitionKey, type PartitionSet } from './partition-key.ts';
-import { NOTHING_ASSIGNED } from './reconciliation.ts';
+import { EMPTY_ASSIGNMENT } from './reconciliation.ts';
 
 /** Kafka's names. */
 export type ConsumerGroupState = 'Empty' | 'Assigning' | 'Reconciling' | 'Stable';
@@ -17,7 +17,7 @@ export type ConsumerGroupState = 'Empty' | 'Assigning' | 'Reconciling' | 'Stable
 /** The epoch of a static member that has left for a restart. */
 export const STATIC_LEFT_EPOCH = -2;
 
-const NOTHING_SHARED: SharedPartitions = { initializing: [], initialized: [], deleting: [] };
+const NOTHING_SHARED: ShareGroupPartitions = { initializing: [], initialized: [], deleting: [] };
 
 export class ConsumerGroup {
   readonly groupId: GroupId;
@@ -39,13 +39,13 @@ export class ConsumerGroup {
   #shared = NOTHING_SHARED;
   #ready: PartitionSet = NO_PARTITIONS;
 
-  constructor(groupId: GroupId, records: Iterable<ConsumerRecord> = [], isShare = false) {
+  constructor(groupId: GroupId, records: Iterable<ConsumerGroupRecord> = [], isShare = false) {
     this.groupId = groupId;
     this.isShare = isShare;
     for (const record of records) this.apply(record);
   }
 
-  apply(record: ConsumerRecord): void {
+  apply(record: ConsumerGroupRecord): void {
     this.isShare = record.isShare === true;
     switch (record.type) {
       case 'consumerGroup':
@@ -76,7 +76,7 @@ export class ConsumerGroup {
   }
 
   /** Only share groups have any. */
-  get shared(): SharedPartitions {
+  get shared(): ShareGroupPartitions {
     return this.#shared;
   }
 
@@ -109,7 +109,7 @@ export class ConsumerGroup {
   }
 
   current(memberId: MemberId): CurrentAssignment {
-    return this.#currents.get(memberId) ?? NOTHING_ASSIGNED;
+    return this.#currents.get(memberId) ?? EMPTY_ASSIGNMENT;
   }
 
   target(memberId: MemberId): PartitionSet {
@@ -155,7 +155,7 @@ export class ConsumerGroup {
   }
 }
 
-function keysOf(topics: SharedPartitions['initialized']): PartitionSet {
+function keysOf(topics: ShareGroupPartitions['initialized']): PartitionSet {
   return new Set(
     topics.flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => partitionKey(topicId, partition)),

@@ -4,41 +4,46 @@
 // Contract: the state of a group results from its records. What a request writes is applied at once, so that its next step sees it. If the
 // records cannot be written, the state is built again from those that are.
 
-import { DeadlineQueue, failure, Timeline, type Failure, type ShardTime } from '@tidemark/core';
+import { DeadlineQueue, failure, TimelineMap, type Failure, type ShardTime } from '@tidemark/core';
 import type { GroupId, MemberId } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
 import type {
   ChangeSharesRequest,
   ConsumerHeartbeatRequest,
   EndWaitRequest,
-  OtherRequest,
+  NonHeartbeatRequest,
 } from '../group-request.ts';
 import type { GroupSettings } from '../group-settings.ts';
-import type { NewTopics } from '../new-topics.ts';
-import { otherShareRequest } from '../share/other-share-requests.ts';
+import type { NewTopicTracker } from '../new-topic-tracker.ts';
+import { handleNonHeartbeatShareRequest } from '../share/non-heartbeat-share-requests.ts';
 import {
-  addSharedPartitions,
-  changeShares,
+  addShareGroupPartitions,
+  changeSharePartitions,
   uninitializedShares,
   type UninitializedShares,
-} from '../share/shared-partitions.ts';
+} from '../share/share-group-partitions.ts';
+import { isConsumerGroupRecord, type ConsumerGroupRecord } from './consumer-group-record.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import { consumerHeartbeat, removeMember } from './consumer-heartbeat.ts';
-import { isConsumerRecord, type ConsumerRecord } from './consumer-record.ts';
 import { JOIN_EPOCH } from './consumer-request.ts';
+import {
+  expireWaitingHeartbeat,
+  failWaitingHeartbeat,
+  maybeBumpGroupEpoch,
+  reconcileGroup,
+} from './group-reconciliation.ts';
 import { LiveGroup, type ConsumerContext } from './live-group.ts';
-import { otherType } from './member-check.ts';
-import { otherRequest, type GroupOffsets } from './other-requests.ts';
-import { endWaiting, failWaiting, renewEpoch, settle } from './settle.ts';
+import { wrongGroupTypeFailure } from './member-check.ts';
+import { handleNonHeartbeatRequest, type GroupOffsets } from './non-heartbeat-requests.ts';
 import { matchTopics, updateSubscriptions } from './subscriptions.ts';
 import { NO_TOPICS, type TopicDirectory } from './topic-directory.ts';
 
 export class ConsumerGroups {
-  readonly #newTopics: NewTopics;
+  readonly #newTopics: NewTopicTracker;
   readonly #settings: GroupSettings;
   readonly #shareSettings: GroupSettings;
   readonly #deadlines = new DeadlineQueue();
-  readonly #records = new Timeline<ConsumerRecord>();
+  readonly #records = new TimelineMap<ConsumerGroupRecord>();
   readonly #live = new Map<GroupId, LiveGroup>();
   /** Offset of the last uncommitted record by group. */
   readonly #uncommitted = new Map<GroupId, number>();
@@ -51,7 +56,7 @@ export class ConsumerGroups {
   readonly #shareGroups = new Set<GroupId>();
   #topics: TopicDirectory = NO_TOPICS;
 
-  constructor(settings: GroupSettings, newTopics: NewTopics) {
+  constructor(settings: GroupSettings, newTopics: NewTopicTracker) {
     this.#settings = settings;
     this.#newTopics = newTopics;
     this.#shareSettings = { ...settings, consumer: { ...settings.consumer, ...settings.share } };
@@ -95,7 +100,7 @@ export class ConsumerGroups {
     return live;
   }
 
-  replay(record: ConsumerRecord, offset: number): void {
+  replay(record: ConsumerGroupRecord, offset: number): void {
     const { groupId } = record;
     const value = record.value === undefined ? undefined : record;
     this.#records.set(offset, groupId, keyOf(record), value);
@@ -130,10 +135,10 @@ export class ConsumerGroups {
   heartbeat(request: ConsumerHeartbeatRequest, context: GroupContext): void {
     const { groupId, isShare = false } = request;
     const known = this.find(groupId);
-    const refused =
-      refusal(known, request) ?? (isShare && known === undefined ? this.#checkShareLimit() : undefined);
-    if (refused !== undefined) {
-      context.replies.push({ type: request.type, requestId: request.requestId, response: refused });
+    const error =
+      errorOf(known, request) ?? (isShare && known === undefined ? this.#checkShareLimit() : undefined);
+    if (error !== undefined) {
+      context.replies.push({ type: request.type, requestId: request.requestId, response: error });
       return;
     }
     this.#updateTopicsFirst(groupId, context);
@@ -144,7 +149,7 @@ export class ConsumerGroups {
   }
 
   /** Takes over a classic group. The records are part of the output. */
-  adopt(groupId: GroupId, records: readonly ConsumerRecord[], context: GroupContext): void {
+  adopt(groupId: GroupId, records: readonly ConsumerGroupRecord[], context: GroupContext): void {
     const live = this.#load(groupId);
     for (const record of records) live.write(record, this.#context(live, context));
     live.renewSessions(context.time.nowMs, this.#settingsOf(live.state).consumer.sessionTimeoutMs);
@@ -162,33 +167,36 @@ export class ConsumerGroups {
     const live = this.find(groupId)!;
     const own = this.#context(live, context);
     const failed = failure('REBALANCE_IN_PROGRESS');
-    for (const [memberId, session] of live.sessions) failWaiting(live, memberId, session, own, failed);
-    const written = context.records.filter(isConsumerRecord).filter((record) => record.groupId === groupId);
+    for (const [memberId, session] of live.sessions)
+      failWaitingHeartbeat(live, memberId, session, own, failed);
+    const written = context.records
+      .filter(isConsumerGroupRecord)
+      .filter((record) => record.groupId === groupId);
     context.records.push(...this.tombstones(groupId, written));
     this.#forget(groupId);
   }
 
   /** Handles other requests for an existing group. */
-  handle(request: OtherRequest, offsets: GroupOffsets, context: GroupContext): void {
+  handle(request: NonHeartbeatRequest, offsets: GroupOffsets, context: GroupContext): void {
     const { groupId, type } = request;
     if (type === 'join' || type === 'leave') this.#updateTopicsFirst(groupId, context);
     const live = this.find(groupId)!;
     const own = this.#context(live, context);
-    const tombstones = (): readonly ConsumerRecord[] => this.tombstones(groupId);
-    if (live.state.isShare) otherShareRequest(live, request, tombstones, own);
-    else otherRequest(live, request, offsets, tombstones, own);
+    const tombstones = (): readonly ConsumerGroupRecord[] => this.tombstones(groupId);
+    if (live.state.isShare) handleNonHeartbeatShareRequest(live, request, tombstones, own);
+    else handleNonHeartbeatRequest(live, request, offsets, tombstones, own);
     this.#schedule(live);
   }
 
   /** Creates a share group without members. */
   createShares(request: ChangeSharesRequest, context: GroupContext): void {
-    const refused = this.#checkShareLimit();
-    if (refused !== undefined) {
-      context.replies.push({ type: request.type, requestId: request.requestId, response: refused });
+    const error = this.#checkShareLimit();
+    if (error !== undefined) {
+      context.replies.push({ type: request.type, requestId: request.requestId, response: error });
       return;
     }
     const live = this.#load(request.groupId, true);
-    changeShares(live, request, this.#context(live, context));
+    changeSharePartitions(live, request, this.#context(live, context));
     if (context.records.length === 0) this.#forget(request.groupId);
     else this.#shareGroups.add(request.groupId);
   }
@@ -208,7 +216,7 @@ export class ConsumerGroups {
     const live = this.find(groupId);
     const session = live?.sessions.get(memberId);
     if (live !== undefined && session !== undefined) {
-      endWaiting(live, memberId, session, this.#context(live, context), true);
+      expireWaitingHeartbeat(live, memberId, session, this.#context(live, context), true);
     }
     context.replies.push({ type: 'endWait', requestId, response: { ok: true } });
   }
@@ -233,10 +241,10 @@ export class ConsumerGroups {
       const type = deadlineMs <= nowMs ? 'sessionExpired' : 'revocationTimedOut';
       removeMember(live, { type, memberId }, own);
     }
-    if (expired.length > 0) settle(live, own);
+    if (expired.length > 0) reconcileGroup(live, own);
     for (const [memberId, session] of live.sessions) {
-      if (session.waiting !== undefined && session.waiting.answerByMs <= nowMs) {
-        endWaiting(live, memberId, session, own);
+      if (session.waiting !== undefined && session.waiting.respondByMs <= nowMs) {
+        expireWaitingHeartbeat(live, memberId, session, own);
       }
     }
     live.refreshDeadline();
@@ -251,7 +259,7 @@ export class ConsumerGroups {
       this.#uncommitted.delete(groupId);
       const live = this.#live.get(groupId);
       if (live === undefined || live.sessions.size === 0) continue;
-      settle(live, this.#context(live, context));
+      reconcileGroup(live, this.#context(live, context));
       this.#schedule(live);
     }
   }
@@ -261,14 +269,15 @@ export class ConsumerGroups {
   }
 
   /** These records are not in the log. They may not have been replayed either. */
-  writeFailed(records: readonly ConsumerRecord[], failed: Failure, context: GroupContext): void {
+  writeFailed(records: readonly ConsumerGroupRecord[], failed: Failure, context: GroupContext): void {
     for (const groupId of new Set(records.map((record) => record.groupId))) {
       // If these records were to remove the group, it is loaded again and needs its sessions.
       const live = this.find(groupId);
       if (live === undefined) continue;
       this.#rebuild(groupId);
       const own = this.#context(live, context);
-      for (const [memberId, session] of live.sessions) failWaiting(live, memberId, session, own, failed);
+      for (const [memberId, session] of live.sessions)
+        failWaitingHeartbeat(live, memberId, session, own, failed);
       if (!this.has(groupId)) {
         this.#forget(groupId);
         continue;
@@ -291,7 +300,8 @@ export class ConsumerGroups {
   failAll(failed: Failure, context: GroupContext): void {
     for (const live of this.#live.values()) {
       const own = this.#context(live, context);
-      for (const [memberId, session] of live.sessions) failWaiting(live, memberId, session, own, failed);
+      for (const [memberId, session] of live.sessions)
+        failWaitingHeartbeat(live, memberId, session, own, failed);
     }
   }
 
@@ -340,9 +350,9 @@ export class ConsumerGroups {
     if (!matchTopics(live, own)) this.#outdated.add(groupId);
     updateSubscriptions(live, own);
     this.#newTopics.checkAssignment(live.state, context, () => {
-      renewEpoch(live, undefined, own);
-      addSharedPartitions(live, true, own);
-      settle(live, own);
+      maybeBumpGroupEpoch(live, undefined, own);
+      addShareGroupPartitions(live, true, own);
+      reconcileGroup(live, own);
     });
     this.#schedule(live);
   }
@@ -363,7 +373,7 @@ export class ConsumerGroups {
   }
 
   /** Tombstones for all records of the group, including those that are about to be `written`. */
-  tombstones(groupId: GroupId, written: readonly ConsumerRecord[] = []): readonly ConsumerRecord[] {
+  tombstones(groupId: GroupId, written: readonly ConsumerGroupRecord[] = []): readonly ConsumerGroupRecord[] {
     const records = [...this.#records.latest(groupId).values(), ...written];
     const last = new Map(records.map((record) => [keyOf(record), record]));
     return [...last.values()].map((record) => ({ ...record, value: undefined }));
@@ -389,18 +399,18 @@ export class ConsumerGroups {
   }
 }
 
-function refusal(
+function errorOf(
   live: LiveGroup | undefined,
   { groupId, isShare = false, memberEpoch }: ConsumerHeartbeatRequest,
 ): Failure | undefined {
   if (live !== undefined && live.state.isShare !== isShare) {
-    return otherType(groupId, isShare ? 'share' : 'consumer');
+    return wrongGroupTypeFailure(groupId, isShare ? 'share' : 'consumer');
   }
   if (live !== undefined || memberEpoch === JOIN_EPOCH) return undefined;
   return failure('GROUP_ID_NOT_FOUND', `Group ${groupId} not found.`);
 }
 
-function keyOf(record: ConsumerRecord): string {
+function keyOf(record: ConsumerGroupRecord): string {
   const owner: MemberId | string =
     'memberId' in record ? record.memberId : record.type === 'topicPattern' ? record.pattern : '';
   return `${record.type}:${owner}`;

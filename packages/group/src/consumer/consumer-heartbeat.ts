@@ -6,15 +6,21 @@ import { failure, type Failure } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';
 import type { ConsumerHeartbeatRequest } from '../group-request.ts';
 import type { RebalanceCause } from '../rebalance-history.ts';
+import { addShareGroupPartitions } from '../share/share-group-partitions.ts';
+import type { StoredConsumer } from './consumer-group-record.ts';
 import { STATIC_LEFT_EPOCH } from './consumer-group.ts';
 import { JOIN_EPOCH, LEAVE_EPOCH, type ConsumerHeartbeatResponse } from './consumer-request.ts';
-import type { StoredConsumer } from './consumer-record.ts';
+import {
+  failWaitingHeartbeat,
+  reconcileMember,
+  maybeBumpGroupEpoch,
+  serverAssignors,
+  reconcileGroup,
+} from './group-reconciliation.ts';
 import type { ConsumerContext, LiveGroup } from './live-group.ts';
 import { checkMember } from './member-check.ts';
 import { NO_PARTITIONS } from './partition-key.ts';
-import { failWaiting, proceed, renewEpoch, serverAssignors, settle } from './settle.ts';
 import { addPattern, updateSubscriptions } from './subscriptions.ts';
-import { addSharedPartitions } from '../share/shared-partitions.ts';
 
 export function consumerHeartbeat(
   live: LiveGroup,
@@ -23,11 +29,9 @@ export function consumerHeartbeat(
 ): void {
   const { requestId, memberEpoch } = request;
   const checked = checkMember(live, request, context.settings.consumer.maxSize);
-  const refused = checked.ok
-    ? (checkAssignor(request) ?? checkSubscription(live, request, context))
-    : checked;
-  if (refused !== undefined || !checked.ok) {
-    context.replies.push({ type: 'consumerHeartbeat', requestId, response: refused! });
+  const error = checked.ok ? (checkAssignor(request) ?? checkSubscription(live, request, context)) : checked;
+  if (error !== undefined || !checked.ok) {
+    context.replies.push({ type: 'consumerHeartbeat', requestId, response: error! });
   } else if (memberEpoch < JOIN_EPOCH) leave(live, request, context);
   else report(live, request, checked.replaces, context);
 }
@@ -70,7 +74,7 @@ function report(
   context: ConsumerContext,
 ): void {
   const { memberId, memberEpoch, requestId, owned, mayDescribe, principal = '', clientHost } = request;
-  if (replaces !== undefined) replaceStatic(live, replaces, memberId, context);
+  if (replaces !== undefined) replaceStaticMember(live, replaces, memberId, context);
   const type = live.state.members.has(memberId) ? 'subscriptionChanged' : 'memberJoined';
   const isNew = updateMember(live, request, context);
   const session = live.session(memberId);
@@ -78,23 +82,24 @@ function report(
   if (isNew || session.access?.identity !== identity) {
     session.access = { identity, mayDescribe, denied: undefined };
     updateSubscriptions(live, context);
-    renewEpoch(live, isNew ? { type, memberId, clientReason: undefined } : undefined, context);
-    addSharedPartitions(live, false, context);
+    maybeBumpGroupEpoch(live, isNew ? { type, memberId, clientReason: undefined } : undefined, context);
+    addShareGroupPartitions(live, false, context);
   }
-  failWaiting(live, memberId, session, context, SUPERSEDED);
+  failWaitingHeartbeat(live, memberId, session, context, SUPERSEDED);
   session.deadlineMs = context.time.nowMs + context.settings.consumer.sessionTimeoutMs;
   // A member that joins again has given up everything.
   session.reported = memberEpoch === JOIN_EPOCH ? NO_PARTITIONS : (owned ?? session.reported);
-  session.waiting = { requestId, epoch: memberEpoch, ...patience(request, context) };
+  session.waiting = { requestId, epoch: memberEpoch, ...timing(request, context) };
   live.noteDeadline(session);
   // Most heartbeats change nothing, so the other members need not be looked at.
-  if (context.records.length > 0 || proceed(live, memberId, session, context)) settle(live, context);
+  if (context.records.length > 0 || reconcileMember(live, memberId, session, context))
+    reconcileGroup(live, context);
 }
 
 const SUPERSEDED = failure('REQUEST_TIMED_OUT', 'The member has sent another heartbeat.');
 
 /** As in Kafka, a request with all fields asks for the whole assignment. */
-function patience(
+function timing(
   { memberEpoch, owned, topics, pattern, rebalanceTimeoutMs, maxWaitMs }: ConsumerHeartbeatRequest,
   { time, settings }: ConsumerContext,
 ) {
@@ -104,7 +109,7 @@ function patience(
   const waitMs = mayWait
     ? Math.min(maxWaitMs, settings.consumer.heartbeatIntervalMs)
     : settings.commitTimeoutMs;
-  return { isFull, mayWait, canWait: maxWaitMs > 0, answerByMs: time.nowMs + waitMs };
+  return { isFull, mayWait, canWait: maxWaitMs > 0, respondByMs: time.nowMs + waitMs };
 }
 
 /** Stores what has changed. Returns true if the group needs a new assignment. */
@@ -140,14 +145,20 @@ function isSameMember(one: StoredConsumer, other: StoredConsumer): boolean {
 }
 
 /** The new member continues with the assignment of the old one, so that the group need not rebalance. */
-export function replaceStatic(live: LiveGroup, from: MemberId, to: MemberId, context: ConsumerContext): void {
+export function replaceStaticMember(
+  live: LiveGroup,
+  from: MemberId,
+  to: MemberId,
+  context: ConsumerContext,
+): void {
   const { state } = live;
   const { groupId } = state;
   const member = state.members.get(from)!;
   const target = state.target(from);
   const current = state.current(from);
   const session = live.sessions.get(from);
-  if (session !== undefined) failWaiting(live, from, session, context, failure('FENCED_INSTANCE_ID'));
+  if (session !== undefined)
+    failWaitingHeartbeat(live, from, session, context, failure('FENCED_INSTANCE_ID'));
   forget(live, from, context);
   live.write({ type: 'consumerMember', groupId, memberId: to, value: member }, context);
   live.write({ type: 'targetAssignment', groupId, memberId: to, value: target }, context);
@@ -165,7 +176,7 @@ function forget(live: LiveGroup, memberId: MemberId, context: ConsumerContext): 
 function leave(live: LiveGroup, request: ConsumerHeartbeatRequest, context: ConsumerContext): void {
   const { memberId, memberEpoch, requestId, instanceId } = request;
   const session = live.session(memberId);
-  failWaiting(live, memberId, session, context, SUPERSEDED);
+  failWaitingHeartbeat(live, memberId, session, context, SUPERSEDED);
   if (memberEpoch === STATIC_LEFT_EPOCH && instanceId !== undefined) leaveForRestart(live, memberId, context);
   else removeMember(live, { type: 'memberLeft', memberId, clientReason: undefined }, context);
   const response: ConsumerHeartbeatResponse = {
@@ -176,7 +187,7 @@ function leave(live: LiveGroup, request: ConsumerHeartbeatRequest, context: Cons
     assignment: undefined,
   };
   context.replies.push({ type: 'consumerHeartbeat', requestId, response });
-  settle(live, context);
+  reconcileGroup(live, context);
 }
 
 /** The partitions stay with the member until its session expires or another member takes its instance ID. */
@@ -208,8 +219,8 @@ export function removeMember(
   const session = sessions.get(memberId);
   const message = `${memberId} is no longer a member of group ${state.groupId}.`;
   if (session !== undefined)
-    failWaiting(live, memberId, session, context, failure('UNKNOWN_MEMBER_ID', message));
+    failWaitingHeartbeat(live, memberId, session, context, failure('UNKNOWN_MEMBER_ID', message));
   forget(live, memberId, context);
   updateSubscriptions(live, context);
-  renewEpoch(live, cause, context);
+  maybeBumpGroupEpoch(live, cause, context);
 }

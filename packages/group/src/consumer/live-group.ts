@@ -3,8 +3,8 @@
 import type { MemberId, RequestId } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
 import { RebalanceHistory } from '../rebalance-history.ts';
+import type { ConsumerGroupRecord } from './consumer-group-record.ts';
 import { type ConsumerGroup, STATIC_LEFT_EPOCH } from './consumer-group.ts';
-import type { ConsumerRecord } from './consumer-record.ts';
 import type { PartitionSet } from './partition-key.ts';
 import type { PatternMatches } from './pattern-matches.ts';
 import type { TopicDirectory } from './topic-directory.ts';
@@ -20,7 +20,7 @@ export interface WaitingHeartbeat {
   readonly mayWait: boolean;
   /** Whether responses to this client can wait in general, so that its heartbeats can follow each other closely. */
   readonly canWait: boolean;
-  readonly answerByMs: number;
+  readonly respondByMs: number;
   /** It is a join of a member with the classic protocol. */
   readonly isJoin?: true;
 }
@@ -65,8 +65,8 @@ export class LiveGroup {
   }
 
   /** Adds a record to the output and applies it, so that the next rule sees it. `ConsumerGroups` drops the state if writing fails. */
-  write(record: ConsumerRecord, context: ConsumerContext): void {
-    const own: ConsumerRecord = this.state.isShare ? { ...record, isShare: true } : record;
+  write(record: ConsumerGroupRecord, context: ConsumerContext): void {
+    const own: ConsumerGroupRecord = this.state.isShare ? { ...record, isShare: true } : record;
     context.records.push(own);
     this.state.apply(own);
   }
@@ -121,5 +121,5 @@ export class LiveGroup {
 }
 
 function earliestOf({ deadlineMs, revokeDeadlineMs, waiting }: ConsumerSession): number {
-  return Math.min(deadlineMs, revokeDeadlineMs, waiting?.answerByMs ?? Infinity);
+  return Math.min(deadlineMs, revokeDeadlineMs, waiting?.respondByMs ?? Infinity);
 }

@@ -20,7 +20,7 @@ export function checkMember(live: LiveGroup, request: Identity, maxSize: number)
   const { groupId, members } = live.state;
   if (instanceId !== undefined) return checkStatic(live, { ...request, instanceId }, maxSize);
   if (members.has(memberId)) return checkEpoch(live, request) ?? ACCEPTED;
-  if (memberEpoch !== JOIN_EPOCH) return unknownMember(live, memberId);
+  if (memberEpoch !== JOIN_EPOCH) return unknownMemberFailure(live, memberId);
   if (members.size < maxSize) return ACCEPTED;
   const setting = live.state.isShare ? 'group.share.max.size' : 'group.consumer.max.size';
   const message = `Group ${groupId} already has ${members.size} members (${setting}).`;
@@ -62,7 +62,7 @@ function checkEpoch(live: LiveGroup, { memberId, memberEpoch, owned }: Identity)
   return failure('FENCED_MEMBER_EPOCH', message);
 }
 
-export function unknownMember({ state }: LiveGroup, memberId: MemberId): Failure {
+export function unknownMemberFailure({ state }: LiveGroup, memberId: MemberId): Failure {
   const name = memberId === NO_MEMBER_ID ? 'without an ID' : memberId;
   return failure('UNKNOWN_MEMBER_ID', `Group ${state.groupId} has no member ${name}.`);
 }
@@ -76,7 +76,7 @@ export function checkConsumerCommit(live: LiveGroup, request: CommitOffsetsReque
   const { members } = live.state;
   if (generation < 0 && members.size === 0) return undefined;
   if (generation < 0 && memberId === NO_MEMBER_ID && producer !== undefined) return undefined;
-  if (!members.has(memberId)) return unknownMember(live, memberId);
+  if (!members.has(memberId)) return unknownMemberFailure(live, memberId);
   const { epoch, assigned, revoking } = live.state.current(memberId);
   if (generation === epoch) return undefined;
   if (members.get(memberId)!.classic !== undefined) return failure('ILLEGAL_GENERATION');
@@ -91,9 +91,9 @@ export function checkConsumerCommit(live: LiveGroup, request: CommitOffsetsReque
 
 /** Members may only read offsets with their current epoch. Clients without a member ID always may. */
 export function checkConsumerFetch(live: LiveGroup, memberId: MemberId, epoch: number): Failure | undefined {
-  if (live.state.isShare) return otherType(live.state.groupId, 'consumer');
+  if (live.state.isShare) return wrongGroupTypeFailure(live.state.groupId, 'consumer');
   if (memberId === NO_MEMBER_ID && epoch < 0) return undefined;
-  if (!live.state.members.has(memberId)) return unknownMember(live, memberId);
+  if (!live.state.members.has(memberId)) return unknownMemberFailure(live, memberId);
   return epoch === live.state.current(memberId).epoch ? undefined : staleEpoch(live, memberId, epoch);
 }
 
@@ -107,5 +107,5 @@ function staleEpoch({ state }: LiveGroup, memberId: MemberId, epoch: number): Fa
 }
 
 /** The message is Kafka's. */
-export const otherType = (groupId: GroupId, wanted: 'share' | 'consumer' | 'classic'): Failure =>
+export const wrongGroupTypeFailure = (groupId: GroupId, wanted: 'share' | 'consumer' | 'classic'): Failure =>
   failure('GROUP_ID_NOT_FOUND', `Group ${groupId} is not a ${wanted} group. Use another group ID.`);

@@ -13,21 +13,21 @@ import type { Generation, MemberId } from '../group-ids.ts';
 import type { GroupMember } from '../group-member.ts';
 import type { GroupMetadataRecord, StoredMember } from '../group-record.ts';
 import type { GroupProtocol } from '../group-request.ts';
+import type { ConsumerGroupRecord, StoredConsumer } from './consumer-group-record.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
-import type { ConsumerRecord, StoredConsumer } from './consumer-record.ts';
 import { parsePartitionKey, partitionKey, type PartitionKey, type PartitionSet } from './partition-key.ts';
 import { hashOfTopics, type TopicDirectory } from './topic-directory.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
 /** The subscription of a classic member, which is the same for all of its protocols. */
-export function subscriptionIn(
+export function classicSubscriptionOf(
   protocols: readonly GroupProtocol[],
 ): { readonly ok: true; readonly subscription: Subscription } | Failure {
   return decodeSubscription(protocols[0]?.metadata ?? NO_BYTES);
 }
 
-export function keysOfPlaces(partitions: readonly TopicPartition[], topics: TopicDirectory): PartitionSet {
+export function toPartitionSet(partitions: readonly TopicPartition[], topics: TopicDirectory): PartitionSet {
   const keys = new Set<PartitionKey>();
   for (const { topic, partition } of partitions) {
     const id = topics.byName(topic)?.id;
@@ -39,12 +39,12 @@ export function keysOfPlaces(partitions: readonly TopicPartition[], topics: Topi
 /** `ConsumerProtocolAssignment` for a classic member. Partitions of deleted topics are left out. */
 export function classicAssignment(partitions: Iterable<PartitionKey>, topics: TopicDirectory): Uint8Array {
   const names = new Map<TopicId, string | undefined>();
-  const places = [...partitions].map(parsePartitionKey).flatMap(({ topicId, partition }) => {
+  const topicPartitions = [...partitions].map(parsePartitionKey).flatMap(({ topicId, partition }) => {
     if (!names.has(topicId)) names.set(topicId, topics.byId(topicId)?.name);
     const topic = names.get(topicId);
     return topic === undefined ? [] : [{ topic, partition }];
   });
-  return encodeAssignment({ partitions: places, userData: undefined });
+  return encodeAssignment({ partitions: topicPartitions, userData: undefined });
 }
 
 export const classicConsumer = (
@@ -66,21 +66,21 @@ export const classicConsumer = (
 });
 
 /** The records of a classic group with the new protocol. Undefined if not all members are consumers that the coordinator understands. */
-export function upgradedGroup(
+export function groupUpgradeRecords(
   group: ClassicGroup,
   topics: TopicDirectory,
-): readonly ConsumerRecord[] | undefined {
+): readonly ConsumerGroupRecord[] | undefined {
   if (group.protocolType !== CONSUMER_PROTOCOL_TYPE) return undefined;
   const { groupId, generation: epoch } = group;
-  const records: ConsumerRecord[] = [];
+  const records: ConsumerGroupRecord[] = [];
   const names = new Set<string>();
   const taken = new Set<PartitionKey>();
   for (const [memberId, member] of group.members) {
-    const subscribed = subscriptionIn(member.protocols);
+    const subscribed = classicSubscriptionOf(member.protocols);
     const assigned = decodeAssignment(member.assignment);
     if (isFailure(subscribed) || isFailure(assigned)) return undefined;
     for (const topic of subscribed.subscription.topics) names.add(topic);
-    const partitions = keysOfPlaces(assigned.assignment.partitions, topics);
+    const partitions = toPartitionSet(assigned.assignment.partitions, topics);
     for (const partition of partitions) taken.add(partition);
     const owned = new Map([...partitions].map((partition) => [partition, epoch]));
     const of = { groupId, memberId };
@@ -113,7 +113,7 @@ function coversTopics(partitions: PartitionSet, names: Iterable<string>, topics:
  * The record of a group with the new protocol whose members all use the classic one. It has no leader, which tells every coordinator that
  * the group must rebalance: the partitions of the member that has left have no owner.
  */
-export function downgradedGroup(
+export function groupDowngradeRecord(
   group: ConsumerGroup,
   topics: TopicDirectory,
   timestampMs: number,

@@ -6,7 +6,7 @@ import type { MemberId } from '../group-ids.ts';
 import { parsePartitionKey, partitionKey, type PartitionKey } from './partition-key.ts';
 import {
   compareText,
-  memberOrder,
+  memberSortKey,
   type ServerAssignor,
   type ServerAssignorMember,
 } from './server-assignor.ts';
@@ -43,6 +43,6 @@ function inPreviousOrder(members: readonly ServerAssignorMember[]): readonly Ser
   );
   return [...members].sort((one, other) => {
     const [before, after] = [first.get(one.memberId)!, first.get(other.memberId)!];
-    return before === after ? compareText(memberOrder(one), memberOrder(other)) : before < after ? -1 : 1;
+    return before === after ? compareText(memberSortKey(one), memberSortKey(other)) : before < after ? -1 : 1;
   });
 }

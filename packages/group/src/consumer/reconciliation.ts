@@ -4,10 +4,10 @@
 // Contract: a partition is in the assignment of one member at most, counting those that a member must give up. Returns the same object if
 // nothing changes.
 
-import type { CurrentAssignment, OwnedPartitions } from './consumer-record.ts';
+import type { CurrentAssignment, OwnedPartitions } from './consumer-group-record.ts';
 import type { PartitionKey, PartitionSet } from './partition-key.ts';
 
-export const NOTHING_ASSIGNED: CurrentAssignment = {
+export const EMPTY_ASSIGNMENT: CurrentAssignment = {
   epoch: 0,
   previousEpoch: -1,
   state: 'stable',
@@ -15,7 +15,7 @@ export const NOTHING_ASSIGNED: CurrentAssignment = {
   revoking: new Map(),
 };
 
-export interface Target {
+export interface TargetAssignment {
   readonly epoch: number;
   readonly partitions: PartitionSet;
 }
@@ -26,7 +26,7 @@ export interface Target {
  */
 export function reconcile(
   current: CurrentAssignment,
-  target: Target,
+  target: TargetAssignment,
   reported: PartitionSet | undefined,
   isFree: (partition: PartitionKey) => boolean,
 ): CurrentAssignment {

@@ -27,7 +27,7 @@ export interface ServerAssignor {
 }
 
 /** Static members by instance ID, so that restarts do not change the order, followed by the others. */
-export const memberOrder = ({ instanceId, memberId }: ServerAssignorMember): string =>
+export const memberSortKey = ({ instanceId, memberId }: ServerAssignorMember): string =>
   instanceId === undefined ? `1${memberId}` : `0${instanceId}`;
 
 export const compareText = (one: string, other: string): number => (one < other ? -1 : one > other ? 1 : 0);

@@ -109,7 +109,7 @@ export function allowedTopics(live: LiveGroup, memberId: MemberId): ReadonlySet<
 }
 
 /** One text for each subscribed topic that a member cannot get. Usually there are none. */
-export function denialsOf(live: LiveGroup): readonly string[] {
+export function deniedSubscriptions(live: LiveGroup): readonly string[] {
   return [...live.state.members].flatMap(([memberId, member]) => {
     const denied = live.sessions.get(memberId)?.access?.denied;
     if (denied === undefined || denied.size === 0) return [];

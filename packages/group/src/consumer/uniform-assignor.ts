@@ -8,28 +8,28 @@ import type { MemberId } from '../group-ids.ts';
 import { partitionKey, type PartitionKey } from './partition-key.ts';
 import {
   compareText,
-  memberOrder,
+  memberSortKey,
   type ServerAssignor,
   type ServerAssignorMember,
 } from './server-assignor.ts';
 import type { DirectoryTopic } from './topic-directory.ts';
 
 /** What a member gets. */
-export interface Holding {
+export interface MemberAssignment {
   readonly memberId: MemberId;
   readonly rack: string | undefined;
   readonly topics: ReadonlySet<string>;
   readonly partitions: Set<PartitionKey>;
 }
 
-interface Place {
+interface PartitionRef {
   readonly topic: DirectoryTopic;
   readonly partition: number;
 }
 
-export type Places = ReadonlyMap<PartitionKey, Place>;
+export type PartitionsByKey = ReadonlyMap<PartitionKey, PartitionRef>;
 
-export const placesOf = (topics: readonly DirectoryTopic[]): Places =>
+export const indexPartitions = (topics: readonly DirectoryTopic[]): PartitionsByKey =>
   new Map(
     topics.flatMap((topic) =>
       Array.from({ length: topic.partitionCount }, (_, partition) => [
@@ -40,9 +40,9 @@ export const placesOf = (topics: readonly DirectoryTopic[]): Places =>
   );
 
 /** Begins with what the members have had. */
-export const holdingsOf = (members: readonly ServerAssignorMember[]): Holding[] =>
+export const initialAssignments = (members: readonly ServerAssignorMember[]): MemberAssignment[] =>
   [...members]
-    .sort((one, other) => compareText(memberOrder(one), memberOrder(other)))
+    .sort((one, other) => compareText(memberSortKey(one), memberSortKey(other)))
     .map(({ memberId, rack, topics, previous }) => {
       return { memberId, rack, topics, partitions: new Set(previous) };
     });
@@ -50,24 +50,26 @@ export const holdingsOf = (members: readonly ServerAssignorMember[]): Holding[] 
 export const uniformAssignor: ServerAssignor = {
   name: 'uniform',
   assign: (members, topics) => {
-    const places = placesOf(topics);
-    const holdings = holdingsOf(members);
-    const isSimple = holdings.every((each) => each.rack === undefined && each.topics.size === topics.length);
-    if (isSimple) assignEvenly(holdings, places.keys());
+    const partitions = indexPartitions(topics);
+    const assignments = initialAssignments(members);
+    const isSimple = assignments.every(
+      (each) => each.rack === undefined && each.topics.size === topics.length,
+    );
+    if (isSimple) assignEvenly(assignments, partitions.keys());
     else {
-      assignFree(holdings, members, places, topics);
-      balance(holdings, places);
+      assignFree(assignments, members, partitions, topics);
+      balanceAssignments(assignments, partitions);
     }
-    return new Map(holdings.map(({ memberId, partitions }) => [memberId, partitions]));
+    return new Map(assignments.map(({ memberId, partitions }) => [memberId, partitions]));
   },
 };
 
 /** For members without racks that subscribe to the same topics, which is the usual case. Takes linear time. */
-function assignEvenly(holdings: readonly Holding[], all: Iterable<PartitionKey>): void {
+function assignEvenly(assignments: readonly MemberAssignment[], all: Iterable<PartitionKey>): void {
   const free = new Set(all);
-  const least = Math.floor(free.size / holdings.length);
-  let larger = free.size % holdings.length;
-  for (const { partitions } of holdings) {
+  const least = Math.floor(free.size / assignments.length);
+  let larger = free.size % assignments.length;
+  for (const { partitions } of assignments) {
     const most = partitions.size > least && larger > 0 ? least + 1 : least;
     if (most > least) larger--;
     let kept = 0;
@@ -77,7 +79,7 @@ function assignEvenly(holdings: readonly Holding[], all: Iterable<PartitionKey>)
     }
   }
   const rest = free.values();
-  for (const { partitions } of holdings) {
+  for (const { partitions } of assignments) {
     const most = partitions.size <= least && larger > 0 ? least + 1 : least;
     if (most > least) larger--;
     while (partitions.size < most) partitions.add(rest.next().value!);
@@ -85,53 +87,61 @@ function assignEvenly(holdings: readonly Holding[], all: Iterable<PartitionKey>)
 }
 
 function assignFree(
-  holdings: readonly Holding[],
+  assignments: readonly MemberAssignment[],
   members: readonly ServerAssignorMember[],
-  places: Places,
+  partitions: PartitionsByKey,
   topics: readonly DirectoryTopic[],
 ): void {
   const kept = new Set(members.flatMap(({ previous }) => [...previous]));
   const takers = new Map(
-    topics.map(({ name }) => [name, holdings.filter((holding) => holding.topics.has(name))]),
+    topics.map(({ name }) => [name, assignments.filter((assignment) => assignment.topics.has(name))]),
   );
-  const even = Math.ceil(places.size / holdings.length);
-  const free = [...places].filter(([key]) => !kept.has(key));
+  const even = Math.ceil(partitions.size / assignments.length);
+  const free = [...partitions].filter(([key]) => !kept.has(key));
   // Partitions with the fewest possible owners come first. The others then even out the differences.
   const choice = ([, { topic }]: (typeof free)[number]): number => takers.get(topic.name)!.length;
-  for (const [key, place] of free.sort((one, other) => choice(one) - choice(other))) {
-    const all = takers.get(place.topic.name)!;
-    const near = smallest(all.filter((holding) => isNear(holding, place)));
-    (near !== undefined && near.partitions.size < even ? near : smallest(all)!).partitions.add(key);
+  for (const [key, topicPartition] of free.sort((one, other) => choice(one) - choice(other))) {
+    const all = takers.get(topicPartition.topic.name)!;
+    const near = leastLoadedMember(all.filter((assignment) => isNear(assignment, topicPartition)));
+    (near !== undefined && near.partitions.size < even ? near : leastLoadedMember(all)!).partitions.add(key);
   }
 }
 
-function isNear({ rack }: Holding, { topic, partition }: Place): boolean {
+function isNear({ rack }: MemberAssignment, { topic, partition }: PartitionRef): boolean {
   return rack !== undefined && topic.racksOf(partition).includes(rack);
 }
 
-export function smallest(holdings: readonly Holding[]): Holding | undefined {
-  let least = holdings[0];
-  for (const holding of holdings) {
-    if (holding.partitions.size < least!.partitions.size) least = holding;
+export function leastLoadedMember(assignments: readonly MemberAssignment[]): MemberAssignment | undefined {
+  let least = assignments[0];
+  for (const assignment of assignments) {
+    if (assignment.partitions.size < least!.partitions.size) least = assignment;
   }
   return least;
 }
 
 /** Terminates, because each move reduces the sum of the squared partition counts. */
-export function balance(holdings: readonly Holding[], places: Places): void {
-  const bySize = (one: Holding, other: Holding): number => one.partitions.size - other.partitions.size;
+export function balanceAssignments(
+  assignments: readonly MemberAssignment[],
+  partitions: PartitionsByKey,
+): void {
+  const bySize = (one: MemberAssignment, other: MemberAssignment): number =>
+    one.partitions.size - other.partitions.size;
   for (;;) {
-    const sorted = [...holdings].sort(bySize);
-    if (!sorted.some((to) => moveTo(to, sorted, places))) return;
+    const sorted = [...assignments].sort(bySize);
+    if (!sorted.some((to) => moveTo(to, sorted, partitions))) return;
   }
 }
 
 /** Moves one partition from the largest holding that has one for `to`, if this makes the result more even. */
-function moveTo(to: Holding, sorted: readonly Holding[], places: Places): boolean {
+function moveTo(
+  to: MemberAssignment,
+  sorted: readonly MemberAssignment[],
+  partitions: PartitionsByKey,
+): boolean {
   for (let at = sorted.length - 1; at >= 0; at--) {
     const from = sorted[at]!;
     if (from.partitions.size <= to.partitions.size + 1) return false;
-    const moved = choose(from, to, places);
+    const moved = choose(from, to, partitions);
     if (moved === undefined) continue;
     from.partitions.delete(moved);
     to.partitions.add(moved);
@@ -141,14 +151,18 @@ function moveTo(to: Holding, sorted: readonly Holding[], places: Places): boolea
 }
 
 /** Prefers a partition that gets nearer, and then one that was as far from `from`. */
-function choose(from: Holding, to: Holding, places: Places): PartitionKey | undefined {
+function choose(
+  from: MemberAssignment,
+  to: MemberAssignment,
+  partitions: PartitionsByKey,
+): PartitionKey | undefined {
   let best: PartitionKey | undefined;
   let bestGain = -Infinity;
   for (const key of from.partitions) {
-    const place = places.get(key)!;
+    const topicPartition = partitions.get(key)!;
     // Members of a share group can have the same partition.
-    if (!to.topics.has(place.topic.name) || to.partitions.has(key)) continue;
-    const gain = Number(isNear(to, place)) - Number(isNear(from, place));
+    if (!to.topics.has(topicPartition.topic.name) || to.partitions.has(key)) continue;
+    const gain = Number(isNear(to, topicPartition)) - Number(isNear(from, topicPartition));
     // Of equal ones the last is taken, so that the first partitions stay together.
     if (gain >= bestGain) [best, bestGain] = [key, gain];
   }

@@ -4,13 +4,13 @@ import { failure, type Failure } from '@tidemark/core';
 import type { ClassicGroup } from '../classic-group.ts';
 import type { Generation } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
-import type { HeartbeatRequest, Outcome } from '../group-request.ts';
+import type { HeartbeatRequest, GroupResult } from '../group-request.ts';
 
-export function heartbeat(group: ClassicGroup, request: HeartbeatRequest, context: GroupContext): void {
+export function handleHeartbeat(group: ClassicGroup, request: HeartbeatRequest, context: GroupContext): void {
   const { requestId, memberId, instanceId, generation } = request;
-  const refused = group.checkMember(memberId, instanceId) ?? checkGeneration(group, generation);
-  let response: Outcome = refused ?? { ok: true };
-  if (refused === undefined) {
+  const error = group.checkMember(memberId, instanceId) ?? checkGeneration(group, generation);
+  let response: GroupResult = error ?? { ok: true };
+  if (error === undefined) {
     const member = group.members.get(memberId)!;
     // Heartbeats do not extend the timeout of a first join.
     if (!member.isNew) member.deadlineMs = context.time.nowMs + member.sessionTimeoutMs;

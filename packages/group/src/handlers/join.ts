@@ -12,23 +12,23 @@ import { offsetKey } from '../offset-key.ts';
 import {
   failJoin,
   failSync,
-  generationInfo,
+  buildJoinResponse,
   prepareRebalance,
   rebalanceOrCompleteJoin,
 } from '../rebalance.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
-export function join(group: ClassicGroup, request: JoinRequest, context: GroupContext): void {
+export function handleJoinGroup(group: ClassicGroup, request: JoinRequest, context: GroupContext): void {
   const { memberId, instanceId, protocolType, protocols } = request;
-  if (!hasRoom(group, request, context.settings.maxSize)) {
-    refuse(request, failure('GROUP_MAX_SIZE_REACHED', `Group ${group.groupId} is full.`), context);
+  if (!hasSpace(group, request, context.settings.maxSize)) {
+    reject(request, failure('GROUP_MAX_SIZE_REACHED', `Group ${group.groupId} is full.`), context);
   } else if (!group.accepts(protocolType, protocols)) {
-    refuse(request, inconsistent(group, request), context, memberId);
+    reject(request, inconsistent(group, request), context, memberId);
   } else if (memberId === NO_MEMBER_ID) {
     const { newMemberId } = request;
     invariant(!group.members.has(newMemberId), 'a member ID is assigned twice', { newMemberId });
-    if (instanceId === undefined) giveMemberId(group, request, context);
+    if (instanceId === undefined) assignMemberId(group, request, context);
     else joinStatic(group, request, context);
   } else joinKnown(group, request, context);
 }
@@ -37,7 +37,7 @@ export function join(group: ClassicGroup, request: JoinRequest, context: GroupCo
  * Restarted static members are always accepted, and so are existing members outside of a rebalance. During a rebalance, only members that
  * have already rejoined count.
  */
-function hasRoom(group: ClassicGroup, { memberId, instanceId }: JoinRequest, maxSize: number): boolean {
+function hasSpace(group: ClassicGroup, { memberId, instanceId }: JoinRequest, maxSize: number): boolean {
   if (instanceId !== undefined && group.staticMembers.has(instanceId)) return true;
   const member = group.members.get(memberId);
   switch (group.state) {
@@ -53,15 +53,15 @@ function hasRoom(group: ClassicGroup, { memberId, instanceId }: JoinRequest, max
 }
 
 function inconsistent(group: ClassicGroup, { protocolType, protocols }: JoinRequest): Failure {
-  const asked = `${protocolType || 'no type'}: ${protocols.map(({ name }) => name).join(', ') || 'none'}`;
+  const requested = `${protocolType || 'no type'}: ${protocols.map(({ name }) => name).join(', ') || 'none'}`;
   const has = group.members.size === 0 ? '' : `, but the group has type ${group.protocolType}`;
   return failure(
     'INCONSISTENT_GROUP_PROTOCOL',
-    `The member has ${asked}${has}. All members of group ${group.groupId} must have the same type and at least one protocol in common.`,
+    `The member has ${requested}${has}. All members of group ${group.groupId} must have the same type and at least one protocol in common.`,
   );
 }
 
-function refuse(
+function reject(
   { requestId }: JoinRequest,
   failed: Failure,
   context: GroupContext,
@@ -71,14 +71,14 @@ function refuse(
 }
 
 /** KIP-394: otherwise, each join with a lost answer would leave an orphaned member. */
-function giveMemberId(group: ClassicGroup, request: JoinRequest, context: GroupContext): void {
+function assignMemberId(group: ClassicGroup, request: JoinRequest, context: GroupContext): void {
   const { newMemberId, sessionTimeoutMs } = request;
   group.pendingMembers.set(newMemberId, context.time.nowMs + sessionTimeoutMs);
   if (group.pendingMembers.size > context.settings.maxPendingMembers) {
     const [oldest] = group.pendingMembers.keys();
     group.pendingMembers.delete(oldest!);
   }
-  refuse(request, failure('MEMBER_ID_REQUIRED'), context, newMemberId);
+  reject(request, failure('MEMBER_ID_REQUIRED'), context, newMemberId);
 }
 
 function joinStatic(group: ClassicGroup, request: JoinRequest, context: GroupContext): void {
@@ -95,7 +95,7 @@ function joinKnown(group: ClassicGroup, request: JoinRequest, context: GroupCont
     return;
   }
   const failed = group.checkMember(memberId, instanceId);
-  if (failed !== undefined) refuse(request, failed, context, memberId);
+  if (failed !== undefined) reject(request, failed, context, memberId);
   else rejoin(group, group.members.get(memberId)!, request, context);
 }
 
@@ -142,7 +142,7 @@ function rejoin(group: ClassicGroup, member: GroupMember, request: JoinRequest, 
       context.replies.push({
         type: 'join',
         requestId: request.requestId,
-        response: generationInfo(group, member),
+        response: buildJoinResponse(group, member),
       });
       member.deadlineMs = context.time.nowMs + member.sessionTimeoutMs;
       return;
@@ -187,7 +187,7 @@ function replaceStatic(
     context.replies.push({
       type: 'join',
       requestId,
-      response: generationInfo(group, member, skipAssignment),
+      response: buildJoinResponse(group, member, skipAssignment),
     });
     context.records.push(group.record(group.currentAssignments()));
     return;
@@ -219,10 +219,10 @@ function subscribesToOtherTopics(group: ClassicGroup, old: GroupMember, { protoc
  */
 function owesPartitions(group: ClassicGroup, member: GroupMember): boolean {
   if (group.protocolType !== CONSUMER_PROTOCOL_TYPE) return false;
-  const said = decodeSubscription(metadataFor(member, group.protocol ?? ''));
-  if (!said.ok || said.subscription.ownedPartitions.length === 0) return false;
+  const reported = decodeSubscription(metadataFor(member, group.protocol ?? ''));
+  if (!reported.ok || reported.subscription.ownedPartitions.length === 0) return false;
   const got = decodeAssignment(member.assignment);
   if (!got.ok) return false;
   const kept = new Set(got.assignment.partitions.map(offsetKey));
-  return said.subscription.ownedPartitions.some((place) => !kept.has(offsetKey(place)));
+  return reported.subscription.ownedPartitions.some((topicPartition) => !kept.has(offsetKey(topicPartition)));
 }

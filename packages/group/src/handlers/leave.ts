@@ -4,18 +4,22 @@ import { failure, type Failure } from '@tidemark/core';
 import type { ClassicGroup } from '../classic-group.ts';
 import { NO_MEMBER_ID } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
-import type { LeaveRequest, LeavingMember, Outcome } from '../group-request.ts';
+import type { LeaveRequest, LeavingMember, GroupResult } from '../group-request.ts';
 import { maybeCompleteJoin, rebalanceAfterRemoval, removeMember } from '../rebalance.ts';
 
 /** If the group does not exist (`group` is undefined), none of the members is known. */
-export function leave(group: ClassicGroup | undefined, request: LeaveRequest, context: GroupContext): void {
+export function handleLeaveGroup(
+  group: ClassicGroup | undefined,
+  request: LeaveRequest,
+  context: GroupContext,
+): void {
   const members = request.members.map((leaving) => {
     const { memberId, instanceId } = leaving;
-    const refused =
+    const error =
       group === undefined
         ? failure('UNKNOWN_MEMBER_ID', `Group ${request.groupId} does not exist.`)
         : leaveOne(group, leaving, context);
-    const outcome: Outcome = refused ?? { ok: true };
+    const outcome: GroupResult = error ?? { ok: true };
     return { memberId, instanceId, outcome };
   });
   context.replies.push({
@@ -27,18 +31,18 @@ export function leave(group: ClassicGroup | undefined, request: LeaveRequest, co
 
 function leaveOne(
   group: ClassicGroup,
-  { memberId: asked, instanceId, reason }: LeavingMember,
+  { memberId: requested, instanceId, reason }: LeavingMember,
   context: GroupContext,
 ): Failure | undefined {
-  if (instanceId === undefined && group.pendingMembers.delete(asked)) {
+  if (instanceId === undefined && group.pendingMembers.delete(requested)) {
     maybeCompleteJoin(group, context);
     return undefined;
   }
   // An operator removes an instance without knowing its member id.
   const current = instanceId === undefined ? undefined : group.staticMembers.get(instanceId);
-  const memberId = asked === NO_MEMBER_ID && current !== undefined ? current : asked;
-  const refused = group.checkMember(memberId, instanceId);
-  if (refused !== undefined) return refused;
+  const memberId = requested === NO_MEMBER_ID && current !== undefined ? current : requested;
+  const error = group.checkMember(memberId, instanceId);
+  if (error !== undefined) return error;
   removeMember(group, group.members.get(memberId)!, context);
   rebalanceAfterRemoval(group, { type: 'memberLeft', memberId, clientReason: reason }, context);
   return undefined;

@@ -5,21 +5,21 @@ import { CONSUMER_PROTOCOL_TYPE, type ClassicGroup } from '../classic-group.ts';
 import { NO_MEMBER_ID, type GroupId } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
 import type { CommittedOffset, GroupRecord } from '../group-record.ts';
-import type { CommitOffsetsRequest, DeleteOffsetsRequest, Outcome } from '../group-request.ts';
+import type { CommitOffsetsRequest, DeleteOffsetsRequest, GroupResult } from '../group-request.ts';
 import type { GroupSettings } from '../group-settings.ts';
 import { offsetKey } from '../offset-key.ts';
 import { offsetTombstones } from '../offset-tombstones.ts';
 import type { PendingOffsets } from '../pending-offsets.ts';
-import { hasReadPredecessor } from '../recreated-topics.ts';
+import { hasReadDeletedTopic } from '../recreated-topics.ts';
 import { checkOffset } from '../request-check.ts';
 import { checkGeneration } from './heartbeat.ts';
 
 type Offsets = ReadonlyMap<string, CommittedOffset>;
 
-const DONE: Outcome = { ok: true };
+const DONE: GroupResult = { ok: true };
 
 /** Whether the offset may belong to the topic with this id. An offset without an id matches any topic of its name. */
-export function isOfTopic(
+export function offsetMatchesTopicId(
   { topicId }: Pick<CommittedOffset, 'topicId'>,
   wanted: TopicId | undefined,
 ): boolean {
@@ -52,9 +52,9 @@ export function commitOffsets(
   context: GroupContext,
 ): void {
   const { requestId, memberId } = request;
-  const refused = checkCommit(group, request);
-  if (refused !== undefined) {
-    context.replies.push({ type: 'commitOffsets', requestId, response: refused });
+  const error = checkCommit(group, request);
+  if (error !== undefined) {
+    context.replies.push({ type: 'commitOffsets', requestId, response: error });
     return;
   }
   const member = group?.members.get(memberId);
@@ -74,12 +74,12 @@ export function storeOffsets(
     retentionMs === undefined
       ? {}
       : { expireTimestampMs: Math.max(0, Math.min(time.timestampMs + retentionMs, Number.MAX_SAFE_INTEGER)) };
-  const partitions = offsets.map((asked) => {
-    const { topic, partition, topicId, offset, leaderEpoch, metadata } = asked;
-    const wrong = checkOffset(asked, settings);
+  const partitions = offsets.map((requested) => {
+    const { topic, partition, topicId, offset, leaderEpoch, metadata } = requested;
+    const wrong = checkOffset(requested, settings);
     if (wrong !== undefined) return { topic, partition, outcome: wrong };
     const commitTimestampMs = time.timestampMs;
-    const isRecreated = partition === 0 && hasReadPredecessor(stored, asked);
+    const isRecreated = partition === 0 && hasReadDeletedTopic(stored, requested);
     const value = {
       offset,
       leaderEpoch,
@@ -91,11 +91,15 @@ export function storeOffsets(
     };
     if (producer === undefined) {
       context.records.push({ type: 'offset', groupId, topic, partition, value });
-      context.records.push(...pending.tombstones(groupId, asked));
+      context.records.push(...pending.tombstones(groupId, requested));
     } else {
       const { producerId, producerEpoch } = producer;
-      const place = { groupId, topic, partition, producerId };
-      context.records.push({ type: 'pendingOffset', ...place, value: { producerEpoch, offset: value } });
+      const topicPartition = { groupId, topic, partition, producerId };
+      context.records.push({
+        type: 'pendingOffset',
+        ...topicPartition,
+        value: { producerEpoch, offset: value },
+      });
     }
     return { topic, partition, outcome: DONE };
   });
@@ -118,8 +122,8 @@ function checkCommit(group: ClassicGroup | undefined, request: CommitOffsetsRequ
     const message = `Group ${groupId} has members. Only they can commit its offsets.`;
     return failure('UNKNOWN_MEMBER_ID', message);
   }
-  const refused = group.checkMember(memberId, instanceId) ?? checkGeneration(group, generation);
-  if (refused !== undefined || isTransactional) return refused;
+  const error = group.checkMember(memberId, instanceId) ?? checkGeneration(group, generation);
+  if (error !== undefined || isTransactional) return error;
   // The consumed records belong to the previous generation's assignment.
   return group.state === 'CompletingRebalance' ? failure('REBALANCE_IN_PROGRESS') : undefined;
 }
@@ -168,7 +172,7 @@ export function groupTombstones(groupId: GroupId, offsets: Offsets): readonly Gr
  * of subscribed topics do not expire, and nothing expires during a rebalance. An empty group without offsets is removed too. An offset
  * with its own retention time expires when that ends instead. Returns at most `maxRecords` offsets at once.
  */
-export function expiredRecords(
+export function expiredOffsetTombstones(
   group: OffsetsOwner,
   offsets: Offsets,
   time: ShardTime,

@@ -9,7 +9,7 @@ import type { CommittedOffset } from '../group-record.ts';
 import type { RefreshOffsetsRequest } from '../group-request.ts';
 import type { GroupSettings } from '../group-settings.ts';
 import { offsetKey } from '../offset-key.ts';
-import { isOfTopic } from './offsets.ts';
+import { offsetMatchesTopicId } from './offsets.ts';
 
 const MAX_INTERVAL_MS = 60_000;
 
@@ -28,7 +28,7 @@ export function refreshOffsets(
     const committed = offsets.get(offsetKey({ topic, partition }));
     if (
       committed !== undefined &&
-      isOfTopic(committed, topicId) &&
+      offsetMatchesTopicId(committed, topicId) &&
       committed.commitTimestampMs <= dueBeforeMs
     ) {
       const value = { ...committed, commitTimestampMs: time.timestampMs };

@@ -5,18 +5,18 @@ import { failure, type Failure } from '@tidemark/core';
 import type { ClassicGroup } from '../classic-group.ts';
 import type { GroupContext } from '../group-output.ts';
 import type { SyncRequest } from '../group-request.ts';
-import { answerAssigned, failSync } from '../rebalance.ts';
+import { respondToSync, failSync } from '../rebalance.ts';
 import { checkGeneration } from './heartbeat.ts';
 
-export function sync(group: ClassicGroup, request: SyncRequest, context: GroupContext): void {
+export function handleSyncGroup(group: ClassicGroup, request: SyncRequest, context: GroupContext): void {
   const { requestId, memberId, instanceId, generation } = request;
-  const refused =
+  const error =
     group.checkMember(memberId, instanceId) ??
     checkGeneration(group, generation) ??
     checkProtocol(group, request) ??
     checkState(group);
-  if (refused !== undefined) {
-    context.replies.push({ type: 'sync', requestId, response: refused });
+  if (error !== undefined) {
+    context.replies.push({ type: 'sync', requestId, response: error });
     return;
   }
   const member = group.members.get(memberId)!;
@@ -28,7 +28,7 @@ export function sync(group: ClassicGroup, request: SyncRequest, context: GroupCo
   );
   member.parkedSync = requestId;
   if (group.state === 'Stable') {
-    answerAssigned(group, member, context);
+    respondToSync(group, member, context);
     return;
   }
   const replyDeadlineMs = context.time.nowMs + context.settings.commitTimeoutMs;

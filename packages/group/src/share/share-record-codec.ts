@@ -4,12 +4,6 @@
 
 import { storedTypes, versionOf } from '@tidemark/codec';
 import { invariant, type EncodedRecord } from '@tidemark/core';
-import type {
-  ConsumerRecord,
-  CurrentAssignment,
-  InitializingTopic,
-  StoredConsumer,
-} from '../consumer/consumer-record.ts';
 import {
   assignedTopics,
   fromTopics,
@@ -20,6 +14,12 @@ import {
   toTopics,
   valueFormat,
 } from '../consumer/assignment-formats.ts';
+import type {
+  ConsumerGroupRecord,
+  CurrentAssignment,
+  InitializingTopic,
+  StoredConsumer,
+} from '../consumer/consumer-group-record.ts';
 
 const { array, int8, int32, int64, optional, string, struct, tag, topicId } = storedTypes;
 
@@ -30,7 +30,7 @@ const keyVersions = {
   targetAssignment: 13,
   currentAssignment: 14,
   sharedPartitions: 15,
-} as const satisfies Partial<Record<ConsumerRecord['type'], number>>;
+} as const satisfies Partial<Record<ConsumerGroupRecord['type'], number>>;
 
 type ShareType = keyof typeof keyVersions;
 
@@ -96,7 +96,7 @@ const sharedValue = valueFormat(
   }),
 );
 
-export function encodeShareRecord(record: ConsumerRecord): EncodedRecord {
+export function encodeShareRecord(record: ConsumerGroupRecord): EncodedRecord {
   invariant(record.type !== 'topicPattern', 'share groups have no topic patterns');
   const version = keyVersions[record.type];
   switch (record.type) {
@@ -119,7 +119,7 @@ export function encodeShareRecord(record: ConsumerRecord): EncodedRecord {
 }
 
 /** The version of `value` must be 0. Throws `MalformedRecord`. */
-export function decodeShareRecord(key: Uint8Array, value: Uint8Array | null): ConsumerRecord {
+export function decodeShareRecord(key: Uint8Array, value: Uint8Array | null): ConsumerGroupRecord {
   const type = typeOf.get(versionOf(key))!;
   switch (type) {
     case 'consumerGroup':

@@ -7,64 +7,71 @@
 
 import type { PartitionKey } from '../consumer/partition-key.ts';
 import type { ServerAssignor } from '../consumer/server-assignor.ts';
-import { balance, holdingsOf, placesOf, smallest, type Holding } from '../consumer/uniform-assignor.ts';
+import {
+  balanceAssignments,
+  initialAssignments,
+  indexPartitions,
+  leastLoadedMember,
+  type MemberAssignment,
+} from '../consumer/uniform-assignor.ts';
 
 /** Kafka gives a member only one partition if there are more members than partitions. It then has nothing to do when that one is empty. */
 const PARTITIONS_PER_MEMBER = 4;
 
-type Sharers = Map<PartitionKey, Set<Holding>>;
+type Sharers = Map<PartitionKey, Set<MemberAssignment>>;
 
 export const simpleAssignor: ServerAssignor = {
   name: 'simple',
   assign: (members, topics, isReady) => {
-    const places = new Map([...placesOf(topics)].filter(([key]) => isReady(key)));
-    const holdings = holdingsOf(members);
+    const partitions = new Map([...indexPartitions(topics)].filter(([key]) => isReady(key)));
+    const assignments = initialAssignments(members);
     const previous = new Map(members.map((member) => [member.memberId, member.previous]));
     const subscribers = new Map(
-      topics.map(({ name }) => [name, holdings.filter((holding) => holding.topics.has(name))]),
+      topics.map(({ name }) => [name, assignments.filter((assignment) => assignment.topics.has(name))]),
     );
-    const readers = new Set([...places.values()].flatMap(({ topic }) => subscribers.get(topic.name)!));
-    const partitionsPerMember = Math.min(PARTITIONS_PER_MEMBER, places.size);
-    const sharersPerPartition = Math.ceil((readers.size * partitionsPerMember) / places.size);
-    for (const [key, sharers] of sharersOf(holdings, places.keys())) {
+    const readers = new Set([...partitions.values()].flatMap(({ topic }) => subscribers.get(topic.name)!));
+    const partitionsPerMember = Math.min(PARTITIONS_PER_MEMBER, partitions.size);
+    const sharersPerPartition = Math.ceil((readers.size * partitionsPerMember) / partitions.size);
+    for (const [key, sharers] of sharersOf(assignments, partitions.keys())) {
       dropSurplus(key, sharers, sharersPerPartition);
-      const all = subscribers.get(places.get(key)!.topic.name)!;
+      const all = subscribers.get(partitions.get(key)!.topic.name)!;
       while (sharers.size < Math.min(sharersPerPartition, all.length)) {
-        const next = smallest(all.filter((holding) => !sharers.has(holding)))!;
+        const next = leastLoadedMember(all.filter((assignment) => !sharers.has(assignment)))!;
         next.partitions.add(key);
         sharers.add(next);
       }
     }
-    balance(holdings, places);
+    balanceAssignments(assignments, partitions);
     // These members subscribe to fewer topics than others.
-    const sharers = sharersOf(holdings, places.keys());
-    for (const holding of readers) {
-      if (holding.partitions.size > 0) continue;
-      const eligible = [...places].filter(([, { topic }]) => holding.topics.has(topic.name));
+    const sharers = sharersOf(assignments, partitions.keys());
+    for (const assignment of readers) {
+      if (assignment.partitions.size > 0) continue;
+      const eligible = [...partitions].filter(([, { topic }]) => assignment.topics.has(topic.name));
       const count = ([key]: (typeof eligible)[number]): number =>
-        2 * sharers.get(key)!.size - (previous.get(holding.memberId)!.has(key) ? 1 : 0);
+        2 * sharers.get(key)!.size - (previous.get(assignment.memberId)!.has(key) ? 1 : 0);
       const [key] = eligible.reduce((least, each) => (count(each) < count(least) ? each : least));
-      holding.partitions.add(key);
-      sharers.get(key)!.add(holding);
+      assignment.partitions.add(key);
+      sharers.get(key)!.add(assignment);
     }
-    return new Map(holdings.map(({ memberId, partitions }) => [memberId, partitions]));
+    return new Map(assignments.map(({ memberId, partitions }) => [memberId, partitions]));
   },
 };
 
-function sharersOf(holdings: readonly Holding[], keys: Iterable<PartitionKey>): Sharers {
+function sharersOf(assignments: readonly MemberAssignment[], keys: Iterable<PartitionKey>): Sharers {
   const sharers: Sharers = new Map([...keys].map((key) => [key, new Set()]));
-  for (const holding of holdings) for (const key of holding.partitions) sharers.get(key)?.add(holding);
+  for (const assignment of assignments)
+    for (const key of assignment.partitions) sharers.get(key)?.add(assignment);
   return sharers;
 }
 
 /** Members with the most partitions give theirs up first. */
-function dropSurplus(key: PartitionKey, sharers: Set<Holding>, wanted: number): void {
+function dropSurplus(key: PartitionKey, sharers: Set<MemberAssignment>, wanted: number): void {
   if (sharers.size <= wanted) return;
   const largestFirst = [...sharers]
     .reverse()
     .sort((one, other) => other.partitions.size - one.partitions.size);
-  for (const holding of largestFirst.slice(0, sharers.size - wanted)) {
-    holding.partitions.delete(key);
-    sharers.delete(holding);
+  for (const assignment of largestFirst.slice(0, sharers.size - wanted)) {
+    assignment.partitions.delete(key);
+    sharers.delete(assignment);
   }
 }

@@ -8,20 +8,20 @@ import {
   type JoinResponse,
   type SyncResponse,
 } from '@tidemark/group';
-import type { ConsumerStory } from './consumer-story.ts';
+import type { ConsumerScenario } from './consumer-scenario.ts';
 
-const places = (...partitions: readonly number[]) =>
+const topicPartitions = (...partitions: readonly number[]) =>
   partitions.map((partition) => ({ topic: 'orders', partition: partition as PartitionIndex }));
 
 export class ClassicMember {
-  readonly story: ConsumerStory;
+  readonly story: ConsumerScenario;
   memberId = '';
   generation = -1;
   readonly #name: string;
   readonly #instance: string | undefined;
 
-  constructor(story: ConsumerStory, name: string, instance?: string) {
-    this.story = story;
+  constructor(scenario: ConsumerScenario, name: string, instance?: string) {
+    this.story = scenario;
     this.#name = name;
     this.#instance = instance;
   }
@@ -31,10 +31,10 @@ export class ClassicMember {
     const subscription = { topics: ['orders'], userData: undefined, rack: undefined };
     const metadata = encodeSubscription({
       ...subscription,
-      ownedPartitions: places(...owned),
+      ownedPartitions: topicPartitions(...owned),
       generation: 1,
     });
-    const id = this.story.ask({
+    const id = this.story.send({
       type: 'join',
       memberId: this.memberId,
       newMemberId: this.#name,
@@ -47,7 +47,7 @@ export class ClassicMember {
       protocols: [{ name: 'range', metadata }],
       reason: undefined,
     });
-    const response = this.story.answer(id) as JoinResponse | undefined;
+    const response = this.story.respond(id) as JoinResponse | undefined;
     if (response?.ok !== false || response.error !== 'MEMBER_ID_REQUIRED') return id;
     this.memberId = response.memberId!;
     return this.join(...owned);
@@ -58,25 +58,25 @@ export class ClassicMember {
     join: number,
     leads: readonly (readonly [string, readonly number[]])[] = [],
   ): readonly number[] | string {
-    const joined = this.story.answer(join) as JoinResponse | undefined;
+    const joined = this.story.respond(join) as JoinResponse | undefined;
     if (joined === undefined) return 'waiting';
     if (!joined.ok) return joined.error;
     this.generation = joined.generation;
     const assignments = new Map(
       leads.map(([id, partitions]) => [
         id,
-        encodeAssignment({ partitions: places(...partitions), userData: undefined }),
+        encodeAssignment({ partitions: topicPartitions(...partitions), userData: undefined }),
       ]),
     );
     const of = { memberId: this.memberId, instanceId: undefined, generation: joined.generation };
-    const id = this.story.ask({
+    const id = this.story.send({
       type: 'sync',
       ...of,
       protocolType: 'consumer',
       protocol: 'range',
       assignments,
     });
-    const response = this.story.answer(id) as SyncResponse;
+    const response = this.story.respond(id) as SyncResponse;
     if (!response.ok) return response.error;
     const decoded = decodeAssignment(response.assignment);
     return decoded.ok ? decoded.assignment.partitions.map(({ partition }) => partition) : decoded.error;
@@ -84,7 +84,7 @@ export class ClassicMember {
 
   heartbeat(): string {
     const of = { memberId: this.memberId, instanceId: undefined, generation: this.generation };
-    const response = this.story.answer(this.story.ask({ type: 'heartbeat', ...of }))!;
+    const response = this.story.respond(this.story.send({ type: 'heartbeat', ...of }))!;
     return response.ok ? 'ok' : response.error;
   }
 }

@@ -2,10 +2,10 @@
 // the response that assigns it until it has reported that it gave it up, or until it learns that it is out. Two members may only use the same
 // partition if the coordinator has removed one of them.
 
-import type { ConsumerHeartbeatResponse } from '@tidemark/group';
 import { expect } from 'chai';
+import type { ConsumerHeartbeatResponse } from '@tidemark/group';
 import { SeededPrng } from '../seeded-prng.ts';
-import { ConsumerStory, groupId, namesOf } from './consumer-story.ts';
+import { ConsumerScenario, groupId, namesOf } from './consumer-scenario.ts';
 
 interface Member {
   readonly name: string;
@@ -23,14 +23,14 @@ const RUNS = Number(process.env['GROUP_MODEL_RUNS'] ?? 20);
 
 class Model {
   readonly #prng: SeededPrng;
-  readonly story: ConsumerStory;
+  readonly story: ConsumerScenario;
   members: Member[] = [];
   #next = 1;
   #topics = { a: { partitions: 5 }, b: { partitions: 3 } };
 
   constructor(seed: number) {
     this.#prng = new SeededPrng(seed);
-    this.story = new ConsumerStory(this.#topics);
+    this.story = new ConsumerScenario(this.#topics);
   }
 
   add(): void {
@@ -74,7 +74,7 @@ class Model {
   /** Reads a response, gives up partitions, or sends the next heartbeat. */
   act(member: Member): void {
     if (member.request !== undefined) {
-      const response = this.story.answer(member.request) as ConsumerHeartbeatResponse | undefined;
+      const response = this.story.respond(member.request) as ConsumerHeartbeatResponse | undefined;
       if (response !== undefined) this.#receive(member, response);
       return;
     }

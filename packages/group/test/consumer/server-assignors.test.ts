@@ -1,10 +1,14 @@
 // The assignors of the coordinator: even, sticky, and near the replicas where that costs nothing.
 
-import type { MemberId, PartitionSet, ServerAssignorMember } from '@tidemark/group';
-import { serverAssignors } from '@tidemark/group';
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { keysOf, namesOf } from './consumer-story.ts';
+import {
+  type MemberId,
+  type PartitionSet,
+  type ServerAssignorMember,
+  serverAssignors,
+} from '@tidemark/group';
+import { keysOf, namesOf } from './consumer-scenario.ts';
 import { testTopics, type TestTopic } from './topics.ts';
 
 type Fields = {

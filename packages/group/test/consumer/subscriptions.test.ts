@@ -2,7 +2,7 @@
 
 import { expect } from 'chai';
 import type { ConsumerHeartbeatResponse } from '@tidemark/group';
-import { ConsumerStory, namesOf } from './consumer-story.ts';
+import { ConsumerScenario, namesOf } from './consumer-scenario.ts';
 import { NAMES_PER_STEP } from './topics.ts';
 
 const topics = { eu: { partitions: 2 }, us: { partitions: 2 } };
@@ -12,13 +12,13 @@ const PATTERN = { topics: [], pattern: 'eu|us' };
 /** A client that takes every assignment at once. */
 class Member {
   readonly denied = new Set<string>();
-  readonly #story: ConsumerStory;
+  readonly #scenario: ConsumerScenario;
   readonly #id: string;
   epoch = 0;
   #owned: readonly string[] = [];
 
-  constructor(story: ConsumerStory, id: string, subscription: object, ...denied: string[]) {
-    this.#story = story;
+  constructor(scenario: ConsumerScenario, id: string, subscription: object, ...denied: string[]) {
+    this.#scenario = scenario;
     this.#id = id;
     for (const topic of denied) this.denied.add(topic);
     this.beat(subscription);
@@ -28,8 +28,8 @@ class Member {
   beat(fields: object = {}): string {
     const mayDescribe = (topic: string): boolean => !this.denied.has(topic);
     const request = { owned: this.#owned, maxWaitMs: 0, mayDescribe, ...fields };
-    const response = this.#story.answer(
-      this.#story.beat(this.#id, this.epoch, request),
+    const response = this.#scenario.respond(
+      this.#scenario.beat(this.#id, this.epoch, request),
     ) as ConsumerHeartbeatResponse;
     if (!response.ok) return response.error;
     this.epoch = response.memberEpoch;
@@ -46,75 +46,75 @@ function settled(...members: Member[]): string[] {
 
 describe('the permissions of members', () => {
   it('take effect for a pattern when they are granted and revoked', () => {
-    const story = new ConsumerStory(topics);
-    const member = new Member(story, 'a', PATTERN, 'us');
+    const scenario = new ConsumerScenario(topics);
+    const member = new Member(scenario, 'a', PATTERN, 'us');
     expect(settled(member)).deep.equal(['eu-0 eu-1']);
     member.denied.clear();
-    story.aclsChanged();
+    scenario.aclsChanged();
     expect(settled(member)).deep.equal([ALL]);
     member.denied.add('eu');
-    story.aclsChanged();
+    scenario.aclsChanged();
     expect(settled(member)).deep.equal(['us-0 us-1']);
   });
 
   it('count for each member of a pattern, also at the next coordinator', () => {
-    const story = new ConsumerStory(topics);
-    const members = [new Member(story, 'a', PATTERN, 'us'), new Member(story, 'b', PATTERN, 'eu')];
+    const scenario = new ConsumerScenario(topics);
+    const members = [new Member(scenario, 'a', PATTERN, 'us'), new Member(scenario, 'b', PATTERN, 'eu')];
     expect(settled(...members)).deep.equal(['eu-0 eu-1', 'us-0 us-1']);
-    story.failOver();
+    scenario.failOver();
     expect(settled(...members)).deep.equal(['eu-0 eu-1', 'us-0 us-1']);
     for (const member of members) member.denied.clear();
     members[0]!.denied.add('eu');
     members[1]!.denied.add('us');
-    story.aclsChanged();
+    scenario.aclsChanged();
     expect(settled(...members)).deep.equal(['us-0 us-1', 'eu-0 eu-1']);
   });
 
   it('are checked for a new topic, and when a member has another principal', () => {
-    const story = new ConsumerStory({ eu: topics.eu });
-    const member = new Member(story, 'a', PATTERN, 'us');
-    story.setTopics(topics, ['us']);
+    const scenario = new ConsumerScenario({ eu: topics.eu });
+    const member = new Member(scenario, 'a', PATTERN, 'us');
+    scenario.setTopics(topics, ['us']);
     expect(settled(member)).deep.equal(['eu-0 eu-1']);
     expect(member.beat({ principal: 'User:other', mayDescribe: () => true })).equal(ALL);
   });
 
   it('are checked by the next coordinator if they have changed in between', () => {
-    const story = new ConsumerStory(topics);
-    const member = new Member(story, 'a', PATTERN, 'us');
+    const scenario = new ConsumerScenario(topics);
+    const member = new Member(scenario, 'a', PATTERN, 'us');
     member.denied.clear();
     member.denied.add('eu');
-    story.failOver();
+    scenario.failOver();
     expect(settled(member)).deep.equal(['us-0 us-1']);
   });
 
   it('cause no rebalance if they stay the same', () => {
-    const story = new ConsumerStory(topics);
-    const members = [new Member(story, 'a', PATTERN, 'us'), new Member(story, 'b', PATTERN, 'us')];
+    const scenario = new ConsumerScenario(topics);
+    const members = [new Member(scenario, 'a', PATTERN, 'us'), new Member(scenario, 'b', PATTERN, 'us')];
     settled(...members);
-    const { length } = story.coordinator.log;
-    story.aclsChanged();
-    story.failOver();
+    const { length } = scenario.coordinator.log;
+    scenario.aclsChanged();
+    scenario.failOver();
     settled(...members);
-    expect(story.coordinator.log.length).equal(length);
+    expect(scenario.coordinator.log.length).equal(length);
   });
 
   it('take effect for named topics, with an error when none is left', () => {
-    const story = new ConsumerStory(topics);
-    const [a, b] = ['a', 'b'].map((id) => new Member(story, id, { topics: ['eu', 'us'] })) as [
+    const scenario = new ConsumerScenario(topics);
+    const [a, b] = ['a', 'b'].map((id) => new Member(scenario, id, { topics: ['eu', 'us'] })) as [
       Member,
       Member,
     ];
     a.denied.add('us');
-    story.aclsChanged();
+    scenario.aclsChanged();
     expect(settled(a, b)).deep.equal(['eu-0 eu-1', 'us-0 us-1']);
     expect(a.beat({ topics: ['eu', 'us'] }), 'it repeats its topics').equal('eu-0 eu-1');
     a.denied.add('asia');
     expect(a.beat({ topics: ['eu', 'asia'] }), 'a new one').equal('TOPIC_AUTHORIZATION_FAILED');
     a.denied.add('eu');
-    story.aclsChanged();
+    scenario.aclsChanged();
     expect(settled(a, b)).deep.equal(['TOPIC_AUTHORIZATION_FAILED', ALL]);
     a.denied.clear();
-    story.aclsChanged();
+    scenario.aclsChanged();
     expect(settled(a, b).map((owned) => owned.split(' ').length)).deep.equal([2, 2]);
   });
 });
@@ -127,20 +127,20 @@ describe('a pattern that is too costly for one step', () => {
   const many = { ...Object.fromEntries(others), ...topics };
 
   it('is rejected if it is new to the group', () => {
-    const story = new ConsumerStory(many);
-    expect(story.told(story.beat('a', 0, PATTERN))).equal('INVALID_REGULAR_EXPRESSION');
+    const scenario = new ConsumerScenario(many);
+    expect(scenario.responseText(scenario.beat('a', 0, PATTERN))).equal('INVALID_REGULAR_EXPRESSION');
   });
 
   it('keeps finding topics if the group has it, and loses none at the next coordinator', () => {
-    const story = new ConsumerStory({ eu: topics.eu });
-    const member = new Member(story, 'a', PATTERN);
-    story.setTopics(many, Object.keys(many));
-    story.advance(1);
+    const scenario = new ConsumerScenario({ eu: topics.eu });
+    const member = new Member(scenario, 'a', PATTERN);
+    scenario.setTopics(many, Object.keys(many));
+    scenario.advance(1);
     expect(member.beat()).equal(ALL);
     const { epoch } = member;
-    story.failOver();
-    story.advance(1);
+    scenario.failOver();
+    scenario.advance(1);
     expect([member.beat(), member.epoch]).deep.equal([ALL, epoch]);
-    expect(settled(member, new Member(story, 'b', PATTERN))[1]).not.equal('');
+    expect(settled(member, new Member(scenario, 'b', PATTERN))[1]).not.equal('');
   });
 });

@@ -1,11 +1,11 @@
 // Random members of a share group with faults: lost responses, slow and failed writes, new partitions, and coordinators that move. Members only
 // get partitions whose share state exists, and in the end all members and all partitions are in use.
 
-import type { ConsumerHeartbeatResponse } from '@tidemark/group';
 import { expect } from 'chai';
-import { namesOf } from '../consumer/consumer-story.ts';
+import type { ConsumerHeartbeatResponse } from '@tidemark/group';
+import { namesOf } from '../consumer/consumer-scenario.ts';
 import { SeededPrng } from '../seeded-prng.ts';
-import { ShareStory } from './share-story.ts';
+import { ShareScenario } from './share-scenario.ts';
 
 interface Member {
   readonly name: string;
@@ -19,7 +19,7 @@ const RUNS = Number(process.env['GROUP_MODEL_RUNS'] ?? 20);
 
 class Model {
   readonly #prng: SeededPrng;
-  readonly #story: ShareStory;
+  readonly #scenario: ShareScenario;
   readonly #states = new Set<string>();
   #members: Member[] = [];
   #next = 1;
@@ -27,7 +27,7 @@ class Model {
 
   constructor(seed: number) {
     this.#prng = new SeededPrng(seed);
-    this.#story = new ShareStory(this.#topics);
+    this.#scenario = new ShareScenario(this.#topics);
     this.#add();
   }
 
@@ -38,7 +38,7 @@ class Model {
 
   step(): void {
     const prng = this.#prng;
-    const { coordinator, nowMs } = this.#story;
+    const { coordinator, nowMs } = this.#scenario;
     const dice = prng.below(100);
     const member = this.#members.length === 0 ? undefined : prng.pick(this.#members);
     if (dice < 5 && this.#members.length < 9) this.#add();
@@ -50,32 +50,32 @@ class Model {
     else if (dice < 19) coordinator.commit(coordinator.log.length, nowMs);
     else if (dice < 20) {
       this.#topics = { ...this.#topics, a: { partitions: Math.min(9, this.#topics.a.partitions + 1) } };
-      this.#story.setTopics(this.#topics, ['a']);
-    } else if (dice < 21) this.#story.failOver();
-    else if (dice < 35) this.#story.advance(prng.below(3_000));
+      this.#scenario.setTopics(this.#topics, ['a']);
+    } else if (dice < 21) this.#scenario.failOver();
+    else if (dice < 35) this.#scenario.advance(prng.below(3_000));
     else if (dice < 50) this.#initialize(prng.chance(50) ? [0, 2] : undefined);
     else if (member !== undefined) this.#act(member);
   }
 
   #remove(member: Member): void {
     this.#members = this.#members.filter((each) => each !== member);
-    if (this.#prng.chance(50) && member.epoch > 0) this.#story.share(member.name, -1);
+    if (this.#prng.chance(50) && member.epoch > 0) this.#scenario.share(member.name, -1);
   }
 
   #initialize(only?: readonly number[]): void {
-    for (const { topic, partition } of this.#story.uninitialized?.partitions ?? []) {
+    for (const { topic, partition } of this.#scenario.uninitialized?.partitions ?? []) {
       if (only?.includes(partition) ?? true) this.#states.add(`${topic}-${partition}`);
     }
-    this.#story.initialized(only);
+    this.#scenario.initialized(only);
   }
 
   #act(member: Member): void {
     if (member.request === undefined) {
       const topics = member.epoch === 0 ? member.topics : undefined;
-      member.request = this.#story.share(member.name, member.epoch, topics);
+      member.request = this.#scenario.share(member.name, member.epoch, topics);
       return;
     }
-    const response = this.#story.answer(member.request) as ConsumerHeartbeatResponse | undefined;
+    const response = this.#scenario.respond(member.request) as ConsumerHeartbeatResponse | undefined;
     if (response === undefined) return;
     member.request = undefined;
     if (!response.ok) {
@@ -92,14 +92,14 @@ class Model {
   }
 
   converge(): void {
-    const { coordinator } = this.#story;
+    const { coordinator } = this.#scenario;
     coordinator.commitsAtOnce = true;
     coordinator.nextFailure = undefined;
-    coordinator.commit(coordinator.log.length, this.#story.nowMs);
+    coordinator.commit(coordinator.log.length, this.#scenario.nowMs);
     for (let round = 0; round < 40; round++) {
       this.#initialize();
       for (const member of this.#members) for (let turn = 0; turn < 3; turn++) this.#act(member);
-      this.#story.advance(2_000);
+      this.#scenario.advance(2_000);
     }
     const wanted = Object.entries(this.#topics)
       .filter(([topic]) => this.#members.some(({ topics }) => topics.includes(topic)))

@@ -1,10 +1,9 @@
 // The assignor of share groups: every partition has a member and every member a partition, evenly.
 
-import type { MemberId, PartitionKey, ServerAssignorMember } from '@tidemark/group';
-import { simpleAssignor } from '@tidemark/group';
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { keysOf, namesOf } from '../consumer/consumer-story.ts';
+import { type MemberId, type PartitionKey, type ServerAssignorMember, simpleAssignor } from '@tidemark/group';
+import { keysOf, namesOf } from '../consumer/consumer-scenario.ts';
 import { testTopics } from '../consumer/topics.ts';
 
 type Counts = Readonly<Record<string, number>>;

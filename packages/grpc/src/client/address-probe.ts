@@ -32,7 +32,7 @@ export interface ProbeOptions {
 /** Timeout for the TCP connection after the DNS lookup, in ms. Allows for one lost SYN. */
 const CONNECT_MS = 2_000;
 /** Timeout for the TLS handshake and for the first bytes, in ms. */
-const ANSWER_MS = 1_500;
+const RESPONSE_MS = 1_500;
 
 /** The HTTP/2 connection preface with an empty SETTINGS frame (RFC 9113, section 3.4). */
 const GREETING = Buffer.concat([
@@ -49,7 +49,7 @@ const CORRELATION_ID = 0x74696465;
 const KAFKA_REQUEST = Buffer.from('0000000a0012000074696465ffff', 'hex');
 
 /** The next step for a client that has reached another listener. */
-export const USE_GRPC_LISTENER =
+export const WRONG_LISTENER_HINT =
   "use the CLIENT listener, 9290 by default (named GRPC in a configuration in Kafka's style)";
 
 const CONNECT_ERRORS: Readonly<Record<string, string>> = {
@@ -95,7 +95,7 @@ class Probe {
     if (greeted === 'silent') return SILENT;
     if (greeted.startsWith('HTTP/')) {
       return mismatch(
-        `speaks ${greeted}, not gRPC: this is probably the HTTP listener; ${USE_GRPC_LISTENER}`,
+        `speaks ${greeted}, not gRPC: this is probably the HTTP listener; ${WRONG_LISTENER_HINT}`,
       );
     }
     if (greeted === 'tls' || (await this.#speaksTls())) {
@@ -103,11 +103,11 @@ class Probe {
     }
     const socket = await this.#open();
     const isKafka =
-      socket instanceof Socket && (await this.#greet(socket, KAFKA_REQUEST, kafkaAnswer)) === 'kafka';
+      socket instanceof Socket && (await this.#greet(socket, KAFKA_REQUEST, kafkaResponse)) === 'kafka';
     return mismatch(
       isKafka
-        ? `is a Kafka broker, or a listener of Tidemark for Kafka clients: ${USE_GRPC_LISTENER}`
-        : `speaks neither gRPC nor HTTP, so it is not a Tidemark broker: ${USE_GRPC_LISTENER}`,
+        ? `is a Kafka broker, or a listener of Tidemark for Kafka clients: ${WRONG_LISTENER_HINT}`
+        : `speaks neither gRPC nor HTTP, so it is not a Tidemark broker: ${WRONG_LISTENER_HINT}`,
     );
   }
 
@@ -124,8 +124,8 @@ class Probe {
     const greeted = await this.#greet(secured);
     if (greeted === 'http2') return { state: 'http2', cause: 'answers over TLS' };
     if (greeted === 'silent') return SILENT;
-    if (greeted !== 'other') return mismatch(`speaks ${greeted} over TLS, not gRPC: ${USE_GRPC_LISTENER}`);
-    if (!speaksHttp2) return mismatch(`speaks another protocol than gRPC over TLS: ${USE_GRPC_LISTENER}`);
+    if (greeted !== 'other') return mismatch(`speaks ${greeted} over TLS, not gRPC: ${WRONG_LISTENER_HINT}`);
+    if (!speaksHttp2) return mismatch(`speaks another protocol than gRPC over TLS: ${WRONG_LISTENER_HINT}`);
     // With TLS 1.3, a server rejects the client's certificate only after the handshake.
     return mismatch(
       'closes the connection after the TLS handshake: it may require a client certificate (ssl.keystore.location)',
@@ -186,7 +186,7 @@ class Probe {
         socket.destroy();
         resolve(greeted);
       };
-      const timer = this.#clock.setTimer(ANSWER_MS, () => done(received.length === 0 ? 'silent' : 'other'));
+      const timer = this.#clock.setTimer(RESPONSE_MS, () => done(received.length === 0 ? 'silent' : 'other'));
       socket.on('data', (bytes: Buffer) => {
         received = Buffer.concat([received, bytes]);
         const found = protocol(received);
@@ -210,7 +210,7 @@ class Probe {
         socket.destroy();
         resolve(speaks);
       };
-      const timer = this.#clock.setTimer(ANSWER_MS, () => done(false));
+      const timer = this.#clock.setTimer(RESPONSE_MS, () => done(false));
       secured.on('secureConnect', () => done(true));
       // An alert is also a TLS response, e.g. because of a missing client certificate.
       secured.on('error', ({ code = '' }: NodeJS.ErrnoException) => done(code.includes('ALERT')));
@@ -219,7 +219,7 @@ class Probe {
 
   #inTime<T>(promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const timer = this.#clock.setTimer(ANSWER_MS, () => reject(new Silence()));
+      const timer = this.#clock.setTimer(RESPONSE_MS, () => reject(new Silence()));
       promise.finally(() => timer.cancel()).then(resolve, reject);
     });
   }
@@ -249,7 +249,7 @@ function protocolOf(received: Buffer): Greeted | undefined {
 }
 
 /** The response starts with its size and the request's correlation id. */
-function kafkaAnswer(received: Buffer): Greeted | undefined {
+function kafkaResponse(received: Buffer): Greeted | undefined {
   if (received.length < 8) return undefined;
   return received.readInt32BE(4) === CORRELATION_ID ? 'kafka' : 'other';
 }

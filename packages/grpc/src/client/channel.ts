@@ -16,7 +16,7 @@ import {
 import { MAX_TIMER_MS, TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { secureConnection, type TlsConnectionOptions } from '@tidemark/net';
 import { ConnectorCredentials } from '../grpc-internals/connector-credentials.ts';
-import { allowOwnFrames } from '../grpc-internals/own-frames.ts';
+import { allowPreframedMessages } from '../grpc-internals/preframed-messages.ts';
 import { probeAddress, type AddressFinding, hostNameOf } from './address-probe.ts';
 import type { CallDefinition } from './call-definition.ts';
 import { ChannelIdentity, type ScramLogin } from './channel-identity.ts';
@@ -142,11 +142,11 @@ export class Channel {
         reject(abortReason(signal));
         return;
       }
-      const answered = (error: unknown, answer: Response | undefined): void => {
+      const onResponse = (error: unknown, response: Response | undefined): void => {
         timer.cancel();
         this.#calls.delete(call);
         signal?.removeEventListener('abort', onAbort);
-        if (error === null) resolve(answer as Response);
+        if (error === null) resolve(response as Response);
         else if (signal?.aborted === true) reject(abortReason(signal));
         else if (timedOut) reject(this.#timeoutError(method.path, timeoutMs));
         else if (this.#abandoned.has(call)) reject(this.#connectError(error));
@@ -166,7 +166,7 @@ export class Channel {
         request,
         metadataOf(options.headers),
         { deadline: Date.now() + timeoutMs },
-        answered,
+        onResponse,
       );
       this.#calls.add(call);
       signal?.addEventListener('abort', onAbort);
@@ -214,7 +214,7 @@ export class Channel {
       ...grpcOptions(this.#options),
       ...this.#interceptors(),
     });
-    allowOwnFrames(client);
+    allowPreframedMessages(client);
     return client;
   }
 

@@ -3,10 +3,9 @@
 import type { Buffer } from 'node:buffer';
 import { releaseBytes, type BufferPool } from '@tidemark/core';
 import { asBuffer } from '../grpc-internals/copied-message.ts';
-import type { FramingMessage } from '../grpc-internals/own-frames.ts';
+import type { FramingMessage } from '../grpc-internals/preframed-messages.ts';
 import { frameOf } from '../message-frame.ts';
-import { MessageWriter } from '../protobuf-wire.ts';
-import type { GatheredMessage } from '../protobuf-wire.ts';
+import { MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
 
 export interface ProduceEntry {
   readonly topic: string;

@@ -33,7 +33,7 @@ export function isStatusLike(error: unknown): error is StatusLike {
 }
 
 /** Means that the server has no free capacity or that a message is too large. */
-const NO_ROOM: number = status.RESOURCE_EXHAUSTED;
+const RESOURCE_EXHAUSTED: number = status.RESOURCE_EXHAUSTED;
 /** The messages with which grpc-js reports that a message is too large, on either side. */
 const TOO_LARGE = /message (larger than max|that decompresses to a size larger|with a size larger)/;
 
@@ -44,7 +44,7 @@ export function errorFromStatus(error: unknown, address: string): TidemarkError 
     const text = error instanceof Error ? error.message : String(error);
     return new TidemarkError('UNKNOWN_SERVER_ERROR', `${address}: ${text}`, { cause: error });
   }
-  const isTooLarge = error.code === NO_ROOM && TOO_LARGE.test(error.details);
+  const isTooLarge = error.code === RESOURCE_EXHAUSTED && TOO_LARGE.test(error.details);
   const name = isTooLarge ? 'MESSAGE_TOO_LARGE' : (names.get(error.code) ?? 'UNKNOWN_SERVER_ERROR');
   // Tidemark's own messages start with the error name, which TidemarkError adds again.
   const details = error.details.startsWith(`${name}: `)
@@ -60,10 +60,10 @@ export function grpcStatusOf(error: unknown): keyof typeof status | undefined {
   return error instanceof TidemarkError ? grpcStatusOf(error.cause) : undefined;
 }
 
-type SaidError = Omit<ErrorDetailOutput, 'controller'> | null | undefined;
+type ReportedError = Omit<ErrorDetailOutput, 'controller'> | null | undefined;
 
 /** Returns undefined if the response contains no error. For an unknown code, keeps the server's message. */
-export function failureFromDetail(detail: SaidError): Failure | undefined {
+export function failureFromDetail(detail: ReportedError): Failure | undefined {
   if (detail === null || detail === undefined || detail.code === 0) return undefined;
   const name = errorName(detail.code);
   if (name === 'UNKNOWN_SERVER_ERROR' && detail.code !== errorTable[name].code) {
@@ -73,12 +73,12 @@ export function failureFromDetail(detail: SaidError): Failure | undefined {
 }
 
 /** Throws the result of `errorFromDetail`, if there is one. */
-export function throwFromDetail(detail: SaidError): void {
+export function throwFromDetail(detail: ReportedError): void {
   const error = errorFromDetail(detail);
   if (error !== undefined) throw error;
 }
 
-export function errorFromDetail(detail: SaidError): TidemarkError | undefined {
+export function errorFromDetail(detail: ReportedError): TidemarkError | undefined {
   const found = failureFromDetail(detail);
   return found === undefined ? undefined : TidemarkError.from(found);
 }

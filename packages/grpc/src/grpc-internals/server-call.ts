@@ -66,7 +66,7 @@ interface WrappedCall {
 }
 
 /** `call` is the grpc-js call object of a handler. */
-export function baseCallBehind(call: object): BaseCall {
+export function baseCallOfHandler(call: object): BaseCall {
   let inner = (call as { readonly call?: WrappedCall }).call;
   while (inner?.nextCall !== undefined) inner = inner.nextCall;
   requireInternal(inner?.stream !== undefined, 'ServerDuplexStreamImpl.call.nextCall.stream');
@@ -78,7 +78,7 @@ export function baseCallBehind(call: object): BaseCall {
  * a client that does not read. `call` is the grpc-js call object of the handler. The client receives RESOURCE_EXHAUSTED when it reads again.
  */
 export function resetCall(call: object): void {
-  baseCallBehind(call).stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  baseCallOfHandler(call).stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
 /**
@@ -97,6 +97,6 @@ export const peerName = (remoteAddress: string, remotePort: number | undefined):
   `${remoteAddress}:${remotePort}`;
 
 /** Checks that grpc-js still has an internal member. */
-function requireInternal(isThere: boolean, member: string): asserts isThere {
-  invariant(isThere, `@grpc/grpc-js has ${member}, which packages/grpc/src/grpc-internals uses`);
+function requireInternal(isPresent: boolean, member: string): asserts isPresent {
+  invariant(isPresent, `@grpc/grpc-js has ${member}, which packages/grpc/src/grpc-internals uses`);
 }

@@ -11,9 +11,9 @@ import {
 } from '@grpc/grpc-js';
 import type { PeerConnection, ReceiveMemory } from '@tidemark/net';
 import { peerName } from '../grpc-internals/server-call.ts';
-import { messageDeadline } from './message-deadline.ts';
-import { pooledResponses } from './pooled-responses.ts';
-import { receivedCalls } from './received-calls.ts';
+import { messageDeadlineInterceptor } from './message-deadline.ts';
+import { pooledResponseInterceptor } from './pooled-responses.ts';
+import { receiveMemoryInterceptor } from './receive-memory-interceptor.ts';
 
 export interface CallLimits {
   /**
@@ -62,9 +62,9 @@ export class CallServer {
       'grpc.enable_channelz': 0,
       // The first two interceptors need the call object of grpc-js itself.
       interceptors: [
-        receivedCalls(received, limits.maxRequestBytes),
-        pooledResponses(received.buffers),
-        messageDeadline(limits.beginTimeoutMs),
+        receiveMemoryInterceptor(received, limits.maxRequestBytes),
+        pooledResponseInterceptor(received.buffers),
+        messageDeadlineInterceptor(limits.beginTimeoutMs),
       ],
     });
     for (const [definition, implementation] of services) this.#server.addService(definition, implementation);

@@ -1,11 +1,11 @@
 // Hand-written encoder for fetch responses, which are performance-critical. The message refers to the data from the log, which is copied
 // only once, into the frame that grpc-js sends.
 
-import type { FetchAnswer, FetchedRecordAnswer, FetchResponseAnswer } from '@tidemark/messages';
+import type { FetchPartitionResponse, FetchedRecordData, FetchResponseData } from '@tidemark/messages';
 import { writeError, writeLeaderHint } from './produce-codec.ts';
 import { MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
 
-function writeRecord(writer: MessageWriter, field: number, record: FetchedRecordAnswer): void {
+function writeRecord(writer: MessageWriter, field: number, record: FetchedRecordData): void {
   const nested = new MessageWriter(48);
   nested.int(1, record.offset);
   nested.int(2, record.timestampMs);
@@ -20,7 +20,7 @@ function writeRecord(writer: MessageWriter, field: number, record: FetchedRecord
   writer.message(field, nested);
 }
 
-function writeResult(writer: MessageWriter, result: FetchAnswer): void {
+function writeResult(writer: MessageWriter, result: FetchPartitionResponse): void {
   const nested = new MessageWriter(160);
   nested.string(1, result.topic);
   nested.string(2, result.topicId);
@@ -43,7 +43,7 @@ function writeResult(writer: MessageWriter, result: FetchAnswer): void {
   writer.message(1, nested);
 }
 
-export function encodeFetchResponse(response: FetchResponseAnswer): GatheredMessage {
+export function encodeFetchResponse(response: FetchResponseData): GatheredMessage {
   const writer = new MessageWriter(64);
   for (const result of response.results) writeResult(writer, result);
   writer.int(2, response.throttleMs);
@@ -52,7 +52,7 @@ export function encodeFetchResponse(response: FetchResponseAnswer): GatheredMess
 
 /** A pushed message. Has the same fields as a fetch response except for the throttle time. */
 export function encodeFetchStreamResponse(response: {
-  readonly results: readonly FetchAnswer[];
+  readonly results: readonly FetchPartitionResponse[];
 }): GatheredMessage {
   const writer = new MessageWriter(64);
   for (const result of response.results) writeResult(writer, result);

@@ -4,7 +4,7 @@
 import {
   type TlsMaterial,
   ConnectionAcceptor,
-  type ConnectionCounts,
+  type DynamicConnectionLimits,
   type ConnectionThrottle,
   type ConnectionLimits,
   type ListenerTls,
@@ -68,7 +68,7 @@ export class GrpcListener {
   }
 
   /** Applies to new connections. */
-  limitConnections(counts: ConnectionCounts): void {
+  limitConnections(counts: DynamicConnectionLimits): void {
     this.#acceptor.limitConnections(counts);
   }
 

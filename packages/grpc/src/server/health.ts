@@ -2,12 +2,18 @@
 // sends the current status and every change. As the protocol requires, `Watch` returns SERVICE_UNKNOWN for unknown names and stays open,
 // while `Check` fails with NOT_FOUND.
 
-import { status, type ServerUnaryCall, type ServerWritableStream, type sendUnaryData } from '@grpc/grpc-js';
-import type { ServiceDefinition, UntypedServiceImplementation } from '@grpc/grpc-js';
+import {
+  status,
+  type ServerUnaryCall,
+  type ServerWritableStream,
+  type sendUnaryData,
+  type ServiceDefinition,
+  type UntypedServiceImplementation,
+} from '@grpc/grpc-js';
 import { healthService } from '../definitions.ts';
 import type { HealthCheckRequestOutput } from '../generated/grpc/health/v1/HealthCheckRequest.ts';
 import type { HealthCheckResponse } from '../generated/grpc/health/v1/HealthCheckResponse.ts';
-import { guardedService, UndecodableRequest } from './request-guard.ts';
+import { withDecodeLimits, UndecodableRequest } from './decode-limits.ts';
 
 /** Unknown names are truncated to this length in error messages. Names of real services are shorter. */
 const MAX_SHOWN_NAME = 64;
@@ -106,5 +112,5 @@ export function healthHandlers(
     call.once('close', stop);
     show();
   };
-  return [guardedService(healthService), { check, watch }];
+  return [withDecodeLimits(healthService), { check, watch }];
 }

@@ -12,9 +12,9 @@ export {
   MAX_PRODUCE_ITEMS,
 } from './produce-codec.ts';
 export { GatheredMessage } from '../protobuf-wire.ts';
-export { borrowMessages } from './received-calls.ts';
+export { borrowMessages } from './receive-memory-interceptor.ts';
 export * from './record-service.ts';
 export * from './reflection.ts';
-export * from './request-guard.ts';
+export * from './decode-limits.ts';
 export { disableReadAhead, resetCall } from '../grpc-internals/server-call.ts';
 export * from './share-fetch-codec.ts';

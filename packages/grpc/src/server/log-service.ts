@@ -4,7 +4,7 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { logService } from '../definitions.ts';
 import { asSerializer } from '../grpc-internals/copied-message.ts';
-import { guardedService } from './request-guard.ts';
+import { withDecodeLimits } from './decode-limits.ts';
 import { encodeFetchResponse, encodeFetchStreamResponse } from './fetch-codec.ts';
 import {
   decodeProduceRequest,
@@ -39,5 +39,5 @@ export function serverLogService(): ServiceDefinition {
       responseSerialize: asSerializer(encodeFetchStreamResponse),
     }),
   };
-  return guardedService(service, ['Produce', 'ProduceStream']);
+  return withDecodeLimits(service, ['Produce', 'ProduceStream']);
 }

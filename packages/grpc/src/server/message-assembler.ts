@@ -4,7 +4,7 @@
 
 import { releaseBytes, type BufferPool } from '@tidemark/core';
 import { FrameAssembler } from '@tidemark/net';
-import { PREFIX_BYTES } from '../message-frame.ts';
+import { FRAME_PREFIX_BYTES } from '../message-frame.ts';
 
 /** Fits a typical request, so that it is copied only once. Larger buffers only double, because a connection can have many calls. */
 const MAX_FAST_GROWTH_BYTES = (1024 + 64) * 1024;
@@ -12,8 +12,8 @@ const MAX_FAST_GROWTH_BYTES = (1024 + 64) * 1024;
 /**
  * A message in more pieces than this must have pieces of a reasonable average size. Otherwise it is an attack on the CPU time per frame.
  */
-const MAX_SMALL_PIECES = 1_000;
-const SMALL_PIECE_BYTES = 256;
+const MAX_SMALL_CHUNKS = 1_000;
+const SMALL_CHUNK_BYTES = 256;
 
 export class MessageAssembler {
   /** Set by a receiver that releases its messages. */
@@ -21,12 +21,12 @@ export class MessageAssembler {
   readonly #unpooled: BufferPool;
   readonly #maxBytes: number;
   readonly #held: (bytes: number) => void;
-  readonly #prefix = Buffer.alloc(PREFIX_BYTES);
+  readonly #prefix = Buffer.alloc(FRAME_PREFIX_BYTES);
   #prefixBytes = 0;
   /** The current message with its prefix. Undefined between messages. */
   #message: FrameAssembler | undefined;
   #filled = 0;
-  #pieces = 0;
+  #chunks = 0;
 
   /**
    * `held` is called with the number of additionally allocated bytes. Completed messages still count until their receiver releases them.
@@ -45,12 +45,12 @@ export class MessageAssembler {
     const whole: Buffer[] = [];
     let addedBytes = -this.#occupiedBytes;
     let at = 0;
-    this.#pieces += 1;
+    this.#chunks += 1;
     while (at < data.length) {
       if (this.#message === undefined) {
-        while (this.#prefixBytes < PREFIX_BYTES && at < data.length)
+        while (this.#prefixBytes < FRAME_PREFIX_BYTES && at < data.length)
           this.#prefix[this.#prefixBytes++] = data[at++]!;
-        if (this.#prefixBytes < PREFIX_BYTES) break;
+        if (this.#prefixBytes < FRAME_PREFIX_BYTES) break;
         const length = this.#prefix.readUInt32BE(1);
         if (length > this.#maxBytes) {
           for (const message of whole) releaseBytes(message);
@@ -59,12 +59,12 @@ export class MessageAssembler {
         const pool = this.pool ?? this.#unpooled;
         this.#message = new FrameAssembler(
           pool,
-          PREFIX_BYTES + length,
+          FRAME_PREFIX_BYTES + length,
           this.#maxBytes,
           MAX_FAST_GROWTH_BYTES,
         );
         this.#message.add(this.#prefix, 0);
-        this.#pieces = 1;
+        this.#chunks = 1;
       }
       at += this.#message.add(data, at);
       this.#filled = this.#message.receivedBytes;
@@ -80,8 +80,8 @@ export class MessageAssembler {
   }
 
   /** True if the current message arrives in pieces so small that processing them costs more than their content justifies. */
-  get isCrumbled(): boolean {
-    return this.#pieces > MAX_SMALL_PIECES && this.#filled < this.#pieces * SMALL_PIECE_BYTES;
+  get isFragmented(): boolean {
+    return this.#chunks > MAX_SMALL_CHUNKS && this.#filled < this.#chunks * SMALL_CHUNK_BYTES;
   }
 
   /** Discards the current message. */

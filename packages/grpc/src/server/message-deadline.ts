@@ -5,7 +5,7 @@
 import { ServerInterceptingCall, ServerListenerBuilder, status, type ServerInterceptor } from '@grpc/grpc-js';
 import { withoutWrapper } from '../grpc-internals/server-call.ts';
 
-export function messageDeadline(timeoutMs: number): ServerInterceptor {
+export function messageDeadlineInterceptor(timeoutMs: number): ServerInterceptor {
   return (method, call) => {
     if (method.requestStream) return withoutWrapper(call);
     let deadline: NodeJS.Timeout | undefined;

@@ -7,7 +7,7 @@ import { baseCallOf, withoutWrapper } from '../grpc-internals/server-call.ts';
 import { frameOf } from '../message-frame.ts';
 
 /** Must come before any interceptor that wraps the call. */
-export function pooledResponses(buffers: BufferPool): ServerInterceptor {
+export function pooledResponseInterceptor(buffers: BufferPool): ServerInterceptor {
   return (method, intercepted) => {
     const call = baseCallOf(intercepted);
     const { stream } = call;

@@ -5,14 +5,14 @@ import { TidemarkError } from '@tidemark/core';
 import type {
   AcksOutput,
   HeaderOutput,
-  LeaderHintAnswer,
+  LeaderHintData,
   PlainRecordOutput,
   ProducePartitionOutput,
   ProduceRequestOutput,
-  ProduceResponseAnswer,
-  ProduceStreamAnswer,
+  ProduceResponseData,
+  ProduceStreamResponseData,
   ProduceStreamRequestOutput,
-  WireError,
+  ResponseError,
 } from '@tidemark/messages';
 import { MessageReader, MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
 
@@ -25,14 +25,14 @@ const EMPTY = Buffer.alloc(0);
 export const MAX_PRODUCE_ITEMS = 100_000;
 
 /** The remaining number of items that one request may contain. */
-export interface Allowance {
+export interface ItemBudget {
   left: number;
 }
 
-export const newAllowance = (): Allowance => ({ left: MAX_PRODUCE_ITEMS });
+export const newItemBudget = (): ItemBudget => ({ left: MAX_PRODUCE_ITEMS });
 
 /** Throws INVALID_REQUEST if the request has too many items. */
-export function spend(allowance: Allowance): void {
+export function chargeItemBudget(allowance: ItemBudget): void {
   allowance.left -= 1;
   if (allowance.left < 0) {
     throw new TidemarkError(
@@ -56,7 +56,7 @@ function readHeader(reader: MessageReader): HeaderOutput {
   return header;
 }
 
-export function readRecord(reader: MessageReader, allowance: Allowance): PlainRecordOutput {
+export function readRecord(reader: MessageReader, allowance: ItemBudget): PlainRecordOutput {
   const record: PlainRecordOutput = { headers: [] };
   while (reader.next()) {
     switch (reader.field) {
@@ -69,7 +69,7 @@ export function readRecord(reader: MessageReader, allowance: Allowance): PlainRe
         record._value = 'value';
         break;
       case 3:
-        spend(allowance);
+        chargeItemBudget(allowance);
         record.headers.push(readHeader(reader.nested()));
         break;
       case 4:
@@ -91,7 +91,7 @@ export function readRecord(reader: MessageReader, allowance: Allowance): PlainRe
   return record;
 }
 
-function readPartition(reader: MessageReader, allowance: Allowance): ProducePartitionOutput {
+function readPartition(reader: MessageReader, allowance: ItemBudget): ProducePartitionOutput {
   const partition: ProducePartitionOutput = {
     topic: '',
     topicId: '',
@@ -118,7 +118,7 @@ function readPartition(reader: MessageReader, allowance: Allowance): ProducePart
         partition.batches = reader.bytes();
         break;
       case 6:
-        spend(allowance);
+        chargeItemBudget(allowance);
         partition.records.push(readRecord(reader.nested(), allowance));
         break;
       default:
@@ -129,7 +129,7 @@ function readPartition(reader: MessageReader, allowance: Allowance): ProducePart
 }
 
 function readRequest(reader: MessageReader): ProduceRequestOutput {
-  const allowance = newAllowance();
+  const allowance = newItemBudget();
   const request: ProduceRequestOutput = {
     acks: 'ACKS_UNSPECIFIED',
     timeoutMs: 0,
@@ -144,7 +144,7 @@ function readRequest(reader: MessageReader): ProduceRequestOutput {
       request.acks = ACKS[code] ?? (code as unknown as AcksOutput);
     } else if (reader.field === 2) request.timeoutMs = reader.int32();
     else if (reader.field === 3) {
-      spend(allowance);
+      chargeItemBudget(allowance);
       request.partitions.push(readPartition(reader.nested(), allowance));
     } else if (reader.field === 4) request.transactionalId = reader.string();
     else if (reader.field === 5) request.partitionsAdded = reader.int32() !== 0;
@@ -169,7 +169,7 @@ export function decodeProduceStreamRequest(bytes: Buffer): ProduceStreamRequestO
   return decoded;
 }
 
-export function writeError(writer: MessageWriter, field: number, error: WireError): void {
+export function writeError(writer: MessageWriter, field: number, error: ResponseError): void {
   const nested = new MessageWriter(64 + error.message.length);
   nested.int(1, error.code);
   nested.string(2, error.name);
@@ -178,14 +178,14 @@ export function writeError(writer: MessageWriter, field: number, error: WireErro
   writer.message(field, nested);
 }
 
-export function writeLeaderHint(writer: MessageWriter, field: number, hint: LeaderHintAnswer): void {
+export function writeLeaderHint(writer: MessageWriter, field: number, hint: LeaderHintData): void {
   const nested = new MessageWriter(24);
   nested.int(1, hint.leaderId);
   nested.int(2, hint.leaderEpoch);
   writer.message(field, nested);
 }
 
-function writeProduceResponse(writer: MessageWriter, response: ProduceResponseAnswer): void {
+function writeProduceResponse(writer: MessageWriter, response: ProduceResponseData): void {
   for (const result of response.results) {
     const nested = new MessageWriter(128);
     nested.string(1, result.topic);
@@ -206,17 +206,17 @@ function writeProduceResponse(writer: MessageWriter, response: ProduceResponseAn
   writer.int(2, response.throttleMs);
 }
 
-export function encodeProduceResponse(response: ProduceResponseAnswer): GatheredMessage {
+export function encodeProduceResponse(response: ProduceResponseData): GatheredMessage {
   const writer = new MessageWriter(64);
   writeProduceResponse(writer, response);
   return writer.finish();
 }
 
-export function encodeProduceStreamResponse(answer: ProduceStreamAnswer): GatheredMessage {
+export function encodeProduceStreamResponse(response: ProduceStreamResponseData): GatheredMessage {
   const writer = new MessageWriter(64);
-  writer.int(1, answer.correlationId);
+  writer.int(1, response.correlationId);
   const nested = new MessageWriter(64);
-  writeProduceResponse(nested, answer.response);
+  writeProduceResponse(nested, response.response);
   writer.message(2, nested);
   return writer.finish();
 }

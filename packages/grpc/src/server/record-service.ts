@@ -5,8 +5,8 @@ import { TidemarkError } from '@tidemark/core';
 import type { ProduceRecordsRequestOutput } from '@tidemark/messages';
 import { recordService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
-import { newAllowance, readRecord, spend } from './produce-codec.ts';
-import { guardedService } from './request-guard.ts';
+import { withDecodeLimits } from './decode-limits.ts';
+import { newItemBudget, readRecord, chargeItemBudget } from './produce-codec.ts';
 
 /** Also what gRPC clients accept by default. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
@@ -16,7 +16,7 @@ export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsReques
     const text = `the request has ${bytes.length} bytes, above the limit of ${MAX_REQUEST_BYTES}; divide its records, or use LogService.Produce`;
     throw new TidemarkError('MESSAGE_TOO_LARGE', text);
   }
-  const allowance = newAllowance();
+  const allowance = newItemBudget();
   const request: ProduceRecordsRequestOutput = { topic: '', records: [] };
   const reader = new MessageReader(bytes);
   while (reader.next()) {
@@ -25,7 +25,7 @@ export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsReques
       request.partition = reader.int32();
       request._partition = 'partition';
     } else if (reader.field === 3) {
-      spend(allowance);
+      chargeItemBudget(allowance);
       request.records.push(readRecord(reader.nested(), allowance));
     } else reader.skip();
   }
@@ -37,5 +37,5 @@ export function serverRecordService(): ServiceDefinition {
     ...recordService.ProduceRecords,
     requestDeserialize: decodeProduceRecordsRequest,
   } as MethodDefinition<unknown, unknown>;
-  return guardedService({ ...recordService, ProduceRecords }, ['ProduceRecords']);
+  return withDecodeLimits({ ...recordService, ProduceRecords }, ['ProduceRecords']);
 }

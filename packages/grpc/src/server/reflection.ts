@@ -1,28 +1,32 @@
 // Implements grpc.reflection.v1.ServerReflection with the raw descriptors, so that generic clients (`buf curl`, Postman etc.) can call a
 // listener without the .proto files. Each listener only lists its own services.
 
-import { status, type ServiceDefinition, type UntypedServiceImplementation } from '@grpc/grpc-js';
-import type { handleBidiStreamingCall } from '@grpc/grpc-js';
+import {
+  status,
+  type ServiceDefinition,
+  type UntypedServiceImplementation,
+  type handleBidiStreamingCall,
+} from '@grpc/grpc-js';
 import { descriptorSet, reflectionService } from '../definitions.ts';
 import type { ServerReflectionRequestOutput } from '../generated/grpc/reflection/v1/ServerReflectionRequest.ts';
 import type { ServerReflectionResponse } from '../generated/grpc/reflection/v1/ServerReflectionResponse.ts';
+import { withDecodeLimits, UndecodableRequest } from './decode-limits.ts';
 import { DescriptorIndex, type DescriptorFile } from './descriptor-index.ts';
-import { guardedService, UndecodableRequest } from './request-guard.ts';
 
-type ReflectionAnswer = Omit<ServerReflectionResponse, 'validHost' | 'originalRequest'>;
+type ReflectionResponse = Omit<ServerReflectionResponse, 'validHost' | 'originalRequest'>;
 
-const notFound = (message: string): ReflectionAnswer => ({
+const notFound = (message: string): ReflectionResponse => ({
   errorResponse: { errorCode: status.NOT_FOUND, errorMessage: message },
 });
 
 /** Answers one reflection request. `sent` contains the files that this stream has already sent, which are not repeated. */
-export function answerReflection(
+export function handleReflectionRequest(
   index: DescriptorIndex,
   services: readonly string[],
   request: ServerReflectionRequestOutput,
   sent: Set<string>,
-): ReflectionAnswer {
-  const files = (file: DescriptorFile | undefined, what: string): ReflectionAnswer => {
+): ReflectionResponse {
+  const files = (file: DescriptorFile | undefined, what: string): ReflectionResponse => {
     if (file === undefined) return notFound(`unknown ${what}`);
     const wanted = index.withDependencies(file).filter((each) => each === file || !sent.has(each.name));
     for (const each of wanted) sent.add(each.name);
@@ -90,8 +94,8 @@ export function reflectionHandlers(
         call.emit('error', { code: status.INVALID_ARGUMENT, details: request.reason });
         return;
       }
-      const answer = answerReflection(descriptors, services(), request, sent);
-      const taken = call.write({ validHost: request.host, originalRequest: request, ...answer });
+      const response = handleReflectionRequest(descriptors, services(), request, sent);
+      const taken = call.write({ validHost: request.host, originalRequest: request, ...response });
       if (!taken) {
         call.pause();
         call.once('drain', () => call.resume());
@@ -103,7 +107,7 @@ export function reflectionHandlers(
   };
   const implementation: UntypedServiceImplementation = { serverReflectionInfo };
   return [
-    [guardedService(reflectionService), implementation],
-    [guardedService(alphaDefinition()), implementation],
+    [withDecodeLimits(reflectionService), implementation],
+    [withDecodeLimits(alphaDefinition()), implementation],
   ];
 }

@@ -1,11 +1,11 @@
 // Encoders for the responses to share group members. As for other fetch responses, the message refers to the data from the log.
 
 import type {
-  ShareAcknowledgeAnswer,
-  ShareAcknowledgeResponseAnswer,
-  ShareFetchAnswer,
-  ShareFetchResponseAnswer,
-  ShareStreamAnswer,
+  ShareAcknowledgePartitionResponse,
+  ShareAcknowledgeResponseData,
+  ShareFetchPartitionResponse,
+  ShareFetchResponseData,
+  ShareStreamResponseData,
 } from '@tidemark/messages';
 import { MessageWriter, type GatheredMessage } from '../protobuf-wire.ts';
 import { writeError, writeLeaderHint } from './produce-codec.ts';
@@ -13,27 +13,27 @@ import { writeError, writeLeaderHint } from './produce-codec.ts';
 /** The numbers of `ShareStartRule`. */
 const START_RULES = { report: 1, confirm: 2, alone: 3 } as const;
 
-export function encodeShareFetchResponse(response: ShareFetchResponseAnswer): GatheredMessage {
+export function encodeShareFetchResponse(response: ShareFetchResponseData): GatheredMessage {
   const writer = new MessageWriter(64);
   writeFetchResponse(writer, response);
   return writer.finish();
 }
 
-export function encodeShareStreamResponse(answer: ShareStreamAnswer): GatheredMessage {
+export function encodeShareStreamResponse(response: ShareStreamResponseData): GatheredMessage {
   const writer = new MessageWriter(16);
-  writer.int(1, answer.correlationId);
+  writer.int(1, response.correlationId);
   const nested = new MessageWriter(64);
-  if (answer.fetch !== undefined) {
-    writeFetchResponse(nested, answer.fetch);
+  if (response.fetch !== undefined) {
+    writeFetchResponse(nested, response.fetch);
     writer.message(2, nested);
   } else {
-    writeAcknowledgeResponse(nested, answer.acknowledge);
+    writeAcknowledgeResponse(nested, response.acknowledge);
     writer.message(3, nested);
   }
   return writer.finish();
 }
 
-function writeFetchResponse(writer: MessageWriter, response: ShareFetchResponseAnswer): void {
+function writeFetchResponse(writer: MessageWriter, response: ShareFetchResponseData): void {
   if (response.error !== undefined) writeError(writer, 1, response.error);
   for (const result of response.results ?? []) writeRecords(writer, result);
   writer.int(3, response.throttleMs ?? 0);
@@ -42,14 +42,14 @@ function writeFetchResponse(writer: MessageWriter, response: ShareFetchResponseA
   writer.int(6, response.rateLimited === true ? 1 : 0);
 }
 
-function writeAcknowledgeResponse(writer: MessageWriter, response: ShareAcknowledgeResponseAnswer): void {
+function writeAcknowledgeResponse(writer: MessageWriter, response: ShareAcknowledgeResponseData): void {
   if (response.error !== undefined) writeError(writer, 1, response.error);
   for (const result of response.results ?? []) writer.message(2, resultOf(result));
   writer.int(3, response.lockDurationMs ?? 0);
 }
 
 /** The fields that both responses have for each partition. */
-function resultOf(result: ShareAcknowledgeAnswer): MessageWriter {
+function resultOf(result: ShareAcknowledgePartitionResponse): MessageWriter {
   const nested = new MessageWriter(128);
   nested.string(1, result.topic);
   nested.string(2, result.topicId);
@@ -59,7 +59,7 @@ function resultOf(result: ShareAcknowledgeAnswer): MessageWriter {
   return nested;
 }
 
-function writeRecords(writer: MessageWriter, result: ShareFetchAnswer): void {
+function writeRecords(writer: MessageWriter, result: ShareFetchPartitionResponse): void {
   const nested = resultOf(result);
   for (const { firstOffset, lastOffset, deliveryCount, start } of result.acquired) {
     const acquired = new MessageWriter(24);

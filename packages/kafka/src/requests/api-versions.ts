@@ -3,12 +3,12 @@
 import { featuresOf } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { errorCode, serve, type Handler } from '../server/handler.ts';
-import { api } from '../wire/api.ts';
+import { errorCode, defineHandler, type Handler } from '../server/handler.ts';
+import { defineApi } from '../wire/api.ts';
 
 const { array, boolean, int16, int32, int64, string, struct } = kafkaTypes;
 
-export const apiVersions = api({
+export const apiVersions = defineApi({
   key: 18,
   name: 'ApiVersions',
   versions: [0, 4],
@@ -43,7 +43,7 @@ export const apiVersionsHandler = (handlers: () => Iterable<Handler>): Handler =
       minVersion: versions[0],
       maxVersion: versions[1],
     }));
-  return serve(apiVersions, {
+  return defineHandler(apiVersions, {
     handle({ version, context: { metadata }, software }, { clientSoftwareName, clientSoftwareVersion }) {
       const isValid =
         version < 3 || (SOFTWARE.test(clientSoftwareName) && SOFTWARE.test(clientSoftwareVersion));
@@ -66,6 +66,6 @@ export const apiVersionsHandler = (handlers: () => Iterable<Handler>): Handler =
         })),
       };
     },
-    refuse: (_request, error) => ({ errorCode: errorCode(error), apiKeys: apiKeys() }),
+    errorResponse: (_request, error) => ({ errorCode: errorCode(error), apiKeys: apiKeys() }),
   });
 };

@@ -5,7 +5,7 @@ import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { aclOperations, type AclOperation, type AclResourceType } from '@tidemark/core';
 
 /** Means that the client did not ask. */
-export const NOT_ASKED = -2147483648;
+export const AUTHORIZED_OPERATIONS_OMITTED = -2147483648;
 
 /** Kafka's number of an operation. 0 stands for unknown and 1 for any. */
 export const operationCode = (operation: AclOperation): number => aclOperations.indexOf(operation) + 2;

@@ -1,12 +1,15 @@
 // For requests whose items succeed or fail one by one: an item that cannot be translated gets its own error, and the others are still handled.
 
 import { errorName, failure, TidemarkError } from '@tidemark/core';
-import { failureDetail, type WireError } from '@tidemark/messages';
+import { failureDetail, type ResponseError } from '@tidemark/messages';
 
 export interface CheckedItems<Item, Valid> {
   readonly valid: Valid[];
   /** Takes one result for each valid item, and returns one for each item of the request. */
-  complete<Result>(results: readonly Result[], rejected: (item: Item, error: WireError) => Result): Result[];
+  complete<Result>(
+    results: readonly Result[],
+    rejected: (item: Item, error: ResponseError) => Result,
+  ): Result[];
 }
 
 /** `translate` throws a `TidemarkError` for an invalid item. */

@@ -3,26 +3,27 @@
 
 import { requests } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
-import type { FetchAnswer, FetchPartitionOutput } from '@tidemark/messages';
+import type { FetchPartitionResponse, FetchPartitionOutput } from '@tidemark/messages';
 import type { FetchedPartition, FetchResult } from '../server/fetch-session.ts';
 import type { KafkaCall } from '../server/handler.ts';
 
 /** A fetch from here fails at once with OFFSET_OUT_OF_RANGE, after all other checks, and reports the offsets of the partition. */
-export const OUT_OF_RANGE = Number.MAX_SAFE_INTEGER;
+export const OUT_OF_RANGE_OFFSET = Number.MAX_SAFE_INTEGER;
 
 export interface CheckedFetch {
   readonly partitions: readonly FetchPartitionOutput[];
   /** Takes the results for `partitions`, in the same order. */
-  complete(results: readonly FetchAnswer[]): readonly FetchResult[];
+  complete(results: readonly FetchPartitionResponse[]): readonly FetchResult[];
 }
 
-export const namesEpoch = ({ lastFetchedEpoch = -1 }: FetchedPartition): boolean => lastFetchedEpoch >= 0;
+export const hasLastFetchedEpoch = ({ lastFetchedEpoch = -1 }: FetchedPartition): boolean =>
+  lastFetchedEpoch >= 0;
 
-export async function checkEpochs(
+export async function checkDivergingEpochs(
   { run }: Pick<KafkaCall, 'run'>,
   requested: readonly FetchedPartition[],
 ): Promise<CheckedFetch> {
-  const checked = requested.filter(namesEpoch);
+  const checked = requested.filter(hasLastFetchedEpoch);
   const { results = [] } = await run(requests.offsetForLeaderEpoch, {
     partitions: checked.map(({ topic, topicId, partition, currentLeaderEpoch = -1, lastFetchedEpoch }) => ({
       topic,
@@ -41,7 +42,7 @@ export async function checkEpochs(
   );
   return {
     partitions: requested.map((each) =>
-      mismatches.has(each) ? { ...each, fetchOffset: OUT_OF_RANGE } : each,
+      mismatches.has(each) ? { ...each, fetchOffset: OUT_OF_RANGE_OFFSET } : each,
     ),
     complete: (fetched) =>
       fetched.map((result, at) => {

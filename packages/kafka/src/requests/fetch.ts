@@ -3,19 +3,19 @@
 import { mayRepeatPartition, requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import type { FetchAnswer, FetchPartitionOutput, FetchRequestOutput } from '@tidemark/messages';
+import type { FetchPartitionResponse, FetchPartitionOutput, FetchRequestOutput } from '@tidemark/messages';
 import type { FetchedPartition, FetchResult } from '../server/fetch-session.ts';
-import { byTopic, errorCode, errorCodeWithout, serve } from '../server/handler.ts';
-import { checkEpochs, namesEpoch, OUT_OF_RANGE } from './diverging-epochs.ts';
+import { groupByTopic, errorCode, errorCodeReplacing, defineHandler } from '../server/handler.ts';
+import { defineApi, type RequestOf } from '../wire/api.ts';
+import { checkDivergingEpochs, hasLastFetchedEpoch, OUT_OF_RANGE_OFFSET } from './diverging-epochs.ts';
+import { dedupeKeepingLast, partitionKey } from './duplicate-items.ts';
 import { isolationLevel } from './isolation-level.ts';
 import { leaderEndpoints } from './leaders.ts';
 import { partitionError } from './partition-error.ts';
-import { lastOfEach, partitionKey } from './repeats.ts';
-import { api, type RequestOf } from '../wire/api.ts';
 
 const { array, int16, int32, int64, int8, records, string, struct, uuid } = kafkaTypes;
 
-export const fetch = api({
+export const fetch = defineApi({
   key: 1,
   name: 'Fetch',
   versions: [4, 18],
@@ -96,30 +96,30 @@ export const fetch = api({
  * The partition has no leader yet, or the broker is shutting down. The Java consumer would throw an exception. It handles
  * NOT_LEADER_OR_FOLLOWER by looking for the leader again.
  */
-const codeOf = errorCodeWithout(['LEADER_NOT_AVAILABLE', 'REQUEST_TIMED_OUT'], 'NOT_LEADER_OR_FOLLOWER');
+const codeOf = errorCodeReplacing(['LEADER_NOT_AVAILABLE', 'REQUEST_TIMED_OUT'], 'NOT_LEADER_OR_FOLLOWER');
 
 /**
  * Clients expect a list for committed data, and null for uncommitted data. kafkajs 2.2.4 expects the list in the order of first offsets, and
  * otherwise delivers records of aborted transactions. The log has them in the order of their ends.
  */
-const abortedAnswer = ({ abortedTransactions }: FetchAnswer) =>
+const abortedResponse = ({ abortedTransactions }: FetchPartitionResponse) =>
   abortedTransactions.toSorted((one, other) => one.firstOffset - other.firstOffset);
 
-function errorCodeOf(result: FetchAnswer, version: number): number {
+function errorCodeOf(result: FetchPartitionResponse, version: number): number {
   const code = codeOf(partitionError(result, version >= 13));
   // Clients know this error from version 6 on.
   const isUnknown = code === errorTable.KAFKA_STORAGE_ERROR.code && version < 6;
   return isUnknown ? errorTable.NOT_LEADER_OR_FOLLOWER.code : code;
 }
 
-const partitionAnswer = (isCommitted: boolean, version: number) => (result: FetchResult) => ({
+const partitionResponse = (isCommitted: boolean, version: number) => (result: FetchResult) => ({
   partitionIndex: result.partition,
   errorCode: errorCodeOf(result, version),
   highWatermark: result.highWatermark,
   lastStableOffset: result.lastStableOffset,
   logStartOffset: result.logStartOffset,
   divergingEpoch: result.divergingEpoch,
-  abortedTransactions: isCommitted ? abortedAnswer(result) : null,
+  abortedTransactions: isCommitted ? abortedResponse(result) : null,
   currentLeader: result.currentLeader,
   records: result.parts,
 });
@@ -140,19 +140,19 @@ function partitionsOf({ topics }: RequestOf<typeof fetch>): FetchedPartition[] {
         partition,
         currentLeaderEpoch: Math.max(-1, currentLeaderEpoch),
         // Clients reset their position after OFFSET_OUT_OF_RANGE.
-        fetchOffset: fetchOffset < 0 ? OUT_OF_RANGE : fetchOffset,
+        fetchOffset: fetchOffset < 0 ? OUT_OF_RANGE_OFFSET : fetchOffset,
         lastFetchedEpoch,
         partitionMaxBytes: Math.max(1, partitionMaxBytes),
         positionId: 0,
       });
     }
   }
-  return mayRepeatPartition(named) ? lastOfEach(named, partitionKey) : named;
+  return mayRepeatPartition(named) ? dedupeKeepingLast(named, partitionKey) : named;
 }
 
 const NOTHING = { errorCode: 0, sessionId: 0, responses: [], nodeEndpoints: [] };
 
-export const fetchHandler = serve(fetch, {
+export const fetchHandler = defineHandler(fetch, {
   async handle({ context, run, version, fetchSessions }, request) {
     const { sessionId, sessionEpoch, maxWaitMs, minBytes, maxBytes } = request;
     const now = (): number => context.clock.monotonicMs();
@@ -165,11 +165,11 @@ export const fetchHandler = serve(fetch, {
     if (typeof fetching === 'string') return { ...NOTHING, errorCode: errorTable[fetching].code };
     // A client ends a session with an empty request.
     if (fetching.partitions.length === 0) return NOTHING;
-    const checked = fetching.partitions.some(namesEpoch)
-      ? await checkEpochs({ run }, fetching.partitions)
+    const checked = fetching.partitions.some(hasLastFetchedEpoch)
+      ? await checkDivergingEpochs({ run }, fetching.partitions)
       : undefined;
-    const asked: FetchRequestOutput = {
-      // In Kafka, clients that ask for at least 0 bytes do not wait. In `api`, 0 stands for the default.
+    const requested: FetchRequestOutput = {
+      // In Kafka, clients that ask for at least 0 bytes do not wait. In `defineApi`, 0 stands for the default.
       maxWaitMs: minBytes <= 0 ? 0 : Math.max(0, maxWaitMs),
       minBytes: Math.max(0, minBytes),
       maxBytes: Math.max(1, maxBytes),
@@ -177,24 +177,24 @@ export const fetchHandler = serve(fetch, {
       isolationLevel: isolationLevel(request.isolationLevel),
       partitions: (checked ?? fetching).partitions as FetchPartitionOutput[],
     };
-    const { results, throttleMs } = await run(requests.fetch, asked);
-    const answer = fetching.finish(checked?.complete(results) ?? results, now());
-    const topics = byTopic(
-      answer.results,
+    const { results, throttleMs } = await run(requests.fetch, requested);
+    const response = fetching.finish(checked?.complete(results) ?? results, now());
+    const topics = groupByTopic(
+      response.results,
       ({ topic, topicId }) => (version >= 13 ? topicId : topic),
-      partitionAnswer(asked.isolationLevel === 'ISOLATION_LEVEL_READ_COMMITTED', version),
+      partitionResponse(requested.isolationLevel === 'ISOLATION_LEVEL_READ_COMMITTED', version),
     );
     return {
       throttleTimeMs: throttleMs,
-      errorCode: answer.error === undefined ? 0 : errorTable[answer.error].code,
-      sessionId: answer.sessionId,
-      responses: topics.map(({ first, partitions: answers }) => ({
+      errorCode: response.error === undefined ? 0 : errorTable[response.error].code,
+      sessionId: response.sessionId,
+      responses: topics.map(({ first, partitions: responses }) => ({
         topic: first.topic,
         topicId: first.topicId,
-        partitions: answers,
+        partitions: responses,
       })),
-      nodeEndpoints: leaderEndpoints(context, answer.results),
+      nodeEndpoints: leaderEndpoints(context, response.results),
     };
   },
-  refuse: (_request, error) => ({ ...NOTHING, errorCode: errorCode(error) }),
+  errorResponse: (_request, error) => ({ ...NOTHING, errorCode: errorCode(error) }),
 });

@@ -3,14 +3,14 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import type { WireError } from '@tidemark/messages';
-import { errorCode, serve } from '../server/handler.ts';
+import type { ResponseError } from '@tidemark/messages';
+import { errorCode, defineHandler } from '../server/handler.ts';
 import { transactionError } from './transactions/transaction-errors.ts';
-import { api } from '../wire/api.ts';
+import { defineApi } from '../wire/api.ts';
 
 const { int16, int32, int64, string } = kafkaTypes;
 
-export const initProducerId = api({
+export const initProducerId = defineApi({
   key: 22,
   name: 'InitProducerId',
   versions: [0, 5],
@@ -35,12 +35,12 @@ const { COORDINATOR_LOAD_IN_PROGRESS } = errorTable;
  * For producers without a transactional ID. Like Kafka, returns COORDINATOR_LOAD_IN_PROGRESS for all errors that pass, for example while there
  * is no active controller. Older Java producers fail for good after any other error.
  */
-const idempotentError = (error: Partial<WireError> | null | undefined): number =>
+const idempotentError = (error: Partial<ResponseError> | null | undefined): number =>
   error?.retriable === true ? COORDINATOR_LOAD_IN_PROGRESS.code : errorCode(error);
 
 const codeOf = (
   transactionalId: string | null,
-  error: Partial<WireError> | null | undefined,
+  error: Partial<ResponseError> | null | undefined,
   version: number,
 ): number => (transactionalId === null ? idempotentError(error) : transactionError(error, version, 4));
 
@@ -49,7 +49,7 @@ const LOADING_WAIT_MS = 500;
 
 const NO_PRODUCER = { producerId: -1, producerEpoch: -1 };
 
-export const initProducerIdHandler = serve(initProducerId, {
+export const initProducerIdHandler = defineHandler(initProducerId, {
   async handle({ run, version }, request) {
     const { transactionalId, transactionTimeoutMs, producerId, producerEpoch } = request;
     const isIncomplete = (producerId === -1) !== (producerEpoch === -1);
@@ -70,7 +70,7 @@ export const initProducerIdHandler = serve(initProducerId, {
       producerEpoch: response.producerEpoch ?? -1,
     };
   },
-  refuse: ({ transactionalId }, error, version) => ({
+  errorResponse: ({ transactionalId }, error, version) => ({
     errorCode: codeOf(transactionalId, error, version),
     ...NO_PRODUCER,
   }),

@@ -2,15 +2,15 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { byTopic, errorCode, serve } from '../server/handler.ts';
+import { groupByTopic, errorCode, defineHandler } from '../server/handler.ts';
+import { defineApi } from '../wire/api.ts';
+import { dedupeKeepingLast, partitionKey } from './duplicate-items.ts';
 import { isolationLevel } from './isolation-level.ts';
 import { partitionError } from './partition-error.ts';
-import { lastOfEach, partitionKey } from './repeats.ts';
-import { api } from '../wire/api.ts';
 
 const { array, int16, int32, int64, int8, string, struct } = kafkaTypes;
 
-export const listOffsets = api({
+export const listOffsets = defineApi({
   key: 2,
   name: 'ListOffsets',
   versions: [1, 11],
@@ -61,7 +61,7 @@ const isTiered = (timestamp: number): boolean =>
 const queryOf = (timestamp: number): number =>
   timestamp === EARLIEST_LOCAL ? EARLIEST : isTiered(timestamp) ? LATEST : timestamp;
 
-export const listOffsetsHandler = serve(listOffsets, {
+export const listOffsetsHandler = defineHandler(listOffsets, {
   async handle({ run }, { topics, isolationLevel: level }) {
     const partitions = topics.flatMap(({ name, partitions: wanted }) =>
       wanted.map(({ partitionIndex, currentLeaderEpoch, timestamp }) => ({
@@ -81,9 +81,9 @@ export const listOffsetsHandler = serve(listOffsets, {
       isTiered(timestamps[at]!) ? { ...result, offset: -1, leaderEpoch: -1 } : result,
     );
     return {
-      topics: byTopic(
+      topics: groupByTopic(
         // As in Kafka, a partition that is named twice gets one error.
-        lastOfEach(found, ({ topic = '', partition = 0 }) => partitionKey({ topic, partition })),
+        dedupeKeepingLast(found, ({ topic = '', partition = 0 }) => partitionKey({ topic, partition })),
         ({ topic = '' }) => topic,
         ({ partition = 0, offset = -1, timestampMs = -1, leaderEpoch = -1, ...result }) => ({
           partitionIndex: partition,
@@ -92,10 +92,10 @@ export const listOffsetsHandler = serve(listOffsets, {
           timestamp: timestampMs,
           leaderEpoch,
         }),
-      ).map(({ topic, partitions: answers }) => ({ name: topic, partitions: answers })),
+      ).map(({ topic, partitions: responses }) => ({ name: topic, partitions: responses })),
     };
   },
-  refuse: ({ topics }, error) => ({
+  errorResponse: ({ topics }, error) => ({
     topics: topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: errorCode(error) })),

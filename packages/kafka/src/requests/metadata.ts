@@ -4,14 +4,18 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type { TopicMetadata } from '@tidemark/messages';
-import { errorCode, serve } from '../server/handler.ts';
-import { authorizedOperations, clusterOperations, NOT_ASKED } from './authorized-operations.ts';
+import { errorCode, defineHandler } from '../server/handler.ts';
+import {
+  authorizedOperations,
+  clusterOperations,
+  AUTHORIZED_OPERATIONS_OMITTED,
+} from './authorized-operations.ts';
 import { brokersOf, controllerFor } from './brokers.ts';
-import { api } from '../wire/api.ts';
+import { defineApi } from '../wire/api.ts';
 
 const { array, boolean, int16, int32, string, struct, uuid } = kafkaTypes;
 
-export const metadata = api({
+export const metadata = defineApi({
   key: 3,
   name: 'Metadata',
   versions: [0, 13],
@@ -78,7 +82,7 @@ const topicResponse = (
   topicAuthorizedOperations,
 });
 
-export const metadataHandler = serve(metadata, {
+export const metadataHandler = defineHandler(metadata, {
   async handle({ run, version, context, caller }, request) {
     const { topics, allowAutoTopicCreation } = request;
     // Version 0 has no null: an empty list means all topics.
@@ -99,14 +103,14 @@ export const metadataHandler = serve(metadata, {
           topic,
           request.includeTopicAuthorizedOperations && topic.error == null
             ? authorizedOperations(context, caller, 'topic', topic.name ?? '')
-            : NOT_ASKED,
+            : AUTHORIZED_OPERATIONS_OMITTED,
         ),
       ),
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
         ? clusterOperations(context, caller)
-        : NOT_ASKED,
+        : AUTHORIZED_OPERATIONS_OMITTED,
       errorCode: 0,
     };
   },
-  refuse: (_request, error) => ({ brokers: [], topics: [], errorCode: errorCode(error) }),
+  errorResponse: (_request, error) => ({ brokers: [], topics: [], errorCode: errorCode(error) }),
 });

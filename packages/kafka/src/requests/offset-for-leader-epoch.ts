@@ -2,14 +2,14 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { byTopic, errorCode, serve } from '../server/handler.ts';
+import { groupByTopic, errorCode, defineHandler } from '../server/handler.ts';
+import { defineApi } from '../wire/api.ts';
+import { dedupeItems, partitionKey } from './duplicate-items.ts';
 import { partitionError } from './partition-error.ts';
-import { distinct, partitionKey } from './repeats.ts';
-import { api } from '../wire/api.ts';
 
 const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
-export const offsetForLeaderEpoch = api({
+export const offsetForLeaderEpoch = defineApi({
   key: 23,
   name: 'OffsetForLeaderEpoch',
   versions: [2, 4],
@@ -36,9 +36,9 @@ export const offsetForLeaderEpoch = api({
   },
 });
 
-export const offsetForLeaderEpochHandler = serve(offsetForLeaderEpoch, {
+export const offsetForLeaderEpochHandler = defineHandler(offsetForLeaderEpoch, {
   async handle({ run }, { topics }) {
-    const wanted = distinct(
+    const wanted = dedupeItems(
       topics.flatMap(({ topic, partitions }) => partitions.map((each) => ({ topic, topicId: '', ...each }))),
       (each) => `${partitionKey(each)} ${each.currentLeaderEpoch} ${each.leaderEpoch}`,
     );
@@ -54,7 +54,7 @@ export const offsetForLeaderEpochHandler = serve(offsetForLeaderEpoch, {
       wanted.items[at]!.leaderEpoch < 0 ? { ...result, leaderEpoch: -1, endOffset: -1 } : result,
     );
     return {
-      topics: byTopic(
+      topics: groupByTopic(
         wanted.repeat(found),
         ({ topic = '' }) => topic,
         (result) => ({
@@ -66,7 +66,7 @@ export const offsetForLeaderEpochHandler = serve(offsetForLeaderEpoch, {
       ),
     };
   },
-  refuse: ({ topics }, error) => ({
+  errorResponse: ({ topics }, error) => ({
     topics: topics.map(({ topic, partitions }) => ({
       topic,
       partitions: partitions.map(({ partition }) => ({ partition, errorCode: errorCode(error) })),

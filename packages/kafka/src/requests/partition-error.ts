@@ -2,7 +2,7 @@
 // For Kafka it is unknown like any other, and that is the error which its clients handle.
 
 import { errorTable, isTopicName } from '@tidemark/core';
-import { byTopic, errorCode } from '../server/handler.ts';
+import { groupByTopic, errorCode } from '../server/handler.ts';
 
 const { INVALID_REQUEST, INVALID_TOPIC_EXCEPTION, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION } = errorTable;
 
@@ -28,15 +28,15 @@ export function partitionError(
   return partition < 0 || (!isById && !isTopicName(topic)) ? UNKNOWN_TOPIC_OR_PARTITION : error;
 }
 
-export const errorOf = (error: ItemError | null | undefined) => ({
+export const errorFields = (error: ItemError | null | undefined) => ({
   errorCode: errorCode(error),
   errorMessage: error?.message ?? null,
 });
 
 /** Groups the results by topic. */
 export const partitionErrors = (results: readonly PartitionResult[]) =>
-  byTopic(
+  groupByTopic(
     results,
     ({ topic = '' }) => topic,
-    ({ partition = 0, error }) => ({ partition, ...errorOf(error) }),
+    ({ partition = 0, error }) => ({ partition, ...errorFields(error) }),
   );

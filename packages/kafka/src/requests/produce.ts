@@ -4,20 +4,20 @@ import { type BrokerContext, mayRepeatPartition } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type {
-  ProduceAnswer,
+  ProducePartitionResponse,
   ProducePartitionOutput,
   ProduceRequestOutput,
-  ProduceResponseAnswer,
+  ProduceResponseData,
 } from '@tidemark/messages';
-import { byTopic, errorCodeWithout, serve } from '../server/handler.ts';
+import { groupByTopic, errorCodeReplacing, defineHandler } from '../server/handler.ts';
+import { defineApi, type RequestOf, type ResponseOf } from '../wire/api.ts';
+import { partitionKey } from './duplicate-items.ts';
 import { leaderEndpoints } from './leaders.ts';
 import { partitionError } from './partition-error.ts';
-import { partitionKey } from './repeats.ts';
-import { api, type RequestOf, type ResponseOf } from '../wire/api.ts';
 
 const { array, int16, int32, int64, records, string, struct, uuid } = kafkaTypes;
 
-export const produce = api({
+export const produce = defineApi({
   key: 0,
   name: 'Produce',
   // Older librdkafka clients only compress if the versions start at 0. They send version 3 or later.
@@ -91,8 +91,9 @@ function partitionsOf({ topicData }: RequestOf<typeof produce>): ProducePartitio
     }
   }
   if (!mayRepeatPartition(partitions)) return partitions;
-  return byTopic(partitions, partitionKey, ({ batches }) => batches).map(({ first, partitions: parts }) =>
-    parts.length === 1 ? first : { ...first, batches: Buffer.concat(parts) },
+  return groupByTopic(partitions, partitionKey, ({ batches }) => batches).map(
+    ({ first, partitions: parts }) =>
+      parts.length === 1 ? first : { ...first, batches: Buffer.concat(parts) },
   );
 }
 
@@ -111,7 +112,7 @@ export function produceRequest(request: RequestOf<typeof produce>, version: numb
  * The disk is too slow, or the log is being truncated. Many producers, such as librdkafka, would give up the records. All of them know that
  * NOT_ENOUGH_REPLICAS means that nothing was written, and try again.
  */
-const codeOf = errorCodeWithout(
+const codeOf = errorCodeReplacing(
   ['REPLICA_NOT_AVAILABLE', 'THROTTLING_QUOTA_EXCEEDED'],
   'NOT_ENOUGH_REPLICAS',
 );
@@ -122,7 +123,7 @@ const NEWER_ERRORS = [
   { since: 11, error: errorTable.TRANSACTION_ABORTABLE, instead: errorTable.INVALID_TXN_STATE },
 ];
 
-function errorCodeOf(result: ProduceAnswer, version: number): number {
+function errorCodeOf(result: ProducePartitionResponse, version: number): number {
   if (result.error === undefined) return 0;
   const code = codeOf(partitionError(result, version >= 13));
   return (
@@ -131,15 +132,15 @@ function errorCodeOf(result: ProduceAnswer, version: number): number {
 }
 
 /** By ID from version 13 on, before by name. */
-const topicOf = ({ topic, topicId }: ProduceAnswer, version: number): string =>
+const topicOf = ({ topic, topicId }: ProducePartitionResponse, version: number): string =>
   version >= 13 ? topicId : topic;
 
 export function produceResponse(
   context: BrokerContext,
-  { results, throttleMs }: ProduceResponseAnswer,
+  { results, throttleMs }: ProduceResponseData,
   version: number,
 ): ResponseOf<typeof produce> {
-  const topics = byTopic(
+  const topics = groupByTopic(
     results,
     (result) => topicOf(result, version),
     (result) => ({
@@ -164,9 +165,9 @@ export function produceResponse(
   };
 }
 
-export const produceHandler = serve(produce, {
+export const produceHandler = defineHandler(produce, {
   handle: () => {
     throw new Error('the connection passes Produce requests to its stream');
   },
-  refuse: () => ({ responses: [] }),
+  errorResponse: () => ({ responses: [] }),
 });

@@ -3,16 +3,16 @@
 // as gRPC producers, with its limits and its flow control. While anything waits, the connection is not read. A response counts as sent when
 // the operating system has taken it, so a client that does not read cannot collect responses in memory.
 
-import { runRequest, type BrokerContext, type Call, type Caller, type OnDenied } from '@tidemark/api';
-import { WireError, WireReader, skipTagged, WireWriter } from '@tidemark/codec';
+import { runRequest, type BrokerContext, type ApiCall, type Caller, type OnDenied } from '@tidemark/api';
+import { ProtocolError, WireReader, skipTaggedFields, WireWriter } from '@tidemark/codec';
 import { releaseBytes, TidemarkError, unpoolBytes, writeInt32 } from '@tidemark/core';
 import {
   errorDetail,
   MalformedRequest,
-  thrownDetail,
-  type WireError as ErrorDetail,
+  errorDetailFromThrown,
+  type ResponseError as ErrorDetail,
 } from '@tidemark/messages';
-import { LENGTH_BYTES, type Received, type ReceiveMemory } from '@tidemark/net';
+import { LENGTH_PREFIX_BYTES, type ReceiveAllocation, type ReceiveMemory } from '@tidemark/net';
 import { apiVersions } from '../requests/api-versions.ts';
 import { fetch } from '../requests/fetch.ts';
 import { metadata } from '../requests/metadata.ts';
@@ -26,14 +26,14 @@ import {
 } from '../wire/header.ts';
 import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
-import { Frames } from './frames.ts';
+import { FrameDecoder } from './frame-decoder.ts';
 import type { Handler, KafkaCall } from './handler.ts';
 import { itemLimit } from './item-limit.ts';
+import type { LargeRequestScheduler } from './large-request-scheduler.ts';
 import { ProducerStream } from './producer-stream.ts';
 import { RequestCall } from './request-call.ts';
 import type { SaslSession } from './sasl.ts';
 import type { ShareSessionCache } from './share-session-cache.ts';
-import type { Turns } from './turns.ts';
 import { actionWhileWithdrawn } from './withdrawn-node.ts';
 
 const PRODUCE = produce.key;
@@ -63,7 +63,7 @@ export interface ConnectionOptions {
   /** Memory for requests that are being received, shared by all connections. */
   readonly received: ReceiveMemory;
   /** Shared by all connections. */
-  readonly turns: Turns;
+  readonly scheduler: LargeRequestScheduler;
   /** Shared by all connections. */
   readonly fetchSessions: FetchSessionCache;
   /** Shared by all connections. */
@@ -93,13 +93,13 @@ interface Slot {
 
 type ProduceMessage = RequestOf<typeof produce>;
 
-export class Connection implements Received {
+export class Connection implements ReceiveAllocation {
   readonly address: string;
   /** A connection receives one request at a time. */
   readonly connection = this;
   readonly #options: ConnectionOptions;
   readonly #stream: ByteStream;
-  readonly #frames: Frames;
+  readonly #frames: FrameDecoder;
   readonly #slots: Slot[] = [];
   readonly #endListeners = new Set<() => void>();
   /** The last request that was passed to a handler. */
@@ -116,7 +116,7 @@ export class Connection implements Received {
   /** The producer stream does not accept requests. */
   #isPaused = false;
   #isDraining = false;
-  #isOver = false;
+  #isClosed = false;
   /** What this connection has taken from `received`. */
   #heldBytes = 0;
   /** Memory of the decoded request that is being handled. */
@@ -129,7 +129,7 @@ export class Connection implements Received {
     this.#stream = options.stream;
     this.#caller = options.caller;
     this.address = options.caller.host;
-    this.#frames = new Frames(options.maxRequestBytes, options.received.buffers);
+    this.#frames = new FrameDecoder(options.maxRequestBytes, options.received.buffers);
     this.#activeAtMs = options.context.clock.monotonicMs();
     this.#stream.onData(
       (chunk) => {
@@ -138,7 +138,7 @@ export class Connection implements Received {
       },
       () => this.#frames.target,
     );
-    this.#stream.onClose(() => this.#over());
+    this.#stream.onClose(() => this.#finish());
   }
 
   get caller(): Caller {
@@ -149,8 +149,8 @@ export class Connection implements Received {
     return this.#caller;
   }
 
-  get isOver(): boolean {
-    return this.#isOver;
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   /** Time since the last complete request or response, in ms. 0 while a request is being handled. */
@@ -173,7 +173,7 @@ export class Connection implements Received {
   }
 
   /** The memory for requests is full, and this connection uses the most. */
-  giveUp(): void {
+  abandon(): void {
     // `received` has already released the memory of this connection.
     this.#heldBytes = 0;
     this.#options.onMalformed(
@@ -194,7 +194,7 @@ export class Connection implements Received {
   }
 
   get #mustWait(): boolean {
-    return this.#isOver || this.#isPaused || this.#isBusy || this.#isQueued || this.#isDraining;
+    return this.#isClosed || this.#isPaused || this.#isBusy || this.#isQueued || this.#isDraining;
   }
 
   /** Reads on while a request is handled until there is more to handle. Most clients wait for the response anyway. */
@@ -211,7 +211,7 @@ export class Connection implements Received {
       while (!this.#mustWait) {
         const bytes = this.#frames.nextBytes(this.#options.sasl?.receiveLimit);
         if (bytes === undefined) break;
-        if (bytes > USUAL_REQUEST_BYTES && !isLargeNext) this.#awaitTurn();
+        if (bytes > USUAL_REQUEST_BYTES && !isLargeNext) this.#awaitScheduler();
         else this.#takeNext();
         isLargeNext = false;
       }
@@ -222,9 +222,9 @@ export class Connection implements Received {
     this.#flow();
   }
 
-  #awaitTurn(): void {
+  #awaitScheduler(): void {
     this.#isQueued = true;
-    this.#options.turns.wait(() => {
+    this.#options.scheduler.wait(() => {
       this.#isQueued = false;
       this.#proceed(true);
     });
@@ -232,7 +232,7 @@ export class Connection implements Received {
 
   /** Counts what has been received and is not answered yet. */
   #hold(): void {
-    const bytes = this.#isOver ? 0 : this.#frames.heldBytes + this.#decodedBytes;
+    const bytes = this.#isClosed ? 0 : this.#frames.heldBytes + this.#decodedBytes;
     const change = bytes - this.#heldBytes;
     this.#heldBytes = bytes;
     this.#options.received.change(this, change);
@@ -241,13 +241,13 @@ export class Connection implements Received {
   #takeNext(): void {
     const message = this.#frames.next()!;
     try {
-      this.#take(message);
+      this.#onMessage(message);
     } finally {
       releaseBytes(message);
     }
   }
 
-  #take(message: Buffer): void {
+  #onMessage(message: Buffer): void {
     this.#activeAtMs = this.#options.context.clock.monotonicMs();
     const { sasl } = this.#options;
     if (sasl?.expectsBareMessage === true) {
@@ -258,7 +258,7 @@ export class Connection implements Received {
     const reader = new WireReader(message);
     const header = requestHeader.read(reader, 1);
     this.#clientId = (header.clientId ?? '').slice(0, MAX_CLIENT_ID);
-    if (this.#isOver && ONLY_READ.has(header.apiKey)) return;
+    if (this.#isClosed && ONLY_READ.has(header.apiKey)) return;
     const handler = this.#options.handlers.get(header.apiKey);
     const isOffered =
       handler !== undefined &&
@@ -267,23 +267,23 @@ export class Connection implements Received {
     if (!isOffered) {
       // Clients start with the highest version that they know, and need this answer to find one that both know.
       if (header.apiKey === API_VERSIONS && handler !== undefined) {
-        const refused = handler.refuse(undefined, errorDetail('UNSUPPORTED_VERSION', ''), 0);
-        this.#answer(this.#slot(), handler, { ...header, apiVersion: 0 }, refused);
+        const rejected = handler.errorResponse(undefined, errorDetail('UNSUPPORTED_VERSION', ''), 0);
+        this.#sendResponse(this.#slot(), handler, { ...header, apiVersion: 0 }, rejected);
         return;
       }
-      throw new WireError(`version ${header.apiVersion} of API ${header.apiKey} is not supported`);
+      throw new ProtocolError(`version ${header.apiVersion} of API ${header.apiKey} is not supported`);
     }
-    const refusal = sasl?.refusal(header.apiKey);
-    if (refusal !== undefined) throw new WireError(refusal);
-    if (requestHeaderVersion(handler.api, header.apiVersion) === 2) skipTagged(reader);
+    const error = sasl?.rejection(header.apiKey);
+    if (error !== undefined) throw new ProtocolError(error);
+    if (requestHeaderVersion(handler.api, header.apiVersion) === 2) skipTaggedFields(reader);
     reader.limitItems(itemLimit(header.apiKey, this.#options.context.metadata.image.partitionCount));
     const request = handler.api.request.read(reader, header.apiVersion);
     const { disk } = this.#options.context;
     const action = disk?.isWithdrawn === true ? actionWhileWithdrawn(header.apiKey) : 'serve';
     if (action === 'close') this.destroy();
     else if (action === 'not-coordinator') {
-      const refused = handler.refuse(request, WITHDRAWN, header.apiVersion);
-      this.#answer(this.#busySlot(), handler, header, refused);
+      const rejected = handler.errorResponse(request, WITHDRAWN, header.apiVersion);
+      this.#sendResponse(this.#busySlot(), handler, header, rejected);
     } else if (header.apiKey === PRODUCE) this.#produce(header, handler, request as ProduceMessage);
     else {
       // Handlers may keep the fields that are bytes. A fetch has none.
@@ -297,11 +297,11 @@ export class Connection implements Received {
     const converted = produceRequest(request, header.apiVersion);
     const slot = request.acks === 0 ? undefined : this.#slot();
     this.#producer ??= new ProducerStream(this.#options.context, this);
-    this.#producer.receive(converted, (answer, taken) => {
+    this.#producer.receive(converted, (result, taken) => {
       if (slot === undefined) return;
-      const response = produceResponse(this.#options.context, answer, header.apiVersion);
+      const response = produceResponse(this.#options.context, result, header.apiVersion);
       slot.taken = taken;
-      this.#answer(slot, handler, header, response);
+      this.#sendResponse(slot, handler, header, response);
     });
   }
 
@@ -314,7 +314,7 @@ export class Connection implements Received {
       this.#isBusy = false;
       this.#decodedBytes = 0;
       this.#activeAtMs = this.#options.context.clock.monotonicMs();
-      if (this.#options.sasl?.isRefused === true) this.#stream.end();
+      if (this.#options.sasl?.isRejected === true) this.#stream.end();
       else if (this.#frames.heldBytes === 0) this.#proceed();
       // Clients that send requests without waiting must not keep the event loop from others.
       else this.#options.context.clock.setTimer(0, () => this.#proceed());
@@ -349,12 +349,12 @@ export class Connection implements Received {
       try {
         response = await handler.handle(this.#kafkaCall(header, call), request);
       } catch (thrown) {
-        response = handler.refuse(request, detailOf(thrown), header.apiVersion);
+        response = handler.errorResponse(request, detailOf(thrown), header.apiVersion);
       }
-      if (this.#isOver) return;
+      if (this.#isClosed) return;
       const bytes = this.#options.received.buffers.acquire(RESPONSE_BUFFER_BYTES);
       call.onEnd(() => releaseBytes(bytes));
-      this.#answer(
+      this.#sendResponse(
         slot,
         handler,
         header,
@@ -366,7 +366,7 @@ export class Connection implements Received {
     }
   }
 
-  #kafkaCall({ apiVersion }: Header, call: Call): KafkaCall {
+  #kafkaCall({ apiVersion }: Header, call: ApiCall): KafkaCall {
     const { context, onDenied, sasl, fetchSessions, shareSessions } = this.#options;
     return {
       context,
@@ -387,14 +387,14 @@ export class Connection implements Received {
     return slot;
   }
 
-  #answer(
+  #sendResponse(
     slot: Slot,
     { api }: Handler,
     { apiVersion, correlationId }: Header,
     response: unknown,
     buffer?: Buffer,
   ): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     const writer = frameWriter(buffer);
     responseHeader.write(writer, responseHeaderVersion(api, apiVersion), { correlationId });
     api.response.write(writer, apiVersion, response);
@@ -403,7 +403,7 @@ export class Connection implements Received {
 
   #respond(slot: Slot, writer: WireWriter): void {
     slot.parts = writer.finish();
-    writeInt32(slot.parts[0]!, 0, writer.length - LENGTH_BYTES);
+    writeInt32(slot.parts[0]!, 0, writer.length - LENGTH_PREFIX_BYTES);
     this.#send();
   }
 
@@ -422,7 +422,7 @@ export class Connection implements Received {
   /** Closes the connection: the protocol has no message for an error that concerns no request. */
   fail(thrown: unknown): void {
     if (
-      thrown instanceof WireError ||
+      thrown instanceof ProtocolError ||
       thrown instanceof MalformedRequest ||
       thrown instanceof TidemarkError
     ) {
@@ -431,9 +431,9 @@ export class Connection implements Received {
     this.destroy();
   }
 
-  #over(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  #finish(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     if (this.#isDraining) this.#end();
     else this.#takeRest(false);
   }
@@ -447,7 +447,7 @@ export class Connection implements Received {
       const bytes = this.#frames.nextBytes(this.#options.sasl?.receiveLimit);
       if (bytes !== undefined) {
         if (bytes > USUAL_REQUEST_BYTES && !isLargeNext) {
-          this.#options.turns.wait(() => this.#takeRest(true));
+          this.#options.scheduler.wait(() => this.#takeRest(true));
         } else {
           this.#takeNext();
           this.#options.context.clock.setTimer(0, () => this.#takeRest(false));
@@ -486,7 +486,7 @@ function frameWriter(buffer?: Buffer): WireWriter {
 
 /** Throws errors that are bugs. */
 function detailOf(thrown: unknown): ErrorDetail {
-  if (thrown instanceof TidemarkError) return thrownDetail(thrown);
+  if (thrown instanceof TidemarkError) return errorDetailFromThrown(thrown);
   if (thrown instanceof MalformedRequest) return errorDetail('INVALID_REQUEST', thrown.message);
   throw thrown;
 }

@@ -4,8 +4,8 @@
 
 import { randomInt } from 'node:crypto';
 import type { ErrorName } from '@tidemark/core';
-import type { FetchAnswer, FetchPartitionOutput } from '@tidemark/messages';
-import { FetchSession, newsOf, type PartitionReference } from './fetch-session.ts';
+import type { FetchPartitionResponse, FetchPartitionOutput } from '@tidemark/messages';
+import { FetchSession, changedFetchResults, type PartitionReference } from './fetch-session.ts';
 
 /** Maximum number of partitions in all sessions. Each takes about 250 bytes. */
 const MAX_PARTITIONS = 100_000;
@@ -31,7 +31,7 @@ export interface SessionResponse {
   /** 0 if there is no session. */
   readonly sessionId: number;
   readonly error?: ErrorName;
-  readonly results: readonly FetchAnswer[];
+  readonly results: readonly FetchPartitionResponse[];
 }
 
 /** A request whose partitions are known. */
@@ -39,7 +39,7 @@ export interface SessionFetch {
   /** The partitions to read. */
   readonly partitions: readonly FetchPartitionOutput[];
   /** Must be called with one result for each partition, in the same order. */
-  finish(results: readonly FetchAnswer[], nowMs: number): SessionResponse;
+  finish(results: readonly FetchPartitionResponse[], nowMs: number): SessionResponse;
 }
 
 export class FetchSessionCache {
@@ -93,14 +93,14 @@ export class FetchSessionCache {
         // The client has sent another request in the meantime, on another connection.
         if (session.epoch !== epoch) return { sessionId, error: 'INVALID_FETCH_SESSION_EPOCH', results: [] };
         session.rotate(all, results);
-        return { sessionId, results: newsOf(all, results) };
+        return { sessionId, results: changedFetchResults(all, results) };
       },
     };
   }
 
   #create(
     { usesTopicIds, partitions }: SessionRequest,
-    results: readonly FetchAnswer[],
+    results: readonly FetchPartitionResponse[],
     nowMs: number,
   ): SessionResponse {
     let id: number;
@@ -110,15 +110,15 @@ export class FetchSessionCache {
     session.update(partitions, []);
     // A request that contains a partition twice gets errors, and no session.
     const isValid = session.partitionCount === partitions.length;
-    if (!isValid || !this.#makeRoom(partitions.length, nowMs)) return { sessionId: NO_SESSION, results };
-    newsOf(session.partitions, results);
+    if (!isValid || !this.#freeUpSpace(partitions.length, nowMs)) return { sessionId: NO_SESSION, results };
+    changedFetchResults(session.partitions, results);
     session.rotate(session.partitions, results);
     this.#add(session);
     return { sessionId: id, results };
   }
 
   /** Evicts sessions until there is room for a new one. Returns false if there are not enough that may be evicted. */
-  #makeRoom(partitions: number, nowMs: number): boolean {
+  #freeUpSpace(partitions: number, nowMs: number): boolean {
     if (partitions > this.#maxPartitions) return false;
     while (
       this.#sessions.size >= this.#maxSessions ||

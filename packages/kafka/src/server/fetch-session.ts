@@ -1,7 +1,7 @@
 // A fetch session of a client (KIP-227): the partitions that it reads, and what it knows about them. Requests contain only the partitions that
 // the client adds, changes or forgets, and responses only those with news.
 
-import type { FetchPartitionOutput, FetchAnswer } from '@tidemark/messages';
+import type { FetchPartitionOutput, FetchPartitionResponse } from '@tidemark/messages';
 
 /** What the client wants to read from a partition, and the offsets that it received last. */
 interface SessionPartition extends FetchedPartition {
@@ -21,7 +21,7 @@ export interface FetchedPartition extends FetchPartitionOutput {
   readonly lastFetchedEpoch?: number;
 }
 
-export interface FetchResult extends FetchAnswer {
+export interface FetchResult extends FetchPartitionResponse {
   readonly divergingEpoch?: { readonly epoch: number; readonly endOffset: number };
 }
 
@@ -96,7 +96,7 @@ const newPartition = (
  * Returns the results that are news to the client: records, errors and changed offsets. Remembers what it then knows. There is one result for
  * each partition, in the same order.
  */
-export function newsOf(
+export function changedFetchResults(
   partitions: readonly SessionPartition[],
   results: readonly FetchResult[],
 ): readonly FetchResult[] {

@@ -2,7 +2,7 @@
 
 import type { BrokerContext, Caller, RequestDefinition } from '@tidemark/api';
 import { errorTable, type ErrorName } from '@tidemark/core';
-import type { WireError } from '@tidemark/messages';
+import type { ResponseError } from '@tidemark/messages';
 import type { Api } from '../wire/api.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import type { SaslSession } from './sasl.ts';
@@ -34,18 +34,22 @@ export interface Handler {
   /** Returns the response or a promise of it. May throw. */
   handle(call: KafkaCall, request: unknown): unknown;
   /** The response if the request fails as a whole, for example because the client may not alter the cluster. */
-  refuse(request: unknown, error: WireError, version: number): unknown;
+  errorResponse(request: unknown, error: ResponseError, version: number): unknown;
 }
 
 /** Declares the handler of an API. */
-export function serve<Request, Response>(
+export function defineHandler<Request, Response>(
   api: Api<Request, Response>,
   handler: {
     handle(call: KafkaCall, request: Request): Promise<Response> | Response;
-    refuse(request: Request, error: WireError, version: number): Response;
+    errorResponse(request: Request, error: ResponseError, version: number): Response;
   },
 ): Handler {
-  const served = { api, handle: handler.handle.bind(handler), refuse: handler.refuse.bind(handler) };
+  const served = {
+    api,
+    handle: handler.handle.bind(handler),
+    errorResponse: handler.errorResponse.bind(handler),
+  };
   return served as unknown as Handler;
 }
 
@@ -53,7 +57,7 @@ export function serve<Request, Response>(
 export const errorCode = (error: { readonly code?: number } | null | undefined): number => error?.code ?? 0;
 
 /** Groups the partitions of a response by topic, in the order in which the topics first appear. */
-export function byTopic<Item, Partition>(
+export function groupByTopic<Item, Partition>(
   items: readonly Item[],
   topicOf: (item: Item) => string,
   partitionOf: (item: Item) => Partition,
@@ -74,7 +78,7 @@ export function byTopic<Item, Partition>(
 }
 
 /** Like `errorCode`, but returns `instead` for errors that Kafka does not return in this place, and that clients handle badly there. */
-export function errorCodeWithout(unexpected: readonly ErrorName[], instead: ErrorName): typeof errorCode {
+export function errorCodeReplacing(unexpected: readonly ErrorName[], instead: ErrorName): typeof errorCode {
   const codes: ReadonlySet<number> = new Set(unexpected.map((name) => errorTable[name].code));
   return (error) => {
     const code = errorCode(error);

@@ -2,14 +2,14 @@
 
 import type { BrokerContext, OnDenied } from '@tidemark/api';
 import type { Timer } from '@tidemark/core';
-import { type PeerConnection, plainAddress, type ReceiveMemory } from '@tidemark/net';
+import { type PeerConnection, normalizeIpAddress, type ReceiveMemory } from '@tidemark/net';
 import { handlers } from '../requests/index.ts';
 import type { ByteStream } from './byte-stream.ts';
 import { Connection } from './connection.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
+import { LargeRequestScheduler } from './large-request-scheduler.ts';
 import { SaslSession, type SaslMechanisms } from './sasl.ts';
 import { ShareSessionCache } from './share-session-cache.ts';
-import { Turns } from './turns.ts';
 
 export interface RequestLimits {
   /** Maximum size of a request in bytes (`socket.request.max.bytes`). Connections with larger ones are closed before they are read. */
@@ -47,7 +47,7 @@ export class KafkaServer {
   readonly #service: KafkaService;
   readonly #options: KafkaServerOptions;
   readonly #connections = new Set<Connection>();
-  readonly #turns = new Turns();
+  readonly #scheduler = new LargeRequestScheduler();
   readonly #shareSessions = new ShareSessionCache();
   #idleTimer: Timer | undefined;
 
@@ -66,7 +66,7 @@ export class KafkaServer {
     const service = this.#service;
     const { context, sasl, onDenied, onFatal } = service;
     const { limits, received, fetchSessions } = this.#options;
-    const host = plainAddress(peer.remoteAddress);
+    const host = normalizeIpAddress(peer.remoteAddress);
     const onMalformed = (cause: string): void => service.onClosed(host, cause);
     const principal = service.principalOf(peer);
     if (principal === undefined) {
@@ -84,7 +84,7 @@ export class KafkaServer {
       onMalformed,
       onFatal,
       maxRequestBytes: limits.maxRequestBytes,
-      turns: this.#turns,
+      scheduler: this.#scheduler,
       shareSessions: this.#shareSessions,
       sasl: sasl === undefined ? undefined : new SaslSession(sasl, host),
       caller: { principal, host, clientId: '' },

@@ -3,7 +3,7 @@
 import {
   ConnectionAcceptor,
   type ConnectionLimits,
-  type ConnectionCounts,
+  type DynamicConnectionLimits,
   type ConnectionThrottle,
   type ListenerTls,
   type TlsMaterial,
@@ -50,7 +50,7 @@ export class KafkaListener {
   }
 
   /** Applies to new connections. */
-  limitConnections(counts: ConnectionCounts): void {
+  limitConnections(counts: DynamicConnectionLimits): void {
     this.#acceptor.limitConnections(counts);
   }
 

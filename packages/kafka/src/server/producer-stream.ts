@@ -7,25 +7,25 @@ import {
   type MessageStream,
   type StreamHandler,
 } from '@tidemark/api';
-import type { ProduceStreamAnswer, ProduceStreamRequestOutput } from '@tidemark/messages';
+import type { ProduceStreamResponseData, ProduceStreamRequestOutput } from '@tidemark/messages';
 
 interface ProducerConnection {
   readonly caller: Caller;
-  readonly isOver: boolean;
+  readonly isClosed: boolean;
   pause(): void;
   resume(): void;
   fail(thrown: unknown): void;
   destroy(): void;
 }
 
-type Answered = (answer: ProduceStreamAnswer['response'], taken: () => void) => void;
+type ItemResponse = (response: ProduceStreamResponseData['response'], taken: () => void) => void;
 
 /** The Produce requests of a connection, as the stream that `api` expects. */
-export class ProducerStream implements MessageStream<ProduceStreamRequestOutput, ProduceStreamAnswer> {
+export class ProducerStream implements MessageStream<ProduceStreamRequestOutput, ProduceStreamResponseData> {
   readonly traceParent = undefined;
   readonly #connection: ProducerConnection;
   readonly #handler: StreamHandler;
-  readonly #answered = new Map<number, Answered>();
+  readonly #responded = new Map<number, ItemResponse>();
   #onMessage: (message: ProduceStreamRequestOutput) => void = () => undefined;
   #next = 0;
 
@@ -38,17 +38,17 @@ export class ProducerStream implements MessageStream<ProduceStreamRequestOutput,
     return this.#connection.caller;
   }
 
-  get isOver(): boolean {
-    return this.#connection.isOver;
+  get isClosed(): boolean {
+    return this.#connection.isClosed;
   }
 
   get isBehind(): boolean {
     return false;
   }
 
-  receive(request: ProduceStreamRequestOutput['request'], answered: Answered): void {
+  receive(request: ProduceStreamRequestOutput['request'], onResponse: ItemResponse): void {
     const correlationId = this.#next++;
-    if (request?.acks !== 'ACKS_NONE') this.#answered.set(correlationId, answered);
+    if (request?.acks !== 'ACKS_NONE') this.#responded.set(correlationId, onResponse);
     this.#onMessage({ correlationId, request, traceparent: '' });
   }
 
@@ -68,20 +68,20 @@ export class ProducerStream implements MessageStream<ProduceStreamRequestOutput,
     this.#connection.resume();
   }
 
-  send({ correlationId, response }: ProduceStreamAnswer, taken: () => void = () => undefined): void {
-    const answered = this.#answered.get(correlationId);
-    this.#answered.delete(correlationId);
+  send({ correlationId, response }: ProduceStreamResponseData, taken: () => void = () => undefined): void {
+    const onResponse = this.#responded.get(correlationId);
+    this.#responded.delete(correlationId);
     // A message that answers no request updates the throttle time. The Kafka protocol has none.
-    if (answered === undefined) taken();
-    else answered(response, taken);
+    if (onResponse === undefined) taken();
+    else onResponse(response, taken);
   }
 
-  sent(message: ProduceStreamAnswer): Promise<void> {
+  sent(message: ProduceStreamResponseData): Promise<void> {
     return new Promise((resolve) => this.send(message, resolve));
   }
 
   /** As in Kafka, the client then asks for the new leader instead of losing records until its metadata expires. */
-  refused(): void {
+  onRejected(): void {
     this.#connection.destroy();
   }
 

@@ -1,6 +1,6 @@
 // One request of a Kafka connection, as the call that `api` expects.
 
-import type { Call, Caller } from '@tidemark/api';
+import type { ApiCall, Caller } from '@tidemark/api';
 
 interface CallConnection {
   readonly caller: Caller;
@@ -8,7 +8,7 @@ interface CallConnection {
 }
 
 /** One request that is not Produce. It ends when its response has been sent or the client has disconnected. */
-export class RequestCall implements Call {
+export class RequestCall implements ApiCall {
   readonly traceParent = undefined;
   readonly caller: Caller;
   readonly #correlationId: number;
@@ -43,7 +43,7 @@ export class RequestCall implements Call {
     for (const listener of this.#nextListeners.splice(0)) listener();
   }
 
-  get isOver(): boolean {
+  get isClosed(): boolean {
     return this.#hasEnded;
   }
 

@@ -2,7 +2,7 @@
 // client must authenticate again on the same connection (KIP-368).
 
 import { TidemarkError } from '@tidemark/core';
-import type { FrameLimit } from './frames.ts';
+import type { FrameLimit } from './frame-decoder.ts';
 
 /** An authenticated client. */
 export interface SaslLogin {
@@ -43,7 +43,7 @@ export class SaslSession {
   #exchange: SaslExchange | undefined;
   #isBare = false;
   #login: SaslLogin | undefined;
-  #isRefused = false;
+  #isRejected = false;
 
   constructor(mechanisms: SaslMechanisms, host: string) {
     this.mechanisms = mechanisms;
@@ -61,8 +61,8 @@ export class SaslSession {
   }
 
   /** The authentication failed. The connection is closed after the response. */
-  get isRefused(): boolean {
-    return this.#isRefused;
+  get isRejected(): boolean {
+    return this.#isRejected;
   }
 
   /** The next message of the client is not a request but a message of the exchange. */
@@ -88,7 +88,7 @@ export class SaslSession {
       if (login !== undefined) this.#complete(login);
       return { authBytes: message, sessionLifetimeMs: login?.lifetimeMs ?? 0 };
     } catch (thrown) {
-      this.#isRefused = true;
+      this.#isRejected = true;
       throw thrown;
     }
   }
@@ -103,8 +103,8 @@ export class SaslSession {
   }
 
   /** Returns why the client may not send requests of this API now, or undefined. */
-  refusal(apiKey: number): string | undefined {
-    if (this.#isRefused) return 'the client sent another request after its authentication had failed';
+  rejection(apiKey: number): string | undefined {
+    if (this.#isRejected) return 'the client sent another request after its authentication had failed';
     if (BEFORE.has(apiKey) || this.#login?.isValid() === true) return undefined;
     return this.#login === undefined
       ? `API ${apiKey} needs authentication: set security.protocol and sasl.* in the client`

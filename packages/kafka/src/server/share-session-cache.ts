@@ -40,7 +40,7 @@ export interface ShareSessionRequest extends EpochRequest {
 }
 
 /** The session of a valid request. */
-export interface BegunShareRequest {
+export interface ResolvedShareRequest {
   /** The partitions to read. None if the session ends. */
   readonly partitions: readonly PartitionRefOutput[];
   readonly isNew: boolean;
@@ -64,7 +64,7 @@ export class ShareSessionCache {
   }
 
   /** For ShareFetch. The caller has checked the client that begins a session. Returns the name of the error if it has to begin a new one. */
-  fetch(connection: object, request: ShareSessionRequest): BegunShareRequest | ErrorName {
+  fetch(connection: object, request: ShareSessionRequest): ResolvedShareRequest | ErrorName {
     const session =
       request.epoch === INITIAL_EPOCH ? this.#open(connection, request) : this.#use(connection, request);
     if (typeof session === 'string') return session;
@@ -82,7 +82,7 @@ export class ShareSessionCache {
   }
 
   /** For ShareAcknowledge, which cannot begin a session. */
-  acknowledge(connection: object, request: EpochRequest): BegunShareRequest | ErrorName {
+  acknowledge(connection: object, request: EpochRequest): ResolvedShareRequest | ErrorName {
     if (request.epoch === INITIAL_EPOCH) return 'INVALID_SHARE_SESSION_EPOCH';
     const session = this.#use(connection, request);
     if (typeof session === 'string') return session;

@@ -1,6 +1,12 @@
 // One API of the Kafka protocol: its key, the versions that this broker offers, and the schemas of request and response.
 
-import { kafkaTypes, MessageSchema, type Received, type Sent, type AnyFields } from '@tidemark/codec';
+import {
+  kafkaTypes,
+  MessageSchema,
+  type DecodedFields,
+  type EncodableFields,
+  type AnyFields,
+} from '@tidemark/codec';
 
 const { struct } = kafkaTypes;
 
@@ -19,19 +25,19 @@ export interface Api<Request, Response> {
 }
 
 /** Declares an API. */
-export function api<Q extends AnyFields, R extends AnyFields>(declared: {
+export function defineApi<Q extends AnyFields, R extends AnyFields>(declared: {
   readonly key: number;
   readonly name: string;
   readonly versions: readonly [number, number];
   readonly flexibleSince: number;
   readonly request: Q;
   readonly response: R;
-}): Api<Received<Q>, Sent<R>> {
+}): Api<DecodedFields<Q>, EncodableFields<R>> {
   const { flexibleSince } = declared;
   return {
     ...declared,
     request: new MessageSchema(struct(declared.request), flexibleSince) as MessageSchema<
-      Received<Q>,
+      DecodedFields<Q>,
       unknown
     >,
     response: new MessageSchema(struct(declared.response), flexibleSince),

@@ -18,7 +18,7 @@ export function encodeRequest<Request, Response>(
   return Buffer.concat([length, ...writer.finish()]);
 }
 
-/** Reads a response without its length. Throws `WireError` if it is malformed. */
+/** Reads a response without its length. Throws `ProtocolError` if it is malformed. */
 export function decodeResponse<Request, Response>(
   api: Api<Request, Response>,
   version: number,

@@ -5,9 +5,9 @@ import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { WireReader } from '@tidemark/codec';
 import * as messages from '../../src/generated/apis.ts';
-import { Frames } from '../../src/server/frames.ts';
-import { responseHeader, responseHeaderVersion } from '../../src/wire/header.ts';
+import { FrameDecoder } from '../../src/server/frame-decoder.ts';
 import type { RequestOf, ResponseOf } from '../../src/wire/api.ts';
+import { responseHeader, responseHeaderVersion } from '../../src/wire/header.ts';
 import { encoded } from '../raw-client.ts';
 import { normalized, requestOf, type Installation } from './normalize.ts';
 import {
@@ -40,7 +40,7 @@ export interface Target extends Installation {
 
 export class Connection {
   readonly #socket: Socket;
-  readonly #frames = new Frames(2 ** 26);
+  readonly #frames = new FrameDecoder(2 ** 26);
   #onChange: () => void = () => undefined;
 
   private constructor(socket: Socket) {

@@ -3,17 +3,17 @@
 
 import { failure, type Failure } from '@tidemark/core';
 import { DISK_FULL_MESSAGE } from '../disk/disk-failure.ts';
-import { closedLog, type LogContext } from '../log-context.ts';
+import { logClosedFailure, type LogContext } from '../log-context.ts';
 
-type DiskState = 'roomy' | 'cutting' | 'full' | 'probing';
+type DiskState = 'writable' | 'truncating' | 'full' | 'probing';
 
-export class Admission {
+export class AppendAdmission {
   readonly #context: LogContext;
   readonly #name: string;
-  #disk: DiskState = 'roomy';
+  #disk: DiskState = 'writable';
   isClosed = false;
   /** Number of truncations in progress or queued. */
-  cuts = 0;
+  truncations = 0;
 
   constructor(context: LogContext, name: string) {
     this.#context = context;
@@ -22,26 +22,26 @@ export class Admission {
 
   /** True as soon as a truncation is requested, because the log end is about to change. */
   get isTruncating(): boolean {
-    return this.cuts > 0;
+    return this.truncations > 0;
   }
 
   /** Returns the error that rejects an append, if any. Called before the append changes anything. */
-  refusal(sizeBytes: number, pendingBytes: number, isUrgent: boolean): Failure | undefined {
+  rejection(sizeBytes: number, pendingBytes: number, isUrgent: boolean): Failure | undefined {
     const { offline, limits } = this.#context;
     if (offline !== undefined) return offline;
-    if (this.isClosed) return closedLog(this.#name);
+    if (this.isClosed) return logClosedFailure(this.#name);
     if (this.isTruncating) {
       return failure('REPLICA_NOT_AVAILABLE', `The log ${this.#name} is being truncated.`);
     }
-    if (this.#disk !== 'roomy' && this.#disk !== 'full') {
+    if (this.#disk !== 'writable' && this.#disk !== 'full') {
       return failure('KAFKA_STORAGE_ERROR', DISK_FULL_MESSAGE);
     }
     if (isUrgent) return undefined;
     const waiting = pendingBytes > 0 && pendingBytes + sizeBytes > limits.maxPartitionPendingBytes;
     if (waiting) return this.#tooMuch(pendingBytes, limits.maxPartitionPendingBytes, 'partition');
     const { pendingBytes: inFolder } = this.#context;
-    if (inFolder > 0 && inFolder + sizeBytes > limits.maxFolderPendingBytes) {
-      return this.#tooMuch(inFolder, limits.maxFolderPendingBytes, 'log folder');
+    if (inFolder > 0 && inFolder + sizeBytes > limits.maxLogDirPendingBytes) {
+      return this.#tooMuch(inFolder, limits.maxLogDirPendingBytes, 'log folder');
     }
     return undefined;
   }
@@ -52,14 +52,14 @@ export class Admission {
   }
 
   wrote(): void {
-    this.#disk = 'roomy';
+    this.#disk = 'writable';
   }
 
   /** Called when a write failed, before its remains are truncated. Returns whether the disk had room before. */
-  cutting(): boolean {
-    const isNews = this.#disk === 'roomy';
-    this.#disk = 'cutting';
-    return isNews;
+  onTruncating(): boolean {
+    const isNew = this.#disk === 'writable';
+    this.#disk = 'truncating';
+    return isNew;
   }
 
   full(): void {

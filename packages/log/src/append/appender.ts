@@ -15,12 +15,12 @@ import {
 import { MAX_BATCH_BYTES } from '../log-config.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
-import { ACCEPTED, type ProducerBatch } from '../producer/producer-sequences.ts';
+import { SEQUENCE_ACCEPTED, type ProducerBatch } from '../producer/producer-sequences.ts';
 import { encodeProducerSnapshot } from '../producer/producer-snapshot.ts';
 import { MAX_RELATIVE_OFFSET, newSegment, type Segment } from '../segment/segment.ts';
 import { endTransaction } from '../transaction/transaction-end.ts';
-import type { Admission } from './admission.ts';
-import { addPart, type CommitQueue, type Group } from './commit-queue.ts';
+import type { AppendAdmission } from './admission.ts';
+import { addToWriteGroup, type CommitQueue, type WriteGroup } from './commit-queue.ts';
 
 /** The header fields of a validated batch that an append uses, and the position of the batch in the bytes. */
 export type AppendBatch = Pick<
@@ -59,7 +59,7 @@ export interface AppendOptions {
   readonly mayExceedSegment?: boolean | undefined;
 }
 
-export interface Appended {
+export interface AppendInfo {
   readonly ok: true;
   readonly baseOffset: Offset;
   readonly lastOffset: Offset;
@@ -71,7 +71,7 @@ export interface Appended {
   readonly written: Promise<void>;
 }
 
-export type AppendResult = Appended | Failure;
+export type AppendResult = AppendInfo | Failure;
 
 const WRITTEN: Promise<void> = Promise.resolve();
 
@@ -79,7 +79,7 @@ export class Appender {
   readonly #context: LogContext;
   readonly #state: LogState;
   readonly #queue: CommitQueue;
-  readonly #admission: Admission;
+  readonly #admission: AppendAdmission;
   /** Called when there is something to write. */
   readonly #onQueued: () => void;
 
@@ -87,7 +87,7 @@ export class Appender {
     context: LogContext,
     state: LogState,
     queue: CommitQueue,
-    admission: Admission,
+    admission: AppendAdmission,
     onQueued: () => void,
   ) {
     this.#context = context;
@@ -98,10 +98,10 @@ export class Appender {
   }
 
   append(bytes: Uint8Array, batches: readonly AppendBatch[], options: AppendOptions): AppendResult {
-    const refusal =
-      this.#admission.refusal(bytes.length, this.#queue.pendingBytes, options.isUrgent === true) ??
+    const error =
+      this.#admission.rejection(bytes.length, this.#queue.pendingBytes, options.isUrgent === true) ??
       this.#sizeFailure(batches, options);
-    if (refusal !== undefined) return refusal;
+    if (error !== undefined) return error;
     const first = batches[0];
     invariant(first !== undefined && first.at === 0, 'an append begins with a batch');
     if (options.origin === 'leader') {
@@ -130,7 +130,7 @@ export class Appender {
     return true;
   }
 
-  #queueAppend(bytes: Uint8Array, batches: readonly AppendBatch[], options: AppendOptions): Appended {
+  #queueAppend(bytes: Uint8Array, batches: readonly AppendBatch[], options: AppendOptions): AppendInfo {
     const state = this.#state;
     const nowMs = this.#context.clock.wallMs();
     const { config, segments, producers, epochs } = state;
@@ -148,7 +148,8 @@ export class Appender {
       const maxTimestamp = stampTime ? nowMs : batch.maxTimestamp;
       const { sizeBytes } = batch;
       if (segment.shouldRoll({ sizeBytes, lastOffset, maxTimestamp }, config, nowMs)) {
-        if (batch.at > partAt) addPart(group, segment, partPosition, bytes.subarray(partAt, batch.at));
+        if (batch.at > partAt)
+          addToWriteGroup(group, segment, partPosition, bytes.subarray(partAt, batch.at));
         // Name the segment after the previous log end, so that recovery can distinguish a torn segment from a gap left by compaction.
         const isNear = lastOffset - state.nextOffset <= MAX_RELATIVE_OFFSET;
         segment = this.#roll(group, segment, isNear ? state.nextOffset : batchBase);
@@ -176,7 +177,7 @@ export class Appender {
       } else if (batch.producerId >= 0) producers.add(batch, batchBase, lastOffset, state.writtenOffset);
       state.nextOffset = lastOffset + 1;
     }
-    addPart(group, segment, partPosition, partAt === 0 ? bytes : bytes.subarray(partAt));
+    addToWriteGroup(group, segment, partPosition, partAt === 0 ? bytes : bytes.subarray(partAt));
     const endOffset = state.nextOffset;
     const isOwned = options.handOver === true;
     // Begin at the previous log end, so that the tail cache stays contiguous even if the batches leave a gap.
@@ -200,7 +201,7 @@ export class Appender {
     };
   }
 
-  #roll(group: Group, segment: Segment, baseOffset: number): Segment {
+  #roll(group: WriteGroup, segment: Segment, baseOffset: number): Segment {
     const { segments, nextOffset, producers } = this.#state;
     segment.finishTimeIndex();
     const next = newSegment(this.#state, baseOffset, this.#context.clock.wallMs());
@@ -259,12 +260,13 @@ export class Appender {
     const { producers, nextOffset } = this.#state;
     const duplicates: ProducerBatch[] = [];
     let offset = nextOffset;
-    let refusal: Failure | undefined;
+    let error: Failure | undefined;
     for (const batch of batches) {
       // Markers are appended alone, after `checkMarker`.
-      const checked = batch.isControl && !isScheduledBatch(batch) ? ACCEPTED : producers.check(batch);
+      const checked =
+        batch.isControl && !isScheduledBatch(batch) ? SEQUENCE_ACCEPTED : producers.check(batch);
       if (!checked.ok) {
-        refusal = checked;
+        error = checked;
         break;
       }
       if (checked.duplicateOf !== undefined) {
@@ -279,7 +281,7 @@ export class Appender {
       offset = lastOffset + 1;
     }
     if (batches.length > 1) producers.rollback(nextOffset);
-    if (refusal !== undefined) return refusal;
+    if (error !== undefined) return error;
     if (duplicates.length === 0) return undefined;
     const countable = batches.filter(({ isControl, producerId }) => !isControl || producerId >= 0);
     if (duplicates.length === countable.length) return this.#duplicateOf(duplicates);
@@ -287,7 +289,7 @@ export class Appender {
     return failure('INVALID_RECORD', message);
   }
 
-  #duplicateOf(known: readonly ProducerBatch[]): Appended {
+  #duplicateOf(known: readonly ProducerBatch[]): AppendInfo {
     const { config, writtenOffset } = this.#state;
     const lastOffset = Math.max(...known.map((batch) => batch.lastOffset));
     return {

@@ -9,8 +9,8 @@ import { isOffline, type LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import { openForWriting } from '../segment/segment-opening.ts';
 import type { Segment } from '../segment/segment.ts';
-import type { Admission } from './admission.ts';
-import type { CommitQueue, Group, RollSnapshot, Run } from './commit-queue.ts';
+import type { AppendAdmission } from './admission.ts';
+import type { CommitQueue, WriteGroup, RollSnapshot, SegmentWrite } from './commit-queue.ts';
 
 export interface CommitEvents {
   /** Called when a group is in the page cache, with its number of records and the producer snapshots of the segments it started. */
@@ -23,7 +23,7 @@ export class CommitLoop {
   readonly #context: LogContext;
   readonly #state: LogState;
   readonly #queue: CommitQueue;
-  readonly #admission: Admission;
+  readonly #admission: AppendAdmission;
   readonly #events: CommitEvents;
   #running: Promise<void> | undefined;
 
@@ -31,7 +31,7 @@ export class CommitLoop {
     context: LogContext,
     state: LogState,
     queue: CommitQueue,
-    admission: Admission,
+    admission: AppendAdmission,
     events: CommitEvents,
   ) {
     this.#context = context;
@@ -75,14 +75,14 @@ export class CommitLoop {
     this.#running = undefined;
   }
 
-  async #write(run: Run): Promise<void> {
+  async #write(run: SegmentWrite): Promise<void> {
     const { segment } = run;
     // An open file needs no await.
     const { file } = segment.file ?? (await openForWriting(segment, this.#state, this.#context));
     if (run.parts.length > 0) await writeFully(file, run.parts, run.position);
   }
 
-  #written(group: Group): void {
+  #written(group: WriteGroup): void {
     const state = this.#state;
     invariant(group.baseOffset === state.writtenOffset, 'groups are written in order');
     const records = group.endOffset - state.writtenOffset;
@@ -101,15 +101,15 @@ export class CommitLoop {
 
   async #failed(error: unknown): Promise<void> {
     // Going offline has already rejected the group in flight and all queued ones.
-    if (this.#context.judge(error) === 'offline') return;
+    if (this.#context.handleDiskError(error) === 'offline') return;
     const rejection = storageError(error);
     const groups = this.#queue.takeAll();
-    if (this.#admission.cutting()) this.#context.warn(DISK_FULL_MESSAGE, error);
+    if (this.#admission.onTruncating()) this.#context.warn(DISK_FULL_MESSAGE, error);
     const discarded = this.#rollBack(groups, rejection);
     // Read it now, because retention may roll the log before the truncation runs.
     const { active } = this.#state.segments;
     try {
-      await this.#cut(discarded, active);
+      await this.#truncate(discarded, active);
     } catch (cutError) {
       this.#context.goOffline(cutError);
     }
@@ -118,7 +118,7 @@ export class CommitLoop {
   }
 
   /** Reverts the state in memory to before the first group. Returns the segments that no longer exist. */
-  #rollBack(groups: readonly Group[], error: Error): Segment[] {
+  #rollBack(groups: readonly WriteGroup[], error: Error): Segment[] {
     const first = groups[0]!;
     const { segments, producers, epochs } = this.#state;
     const kept = segments.all().indexOf(first.mark.segment);
@@ -136,7 +136,7 @@ export class CommitLoop {
     return discarded;
   }
 
-  async #cut(discarded: readonly Segment[], active: Segment): Promise<void> {
+  async #truncate(discarded: readonly Segment[], active: Segment): Promise<void> {
     const { disk, files } = this.#context;
     for (const segment of discarded.toReversed()) {
       if (!segment.isCreated) continue;

@@ -9,7 +9,7 @@ import type { LogState } from '../log-state.ts';
 import type { Segment, SegmentMark } from '../segment/segment.ts';
 
 /** Consecutive parts for one segment. */
-export interface Run {
+export interface SegmentWrite {
   readonly segment: Segment;
   readonly position: number;
   readonly parts: Uint8Array[];
@@ -29,12 +29,12 @@ export interface RollSnapshot {
   readonly bytes: Uint8Array;
 }
 
-export interface Group {
+export interface WriteGroup {
   readonly mark: SegmentMark;
   readonly baseOffset: number;
   /** The latest leader epoch before the group. */
   readonly epochBefore: EpochEntry | undefined;
-  readonly runs: Run[];
+  readonly runs: SegmentWrite[];
   readonly appends: QueuedAppend[];
   readonly snapshots: RollSnapshot[];
   readonly written: Deferred;
@@ -49,8 +49,8 @@ const MAX_PARTS = 1024;
 
 export class CommitQueue {
   readonly #maxWriteBytes: number;
-  readonly #groups: Group[] = [];
-  #inFlight: Group | undefined;
+  readonly #groups: WriteGroup[] = [];
+  #inFlight: WriteGroup | undefined;
   #pendingBytes = 0;
 
   constructor(maxWriteBytes: number) {
@@ -71,7 +71,7 @@ export class CommitQueue {
   }
 
   /** Returns the group for the next append of `sizeBytes`. Starts a new one if the last group is full or being written. */
-  open(log: QueuedLog, sizeBytes: number): Group {
+  open(log: QueuedLog, sizeBytes: number): WriteGroup {
     const last = this.#groups.at(-1);
     if (
       last !== undefined &&
@@ -81,7 +81,7 @@ export class CommitQueue {
       return last;
     }
     const { nextOffset } = log;
-    const group: Group = {
+    const group: WriteGroup = {
       mark: log.segments.active.mark(),
       baseOffset: nextOffset,
       epochBefore: log.epochs.latest,
@@ -96,7 +96,7 @@ export class CommitQueue {
     return group;
   }
 
-  added(group: Group, append: QueuedAppend): void {
+  added(group: WriteGroup, append: QueuedAppend): void {
     retainBytes(append.bytes);
     group.appends.push(append);
     group.endOffset = append.endOffset;
@@ -105,7 +105,7 @@ export class CommitQueue {
   }
 
   /** Removes and returns the oldest group for writing. It stays in flight until `settle`. */
-  take(): Group | undefined {
+  take(): WriteGroup | undefined {
     this.#inFlight = this.#groups.shift();
     return this.#inFlight;
   }
@@ -118,7 +118,7 @@ export class CommitQueue {
   }
 
   /** Removes and returns all groups, starting with the one in flight. */
-  takeAll(): Group[] {
+  takeAll(): WriteGroup[] {
     const groups = this.#inFlight === undefined ? this.#groups : [this.#inFlight, ...this.#groups];
     const all = [...groups];
     // The disk may still be reading the group in flight.
@@ -140,7 +140,12 @@ export class CommitQueue {
 }
 
 /** Adds bytes to the group's last run, or starts a new run for another segment. */
-export function addPart(group: Group, segment: Segment, position: number, bytes: Uint8Array): void {
+export function addToWriteGroup(
+  group: WriteGroup,
+  segment: Segment,
+  position: number,
+  bytes: Uint8Array,
+): void {
   const run = group.runs.at(-1);
   if (run !== undefined && run.segment === segment) run.parts.push(bytes);
   else group.runs.push({ segment, position, parts: [bytes] });

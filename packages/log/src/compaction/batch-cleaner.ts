@@ -14,7 +14,7 @@ import {
 } from '@tidemark/record';
 import type { LogContext } from '../log-context.ts';
 import type { BatchWorker } from '../offload/batch-worker.ts';
-import { LoopBudget } from '../offload/loop-budget.ts';
+import { EventLoopBudget } from '../offload/event-loop-budget.ts';
 
 /** Compressing takes several times as long as decompressing. */
 const REWRITE_COST = 4;
@@ -24,16 +24,16 @@ const KEY_COST_BYTES = 128;
 type Rules = Omit<CompactionRules, 'codecs' | 'inflated'>;
 type Visit = (record: CompactedRecord) => void;
 /** The same batch if it is unchanged, and undefined if no record is left. */
-export type Remainder = Uint8Array | undefined;
+export type CleanedBatch = Uint8Array | undefined;
 
 /** Its methods throw or reject with a `TidemarkError` if the batch cannot be read. */
 export class BatchCleaner {
   readonly #context: LogContext;
-  readonly #budget: LoopBudget;
+  readonly #budget: EventLoopBudget;
 
   constructor(context: LogContext) {
     this.#context = context;
-    this.#budget = new LoopBudget(
+    this.#budget = new EventLoopBudget(
       context.clock,
       (context.batchWorker?.inlineBytes ?? Infinity) / REWRITE_COST,
     );
@@ -57,7 +57,7 @@ export class BatchCleaner {
     return undefined;
   }
 
-  compact(batch: Uint8Array, rules: Rules): Remainder | Promise<Remainder> {
+  compact(batch: Uint8Array, rules: Rules): CleanedBatch | Promise<CleanedBatch> {
     const { clock, codecs, batchWorker } = this.#context;
     const startedMs = clock.monotonicMs();
     const inflated = this.#inflateSmall(batch);
@@ -80,7 +80,7 @@ export class BatchCleaner {
     worker: BatchWorker,
     batch: Uint8Array,
     { isKept, ...rules }: Rules,
-  ): Promise<Remainder> {
+  ): Promise<CleanedBatch> {
     const keys = await keysOf(worker, batch);
     const kept = new Uint8Array(keys.recordCount);
     const counts = { visited: 0, kept: 0, tombstones: 0 };
@@ -112,7 +112,7 @@ async function keysOf(worker: BatchWorker, batch: Uint8Array): Promise<BatchKeys
   return result;
 }
 
-function remainderOf(batch: Uint8Array, compacted: CompactedBatch): Remainder {
+function remainderOf(batch: Uint8Array, compacted: CompactedBatch): CleanedBatch {
   if (!compacted.ok) throw TidemarkError.from(compacted);
   if (compacted.kept === 'some') return compacted.bytes;
   return compacted.kept === 'all' ? batch : undefined;

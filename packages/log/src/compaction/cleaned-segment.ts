@@ -3,7 +3,7 @@
 
 import { TidemarkError, type DiskFile } from '@tidemark/core';
 import { batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
-import { removeIfThere } from '../disk/atomic-file.ts';
+import { removeIfExists } from '../disk/atomic-file.ts';
 import { writeFully } from '../disk/write-fully.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
@@ -90,6 +90,6 @@ export class CleanedSegment {
 
   async abandon(): Promise<void> {
     await this.#file.close();
-    await removeIfThere(this.#context.disk, this.segment.path + CLEANED_SUFFIX);
+    await removeIfExists(this.#context.disk, this.segment.path + CLEANED_SUFFIX);
   }
 }

@@ -3,7 +3,7 @@
 //
 // Contract:
 // - Offsets and order do not change. The last value of each key is kept.
-// - A tombstone is kept until its delete horizon has passed, and then for as long as other replicas may need it (`Purges.delayMs`). The same
+// - A tombstone is kept until its delete horizon has passed, and then for as long as other replicas may need it (`PurgeTracker.delayMs`). The same
 //   applies to a marker.
 // - Records of aborted transactions are removed. A marker is kept while batches of its transaction are left, and for `delete.retention.ms`
 //   after that, so that a reader that has read some of them also reads the marker.
@@ -17,7 +17,7 @@ import { TidemarkError, type DiskFile } from '@tidemark/core';
 import {
   batchEndTxnMarker,
   batchHasDeleteHorizon,
-  emptiedBatch,
+  toEmptyBatch,
   isScheduledBatch,
   readBatchHeader,
   type BatchHeader,
@@ -26,13 +26,13 @@ import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
 import type { Segment } from '../segment/segment.ts';
-import { findAborted } from '../transaction/aborted-search.ts';
-import { BatchCleaner, type Remainder } from './batch-cleaner.ts';
-import type { CleanablePart } from './cleanable-part.ts';
+import { findAbortedTransactions } from '../transaction/aborted-transaction-search.ts';
+import { BatchCleaner, type CleanedBatch } from './batch-cleaner.ts';
+import type { CleanableRange } from './cleanable-range.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
 import { IoThrottle } from './io-throttle.ts';
-import { KeyOffsets } from './key-offsets.ts';
+import { OffsetMap } from './offset-map.ts';
 import { groupSegments, type GroupedSegment } from './segment-groups.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -42,7 +42,7 @@ export interface CleaningHost {
   readonly state: LogState;
   /** False once the log was closed, truncated or changed otherwise. The pass then stops, and segments that were already replaced stay. */
   isWanted(): boolean;
-  /** Replaces the old segments. Returns false if they no longer exist. `purgedEnd`: see `Purges.purged`. */
+  /** Replaces the old segments. Returns false if they no longer exist. `purgedEnd`: see `PurgeTracker.purged`. */
   swap(old: readonly Segment[], cleaned: Segment, purgedEnd: number | undefined): Promise<boolean>;
 }
 
@@ -62,10 +62,10 @@ export class CleaningPass {
   readonly #host: CleaningHost;
   readonly #context: LogContext;
   readonly #state: LogState;
-  readonly #part: CleanablePart;
+  readonly #part: CleanableRange;
   readonly #nowMs: number;
   readonly #throttle: IoThrottle;
-  readonly #keys: KeyOffsets;
+  readonly #keys: OffsetMap;
   readonly #batches: BatchCleaner;
   readonly #transactions = new CleanedTransactions();
   /** The map contains all records of the dirty part below this offset. */
@@ -74,7 +74,7 @@ export class CleaningPass {
   #purgedEnd: number | undefined;
   #delayedBatches = 0;
 
-  constructor(host: CleaningHost, part: CleanablePart, nowMs: number) {
+  constructor(host: CleaningHost, part: CleanableRange, nowMs: number) {
     const { context } = host;
     this.#host = host;
     this.#context = context;
@@ -82,7 +82,7 @@ export class CleaningPass {
     this.#part = part;
     this.#nowMs = nowMs;
     this.#throttle = new IoThrottle(context.clock, context.cleaner.ioBytesPerSecond);
-    this.#keys = new KeyOffsets(context.cleaner.dedupeBufferBytes);
+    this.#keys = new OffsetMap(context.cleaner.dedupeBufferBytes);
     this.#batches = new BatchCleaner(context);
     this.#mappedEnd = part.endOffset;
   }
@@ -168,7 +168,7 @@ export class CleaningPass {
   /** Finds the aborted transactions of the segment, before its batches are read. */
   async #enter(transactions: CleanedTransactions, segment: Segment, endOffset: number): Promise<void> {
     const range = { from: segment.baseOffset, upTo: endOffset };
-    transactions.enter(await findAborted(this.#context, this.#state, range));
+    transactions.enter(await findAbortedTransactions(this.#context, this.#state, range));
   }
 
   /** Returns the segments that replace the group, or undefined if interrupted. */
@@ -179,7 +179,7 @@ export class CleaningPass {
     this.#purgedEnd = undefined;
     try {
       let isChanged = group.length > 1;
-      const add = (batch: Uint8Array, kept: Remainder): Promise<void> | undefined => {
+      const add = (batch: Uint8Array, kept: CleanedBatch): Promise<void> | undefined => {
         if (kept !== batch) isChanged = true;
         return kept === undefined || cleaned.add(kept) ? undefined : this.#write(cleaned, kept);
       };
@@ -208,7 +208,7 @@ export class CleaningPass {
   }
 
   /** Returns the batch unchanged, a smaller batch, or undefined if it can be removed. `into` is the new segment. */
-  #clean(batch: Uint8Array, into: Segment): Remainder | Promise<Remainder> {
+  #clean(batch: Uint8Array, into: Segment): CleanedBatch | Promise<CleanedBatch> {
     const header = readBatchHeader(batch);
     const isScheduled = isScheduledBatch(header);
     if (header.isControl && !isScheduled) return this.#cleanMarker(batch, header, into);
@@ -237,7 +237,7 @@ export class CleaningPass {
     return kept ?? this.#withoutRecords(batch, header);
   }
 
-  #cleanMarker(batch: Uint8Array, header: BatchHeader, into: Segment): Remainder | Promise<Remainder> {
+  #cleanMarker(batch: Uint8Array, header: BatchHeader, into: Segment): CleanedBatch | Promise<CleanedBatch> {
     if (header.recordCount === 0) return this.#withoutRecords(batch, header);
     const marker = batchEndTxnMarker(batch);
     if (marker === undefined) return batch;
@@ -247,7 +247,7 @@ export class CleaningPass {
   }
 
   /** Keeps a control batch for `delete.retention.ms`. The owner of the log lets scheduled records be cleaned only when `__schedules` has them. */
-  #cleanExpiring(batch: Uint8Array, header: BatchHeader): Remainder | Promise<Remainder> {
+  #cleanExpiring(batch: Uint8Array, header: BatchHeader): CleanedBatch | Promise<CleanedBatch> {
     const { deleteRetentionMs = DAY_MS } = this.#state.config;
     if (header.recordCount === 0) return this.#withoutRecords(batch, header);
     if (deleteRetentionMs === NO_LIMIT) return batch;
@@ -275,7 +275,7 @@ export class CleaningPass {
   /** Returns undefined if the batch can be removed completely. */
   #withoutRecords(batch: Uint8Array, header: BatchHeader): Uint8Array | undefined {
     if (header.lastOffset !== this.#part.endOffset - 1 && !this.#isLastOfProducer(header)) return undefined;
-    return header.recordCount === 0 ? batch : emptiedBatch(batch);
+    return header.recordCount === 0 ? batch : toEmptyBatch(batch);
   }
 
   /** Whether a follower needs this batch to know the latest epoch and sequence of the producer. */

@@ -7,9 +7,9 @@ import { storageError } from '../disk/disk-failure.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import type { Segment } from '../segment/segment.ts';
-import type { CleanablePart } from './cleanable-part.ts';
+import type { CleanableRange } from './cleanable-range.ts';
 import { CleaningPass, type CleaningHost, type CleaningResult } from './cleaning-pass.ts';
-import { swapIn } from './segment-swap.ts';
+import { swapInCleanedSegment } from './segment-swap.ts';
 
 export type CleaningReport =
   | ({ readonly type: 'cleaned' | 'interrupted'; readonly name: string } & CleaningResult)
@@ -49,7 +49,7 @@ export class LogCompaction {
     while (this.#running !== undefined) await this.#running;
   }
 
-  async clean(part: CleanablePart, nowMs: number): Promise<CleaningReport> {
+  async clean(part: CleanableRange, nowMs: number): Promise<CleaningReport> {
     await this.idle();
     // The folder may contain another log of the same name by now.
     if (this.#state.isReleased) return { type: 'overtaken', name: this.#state.name };
@@ -65,7 +65,7 @@ export class LogCompaction {
     }
   }
 
-  async #clean(part: CleanablePart, nowMs: number): Promise<CleaningReport> {
+  async #clean(part: CleanableRange, nowMs: number): Promise<CleaningReport> {
     const { name, segments } = this.#state;
     let { truncations } = this.#state;
     let expected: readonly Segment[] = part.segments;
@@ -99,7 +99,7 @@ export class LogCompaction {
   /** A partial swap leaves memory and disk inconsistent. The folder cannot be used until it is reopened. */
   async #swap(old: readonly Segment[], cleaned: Segment, purgedEnd: number | undefined): Promise<boolean> {
     try {
-      const removed = await swapIn(this.#context, this.#state, old, cleaned, purgedEnd);
+      const removed = await swapInCleanedSegment(this.#context, this.#state, old, cleaned, purgedEnd);
       if (removed !== undefined) this.#host.removeLater(removed);
       return removed !== undefined;
     } catch (error) {
@@ -130,7 +130,7 @@ export class LogCompaction {
       return { type: 'overtaken', name };
     }
     if (cause instanceof DiskError) {
-      if (this.#context.judge(cause) === 'offline') throw storageError(cause);
+      if (this.#context.handleDiskError(cause) === 'offline') throw storageError(cause);
       this.#context.warn(`The disk is full. ${name} will be compacted when there is space.`, error);
       return { type: 'postponed', name };
     }

@@ -5,7 +5,7 @@
 
 import type { Disk } from '@tidemark/core';
 import { batchLastOffset } from '@tidemark/record';
-import { removeIfThere } from '../disk/atomic-file.ts';
+import { removeIfExists } from '../disk/atomic-file.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
@@ -16,7 +16,7 @@ import {
   segmentFileName,
   SWAP_SUFFIX,
 } from '../segment/segment-files.ts';
-import { renameAborted, renameFile, renameSearchIndex } from '../segment/segment-removal.ts';
+import { renameTransactionIndexes, renameFile, renameSearchIndex } from '../segment/segment-removal.ts';
 import type { Segment } from '../segment/segment.ts';
 
 const INDEX_KINDS = ['index', 'timeindex'] as const;
@@ -25,7 +25,7 @@ const INDEX_KINDS = ['index', 'timeindex'] as const;
  * `cleaned` must be written and synced as `.cleaned`. Returns the files to remove later, or undefined without any change if the log no
  * longer contains the old segments. After a rejection, memory and disk are inconsistent and the folder must go offline.
  */
-export async function swapIn(
+export async function swapInCleanedSegment(
   context: LogContext,
   state: LogState,
   old: readonly Segment[],
@@ -70,7 +70,7 @@ export async function swapIn(
         removed.push(...(await renameFile(disk, segment, 'log')));
     }
     await disk.syncDirectory(directory);
-    const indexes = await renameAborted(disk, old);
+    const indexes = await renameTransactionIndexes(disk, old);
     removed.push(...indexes);
     // An old entry whose marker was removed would hide later transactions of the same producer.
     if (indexes.length > 0) await disk.syncDirectory(directory);
@@ -115,7 +115,7 @@ async function finishSwap(
     // Old segments after the last batch of the new one contain only replaced records. They can stay and be cleaned again.
     const isReplaced = file.baseOffset > baseOffset && file.baseOffset < endOffset;
     const isOldIndex = file.baseOffset === baseOffset && file.kind !== 'log';
-    if (isReplaced || isOldIndex) await removeIfThere(disk, `${directory}/${name}`);
+    if (isReplaced || isOldIndex) await removeIfExists(disk, `${directory}/${name}`);
   }
   await disk.syncDirectory(directory);
   await disk.rename(path + SWAP_SUFFIX, path);

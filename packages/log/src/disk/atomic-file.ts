@@ -53,7 +53,7 @@ export async function readWholeFile(
   }
 }
 
-export async function removeIfThere(disk: Disk, path: string): Promise<void> {
+export async function removeIfExists(disk: Disk, path: string): Promise<void> {
   try {
     await disk.removeFile(path);
   } catch (error) {

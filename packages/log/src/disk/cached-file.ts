@@ -6,7 +6,7 @@ import { DiskError, invariant, type DiskFile } from '@tidemark/core';
 type OpenMode = 'read' | 'write' | 'create';
 
 /** What a file needs from its `DescriptorCache`. */
-export interface Descriptors {
+export interface DescriptorSource {
   /** Runs the operation when it is its turn. */
   run<T>(file: CachedFile, operation: () => Promise<T>): Promise<T>;
   acquire(file: CachedFile, mode: OpenMode): Promise<DiskFile>;
@@ -19,7 +19,7 @@ export class CachedFile implements DiskFile {
   readonly path: string;
   /** The path may no longer name this file, so it must keep its descriptor. */
   isPinned = false;
-  readonly #descriptors: Descriptors;
+  readonly #descriptors: DescriptorSource;
   #mode: OpenMode;
   #descriptor: DiskFile | undefined;
   #attaching: Promise<DiskFile> | undefined;
@@ -35,7 +35,7 @@ export class CachedFile implements DiskFile {
   /** The error of a failed sync, which is never repeated. */
   #failure: { readonly cause: unknown } | undefined;
 
-  constructor(path: string, mode: OpenMode, descriptors: Descriptors) {
+  constructor(path: string, mode: OpenMode, descriptors: DescriptorSource) {
     this.path = path;
     this.#mode = mode;
     this.#descriptors = descriptors;

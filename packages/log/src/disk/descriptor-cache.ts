@@ -13,7 +13,7 @@ import {
   type DiskFile,
   type FileStat,
 } from '@tidemark/core';
-import { CachedFile, type Descriptors } from './cached-file.ts';
+import { CachedFile, type DescriptorSource } from './cached-file.ts';
 
 export interface DescriptorCacheOptions {
   /** Maximum number of descriptors, at least 4. Files that are renamed or removed while they are open can exceed it. */
@@ -125,7 +125,7 @@ export class DescriptorCache implements Disk {
     return this.#disk.lockDirectory(path);
   }
 
-  readonly #descriptors: Descriptors = {
+  readonly #descriptors: DescriptorSource = {
     run: (file, operation) => this.#run(file.path, operation),
     acquire: async (file, mode) => {
       this.#attached.add(file);

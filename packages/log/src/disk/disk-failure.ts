@@ -11,7 +11,7 @@ import { DiskError, TidemarkError } from '@tidemark/core';
  */
 export type DiskFailure = 'full' | 'refused' | 'failed';
 
-export function diskFailure({ code, operation }: DiskError): DiskFailure {
+export function classifyDiskError({ code, operation }: DiskError): DiskFailure {
   if (operation === 'sync' || operation === 'syncDirectory') return 'failed';
   switch (code) {
     case 'ENOSPC':
@@ -35,30 +35,30 @@ export const DISK_FULL_MESSAGE =
   'retention.ms or retention.bytes. Appends then succeed again automatically.';
 
 export function isDiskFull(error: unknown): boolean {
-  return error instanceof DiskError && diskFailure(error) === 'full';
+  return error instanceof DiskError && classifyDiskError(error) === 'full';
 }
 
 /** Whether an error of this package, or of a store next to it, means that the disk is full. */
-export function saysDiskFull(thrown: unknown): boolean {
+export function isCausedByFullDisk(thrown: unknown): boolean {
   if (!(thrown instanceof TidemarkError)) return isDiskFull(thrown);
   return isDiskFull(thrown.cause) || thrown.detail === DISK_FULL_MESSAGE;
 }
 
 /** Whether an error means that the system did not open or find a file. Opening the log again may succeed. */
-export function saysRefused(thrown: unknown): boolean {
+export function isCausedByOpenFailure(thrown: unknown): boolean {
   const cause = thrown instanceof TidemarkError ? thrown.cause : thrown;
-  return cause instanceof DiskError && diskFailure(cause) === 'refused';
+  return cause instanceof DiskError && classifyDiskError(cause) === 'refused';
 }
 
 /** Whether a log was not opened because it has lost records. Another replica or an operator must replace them. */
-export function saysDataLost(thrown: unknown): thrown is TidemarkError {
+export function isDataLossError(thrown: unknown): thrown is TidemarkError {
   return thrown instanceof TidemarkError && thrown.error === 'CORRUPT_MESSAGE';
 }
 
 /** Converts a disk error to the error type of this package. Bugs are passed through unchanged. */
 export function storageError(error: unknown): Error {
   if (error instanceof DiskError) {
-    const what = diskFailure(error) === 'failed' ? 'The disk failed' : 'A file cannot be used';
+    const what = classifyDiskError(error) === 'failed' ? 'The disk failed' : 'A file cannot be used';
     const message = isDiskFull(error) ? DISK_FULL_MESSAGE : `${what}: ${error.message}.`;
     return new TidemarkError('KAFKA_STORAGE_ERROR', message, { cause: error });
   }

@@ -8,10 +8,10 @@ interface Entry {
   readonly opening: Promise<DiskFile>;
   holders: number;
   /** Close the file at the last release instead of keeping it open. */
-  doomed: boolean;
+  closeOnRelease: boolean;
 }
 
-export interface HeldFile {
+export interface FileLease {
   readonly file: DiskFile;
   /** Must be called exactly once. */
   release(): Promise<void>;
@@ -29,10 +29,10 @@ export class OpenFiles {
     this.#maxIdle = maxIdle;
   }
 
-  async hold(path: string, mode: 'write' | 'create' = 'write'): Promise<HeldFile> {
+  async hold(path: string, mode: 'write' | 'create' = 'write'): Promise<FileLease> {
     let entry = this.#entries.get(path);
     if (entry === undefined) {
-      entry = { path, opening: this.#disk.open(path, mode), holders: 0, doomed: false };
+      entry = { path, opening: this.#disk.open(path, mode), holders: 0, closeOnRelease: false };
       this.#entries.set(path, entry);
     }
     entry.holders += 1;
@@ -52,7 +52,7 @@ export class OpenFiles {
   async forget(path: string): Promise<void> {
     const entry = this.#entries.get(path);
     if (entry === undefined) return;
-    entry.doomed = true;
+    entry.closeOnRelease = true;
     this.#drop(entry);
     if (entry.holders === 0) await (await entry.opening).close();
   }
@@ -77,7 +77,7 @@ export class OpenFiles {
     invariant(entry.holders > 0, 'a file is released once');
     entry.holders -= 1;
     if (entry.holders > 0) return;
-    if (entry.doomed) {
+    if (entry.closeOnRelease) {
       await (await entry.opening).close();
       return;
     }

@@ -7,6 +7,6 @@ export type Checksum = readonly [sizeBytes: number, crc: number];
 
 export const checksumOf = (bytes: Uint8Array): Checksum => [bytes.length, crc32c(bytes)];
 
-export function startsWith(bytes: Uint8Array, [sizeBytes, crc]: Checksum): boolean {
+export function matchesChecksum(bytes: Uint8Array, [sizeBytes, crc]: Checksum): boolean {
   return bytes.length >= sizeBytes && crc32c(bytes, 0, sizeBytes) === crc;
 }

@@ -4,7 +4,7 @@
 
 import type { DiskFile } from '@tidemark/core';
 import { batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
-import { BatchScanner, SCAN_BYTES } from '../segment/batch-scanner.ts';
+import { BatchScanner, SCAN_BUFFER_BYTES } from '../segment/batch-scanner.ts';
 import { Segment } from '../segment/segment.ts';
 import { SegmentIndexes } from './segment-indexes.ts';
 
@@ -16,7 +16,7 @@ export async function buildIndexes(
 ): Promise<SegmentIndexes> {
   const replay = new Segment(segment.directory, segment.baseOffset, segment.indexIntervalBytes, 0);
   replay.indexes = known;
-  const isKnown = await verifiedStart(replay, file, segment.sizeBytes);
+  const isKnown = await resumeFromLastIndexEntry(replay, file, segment.sizeBytes);
   const scanner = new BatchScanner(file, segment.sizeBytes, {
     position: replay.sizeBytes,
     checkCrc: false,
@@ -39,7 +39,11 @@ export async function buildIndexes(
  * Sets the segment's state to its last index entry, if the batch there has the offset of the entry. Otherwise resets it to the start of the
  * segment with empty indexes. Returns whether the index entry was valid.
  */
-export async function verifiedStart(segment: Segment, file: DiskFile, fileBytes: number): Promise<boolean> {
+export async function resumeFromLastIndexEntry(
+  segment: Segment,
+  file: DiskFile,
+  fileBytes: number,
+): Promise<boolean> {
   const indexes = segment.indexes ?? new SegmentIndexes(segment.baseOffset);
   const { offsets, times } = indexes;
   const entry = offsets.count - 1;
@@ -48,7 +52,7 @@ export async function verifiedStart(segment: Segment, file: DiskFile, fileBytes:
     const scanner = new BatchScanner(file, fileBytes, {
       position: offsets.positionAt(entry),
       checkCrc: false,
-      buffer: new Uint8Array(Math.min(SCAN_BYTES, 4096)),
+      buffer: new Uint8Array(Math.min(SCAN_BUFFER_BYTES, 4096)),
     });
     let step = scanner.next();
     for (; step === 'fill'; step = scanner.next()) await scanner.fill();

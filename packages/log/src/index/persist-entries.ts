@@ -9,7 +9,7 @@ import { writeFully } from '../disk/write-fully.ts';
  * Writes the first `count` entries. The file already contains the first `persisted` ones; -1 if its content is not known. The caller must
  * sync the directory if the file is new.
  */
-export async function persistEntries(
+export async function persistIndexEntries(
   disk: Disk,
   path: string,
   entries: IndexEntries,

@@ -3,9 +3,9 @@
 
 import { DiskError, type Disk } from '@tidemark/core';
 import { readWholeFile } from '../disk/atomic-file.ts';
-import { checksumOf, startsWith, type Checksum } from './checksum.ts';
+import { checksumOf, matchesChecksum, type Checksum } from './checksum.ts';
 import { OFFSET_INDEX_ENTRY_BYTES, OffsetIndex } from './offset-index.ts';
-import { persistEntries } from './persist-entries.ts';
+import { persistIndexEntries } from './persist-entries.ts';
 import { segmentFileName } from '../segment/segment-files.ts';
 import { TIME_INDEX_ENTRY_BYTES, TimeIndex } from './time-index.ts';
 
@@ -90,10 +90,10 @@ export class SegmentIndexes {
     persisted.times = -1;
     // The time index first, because recovery does not read again what the offset index covers.
     if (before.times !== times || before.hasLonger) {
-      await persistEntries(disk, timePath, this.times.entries, before.times, times);
+      await persistIndexEntries(disk, timePath, this.times.entries, before.times, times);
     }
     if (before.offsets !== offsets || before.hasLonger) {
-      await persistEntries(disk, indexPath, this.offsets.entries, before.offsets, offsets);
+      await persistIndexEntries(disk, indexPath, this.offsets.entries, before.offsets, offsets);
     }
     persisted.offsets = offsets;
     persisted.times = times;
@@ -128,7 +128,10 @@ export async function loadIndexes(
   if (offsets.length % OFFSET_INDEX_ENTRY_BYTES !== 0 || times.length % TIME_INDEX_ENTRY_BYTES !== 0) {
     return undefined;
   }
-  if (expected !== undefined && !(startsWith(offsets, expected.offsets) && startsWith(times, expected.times)))
+  if (
+    expected !== undefined &&
+    !(matchesChecksum(offsets, expected.offsets) && matchesChecksum(times, expected.times))
+  )
     return undefined;
   const indexes = new SegmentIndexes(segment.baseOffset, { offsets, times });
   const sane = indexes.offsets.isSane(segment.sizeBytes) && indexes.times.isSane(segment.endOffset);

@@ -13,7 +13,7 @@ export interface FinishedTask<N extends BatchTaskName = BatchTaskName> {
 }
 
 export interface BatchWorker {
-  /** How much work callers do themselves in one piece, in decompressed bytes of LZ4. See `LoopBudget`. */
+  /** How much work callers do themselves in one piece, in decompressed bytes of LZ4. See `EventLoopBudget`. */
   readonly inlineBytes: number;
   /**
    * Runs `runBatchTask` outside the event loop. Never rejects. The batch must stay valid until the promise resolves, and is never modified or

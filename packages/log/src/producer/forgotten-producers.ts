@@ -2,19 +2,19 @@
 // such producer. It can also be true for others, because the IDs are kept as a limited number of ranges.
 
 /** Both IDs are included. */
-export type IdRange = readonly [first: number, last: number];
+export type ProducerIdRange = readonly [first: number, last: number];
 
 /** Brokers hand out IDs in ascending order from their own blocks, so a few ranges separate old producers from new ones. */
 export const MAX_ID_RANGES = 64;
 
 export class ForgottenProducers {
   /** Ascending, and neither overlapping nor adjacent. */
-  #ranges: IdRange[] = [];
+  #ranges: ProducerIdRange[] = [];
   /** Batches are missing whose producers are not known. Any producer may then be forgotten. */
   isUnbounded = false;
 
   /** Without `ranges`, nothing is known. */
-  static from(ranges: readonly IdRange[] | undefined): ForgottenProducers {
+  static from(ranges: readonly ProducerIdRange[] | undefined): ForgottenProducers {
     const forgotten = new ForgottenProducers();
     forgotten.isUnbounded = ranges === undefined;
     for (const [first, last] of ranges ?? []) forgotten.add(first, last);
@@ -22,7 +22,7 @@ export class ForgottenProducers {
   }
 
   /** Undefined while any producer may be forgotten. */
-  get ranges(): readonly IdRange[] | undefined {
+  get ranges(): readonly ProducerIdRange[] | undefined {
     return this.isUnbounded ? undefined : this.#ranges;
   }
 
@@ -36,7 +36,7 @@ export class ForgottenProducers {
     const before = this.#ranges.filter((range) => range[1] < first - 1);
     const after = this.#ranges.filter((range) => range[0] > last + 1);
     const touched = this.#ranges.slice(before.length, this.#ranges.length - after.length);
-    const joined: IdRange = [
+    const joined: ProducerIdRange = [
       Math.min(first, touched[0]?.[0] ?? first),
       Math.max(last, touched.at(-1)?.[1] ?? last),
     ];

@@ -3,9 +3,9 @@
 import { failure, type Failure } from '@tidemark/core';
 
 /** Number of batches per producer for which retries are recognized. */
-export const REMEMBERED_BATCHES = 5;
+export const RETAINED_BATCHES_PER_PRODUCER = 5;
 const SEQUENCES = 2 ** 31;
-export const MAX_CONTIGUOUS = SEQUENCES - 1;
+export const MAX_CONTIGUOUS_SEQUENCES = SEQUENCES - 1;
 
 export interface ProducerBatch {
   readonly epoch: number;
@@ -49,13 +49,13 @@ export interface SequencedBatch {
 
 export type SequenceCheck = { readonly ok: true; readonly duplicateOf?: ProducerBatch | undefined } | Failure;
 
-export const ACCEPTED: SequenceCheck = { ok: true };
+export const SEQUENCE_ACCEPTED: SequenceCheck = { ok: true };
 
 /** The batch must have a sequence, and an epoch that is not below that of the producer. */
 export function checkSequence(batch: SequencedBatch, entry: ProducerEntry): SequenceCheck {
   const { producerId, producerEpoch, baseSequence } = batch;
   if (producerEpoch > entry.epoch) {
-    if (baseSequence === 0) return ACCEPTED;
+    if (baseSequence === 0) return SEQUENCE_ACCEPTED;
     return failure(
       'OUT_OF_ORDER_SEQUENCE_NUMBER',
       `Producer ${producerId} starts epoch ${producerEpoch} with sequence ${baseSequence} instead of 0.`,
@@ -71,16 +71,16 @@ export function checkSequence(batch: SequencedBatch, entry: ProducerEntry): Sequ
   }
   const newest = entry.batches.at(-1);
   const last = newest?.epoch === producerEpoch ? newest.lastSequence : -1;
-  if (baseSequence === addSequence(last, 1)) return ACCEPTED;
+  if (baseSequence === addSequence(last, 1)) return SEQUENCE_ACCEPTED;
   if (
     last >= 0 &&
-    distance(baseSequence, last) < entry.contiguous &&
-    distance(lastSequence, last) < entry.contiguous
+    sequenceDistance(baseSequence, last) < entry.contiguous &&
+    sequenceDistance(lastSequence, last) < entry.contiguous
   ) {
     return failure(
       'DUPLICATE_SEQUENCE_NUMBER',
       `Producer ${producerId} repeats sequences ${baseSequence} to ${lastSequence}, which are in the log, ` +
-        `but are not one of its last ${REMEMBERED_BATCHES} batches.`,
+        `but are not one of its last ${RETAINED_BATCHES_PER_PRODUCER} batches.`,
     );
   }
   return failure(
@@ -95,15 +95,15 @@ export function addSequence(sequence: number, increment: number): number {
 }
 
 /** The distance from `earlier` to `later`, including a wraparound. */
-export function distance(earlier: number, later: number): number {
+export function sequenceDistance(earlier: number, later: number): number {
   return (later - earlier + SEQUENCES) % SEQUENCES;
 }
 
 /** Number of consecutive sequences of the epoch in the remembered batches. */
-export function contiguousOf(batches: readonly ProducerBatch[], epoch: number): number {
+export function countContiguousSequences(batches: readonly ProducerBatch[], epoch: number): number {
   let count = 0;
   for (const batch of batches) {
-    if (batch.epoch === epoch) count += distance(batch.baseSequence, batch.lastSequence) + 1;
+    if (batch.epoch === epoch) count += sequenceDistance(batch.baseSequence, batch.lastSequence) + 1;
   }
   return count;
 }

@@ -5,10 +5,10 @@
 
 import { crc32c } from '@tidemark/record';
 import { readInt16, readInt32, readInt64, writeInt16, writeInt32, writeInt64 } from '@tidemark/core';
-import { MAX_ID_RANGES, type IdRange } from './forgotten-producers.ts';
+import { MAX_ID_RANGES, type ProducerIdRange } from './forgotten-producers.ts';
 import {
   addSequence,
-  REMEMBERED_BATCHES,
+  RETAINED_BATCHES_PER_PRODUCER,
   type ProducerBatch,
   type ProducerEntry,
 } from './producer-sequences.ts';
@@ -29,13 +29,13 @@ const RANGE_BYTES = 16;
 export interface ProducerSnapshot {
   readonly entries: readonly ProducerEntry[];
   /** See `ForgottenProducers`. Undefined if any producer may be forgotten, as in snapshots of Kafka and of earlier versions. */
-  readonly forgotten: readonly IdRange[] | undefined;
+  readonly forgotten: readonly ProducerIdRange[] | undefined;
 }
 
 export function encodeProducerSnapshot({ entries, forgotten }: ProducerSnapshot): Uint8Array {
   const kept = entries.map((entry) => ({
     entry,
-    batches: entry.batches.filter(({ epoch }) => epoch === entry.epoch).slice(-REMEMBERED_BATCHES),
+    batches: entry.batches.filter(({ epoch }) => epoch === entry.epoch).slice(-RETAINED_BATCHES_PER_PRODUCER),
   }));
   let older = 0;
   for (const { batches } of kept) older += Math.max(0, batches.length - 1);
@@ -118,7 +118,7 @@ export function readProducerSnapshot(bytes: Uint8Array): ProducerSnapshot | unde
   return { entries, forgotten: hasTrailer ? readForgotten(bytes, olderAt) : undefined };
 }
 
-function writeForgotten(bytes: Uint8Array, at: number, ranges: readonly IdRange[]): void {
+function writeForgotten(bytes: Uint8Array, at: number, ranges: readonly ProducerIdRange[]): void {
   writeInt32(bytes, at, FORGOTTEN_MAGIC);
   writeInt32(bytes, at + 4, ranges.length);
   for (const [index, [first, last]] of ranges.entries()) {
@@ -128,7 +128,7 @@ function writeForgotten(bytes: Uint8Array, at: number, ranges: readonly IdRange[
   }
 }
 
-function readForgotten(bytes: Uint8Array, at: number): IdRange[] | undefined {
+function readForgotten(bytes: Uint8Array, at: number): ProducerIdRange[] | undefined {
   const rangesAt = at + FORGOTTEN_HEADER_BYTES;
   if (rangesAt > bytes.length || readInt32(bytes, at) !== FORGOTTEN_MAGIC) return undefined;
   const count = readInt32(bytes, at + 4);

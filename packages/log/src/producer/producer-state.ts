@@ -7,13 +7,13 @@ import { failure, type Failure } from '@tidemark/core';
 import { PendingTransactions, type EndedTransaction } from '../transaction/pending-transactions.ts';
 import { ForgottenProducers } from './forgotten-producers.ts';
 import {
-  ACCEPTED,
+  SEQUENCE_ACCEPTED,
   addSequence,
   checkSequence,
-  contiguousOf,
-  distance,
-  MAX_CONTIGUOUS,
-  REMEMBERED_BATCHES,
+  countContiguousSequences,
+  sequenceDistance,
+  MAX_CONTIGUOUS_SEQUENCES,
+  RETAINED_BATCHES_PER_PRODUCER,
   type ProducerEntry,
   type SequenceCheck,
   type SequencedBatch,
@@ -92,7 +92,7 @@ export class ProducerState {
   check(batch: SequencedBatch): SequenceCheck {
     const entry = batch.producerId < 0 ? undefined : this.entry(batch.producerId);
     // The caller checks the first sequence of an unknown producer, see `PartitionLog.mayHaveForgotten`.
-    if (entry === undefined) return this.#checkTransaction(batch) ?? ACCEPTED;
+    if (entry === undefined) return this.#checkTransaction(batch) ?? SEQUENCE_ACCEPTED;
     const { producerId, producerEpoch } = batch;
     if (producerEpoch < entry.epoch) {
       return failure(
@@ -101,7 +101,7 @@ export class ProducerState {
       );
     }
     // Batches written by a coordinator have no sequence.
-    const checked = batch.baseSequence < 0 ? ACCEPTED : checkSequence(batch, entry);
+    const checked = batch.baseSequence < 0 ? SEQUENCE_ACCEPTED : checkSequence(batch, entry);
     if (!checked.ok || checked.duplicateOf !== undefined) return checked;
     return this.#checkTransaction(batch, entry) ?? checked;
   }
@@ -176,9 +176,12 @@ export class ProducerState {
       lastOffset,
       timestamp: batch.maxTimestamp,
     });
-    entry.contiguous = Math.min(MAX_CONTIGUOUS, entry.contiguous + batch.lastOffsetDelta + 1);
+    entry.contiguous = Math.min(MAX_CONTIGUOUS_SEQUENCES, entry.contiguous + batch.lastOffsetDelta + 1);
     // Remove the oldest batch only once the second oldest is written, so that a rollback leaves the latest written batch.
-    while (entry.batches.length > REMEMBERED_BATCHES && entry.batches[1]!.lastOffset < writtenOffset) {
+    while (
+      entry.batches.length > RETAINED_BATCHES_PER_PRODUCER &&
+      entry.batches[1]!.lastOffset < writtenOffset
+    ) {
       entry.batches.shift();
     }
   }
@@ -236,7 +239,7 @@ export class ProducerState {
         const newest = entry.batches.at(-1);
         if (newest === undefined || newest.lastOffset < offset) break;
         entry.batches.pop();
-        entry.contiguous -= distance(newest.baseSequence, newest.lastSequence) + 1;
+        entry.contiguous -= sequenceDistance(newest.baseSequence, newest.lastSequence) + 1;
         removed = true;
       }
       if (removed) this.#rolledBack(entry);
@@ -250,7 +253,7 @@ export class ProducerState {
       this.#idle.delete(entry.producerId);
       return;
     }
-    if (epoch !== entry.epoch) entry.contiguous = contiguousOf(entry.batches, epoch);
+    if (epoch !== entry.epoch) entry.contiguous = countContiguousSequences(entry.batches, epoch);
     entry.epoch = epoch;
     if (newest !== undefined) entry.lastTimestamp = newest.timestamp;
   }
@@ -283,7 +286,7 @@ export class ProducerState {
     this.#forgotten = ForgottenProducers.from(forgotten);
     this.#endOffset = offset;
     for (const entry of entries) {
-      entry.contiguous = contiguousOf(entry.batches, entry.epoch);
+      entry.contiguous = countContiguousSequences(entry.batches, entry.epoch);
       if (entry.currentTxnFirstOffset >= 0) this.#transactions.restore(entry);
       else this.#idle.set(entry.producerId, entry);
     }

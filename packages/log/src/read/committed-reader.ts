@@ -3,10 +3,10 @@
 // transaction whose records were already read.
 
 import { DiskError, failure, TidemarkError, type Failure } from '@tidemark/core';
-import { saysDataLost } from '../disk/disk-failure.ts';
+import { isDataLossError } from '../disk/disk-failure.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
-import { findAborted } from '../transaction/aborted-search.ts';
+import { findAbortedTransactions } from '../transaction/aborted-transaction-search.ts';
 import type { AbortedTransaction } from '../transaction/aborted-transaction.ts';
 import type { LogReader, ReadBatches, ReadOptions, ReadResult } from './log-reader.ts';
 
@@ -46,7 +46,7 @@ export class CommittedReader {
     if (result.sizeBytes === 0) return { aborted: [], ...result };
     if (this.#state.truncations !== truncations) return this.read(offset, options);
     const range = { from: offset, upTo: result.nextOffset };
-    const aborted = findAborted(this.#context, this.#state, range);
+    const aborted = findAbortedTransactions(this.#context, this.#state, range);
     if (!(aborted instanceof Promise)) return { aborted, ...result };
     return aborted.then(
       (found) =>
@@ -61,7 +61,7 @@ export class CommittedReader {
     truncations: number,
     error: unknown,
   ): CommittedResult | Promise<CommittedResult> {
-    if (saysDataLost(error)) this.#state.isDamageSuspected = true;
+    if (isDataLossError(error)) this.#state.isDamageSuspected = true;
     if (error instanceof TidemarkError) return failure(error.error, error.detail);
     if (!(error instanceof DiskError)) throw error;
     // The segment was removed or cleaned in the meantime.

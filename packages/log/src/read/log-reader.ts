@@ -25,7 +25,7 @@ import {
 import { readFully } from '../disk/write-fully.ts';
 import type { OffsetIndex } from '../index/offset-index.ts';
 import { MAX_BATCH_BYTES } from '../log-config.ts';
-import { closedLog, type LogContext } from '../log-context.ts';
+import { logClosedFailure, type LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import type { Segment } from '../segment/segment.ts';
 
@@ -65,15 +65,15 @@ export class LogReader {
   }
 
   read(offset: number, options: ReadOptions): ReadResult | Promise<ReadResult> {
-    const refused = this.#refusal(offset);
-    if (refused !== undefined) return refused;
+    const error = this.#rejectionReason(offset);
+    if (error !== undefined) return error;
     const { tail, writtenOffset } = this.#state;
     const limit = Math.min(options.upTo, writtenOffset);
-    if (offset >= limit) return answer([], 0, offset);
+    if (offset >= limit) return respond([], 0, offset);
     if (offset >= tail.startOffset) {
       const range = tail.read(offset, limit, options.maxBytes, options.atLeastOne);
       for (const part of range.parts) keep(part, options);
-      return answer(range.parts, range.sizeBytes, range.nextOffset);
+      return respond(range.parts, range.sizeBytes, range.nextOffset);
     }
     return this.#readDisk(offset, limit, options);
   }
@@ -104,13 +104,14 @@ export class LogReader {
   async #readStored(offset: number, endOffset: number, maxBytes: number): Promise<ReadResult> {
     const limit = Math.min(endOffset, this.#state.writtenOffset) as Offset;
     return (
-      this.#refusal(offset) ?? this.#readDisk(offset, limit, { maxBytes, upTo: limit, atLeastOne: true })
+      this.#rejectionReason(offset) ??
+      this.#readDisk(offset, limit, { maxBytes, upTo: limit, atLeastOne: true })
     );
   }
 
-  #refusal(offset: number): Failure | undefined {
+  #rejectionReason(offset: number): Failure | undefined {
     const { logStartOffset, writtenOffset, name, isReleased } = this.#state;
-    if (isReleased) return closedLog(name);
+    if (isReleased) return logClosedFailure(name);
     if (this.#context.offline !== undefined) return this.#context.offline;
     if (offset >= logStartOffset && offset <= writtenOffset) return undefined;
     const message = `Offset ${offset} is not in ${name}, which starts at ${logStartOffset} and ends at ${writtenOffset}.`;
@@ -123,9 +124,9 @@ export class LogReader {
     options: ReadOptions,
     isRepeated = false,
   ): Promise<ReadResult> {
-    const { segments, truncations, cutting } = this.#state;
-    if (cutting !== undefined) {
-      await cutting;
+    const { segments, truncations, truncation } = this.#state;
+    if (truncation !== undefined) {
+      await truncation;
       return this.read(offset, options);
     }
     const index = segments.floorIndex(offset);
@@ -139,14 +140,14 @@ export class LogReader {
       if (!(error instanceof DiskError)) throw error;
       // The segment was deleted or cleaned, or the log was truncated, during the read.
       if (this.#state.truncations !== truncations) return this.read(offset, options);
-      const refused = this.#refusal(offset);
-      if (refused !== undefined) return refused;
+      const rejection = this.#rejectionReason(offset);
+      if (rejection !== undefined) return rejection;
       return failure('KAFKA_STORAGE_ERROR', `${segment.path} cannot be read: ${error.message}.`);
     }
     if (this.#state.truncations !== truncations) return this.read(offset, options);
     // Retention or DeleteRecords may have removed the records during the read.
-    const refused = this.#refusal(offset);
-    if (refused !== undefined) return refused;
+    const error = this.#rejectionReason(offset);
+    if (error !== undefined) return error;
     if (result !== 'passed') {
       if (result.ok) return result;
       if (!isRepeated) return this.#readDisk(offset, limit, options, true);
@@ -154,9 +155,9 @@ export class LogReader {
       return result;
     }
     // Compaction has removed the rest of this segment, so the next batch is in a later one.
-    if (endOffset >= limit) return answer([], 0, offset);
+    if (endOffset >= limit) return respond([], 0, offset);
     const later = await this.read(endOffset, options);
-    return later.ok && later.sizeBytes === 0 ? answer([], 0, offset) : later;
+    return later.ok && later.sizeBytes === 0 ? respond([], 0, offset) : later;
   }
 
   async #readSegment(
@@ -207,7 +208,7 @@ export class LogReader {
           `the batch before byte ${at + unconfirmed.end} of ${segment.path}: ${OVERLAPS}`,
         );
       }
-      if (walk.sizeBytes === 0) return answer([], 0, walk.nextOffset);
+      if (walk.sizeBytes === 0) return respond([], 0, walk.nextOffset);
       let { batches } = walk;
       if (isSparseView(batches)) {
         batches = buffers.copy(batches);
@@ -215,7 +216,7 @@ export class LogReader {
         bytes = batches;
       }
       keep(batches, options);
-      return answer([batches], walk.sizeBytes, walk.nextOffset);
+      return respond([batches], walk.sizeBytes, walk.nextOffset);
     } finally {
       releaseBytes(bytes);
       await held.release();
@@ -252,7 +253,7 @@ function keep(batches: Uint8Array, { lease }: ReadOptions): void {
   else lease.retain(batches);
 }
 
-function answer(parts: readonly Uint8Array[], sizeBytes: number, nextOffset: number): ReadBatches {
+function respond(parts: readonly Uint8Array[], sizeBytes: number, nextOffset: number): ReadBatches {
   return { ok: true, parts, sizeBytes, nextOffset: nextOffset as Offset };
 }
 

@@ -29,7 +29,7 @@ const NO_BYTES = new Uint8Array(0);
 const MAX_DEAD = 1024;
 
 /** The memory budget shared by the tail caches of one folder. 0 disables caching. */
-export class TailBudget {
+export class TailCacheBudget {
   readonly limitBytes: number;
   readonly pool: BufferPool;
   usedBytes = 0;
@@ -82,13 +82,13 @@ export interface BatchRange {
 
 /** The latest appends of one partition, contiguous up to the log end offset. */
 export class TailCache {
-  readonly #budget: TailBudget;
+  readonly #budget: TailCacheBudget;
   #entries: TailEntry[] = [];
   #head = 0;
   /** The last read that reached its limit. Consumers and followers at the same position share it. */
   #shared: { readonly offset: number; readonly range: BatchRange } | undefined;
 
-  constructor(budget: TailBudget) {
+  constructor(budget: TailCacheBudget) {
     this.#budget = budget;
   }
 
@@ -193,8 +193,8 @@ export class TailCache {
         nextOffset = entry.endOffset;
         continue;
       }
-      const room = maxBytes - sizeBytes;
-      const range = cutBatches(entry.bytes, nextOffset, limit, room, atLeastOne && sizeBytes === 0);
+      const freeBytes = maxBytes - sizeBytes;
+      const range = sliceBatches(entry.bytes, nextOffset, limit, freeBytes, atLeastOne && sizeBytes === 0);
       if (range.sizeBytes > 0) {
         parts.push(range.bytes);
         sizeBytes += range.sizeBytes;
@@ -219,7 +219,7 @@ export class TailCache {
 }
 
 /** The complete batches in `bytes`, from the one that contains `offset` on, that end below `limit` and fit into `maxBytes`. */
-export function cutBatches(
+export function sliceBatches(
   bytes: Uint8Array,
   offset: number,
   limit: number,

@@ -6,7 +6,7 @@ import { DiskError, TidemarkError } from '@tidemark/core';
 import { batchLastOffset, batchMaxTimestamp, batchRecordCount } from '@tidemark/record';
 import { storageError } from '../disk/disk-failure.ts';
 import type { TimeIndex } from '../index/time-index.ts';
-import { closedLog, type LogContext } from '../log-context.ts';
+import { logClosedFailure, type LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import { readFirstTimestamp } from '../recovery/segment-recovery.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
@@ -133,14 +133,14 @@ export class TimeLookup {
   ): Promise<TimestampedOffset | undefined> {
     const state = this.#state;
     for (;;) {
-      await state.cutting;
-      if (state.isReleased) throw TidemarkError.from(closedLog(state.name));
+      await state.truncation;
+      if (state.isReleased) throw TidemarkError.from(logClosedFailure(state.name));
       const { truncations, logStartOffset } = state;
       const { first } = state.segments;
       try {
         const found = await search();
-        const isThere = found === undefined ? state.logStartOffset === logStartOffset : this.#isLeft(found);
-        if (state.truncations === truncations && isThere) return found;
+        const isPresent = found === undefined ? state.logStartOffset === logStartOffset : this.#isLeft(found);
+        if (state.truncations === truncations && isPresent) return found;
       } catch (error) {
         if (state.truncations === truncations && state.segments.first === first) {
           throw error instanceof DiskError ? storageError(error) : error;
@@ -209,7 +209,7 @@ export class TimeLookup {
       const options = { checkCrc: false, position, endOffset: limit };
       const scanner = new BatchScanner(held.file, segment.sizeBytes, options);
       for (;;) {
-        if (this.#state.isReleased) throw TidemarkError.from(closedLog(this.#state.name));
+        if (this.#state.isReleased) throw TidemarkError.from(logClosedFailure(this.#state.name));
         const step = scanner.next();
         if (step === 'end') return undefined;
         if (step === 'corrupt') {

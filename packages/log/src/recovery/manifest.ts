@@ -4,7 +4,7 @@
 
 import { decodeUtf8, DiskError, encodeUtf8 } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
-import { readWholeFile, replaceFile, removeIfThere } from '../disk/atomic-file.ts';
+import { readWholeFile, replaceFile, removeIfExists } from '../disk/atomic-file.ts';
 import type { LogContext } from '../log-context.ts';
 import { MANIFEST_FILE } from '../segment/segment-files.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
@@ -74,10 +74,10 @@ export class ManifestFile {
     const { disk } = this.#context;
     this.#header = '';
     try {
-      await removeIfThere(disk, this.#path);
+      await removeIfExists(disk, this.#path);
       await disk.syncDirectory(this.#directory);
     } catch (error) {
-      if (error instanceof DiskError) this.#context.judge(error);
+      if (error instanceof DiskError) this.#context.handleDiskError(error);
       throw error;
     }
     this.#header = undefined;

@@ -6,7 +6,7 @@
 import { invariant } from '@tidemark/core';
 import { batchBaseOffset, batchLeaderEpoch } from '@tidemark/record';
 import { finishSwaps } from '../compaction/segment-swap.ts';
-import { readWholeFile, removeIfThere } from '../disk/atomic-file.ts';
+import { readWholeFile, removeIfExists } from '../disk/atomic-file.ts';
 import { decodeEpochCheckpoint, type EpochEntry } from '../disk/checkpoint-file.ts';
 import type { LogConfig } from '../log-config.ts';
 import type { LogContext } from '../log-context.ts';
@@ -15,24 +15,30 @@ import { ProducerState } from '../producer/producer-state.ts';
 import { removeSnapshots } from '../producer/snapshot-files.ts';
 import { replayHeaders } from '../segment/header-replay.ts';
 import {
-  isLeftover,
+  isLeftoverFile,
   LEADER_EPOCH_FILE,
   parseSegmentFile,
   segmentFileName,
 } from '../segment/segment-files.ts';
 import { SegmentList } from '../segment/segment-list.ts';
-import { removeFilesOf, removeSearchIndex } from '../segment/segment-removal.ts';
+import { removeLogAndIndexFiles, removeSearchIndex } from '../segment/segment-removal.ts';
 import {
   type StoredSegment,
-  createdBetween,
+  estimateSegmentCreationMs,
   MAX_RELATIVE_OFFSET,
   newSegment,
   Segment,
 } from '../segment/segment.ts';
-import { AbortedIndex } from '../transaction/aborted-index.ts';
-import { loadAborted } from '../transaction/aborted-search.ts';
+import { loadAbortedTransactions } from '../transaction/aborted-transaction-search.ts';
+import { TransactionIndex } from '../transaction/transaction-index.ts';
+import {
+  checkSegmentStart,
+  checkSegmentEnd,
+  checkManifestSegments,
+  readFirstBatchHeader,
+  dataLossError,
+} from './data-loss-checks.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
-import { checkBeginning, checkEnd, checkListed, firstHeader, lostData } from './lost-data.ts';
 import { ManifestFile, type Manifest } from './manifest.ts';
 import { loadTrustedIndexes, readFirstTimestamp, scanSegment } from './segment-recovery.ts';
 
@@ -150,7 +156,7 @@ class Recovery {
     this.#epochs.truncateFromStart(start);
     const { active } = this.#segments;
     active.firstTimestamp = await readFirstTimestamp(this.#context, active);
-    active.createdMs = createdBetween(
+    active.createdMs = estimateSegmentCreationMs(
       this.#segments.at(this.#segments.count - 2)?.writtenMs,
       active.firstTimestamp,
       active.writtenMs,
@@ -177,7 +183,7 @@ class Recovery {
       const stat = await disk.stat(segment.path);
       segment.sizeBytes = stat?.sizeBytes ?? 0;
       segment.writtenMs = Math.min(stat?.modifiedMs ?? Infinity, clock.wallMs());
-      segment.createdMs = createdBetween(segments.at(-1)?.writtenMs, -1, segment.writtenMs);
+      segment.createdMs = estimateSegmentCreationMs(segments.at(-1)?.writtenMs, -1, segment.writtenMs);
       segment.hasUntimed = undefined;
       segment.isCreated = true;
       segment.maxTimestamp = undefined;
@@ -194,7 +200,7 @@ class Recovery {
     const { name, recoveryPoint, logStartOffset, acceptsLoss } = this.#options;
     const loaded = await this.#manifest.load();
     if (loaded === 'damaged' && logStartOffset === undefined && !acceptsLoss) {
-      throw lostData(
+      throw dataLossError(
         name,
         'may contain deleted records: its start offset is neither in its manifest nor in log-start-offset-checkpoint',
       );
@@ -222,7 +228,7 @@ class Recovery {
   ): Promise<number> {
     const startOffset = epochs?.[0]?.startOffset ?? 0;
     if (first === undefined || startOffset <= first.baseOffset) return 0;
-    const header = await firstHeader(this.#context, first);
+    const header = await readFirstBatchHeader(this.#context, first);
     return header !== undefined && batchBaseOffset(header, 0) < startOffset ? startOffset : 0;
   }
 
@@ -235,7 +241,7 @@ class Recovery {
   ): Promise<void> {
     const { name, directory, mayHaveGaps } = this.#options;
     const log = { name, segments: this.#segments.all(), logStartOffset: this.#logStartOffset };
-    checkListed(log, listed);
+    checkManifestSegments(log, listed);
     const entries = new Map(listed.map((entry) => [entry.baseOffset, entry]));
     for (const [at, segment] of log.segments.entries()) {
       const { baseOffset, sizeBytes } = segment;
@@ -243,14 +249,14 @@ class Recovery {
       if (at < index) {
         const next = log.segments[at + 1]!;
         const isListed = entry?.sizeBytes === sizeBytes;
-        await checkBeginning(this.#context, name, segment);
-        if (!isListed && !mayHaveGaps) await checkEnd(this.#context, log, segment, next);
+        await checkSegmentStart(this.#context, name, segment);
+        if (!isListed && !mayHaveGaps) await checkSegmentEnd(this.#context, log, segment, next);
         segment.stored = isListed ? entry : unverified(segment, next.baseOffset);
       } else if (at === index && entry !== undefined && entry.endOffset >= from) {
         segment.stored = { ...entry, sizeBytes: undefined };
       }
       const hasFile = files.has(segmentFileName(baseOffset, 'txnindex'));
-      segment.aborted = new AbortedIndex(directory, baseOffset, {
+      segment.aborted = new TransactionIndex(directory, baseOffset, {
         hasFile,
         checksum: segment.stored?.aborted,
       });
@@ -263,7 +269,10 @@ class Recovery {
     const { name, acknowledgedOffset } = this.#options;
     const expected = Math.max(this.#flushedOffset, acknowledgedOffset);
     if (endOffset >= expected) return;
-    throw lostData(name, `lacks the offsets from ${endOffset} to ${expected - 1}, which were synced: ${why}`);
+    throw dataLossError(
+      name,
+      `lacks the offsets from ${endOffset} to ${expected - 1}, which were synced: ${why}`,
+    );
   }
 
   /**
@@ -273,7 +282,7 @@ class Recovery {
   #checkLastBatch(endOffset: number): void {
     const [gap, flushed] = [this.#lastGapOffset, this.#flushedOffset];
     if (gap >= flushed || endOffset <= flushed || flushed <= this.#logStartOffset) return;
-    throw lostData(
+    throw dataLossError(
       this.#options.name,
       `has a batch with a damaged base offset: it follows offset ${gap - 1} and ends at ${endOffset - 1}, but the synced records end at ${flushed - 1}`,
     );
@@ -285,10 +294,10 @@ class Recovery {
     for (const name of files) {
       const file = parseSegmentFile(name);
       const isOrphan = file !== undefined && file.kind !== 'snapshot' && !bases.has(file.baseOffset);
-      if (!isOrphan && !isLeftover(name)) continue;
+      if (!isOrphan && !isLeftoverFile(name)) continue;
       const path = `${this.#options.directory}/${name}`;
       await this.#context.files.forget(path);
-      await removeIfThere(this.#context.disk, path);
+      await removeIfExists(this.#context.disk, path);
     }
   }
 
@@ -308,7 +317,7 @@ class Recovery {
       });
     }
     const log = { directory, segments: this.#segments, producers: this.#producers };
-    await loadAborted(this.#context, log, this.#segments.at(index)!, from);
+    await loadAbortedTransactions(this.#context, log, this.#segments.at(index)!, from);
     await rebuildProducers(this.#context, log, from);
   }
 
@@ -401,7 +410,7 @@ class Recovery {
     this.#removedSegments += 1;
     await indexes.retire(segment);
     await files.forget(segment.path);
-    await removeFilesOf(disk, segment);
+    await removeLogAndIndexFiles(disk, segment);
   }
 
   async #startAt(offset: number): Promise<RecoveredLog> {

@@ -16,7 +16,7 @@ import type { LeaderEpochCache } from './leader-epoch-cache.ts';
 import type { LogContext } from '../log-context.ts';
 import { replayProducer } from '../producer/producer-rebuild.ts';
 import type { ProducerState } from '../producer/producer-state.ts';
-import { verifiedStart } from '../index/index-builder.ts';
+import { resumeFromLastIndexEntry } from '../index/index-builder.ts';
 import { loadIndexes, SegmentIndexes } from '../index/segment-indexes.ts';
 import type { Segment } from '../segment/segment.ts';
 import { readFully } from '../disk/write-fully.ts';
@@ -72,7 +72,7 @@ export async function scanSegment(
   const held = await context.files.hold(segment.path);
   try {
     const fileBytes = segment.sizeBytes;
-    const trusted = await verifiedStart(segment, held.file, fileBytes);
+    const trusted = await resumeFromLastIndexEntry(segment, held.file, fileBytes);
     const scanner = new BatchScanner(held.file, fileBytes, {
       position: segment.sizeBytes,
       checkCrc: options.checkCrc,

@@ -13,7 +13,7 @@ import { removeSnapshots } from '../producer/snapshot-files.ts';
 import { BatchScanner } from '../segment/batch-scanner.ts';
 import { removeSearchIndex, removeSegmentFiles } from '../segment/segment-removal.ts';
 import { newSegment, type Segment } from '../segment/segment.ts';
-import { loadAborted } from '../transaction/aborted-search.ts';
+import { loadAbortedTransactions } from '../transaction/aborted-transaction-search.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
 import { readFirstTimestamp, scanSegment } from './segment-recovery.ts';
 
@@ -41,7 +41,7 @@ export async function truncateLog(context: LogContext, state: LogState, offset: 
   invariant(cut.offset <= offset, 'a truncation removes at least what was requested', { offset, cut });
   await state.manifest.withdraw();
   await context.lowerRecoveryPoint(state.name, cut.offset, cut.offset);
-  await cutting(context, state, () => cutAt(context, state, cut));
+  await whileTruncating(context, state, () => cutAt(context, state, cut));
   state.epochs.truncateFromEnd(cut.offset);
   await rebuildProducers(context, state, cut.offset);
 }
@@ -54,7 +54,7 @@ async function cutAt(context: LogContext, state: LogState, cut: Cut): Promise<vo
   const endOffset = segments.endOffsetOf(cut.index, state.nextOffset);
   segment.indexes = await context.indexes.load(segment, endOffset);
   await context.indexes.retire(segment);
-  await loadAborted(context, state, segment, cut.offset);
+  await loadAbortedTransactions(context, state, segment, cut.offset);
   segment.stored = undefined;
   await removeSegmentFiles(context, segments.removeAfter(cut.index));
   // Before anything is appended to the segment: the index would hide these records.
@@ -84,7 +84,7 @@ export async function truncateFully(
     context.setLogStart(state.name, state.logStartOffset);
     throw error;
   }
-  await cutting(context, state, () => beginAt(context, state, offset, baseOffset));
+  await whileTruncating(context, state, () => beginAt(context, state, offset, baseOffset));
 }
 
 async function beginAt(
@@ -115,9 +115,13 @@ async function beginAt(
  * Readers wait during the truncation. A partial truncation leaves memory and disk inconsistent, so the folder cannot be used until it is
  * reopened.
  */
-async function cutting(context: LogContext, state: LogState, work: () => Promise<void>): Promise<void> {
+async function whileTruncating(
+  context: LogContext,
+  state: LogState,
+  work: () => Promise<void>,
+): Promise<void> {
   const over = deferred();
-  state.cutting = over.promise;
+  state.truncation = over.promise;
   state.truncations += 1;
   try {
     await work();
@@ -125,7 +129,7 @@ async function cutting(context: LogContext, state: LogState, work: () => Promise
     if (error instanceof DiskError) context.goOffline(error);
     throw error;
   } finally {
-    state.cutting = undefined;
+    state.truncation = undefined;
     over.resolve();
   }
 }

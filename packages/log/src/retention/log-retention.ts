@@ -4,14 +4,14 @@
 
 import { NO_LIMIT } from '@tidemark/config';
 import { DiskError, invariant, type Timer } from '@tidemark/core';
-import { removeIfThere } from '../disk/atomic-file.ts';
+import { removeIfExists } from '../disk/atomic-file.ts';
 import { isDiskFull } from '../disk/disk-failure.ts';
 import { hasRetention } from '../log-config.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogFiles } from '../log-files.ts';
 import type { LogState } from '../log-state.ts';
 import type { TimeLookup } from '../read/time-lookup.ts';
-import { renameAborted, renameToDeleted } from '../segment/segment-removal.ts';
+import { renameTransactionIndexes, renameToDeleted } from '../segment/segment-removal.ts';
 import type { Segment } from '../segment/segment.ts';
 import { isExpired } from './retention.ts';
 
@@ -154,7 +154,7 @@ export class LogRetention {
     try {
       paths = await renameToDeleted(this.#context, segments);
       await disk.syncDirectory(this.#state.directory);
-      paths.push(...(await renameAborted(disk, segments)));
+      paths.push(...(await renameTransactionIndexes(disk, segments)));
     } catch (error) {
       if (error instanceof DiskError) this.#context.goOffline(error);
       throw error;
@@ -175,7 +175,7 @@ export class LogRetention {
   async #removeFiles(paths: readonly string[]): Promise<void> {
     for (const path of paths) {
       try {
-        await removeIfThere(this.#context.disk, path);
+        await removeIfExists(this.#context.disk, path);
       } catch (error) {
         this.#context.warn(`${path} could not be removed. The next start retries it.`, error);
       }

@@ -11,7 +11,7 @@ export interface RetentionCandidate {
   readonly newestMs: number;
 }
 
-export interface RetentionNow {
+export interface RetentionState {
   readonly nowMs: number;
   readonly logStartOffset: number;
   readonly highWatermark: number;
@@ -22,7 +22,7 @@ export interface RetentionNow {
 export function isExpired(
   segment: RetentionCandidate,
   limits: Pick<LogConfig, 'retentionMs' | 'retentionBytes'>,
-  now: RetentionNow,
+  now: RetentionState,
 ): boolean {
   if (segment.endOffset > now.highWatermark) return false;
   if (segment.endOffset <= now.logStartOffset) return true;

@@ -10,7 +10,7 @@ const MIN_BYTES = 64;
 const MAX_FILL = 0.75;
 
 /** Whether the filter in `bytes` from `at` on, with `length` bytes, may contain the term. */
-export function mayContain(
+export function bloomMayContain(
   bytes: Uint8Array,
   at: number,
   length: number,

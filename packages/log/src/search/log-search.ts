@@ -2,24 +2,24 @@
 // missing, damaged, outdated or cannot be written, searches read the log, with the same result.
 
 import { DiskError, type Disk, type Offset } from '@tidemark/core';
-import { BATCH_HEADER_BYTES, type RecordTerm } from '@tidemark/record';
-import { readWholeFile, replaceUnsynced, removeIfThere } from '../disk/atomic-file.ts';
-import { diskFailure } from '../disk/disk-failure.ts';
+import { BATCH_HEADER_BYTES, type SearchTerm } from '@tidemark/record';
+import { readWholeFile, replaceUnsynced, removeIfExists } from '../disk/atomic-file.ts';
+import { classifyDiskError } from '../disk/disk-failure.ts';
 import { readFully } from '../disk/write-fully.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import { segmentFileName, TEMPORARY_SUFFIX } from '../segment/segment-files.ts';
 import type { Segment } from '../segment/segment.ts';
 import { buildSearchIndex, type IndexingOptions } from './search-index-builder.ts';
-import { MAX_INDEX_BYTES, SearchIndex, type CandidateRange, type Candidates } from './search-index.ts';
-import { hashOf } from './term-hash.ts';
+import { MAX_INDEX_BYTES, SearchIndex, type CandidateRange, type SearchCandidates } from './search-index.ts';
+import { hashTerm } from './term-hash.ts';
 
 export interface SearchRange extends CandidateRange {
-  readonly terms: readonly RecordTerm[];
+  readonly terms: readonly SearchTerm[];
 }
 
 export type SearchPlan =
-  | ({ readonly isIndexed: true } & Candidates)
+  | ({ readonly isIndexed: true } & SearchCandidates)
   /** All batches must be read. `indexable`: the base offset of the segment if `index` would help later searches. */
   | { readonly isIndexed: false; readonly indexable: Offset | undefined };
 
@@ -56,7 +56,7 @@ export class LogSearch {
       const canHaveIndex = segment.searchIndexFile !== 'impossible';
       return { isIndexed: false, indexable: canHaveIndex ? (segment.baseOffset as Offset) : undefined };
     }
-    return { isIndexed: true, ...index.candidates(search, search.terms.map(hashOf)) };
+    return { isIndexed: true, ...index.candidates(search, search.terms.map(hashTerm)) };
   }
 
   /**
@@ -92,8 +92,8 @@ export class LogSearch {
 
   /** Undefined if the segment may still change, because its last batches are not on disk yet. */
   #closedAt(offset: number): ClosedSegment | undefined {
-    const { segments, config, nextOffset, flushedOffset, cutting, isReleased } = this.#state;
-    if (config.searchIndex === false || isReleased || cutting !== undefined) return undefined;
+    const { segments, config, nextOffset, flushedOffset, truncation, isReleased } = this.#state;
+    if (config.searchIndex === false || isReleased || truncation !== undefined) return undefined;
     const index = segments.floorIndex(offset);
     const segment = segments.at(index);
     if (segment === undefined || segment === segments.active || segment.sizeBytes === 0) return undefined;
@@ -176,7 +176,7 @@ export class LogSearch {
       return true;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      if (diskFailure(error) === 'failed') this.#context.judge(error);
+      if (classifyDiskError(error) === 'failed') this.#context.handleDiskError(error);
       this.#context.warn(`${path} could not be written. Searches of this segment read all records.`, error);
       return false;
     }
@@ -191,7 +191,7 @@ async function replaceOrRemove(disk: Disk, path: string, bytes: Uint8Array): Pro
   try {
     await replaceUnsynced(disk, path, bytes);
   } catch (error) {
-    await removeIfThere(disk, path + TEMPORARY_SUFFIX);
+    await removeIfExists(disk, path + TEMPORARY_SUFFIX);
     throw error;
   }
 }

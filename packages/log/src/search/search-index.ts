@@ -6,7 +6,7 @@
 
 import { readInt32, readInt64, readUint32, writeInt32, writeInt64, type Offset } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, crc32c } from '@tidemark/record';
-import { isFilterSize, mayContain } from './bloom-filter.ts';
+import { isFilterSize, bloomMayContain } from './bloom-filter.ts';
 import type { TermHash } from './term-hash.ts';
 
 const MAGIC = 0x54445349;
@@ -63,7 +63,7 @@ export interface CandidateRange {
 }
 
 /** The next part of a segment that may have matching records. */
-export interface Candidates {
+export interface SearchCandidates {
   /** There are none from the requested offset up to this one, which is at most `upTo` and the end of the segment. */
   readonly offset: Offset;
   /** Size of the consecutive blocks from `offset` on that may match. 0 if there are none. */
@@ -158,7 +158,7 @@ export class SearchIndex {
   }
 
   /** The first blocks that may contain a record with all `terms`. */
-  candidates({ from, upTo, maxBytes }: CandidateRange, terms: readonly TermHash[]): Candidates {
+  candidates({ from, upTo, maxBytes }: CandidateRange, terms: readonly TermHash[]): SearchCandidates {
     const count = this.#endOffsets.length;
     let block = this.#blockAt(from);
     let offset: number = from;
@@ -196,6 +196,6 @@ export class SearchIndex {
   #mayMatch(block: number, terms: readonly TermHash[]): boolean {
     const at = this.#filters[block]!;
     const length = this.#filters[block + 1]! - at;
-    return length === 0 || terms.every((term) => mayContain(this.bytes, at, length, term));
+    return length === 0 || terms.every((term) => bloomMayContain(this.bytes, at, length, term));
   }
 }

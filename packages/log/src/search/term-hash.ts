@@ -1,7 +1,7 @@
 // Hashes the terms of records: two 32-bit numbers, from which a Bloom filter derives all of its bits. The values are stored in search indexes,
 // so a change needs a new version of their format.
 
-import type { RecordTerm } from '@tidemark/record';
+import type { SearchTerm } from '@tidemark/record';
 
 export interface TermHash {
   readonly first: number;
@@ -61,7 +61,7 @@ function mixed(hash: number): number {
   return hash ^ (hash >>> 16);
 }
 
-export function hashOf({ header, value }: RecordTerm): TermHash {
+export function hashTerm({ header, value }: SearchTerm): TermHash {
   const hasher = new TermHasher();
   if (header === undefined) hasher.key(value);
   else {

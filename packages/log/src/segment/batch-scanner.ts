@@ -14,7 +14,7 @@ import {
 import { MAX_BATCH_BYTES } from '../log-config.ts';
 import { readFully } from '../disk/write-fully.ts';
 
-export const SCAN_BYTES = 1024 * 1024;
+export const SCAN_BUFFER_BYTES = 1024 * 1024;
 
 export type ScanStep = 'batch' | 'fill' | 'end' | 'corrupt';
 
@@ -56,7 +56,10 @@ export class BatchScanner {
     this.#expectedOffset = options.expectedOffset;
     this.#endOffset = options.endOffset ?? Infinity;
     this.#bufferPosition = options.position ?? 0;
-    const size = Math.min(SCAN_BYTES, Math.max(endPosition - this.#bufferPosition, BATCH_HEADER_BYTES));
+    const size = Math.min(
+      SCAN_BUFFER_BYTES,
+      Math.max(endPosition - this.#bufferPosition, BATCH_HEADER_BYTES),
+    );
     this.#buffer = options.buffer ?? new Uint8Array(size);
   }
 
@@ -142,17 +145,17 @@ export class BatchScanner {
     this.#bufferPosition += this.#at;
     this.#at = 0;
     this.#filled = kept;
-    const room = Math.min(this.#buffer.length - kept, this.#endPosition - this.#bufferPosition - kept);
+    const freeBytes = Math.min(this.#buffer.length - kept, this.#endPosition - this.#bufferPosition - kept);
     const read = await readFully(
       this.#file,
-      this.#buffer.subarray(kept, kept + room),
+      this.#buffer.subarray(kept, kept + freeBytes),
       this.#bufferPosition + kept,
     );
     this.#filled += read;
     this.#readBytes = read;
     // The file is shorter than expected. Zeros do not form a valid batch.
-    if (read < room) this.#buffer.fill(0, kept + read, kept + room);
-    this.#filled = kept + room;
+    if (read < freeBytes) this.#buffer.fill(0, kept + read, kept + freeBytes);
+    this.#filled = kept + freeBytes;
   }
 
   #fillFor(bytes: number): 'fill' {

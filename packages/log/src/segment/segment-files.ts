@@ -47,7 +47,7 @@ export function isFileOfLog(name: string): boolean {
 }
 
 /** Whether the file was deleted or never completed, so that it can be removed. */
-export function isLeftover(name: string): boolean {
+export function isLeftoverFile(name: string): boolean {
   const hasSuffix = name.endsWith(DELETED_SUFFIX) || name.endsWith(TEMPORARY_SUFFIX);
   return hasSuffix && name !== MANIFEST_FILE && isFileOfLog(name);
 }

@@ -1,6 +1,6 @@
 // Opens the log file of a segment for writing. The first call creates it.
 
-import type { HeldFile } from '../disk/open-files.ts';
+import type { FileLease } from '../disk/open-files.ts';
 import type { LogContext } from '../log-context.ts';
 import type { LogState } from '../log-state.ts';
 import type { Segment } from './segment.ts';
@@ -10,7 +10,7 @@ export async function openForWriting(
   segment: Segment,
   state: LogState,
   context: LogContext,
-): Promise<HeldFile> {
+): Promise<FileLease> {
   // Sync the names of the earlier segments first. If only this file's name survived a crash, the log would start here.
   if (!segment.isCreated && segment !== state.segments.first)
     await context.disk.syncDirectory(state.directory);

@@ -3,7 +3,7 @@
 // affected.
 
 import { DiskError, type Disk } from '@tidemark/core';
-import { removeIfThere } from '../disk/atomic-file.ts';
+import { removeIfExists } from '../disk/atomic-file.ts';
 import type { LogContext } from '../log-context.ts';
 import { DELETED_SUFFIX, segmentFileName, type SegmentFileKind } from './segment-files.ts';
 import type { Segment } from './segment.ts';
@@ -14,17 +14,17 @@ const KINDS = ['log', 'index', 'timeindex', 'snapshot'] as const;
 export async function removeSegmentFiles(context: LogContext, segments: readonly Segment[]): Promise<void> {
   for (const segment of segments.toReversed()) {
     await release(context, segment);
-    await removeFilesOf(context.disk, segment);
+    await removeLogAndIndexFiles(context.disk, segment);
     // A reader may have opened the path again before it was removed. A new file of this name must not use the old handle.
     await context.files.forget(segment.path);
   }
 }
 
 /** Removes the log and the indexes of a segment. */
-export async function removeFilesOf(disk: Disk, segment: Segment): Promise<void> {
+export async function removeLogAndIndexFiles(disk: Disk, segment: Segment): Promise<void> {
   const { directory, baseOffset, aborted } = segment;
   const kinds = ['log', 'index', 'timeindex', ...(aborted.isStored ? (['txnindex'] as const) : [])] as const;
-  for (const kind of kinds) await removeIfThere(disk, `${directory}/${segmentFileName(baseOffset, kind)}`);
+  for (const kind of kinds) await removeIfExists(disk, `${directory}/${segmentFileName(baseOffset, kind)}`);
   await removeSearchIndex(disk, segment);
 }
 
@@ -32,7 +32,7 @@ export async function removeFilesOf(disk: Disk, segment: Segment): Promise<void>
 export async function removeSearchIndex(disk: Disk, segment: Segment): Promise<void> {
   if (segment.searchIndexFile === 'none') return;
   const { directory, baseOffset } = segment;
-  await removeIfThere(disk, `${directory}/${segmentFileName(baseOffset, 'searchindex')}`);
+  await removeIfExists(disk, `${directory}/${segmentFileName(baseOffset, 'searchindex')}`);
   segment.searchIndexFile = 'none';
 }
 
@@ -43,7 +43,7 @@ export async function renameSearchIndex(disk: Disk, segment: Segment): Promise<r
 
 /**
  * Renames the files of segments removed by retention, except `.txnindex`, and returns the new paths. The caller must sync the directory and
- * then call `renameAborted`.
+ * then call `renameTransactionIndexes`.
  */
 export async function renameToDeleted(context: LogContext, segments: readonly Segment[]): Promise<string[]> {
   const renamed: string[] = [];
@@ -60,7 +60,7 @@ export async function renameToDeleted(context: LogContext, segments: readonly Se
  * Renames the `.txnindex` files of removed segments. Call this when the removal of their logs is durable. If a crash brought back a log
  * without this index, readers would see its aborted records.
  */
-export async function renameAborted(disk: Disk, segments: readonly Segment[]): Promise<string[]> {
+export async function renameTransactionIndexes(disk: Disk, segments: readonly Segment[]): Promise<string[]> {
   const renamed: string[] = [];
   for (const segment of segments) {
     if (segment.aborted.isStored) renamed.push(...(await renameFile(disk, segment, 'txnindex')));

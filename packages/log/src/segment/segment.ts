@@ -2,11 +2,11 @@
 // `restore` revert it if those writes fail. The rules for rolls and index entries are Kafka's (LogSegment.append, LogSegment.shouldRoll).
 
 import { invariant } from '@tidemark/core';
-import type { HeldFile } from '../disk/open-files.ts';
+import type { FileLease } from '../disk/open-files.ts';
 import type { Checksum } from '../index/checksum.ts';
 import { SegmentIndexes, type IndexChecksums } from '../index/segment-indexes.ts';
 import { isCompacted, maxSegmentMs, type LogConfig } from '../log-config.ts';
-import { AbortedIndex } from '../transaction/aborted-index.ts';
+import { TransactionIndex } from '../transaction/transaction-index.ts';
 import { segmentFileName } from './segment-files.ts';
 
 /** Index offsets are int32, relative to the base offset of the segment. */
@@ -45,7 +45,7 @@ export class Segment {
   readonly indexIntervalBytes: number;
   /** Size of the log in bytes, including queued writes. */
   sizeBytes = 0;
-  /** Wall clock time of the first write in ms. Estimated after a restart, see `createdBetween`. */
+  /** Wall clock time of the first write in ms. Estimated after a restart, see `estimateSegmentCreationMs`. */
   createdMs: number;
   /** Wall clock time of the last write in ms. After a restart, the modification time of the file. */
   writtenMs: number;
@@ -60,7 +60,7 @@ export class Segment {
   /** Set for the active segment, and for a rolled one until its index files are written. Otherwise loaded on demand. */
   indexes: SegmentIndexes | undefined;
   /** The aborted transactions whose markers are in this segment. */
-  aborted: AbortedIndex;
+  aborted: TransactionIndex;
   /**
    * Whether there is a file with a search index. `invalid`: perhaps, but it cannot be used. `impossible`: also, no other can be built, because
    * the log file cannot be read completely.
@@ -69,7 +69,7 @@ export class Segment {
   /** The segment's entry for the manifest. Undefined until its indexes are written, and again after a truncation. */
   stored: StoredSegment | undefined;
   /** Set while there is data to write or sync. */
-  file: HeldFile | undefined;
+  file: FileLease | undefined;
   /** `.swap` while a cleaned segment does not have its final name yet. */
   fileSuffix = '';
   /** Whether the file exists. The first write creates it. */
@@ -79,7 +79,7 @@ export class Segment {
     this.directory = directory;
     this.indexIntervalBytes = indexIntervalBytes;
     this.baseOffset = baseOffset;
-    this.aborted = new AbortedIndex(directory, baseOffset);
+    this.aborted = new TransactionIndex(directory, baseOffset);
     this.maxTimestampOffset = baseOffset;
     this.createdMs = createdMs;
     this.writtenMs = createdMs;
@@ -198,7 +198,7 @@ export class Segment {
  * Estimates the time of a segment's first write after a restart: its first timestamp, limited to the time between the last writes to the
  * previous segment and to this one.
  */
-export function createdBetween(
+export function estimateSegmentCreationMs(
   beforeMs: number | undefined,
   firstTimestamp: number,
   writtenMs: number,

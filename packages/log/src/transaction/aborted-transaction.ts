@@ -38,7 +38,7 @@ export function readAbortedTransaction(bytes: Uint8Array, at: number): AbortedTr
 export const lastOffsetAt = (bytes: Uint8Array, at: number): number => readInt64(bytes, at + LAST_OFFSET_AT);
 
 /** Whether the entry can follow one whose marker is at `previous` in the index of a segment. */
-export function isSaneEntry(bytes: Uint8Array, at: number, previous: number): boolean {
+export function isValidAbortedEntry(bytes: Uint8Array, at: number, previous: number): boolean {
   if (readInt16(bytes, at) !== VERSION) return false;
   const { firstOffset, lastOffset, lastStableOffset } = readAbortedTransaction(bytes, at);
   const isOrdered = firstOffset >= 0 && firstOffset < lastOffset && lastOffset > previous;

@@ -2,8 +2,8 @@
 // into a block together with their lengths, which is cheaper than writing them separately. Large ones are kept as they are, unless the
 // sender may reuse its buffer.
 
-import { BufferLease, sizeOfParts } from '@tidemark/core';
-import { LENGTH_BYTES } from '../frame-assembler.ts';
+import { BufferLease, totalByteLength } from '@tidemark/core';
+import { LENGTH_PREFIX_BYTES } from '../frame-assembler.ts';
 
 const BLOCK_BYTES = 32 * 1024;
 /** Messages up to this size are copied. */
@@ -26,11 +26,11 @@ export class FrameQueue {
 
   /** Adds the message that consists of `parts`. If `isOwned`, they do not change while they are retained. */
   add(parts: readonly Uint8Array[], isOwned: boolean): void {
-    this.#need(LENGTH_BYTES);
-    this.#at = this.#block.writeUInt32BE(sizeOfParts(parts), this.#at);
+    this.#need(LENGTH_PREFIX_BYTES);
+    this.#at = this.#block.writeUInt32BE(totalByteLength(parts), this.#at);
     for (const part of parts) {
       if (isOwned && part.length > SMALL_BYTES) {
-        this.#cut();
+        this.#sealPart();
         this.#parts.push(part);
         this.#waiting.retain(part);
       } else {
@@ -43,7 +43,7 @@ export class FrameQueue {
 
   /** Returns everything that waits, as parts that do not change until `written` is called. */
   take(): readonly Uint8Array[] {
-    this.#cut();
+    this.#sealPart();
     const parts = this.#parts;
     this.#parts = [];
     [this.#writing, this.#waiting] = [this.#waiting, this.#writing];
@@ -72,13 +72,13 @@ export class FrameQueue {
 
   #need(bytes: number): void {
     if (this.#at + bytes <= this.#block.length) return;
-    this.#cut();
+    this.#sealPart();
     this.#block = Buffer.allocUnsafeSlow(Math.max(BLOCK_BYTES, bytes));
     this.#from = 0;
     this.#at = 0;
   }
 
-  #cut(): void {
+  #sealPart(): void {
     if (this.#at === this.#from) return;
     this.#parts.push(this.#block.subarray(this.#from, this.#at));
     this.#from = this.#at;

@@ -7,7 +7,7 @@ import { FrameAssembler, LengthPrefix } from '../frame-assembler.ts';
 import type { ReceiveMemory } from '../receive-memory.ts';
 
 /** The length of a frame without a message, which only shows that the sender is alive. */
-export const BEAT = 0xffffffff;
+export const HEARTBEAT_FRAME_LENGTH = 0xffffffff;
 
 export interface FrameReaderOptions {
   /** Longer messages are rejected before memory is allocated for them. */
@@ -55,7 +55,7 @@ export class FrameReader {
 
   #begin(length: number): void {
     this.#length.reset();
-    if (length === BEAT) return;
+    if (length === HEARTBEAT_FRAME_LENGTH) return;
     const { maxBytes, memory } = this.#options;
     if (length > maxBytes) {
       this.stop();

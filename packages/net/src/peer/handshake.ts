@@ -13,16 +13,16 @@ const MAGIC = Buffer.from('tidemark');
 const VERSION_AT = MAGIC.length;
 const FROM_AT = VERSION_AT + 4;
 const TO_AT = FROM_AT + 4;
-export const HELLO_BYTES = TO_AT + 4;
+export const HANDSHAKE_BYTES = TO_AT + 4;
 
-export interface Hello {
+export interface Handshake {
   readonly version: number;
   readonly from: NodeId;
   readonly to: NodeId;
 }
 
-export function encodeHello({ version, from, to }: Hello): Buffer {
-  const bytes = Buffer.alloc(HELLO_BYTES);
+export function encodeHandshake({ version, from, to }: Handshake): Buffer {
+  const bytes = Buffer.alloc(HANDSHAKE_BYTES);
   MAGIC.copy(bytes);
   bytes.writeUInt32BE(version, VERSION_AT);
   bytes.writeInt32BE(from, FROM_AT);
@@ -31,8 +31,8 @@ export function encodeHello({ version, from, to }: Hello): Buffer {
 }
 
 /** Collects the handshake message of the other side. */
-export class HelloReader {
-  readonly #bytes = Buffer.alloc(HELLO_BYTES);
+export class HandshakeReader {
+  readonly #bytes = Buffer.alloc(HANDSHAKE_BYTES);
   #length = 0;
 
   /** Adds received data. Returns how many bytes of it belong to the handshake. */
@@ -43,8 +43,8 @@ export class HelloReader {
   }
 
   /** Undefined while it is incomplete. */
-  get hello(): Hello | undefined {
-    if (this.#length < HELLO_BYTES) return undefined;
+  get hello(): Handshake | undefined {
+    if (this.#length < HANDSHAKE_BYTES) return undefined;
     return {
       version: this.#bytes.readUInt32BE(VERSION_AT),
       from: this.#bytes.readInt32BE(FROM_AT) as NodeId,
@@ -73,7 +73,7 @@ function protocolOf(bytes: Buffer): string {
 }
 
 /** Returns the reason to reject the other side's handshake. `peer` is the expected sender, if it is known. */
-export function helloFault(hello: Hello, self: NodeId, peer?: NodeId): string | undefined {
+export function validateHandshake(hello: Handshake, self: NodeId, peer?: NodeId): string | undefined {
   const { version, from, to } = hello;
   if (version !== PROTOCOL_VERSION) {
     return `it uses version ${version} of the protocol between nodes, and this node uses version ${PROTOCOL_VERSION}`;

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import type { NodeId, Timer, PeerEndpoint } from '@tidemark/core';
-import { ANY_NODE, encodeHello, HelloReader, PROTOCOL_VERSION } from './handshake.ts';
+import { ANY_NODE, encodeHandshake, HandshakeReader, PROTOCOL_VERSION } from './handshake.ts';
 import type { TcpNetworkOptions } from './tcp-network.ts';
 
 /** Starts after the DNS lookup, in ms. */
@@ -28,8 +28,8 @@ export async function identifyPeer(
   try {
     await once(plain, 'connect');
     const socket: Socket = (await secure?.(plain, host)) ?? plain;
-    socket.write(encodeHello({ version: PROTOCOL_VERSION, from: self, to: ANY_NODE }));
-    const reader = new HelloReader();
+    socket.write(encodeHandshake({ version: PROTOCOL_VERSION, from: self, to: ANY_NODE }));
+    const reader = new HandshakeReader();
     for await (const chunk of socket) {
       reader.add(chunk as Buffer);
       const result = reader.stranger ?? reader.hello?.from;

@@ -2,15 +2,21 @@
 
 import type { Socket } from 'node:net';
 import type { Clock, NodeId, Timer } from '@tidemark/core';
-import { plainAddress } from '../connection-acceptor.ts';
-import type { Received, ReceiveMemory } from '../receive-memory.ts';
+import { normalizeIpAddress } from '../connection-acceptor.ts';
+import type { ReceiveAllocation, ReceiveMemory } from '../receive-memory.ts';
 import { readSocket } from '../socket-reader.ts';
 import { FrameReader } from './frame-reader.ts';
-import { ANY_NODE, encodeHello, helloFault, HelloReader, PROTOCOL_VERSION } from './handshake.ts';
+import {
+  ANY_NODE,
+  encodeHandshake,
+  validateHandshake,
+  HandshakeReader,
+  PROTOCOL_VERSION,
+} from './handshake.ts';
 import { Heartbeat } from './heartbeat.ts';
 
 /** Time limit for the handshake, in ms. Nodes give up earlier and try again. */
-export const HELLO_TIMEOUT_MS = 5_000;
+export const HANDSHAKE_TIMEOUT_MS = 5_000;
 
 export interface IncomingConnectionOptions {
   readonly self: NodeId;
@@ -33,23 +39,23 @@ const beat = Buffer.alloc(1);
 /** The first bytes of HTTP/2. A client sends them together. */
 const HTTP2 = Buffer.from('PRI * HTTP/2');
 
-export class IncomingConnection implements Received {
+export class IncomingConnection implements ReceiveAllocation {
   readonly address: string;
   /** A connection receives one message at a time. */
   readonly connection = this;
   readonly #options: IncomingConnectionOptions;
-  readonly #hello = new HelloReader();
+  readonly #hello = new HandshakeReader();
   readonly #deadline: Timer;
   #frames: FrameReader | undefined;
   #heartbeat: Heartbeat | undefined;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(options: IncomingConnectionOptions) {
     this.#options = options;
     const { socket, clock } = options;
-    this.address = plainAddress(socket.remoteAddress ?? '');
-    this.#deadline = clock.setTimer(HELLO_TIMEOUT_MS, () =>
-      this.#refuse(`it did not complete the handshake within ${HELLO_TIMEOUT_MS} ms`),
+    this.address = normalizeIpAddress(socket.remoteAddress ?? '');
+    this.#deadline = clock.setTimer(HANDSHAKE_TIMEOUT_MS, () =>
+      this.#refuse(`it did not complete the handshake within ${HANDSHAKE_TIMEOUT_MS} ms`),
     );
     socket.on('data', (chunk: Buffer) => this.#greet(chunk));
     socket.once('close', () => this.close());
@@ -58,8 +64,8 @@ export class IncomingConnection implements Received {
   }
 
   close(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#deadline.cancel();
     this.#heartbeat?.stop();
     this.#frames?.stop();
@@ -68,18 +74,18 @@ export class IncomingConnection implements Received {
   }
 
   /** The memory for messages is full, and this connection uses the most. */
-  giveUp(): void {
+  abandon(): void {
     this.#refuse('this node has no memory for more messages, and this connection uses the most');
   }
 
   #refuse(reason: string): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.#options.onRefused(this.address, reason);
     this.close();
   }
 
   #greet(chunk: Buffer): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     const { self, socket, clock, silenceMs, onCalls } = this.#options;
     if (onCalls !== undefined && HTTP2.equals(chunk.subarray(0, HTTP2.length))) {
       this.#handOver(chunk, onCalls);
@@ -93,12 +99,12 @@ export class IncomingConnection implements Received {
     }
     if (hello === undefined) return;
     // The other node needs this to report a wrong address or version. It gets the answer even if this node closes the connection.
-    socket.write(encodeHello({ version: PROTOCOL_VERSION, from: self, to: hello.from }));
+    socket.write(encodeHandshake({ version: PROTOCOL_VERSION, from: self, to: hello.from }));
     if (hello.to === ANY_NODE) {
       this.close();
       return;
     }
-    const fault = helloFault(hello, self);
+    const fault = validateHandshake(hello, self);
     if (fault !== undefined) {
       this.#refuse(fault);
       return;
@@ -125,7 +131,7 @@ export class IncomingConnection implements Received {
 
   #handOver(chunk: Buffer, onCalls: (socket: Socket) => void): void {
     const { socket, received } = this.#options;
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#deadline.cancel();
     received.end(this);
     socket.removeAllListeners('data');

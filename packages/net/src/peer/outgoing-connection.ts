@@ -4,11 +4,11 @@
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { hostAndPort } from '@tidemark/config';
 import type { Clock, NodeId, Timer, PeerEndpoint } from '@tidemark/core';
-import { LENGTH_BYTES } from '../frame-assembler.ts';
-import { BEAT } from './frame-reader.ts';
-import { encodeHello, helloFault, HelloReader, PROTOCOL_VERSION } from './handshake.ts';
+import { LENGTH_PREFIX_BYTES } from '../frame-assembler.ts';
+import { HEARTBEAT_FRAME_LENGTH } from './frame-reader.ts';
+import { encodeHandshake, validateHandshake, HandshakeReader, PROTOCOL_VERSION } from './handshake.ts';
 import { Heartbeat } from './heartbeat.ts';
-import type { HostLookup } from './host-lookup.ts';
+import type { HostResolver } from './host-resolver.ts';
 
 /** An attempt is slow after this time, in ms. Nodes normally respond within milliseconds. */
 export const SLOW_CONNECT_MS = 1_000;
@@ -20,7 +20,7 @@ const ADDRESS_TIMEOUT_MS = 2_000;
 const CLOSE_TIMEOUT_MS = 500;
 
 /** `refused`: the host refuses connections, so the process does not run. */
-export type ConnectionEnd = 'refused' | 'failed';
+export type DisconnectReason = 'refused' | 'failed';
 
 type Step = 'the DNS lookup' | 'the TCP connection' | 'the TLS handshake' | 'the handshake between the nodes';
 
@@ -29,7 +29,7 @@ export interface OutgoingConnectionOptions {
   readonly to: NodeId;
   readonly endpoint: PeerEndpoint;
   readonly clock: Clock;
-  readonly hosts: Pick<HostLookup, 'addressesOf'>;
+  readonly hosts: Pick<HostResolver, 'addressesOf'>;
   /** A peer without a sign of life for this time is lost, in ms. */
   readonly silenceMs: number;
   /** Performs the TLS handshake. Default: plaintext. */
@@ -38,17 +38,17 @@ export interface OutgoingConnectionOptions {
   readonly onOpen: () => void;
   /** The connection is not open after `SLOW_CONNECT_MS`. The attempt continues. */
   readonly onSlow: () => void;
-  readonly onEnd: (end: ConnectionEnd) => void;
+  readonly onEnd: (end: DisconnectReason) => void;
   /** Reports why an attempt is slow, or why the connection failed. Not called if the other node has ended or refuses connections. */
   readonly onProblem: (address: string, cause: string) => void;
 }
 
-const beat = Buffer.alloc(LENGTH_BYTES);
-beat.writeUInt32BE(BEAT);
+const beat = Buffer.alloc(LENGTH_PREFIX_BYTES);
+beat.writeUInt32BE(HEARTBEAT_FRAME_LENGTH);
 
 export class OutgoingConnection {
   readonly #options: OutgoingConnectionOptions;
-  readonly #hello = new HelloReader();
+  readonly #hello = new HandshakeReader();
   readonly #slow: Timer;
   #step: Step = 'the DNS lookup';
   #deadline: Timer | undefined;
@@ -56,7 +56,7 @@ export class OutgoingConnection {
   #socket: Socket;
   #heartbeat: Heartbeat | undefined;
   #isWriting = false;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(options: OutgoingConnectionOptions) {
     this.#options = options;
@@ -88,7 +88,7 @@ export class OutgoingConnection {
     this.#isWriting = true;
     const written = (error?: Error | null): void => {
       this.#isWriting = false;
-      if (!error && !this.#isOver) onWritten();
+      if (!error && !this.#isClosed) onWritten();
     };
     if (last > 0) this.#socket.cork();
     for (let at = 0; at < last; at++) this.#socket.write(parts[at]!);
@@ -98,8 +98,8 @@ export class OutgoingConnection {
 
   /** Closes the connection after everything has been sent. */
   close(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#stopTimers();
     if (this.#heartbeat === undefined) {
       this.#socket.destroy();
@@ -114,7 +114,7 @@ export class OutgoingConnection {
   readonly #lookup: LookupFunction = (host, _options, callback) => {
     this.#options.hosts.addressesOf(host).then(
       (addresses) => {
-        if (this.#isOver) return;
+        if (this.#isClosed) return;
         this.#begin('the TCP connection');
         callback(null, [...addresses]);
       },
@@ -148,9 +148,9 @@ export class OutgoingConnection {
     else this.#fail(`the connection broke: ${errors[0]!.message}`);
   }
 
-  #end(end: ConnectionEnd): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  #end(end: DisconnectReason): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#stopTimers();
     this.#socket.destroy();
     this.#options.onEnd(end);
@@ -161,7 +161,7 @@ export class OutgoingConnection {
     secure(this.#socket, this.#options.endpoint.host).then(
       (secured) => {
         this.#socket = secured;
-        if (this.#isOver) {
+        if (this.#isClosed) {
           secured.destroy();
           return;
         }
@@ -177,20 +177,20 @@ export class OutgoingConnection {
     const { self, to } = this.#options;
     this.#begin('the handshake between the nodes');
     this.#socket.on('data', (chunk: Buffer) => this.#receive(chunk));
-    this.#socket.write(encodeHello({ version: PROTOCOL_VERSION, from: self, to }));
+    this.#socket.write(encodeHandshake({ version: PROTOCOL_VERSION, from: self, to }));
   }
 
   /** After the handshake, the other node only sends signs of life. */
   #receive(chunk: Buffer): void {
     if (this.#heartbeat !== undefined) this.#heartbeat.heard();
-    else if (!this.#isOver) this.#read(chunk);
+    else if (!this.#isClosed) this.#read(chunk);
   }
 
   #read(chunk: Buffer): void {
     const { self, to, clock, silenceMs, onOpen } = this.#options;
     this.#hello.add(chunk);
     const { hello, stranger } = this.#hello;
-    const fault = stranger ?? (hello && helloFault(hello, self, to));
+    const fault = stranger ?? (hello && validateHandshake(hello, self, to));
     if (fault !== undefined) {
       this.#fail(fault);
       return;
@@ -209,7 +209,7 @@ export class OutgoingConnection {
   }
 
   #fail(cause: string): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.#report(cause);
     this.#end('failed');
   }

@@ -6,16 +6,16 @@
 //
 // A slow attempt may be lost, or may just need its time. So the oldest one continues while new ones start, and the first to open is used.
 
-import { sizeOfParts, type Clock, type NodeId, type Timer, type PeerEndpoint } from '@tidemark/core';
+import { totalByteLength, type Clock, type NodeId, type Timer, type PeerEndpoint } from '@tidemark/core';
 import { FrameQueue } from './frame-queue.ts';
 import {
   OutgoingConnection,
-  type ConnectionEnd,
+  type DisconnectReason,
   type OutgoingConnectionOptions,
 } from './outgoing-connection.ts';
 
 /** Minimum time between the starts of two connection attempts, in ms. Messages are dropped while no attempt may start. */
-export const RETRY_AFTER_MS = 100;
+export const RECONNECT_BACKOFF_MS = 100;
 /** The same for the first attempts after an established connection broke. It doubles with each attempt. */
 const FIRST_RETRY_AFTER_MS = 5;
 /** Maximum number of queued messages. The limit in bytes alone would allow any number of empty messages. */
@@ -45,7 +45,7 @@ export class PeerLink {
   isScheduled = false;
   #isWriting = false;
   #attemptedAtMs = -Infinity;
-  #retryAfterMs = RETRY_AFTER_MS;
+  #retryAfterMs = RECONNECT_BACKOFF_MS;
   #retry: Timer | undefined;
   #queuedBytes = 0;
   #queued = 0;
@@ -65,7 +65,7 @@ export class PeerLink {
 
   /** Returns false if the message was dropped. If `isOwned`, its parts never change from now on. */
   send(parts: readonly Uint8Array[], isOwned: boolean): boolean {
-    const bytes = sizeOfParts(parts);
+    const bytes = totalByteLength(parts);
     const isTaken =
       this.#queuedBytes + bytes <= this.#options.maxQueuedBytes &&
       this.#queued < MAX_QUEUED_MESSAGES &&
@@ -146,23 +146,23 @@ export class PeerLink {
     this.#connection = connection;
     this.#slowAttempt = undefined;
     this.#isOpen = true;
-    this.#retryAfterMs = RETRY_AFTER_MS;
+    this.#retryAfterMs = RECONNECT_BACKOFF_MS;
     this.flush();
   }
 
-  #ended(end: ConnectionEnd): void {
+  #ended(end: DisconnectReason): void {
     const { clock, onRefused } = this.#options;
     // Connections that break soon after the handshake are not replaced at once, or this could repeat without a pause.
-    const wasSteady = this.#isOpen && clock.monotonicMs() - this.#attemptedAtMs >= RETRY_AFTER_MS;
+    const wasSteady = this.#isOpen && clock.monotonicMs() - this.#attemptedAtMs >= RECONNECT_BACKOFF_MS;
     this.#reset();
     if (end === 'refused') {
-      this.#retryAfterMs = RETRY_AFTER_MS;
+      this.#retryAfterMs = RECONNECT_BACKOFF_MS;
       onRefused();
     } else if (wasSteady) {
       this.#retryAfterMs = FIRST_RETRY_AFTER_MS;
       this.#connect();
-    } else if (this.#retryAfterMs < RETRY_AFTER_MS) {
-      this.#retryAfterMs = Math.min(this.#retryAfterMs * 2, RETRY_AFTER_MS);
+    } else if (this.#retryAfterMs < RECONNECT_BACKOFF_MS) {
+      this.#retryAfterMs = Math.min(this.#retryAfterMs * 2, RECONNECT_BACKOFF_MS);
       this.#retry = clock.setTimer(this.#retryAfterMs, () => {
         if (this.#connection === undefined) this.#connect();
       });

@@ -8,9 +8,9 @@
 // once a second while it has messages to send. A peer whose host refuses connections is reported immediately.
 
 import type { Socket } from 'node:net';
-import type { Clock, Lane, Network, NetworkMessage, NodeId, PeerEndpoint } from '@tidemark/core';
+import type { Clock, NetworkLane, Network, NetworkMessage, NodeId, PeerEndpoint } from '@tidemark/core';
 import type { ReceiveMemory } from '../receive-memory.ts';
-import { HostLookup, type ResolveHost } from './host-lookup.ts';
+import { HostResolver, type ResolveHost } from './host-resolver.ts';
 import { IncomingConnection } from './incoming-connection.ts';
 import { PeerLink } from './peer-link.ts';
 
@@ -42,9 +42,9 @@ export interface TcpNetworkOptions {
 const DEFAULT_SILENCE_MS = 4000;
 
 /** The state of the queue for one peer and lane, for metrics. */
-export interface PeerQueue {
+export interface PeerQueueStats {
   readonly peer: NodeId;
-  readonly lane: Lane;
+  readonly lane: NetworkLane;
   readonly queuedBytes: number;
   /** Messages dropped because the queue was full or the connection had just failed. Restarts at 0 when the peer's address changes. */
   readonly dropped: number;
@@ -54,8 +54,11 @@ export class TcpNetwork implements Network {
   readonly self: NodeId;
   readonly #options: TcpNetworkOptions;
   readonly #silenceMs: number;
-  readonly #hosts: HostLookup;
-  readonly #links: Readonly<Record<Lane, Map<NodeId, PeerLink>>> = { control: new Map(), bulk: new Map() };
+  readonly #hosts: HostResolver;
+  readonly #links: Readonly<Record<NetworkLane, Map<NodeId, PeerLink>>> = {
+    control: new Map(),
+    bulk: new Map(),
+  };
   readonly #incoming = new Set<IncomingConnection>();
   /** Links with messages from this turn of the event loop. */
   #scheduled: PeerLink[] = [];
@@ -67,7 +70,7 @@ export class TcpNetwork implements Network {
     this.self = options.self;
     this.#options = options;
     this.#silenceMs = options.silenceMs ?? DEFAULT_SILENCE_MS;
-    this.#hosts = new HostLookup(options.clock, options.resolveHost);
+    this.#hosts = new HostResolver(options.clock, options.resolveHost);
   }
 
   send(to: NodeId, payload: Uint8Array): boolean {
@@ -78,7 +81,7 @@ export class TcpNetwork implements Network {
     return this.#send(to, parts, 'bulk');
   }
 
-  #send(to: NodeId, parts: readonly Uint8Array[], lane: Lane): boolean {
+  #send(to: NodeId, parts: readonly Uint8Array[], lane: NetworkLane): boolean {
     if (this.#closed) return false;
     const known = this.#links[lane].get(to);
     // The address is checked once for all messages of a turn.
@@ -116,7 +119,7 @@ export class TcpNetwork implements Network {
     socket.once('close', () => this.#incoming.delete(connection));
   }
 
-  queues(): readonly PeerQueue[] {
+  queues(): readonly PeerQueueStats[] {
     return (['control', 'bulk'] as const).flatMap((lane) =>
       [...this.#links[lane]].map(([peer, { queuedBytes, dropped }]) => ({
         peer,
@@ -137,7 +140,7 @@ export class TcpNetwork implements Network {
     return Promise.resolve();
   }
 
-  #linkTo(to: NodeId, lane: Lane, known: PeerLink | undefined): PeerLink | undefined {
+  #linkTo(to: NodeId, lane: NetworkLane, known: PeerLink | undefined): PeerLink | undefined {
     const endpoint = this.#options.addressOf(to);
     if (endpoint === undefined) return undefined;
     if (known?.endpoint.host === endpoint.host && known.endpoint.port === endpoint.port) return known;

@@ -148,14 +148,14 @@ export class ScramClient {
   }
 }
 
-export interface ClientFirst {
+export interface ScramClientFirst {
   readonly user: string;
   readonly nonce: string;
   readonly bare: string;
 }
 
 /** Throws `ScramError`. Rejects clients that require channel binding or request an authorization identity. */
-export function parseClientFirst(message: Uint8Array): ClientFirst {
+export function parseClientFirst(message: Uint8Array): ScramClientFirst {
   const text = textOf(message);
   if (!text.startsWith(GS2_HEADER) && !text.startsWith('y,,'))
     throw new ScramError('the GS2 header must be "n,,"');
@@ -177,7 +177,7 @@ export function serverFirstMessage(
 /** The keys against which a server checks a proof. */
 export type ScramVerifier = Pick<ScramKeys, 'storedKey' | 'serverKey'>;
 
-export interface ServerExchange<Verifier extends ScramVerifier = ScramVerifier> {
+export interface ScramServerExchange<Verifier extends ScramVerifier = ScramVerifier> {
   readonly mechanism: ScramMechanism;
   readonly clientFirstBare: string;
   readonly serverFirst: string;
@@ -187,7 +187,7 @@ export interface ServerExchange<Verifier extends ScramVerifier = ScramVerifier> 
   readonly verifiers: readonly Verifier[];
 }
 
-export interface ProvedExchange<Verifier> {
+export interface VerifiedScramExchange<Verifier> {
   /** The verifier of the password that the client used. */
   readonly verifier: Verifier;
   readonly serverFinal: Buffer;
@@ -197,10 +197,10 @@ export interface ProvedExchange<Verifier> {
  * Returns undefined if the client does not know any of the passwords. All verifiers are always checked, even after a match, so that the
  * response time depends only on their number. Throws `ScramError`.
  */
-export function finishExchange<Verifier extends ScramVerifier>(
-  exchange: ServerExchange<Verifier>,
+export function finishScramExchange<Verifier extends ScramVerifier>(
+  exchange: ScramServerExchange<Verifier>,
   message: Uint8Array,
-): ProvedExchange<Verifier> | undefined {
+): VerifiedScramExchange<Verifier> | undefined {
   const { mechanism, clientFirstBare, serverFirst, nonce, verifiers } = exchange;
   const text = textOf(message);
   const [binding = '', theirs = '', proofText = ''] = attributes(text, ['c', 'r', 'p']);

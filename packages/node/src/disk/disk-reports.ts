@@ -3,7 +3,7 @@
 
 import { FieldReader, FieldWriter, flag, integer, MalformedRecord, struct } from '@tidemark/codec';
 import { type Clock, type NodeId, TidemarkError } from '@tidemark/core';
-import { requestKinds, type PeerAnswer, type PeerRequests } from '@tidemark/quorum';
+import { requestKinds, type PeerResponse, type PeerRequests } from '@tidemark/quorum';
 
 export interface DiskState {
   /** The longest recent time in which the disk made no progress, in ms. */
@@ -75,7 +75,7 @@ export class DiskReports {
   }
 }
 
-function stateIn(response: PeerAnswer): DiskState | undefined {
+function stateIn(response: PeerResponse): DiskState | undefined {
   if (response.ok) return decode(response.body);
   return response.error === 'UNSUPPORTED_VERSION' ? UNWATCHED : undefined;
 }

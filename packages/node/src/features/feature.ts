@@ -1,7 +1,7 @@
 // What a feature gets from its broker, and what it gives back. See `broker-features.ts` for the list of features.
 
 import type { BrokerConfig } from '@tidemark/config';
-import type { MetadataNode, ProducerIds } from '@tidemark/quorum';
+import type { MetadataNode, ProducerIdManager } from '@tidemark/quorum';
 import type { CallContext, InternalProducer, ReplicaManager } from '@tidemark/replica';
 import type { NodePorts } from '../node-ports.ts';
 
@@ -10,7 +10,7 @@ export interface FeatureContext extends Pick<NodePorts, 'clock' | 'codecs' | 'lo
   readonly metadata: MetadataNode;
   /** Its partitions are opened after all features, so that these see every change of leadership. */
   readonly replicas: ReplicaManager;
-  readonly producerIds: ProducerIds;
+  readonly producerIds: ProducerIdManager;
   readonly internalProducer: InternalProducer;
   /** For requests to other brokers. */
   readonly calls: CallContext;

@@ -6,8 +6,8 @@ import {
   InternalTopic,
   memberOverrides,
   offsetsTopicSettings,
-  shareResetOf,
-  ShareStarts,
+  shareOffsetResetPolicy,
+  ShareStartOffsetResolver,
   type CoordinatorLimits,
   type GroupCoordinatorOptions,
 } from '@tidemark/coordinators';
@@ -57,8 +57,8 @@ function groupSettings(config: BrokerConfig): GroupSettings {
 
 export function openGroups(context: FeatureContext, settings: GroupFeatureSettings): Feature<GroupServices> {
   const { calls, config, metadata, prng, readBarrier, replicas } = context;
-  const starts = new ShareStarts({ ...calls, replicas });
-  const resetOf = (groupId: string) => shareResetOf(config, metadata.image.groupConfigs(groupId));
+  const starts = new ShareStartOffsetResolver({ ...calls, replicas });
+  const resetOf = (groupId: string) => shareOffsetResetPolicy(config, metadata.image.groupConfigs(groupId));
   const groups = new GroupCoordinator({
     ...settings,
     settings: {

@@ -5,7 +5,7 @@ import {
   InternalTopic,
   ScheduleCoordinator,
   ScheduleForwarder,
-  Schedules,
+  ScheduleClient,
   schedulesTopicSettings,
   type CoordinatorLimits,
   type ScheduleCoordinatorOptions,
@@ -14,7 +14,7 @@ import { coordinatorContext, type Feature, type FeatureContext } from './feature
 
 export interface ScheduleServices {
   /** The scheduled records of the cluster. */
-  readonly schedules: Schedules;
+  readonly schedules: ScheduleClient;
   /** The scheduled records that this broker coordinates. */
   readonly scheduleCoordinator: ScheduleCoordinator;
   readonly scheduleForwarder: ScheduleForwarder;
@@ -59,7 +59,7 @@ export function openSchedules(
   });
   scheduleCoordinator.follow(replicas);
   const topic = new InternalTopic(metadata, schedulesTopicSettings(config));
-  const schedules = new Schedules({
+  const schedules = new ScheduleClient({
     ...calls,
     coordinator: scheduleCoordinator,
     ensureTopic: async (timeoutMs) => {

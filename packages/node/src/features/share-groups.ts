@@ -8,18 +8,18 @@ import {
   RecordInspector,
   ShareActivator,
   shareGroupSettings,
-  ShareMembers,
+  ShareMemberVerifier,
   SharePartitions,
-  ShareRates,
+  RateLimiterClient,
   ShareStateCoordinator,
-  ShareStates,
+  ShareStateClient,
   shareStateTopicSettings,
   type CoordinatorLimits,
   type ShareGroupSettings,
   type SharePartitionsOptions,
   type ShareStateCoordinatorOptions,
 } from '@tidemark/coordinators';
-import { PAGE_BATCHES } from '@tidemark/queue';
+import { BATCHES_PER_PAGE } from '@tidemark/queue';
 import { serveBrokerBarriers } from '@tidemark/quorum';
 import { coordinatorContext, type Feature, type FeatureContext } from './feature.ts';
 import type { GroupServices } from './groups.ts';
@@ -27,9 +27,9 @@ import type { GroupServices } from './groups.ts';
 export interface ShareServices {
   /** The share partitions that this broker serves. */
   readonly sharePartitions: SharePartitions;
-  readonly shareMembers: ShareMembers;
+  readonly shareMembers: ShareMemberVerifier;
   /** The stored states of all share partitions. */
-  readonly shareStates: ShareStates;
+  readonly shareStates: ShareStateClient;
   /** The states that this broker coordinates. */
   readonly shareStateCoordinator: ShareStateCoordinator;
 }
@@ -64,7 +64,7 @@ export function shareFeatureSettings(config: BrokerConfig, limits: CoordinatorLi
     commitTimeout: { ms: config.get(writeTimeout), setting: writeTimeout },
     writeTimeoutMs: config.get(writeTimeout),
     maxWaitingFetches: 10_000,
-    pageBatches: PAGE_BATCHES,
+    pageBatches: BATCHES_PER_PAGE,
   };
 }
 
@@ -83,7 +83,7 @@ export function openShareGroups(
   });
   shareStateCoordinator.follow(replicas);
   const topic = new InternalTopic(metadata, shareStateTopicSettings(config));
-  const shareStates = new ShareStates({
+  const shareStates = new ShareStateClient({
     ...calls,
     coordinator: shareStateCoordinator,
     ensureTopic: (timeoutMs) => topic.ensure(timeoutMs),
@@ -98,7 +98,7 @@ export function openShareGroups(
     onError,
     onFatal,
     inspector: new RecordInspector({ clock, codecs }),
-    permits: new ShareRates(calls, shareStateCoordinator),
+    permits: new RateLimiterClient(calls, shareStateCoordinator),
     settings: (groupId) => shares.settings(metadata.image, groupId),
     onRetentionHeld: ({ log: { name } }, { groupId, offset, bytes, error }) =>
       log.warn(
@@ -114,7 +114,7 @@ export function openShareGroups(
   });
   serveBrokerBarriers(metadata);
   groups.useShareStates(shareStates);
-  const shareMembers = new ShareMembers({
+  const shareMembers = new ShareMemberVerifier({
     ...calls,
     check: (groupId, memberId) => groups.checkShareMember(groupId, memberId),
   });

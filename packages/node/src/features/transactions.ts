@@ -2,7 +2,7 @@
 
 import type { BrokerConfig } from '@tidemark/config';
 import {
-  CoordinatorGate,
+  AddPartitionsToTxnManager,
   HangingTransactions,
   InternalTopic,
   MarkerWriter,
@@ -18,7 +18,7 @@ export interface TransactionServices {
   /** The transactions that this broker coordinates. */
   readonly transactions: TransactionCoordinator;
   /** Adds partitions to the transactions of any broker. */
-  readonly transactionGate: CoordinatorGate;
+  readonly addPartitionsToTxnManager: AddPartitionsToTxnManager;
   readonly hangingTransactions: HangingTransactions;
   readonly transactionsTopic: InternalTopic;
 }
@@ -65,7 +65,7 @@ export function openTransactions(
     ...coordinatorContext(context),
     markers,
     newProducerId: () => producerIds.next(),
-    onGivenUp: ({ transactionalId, transaction: { producerId, producerEpoch, updateTimestampMs } }) =>
+    onAbandoned: ({ transactionalId, transaction: { producerId, producerEpoch, updateTimestampMs } }) =>
       log.warn(
         { transactionalId, producerId, producerEpoch, preparedTimestampMs: updateTimestampMs },
         'aborting a prepared transaction that is older than transaction.prepared.max.age.ms; its application may have committed its part',
@@ -73,8 +73,8 @@ export function openTransactions(
     onFatal: context.fatalIn('a transaction coordinator'),
   });
   transactions.follow(replicas);
-  const transactionGate = new CoordinatorGate({ ...calls, coordinator: transactions });
-  replicas.useTransactionGate(transactionGate);
+  const addPartitionsToTxnManager = new AddPartitionsToTxnManager({ ...calls, coordinator: transactions });
+  replicas.useTransactionVerifier(addPartitionsToTxnManager);
   const hangingTransactions = new HangingTransactions({
     ...calls,
     coordinator: transactions,
@@ -82,9 +82,9 @@ export function openTransactions(
   });
   const transactionsTopic = new InternalTopic(metadata, transactionTopicSettings(config));
   return {
-    services: { transactions, transactionGate, hangingTransactions, transactionsTopic },
+    services: { transactions, addPartitionsToTxnManager, hangingTransactions, transactionsTopic },
     close: async () => {
-      transactionGate.close();
+      addPartitionsToTxnManager.close();
       hangingTransactions.close();
       await transactions.close();
     },

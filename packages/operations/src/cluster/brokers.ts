@@ -1,7 +1,7 @@
 // Lists brokers with their load, and moves leaders away from a broker and back.
 import type { Admin, BrokerInfo, ClusterDescription, UnreachableBroker } from '@tidemark/client';
 import { OperationError } from '../operation-error.ts';
-import { currentTopics } from '../partitions/partition-selection.ts';
+import { describeLatestTopics } from '../partitions/partition-selection.ts';
 import { brokerDisks } from './disk-usage.ts';
 
 const DRAINED = 'broker.drained';
@@ -32,7 +32,7 @@ export async function brokerOverview(
 ): Promise<{ readonly rows: readonly BrokerRow[]; readonly unreachable: readonly UnreachableBroker[] }> {
   const cluster = await admin.describeCluster();
   const available = new Set(availableBrokers(cluster).map(({ id }) => id));
-  const topics = await currentTopics(admin);
+  const topics = await describeLatestTopics(admin);
   const [replicas, logDirs] = await Promise.all([
     admin.describeReplicas([], { timeoutMs }),
     admin.describeLogDirs({ timeoutMs }),
@@ -53,7 +53,7 @@ export async function brokerOverview(
   return { rows: found, unreachable: replicas.unreachable };
 }
 
-export async function registeredBroker(admin: Admin, brokerId: number): Promise<BrokerInfo> {
+export async function requireRegisteredBroker(admin: Admin, brokerId: number): Promise<BrokerInfo> {
   const { brokers } = await admin.describeCluster();
   const found = brokers.find(({ id }) => id === brokerId);
   if (found !== undefined) return found;
@@ -72,7 +72,7 @@ export async function setDrained(admin: Admin, id: number, isDrained: boolean): 
 export async function drainLeaders(admin: Admin, id: number): Promise<number> {
   await setDrained(admin, id, true);
   const led = async (): Promise<readonly { readonly topic: string; readonly partition: number }[]> =>
-    (await currentTopics(admin)).flatMap(({ name, partitions }) =>
+    (await describeLatestTopics(admin)).flatMap(({ name, partitions }) =>
       partitions
         .filter(({ leaderId }) => leaderId === id)
         .map(({ partition }) => ({ topic: name, partition })),
@@ -85,12 +85,12 @@ export async function drainLeaders(admin: Admin, id: number): Promise<number> {
 /** Reverts `drainLeaders`. Returns the number of partitions that the broker leads afterwards. */
 export async function restoreLeaders(admin: Admin, id: number): Promise<number> {
   await setDrained(admin, id, false);
-  const preferred = (await currentTopics(admin)).flatMap(({ name: topic, partitions }) =>
+  const preferred = (await describeLatestTopics(admin)).flatMap(({ name: topic, partitions }) =>
     partitions
       .filter(({ replicas, leaderId }) => replicas[0] === id && leaderId !== id)
       .map(({ partition }) => ({ topic, partition })),
   );
   if (preferred.length > 0) await admin.electLeaders('preferred', preferred);
-  const partitions = (await currentTopics(admin)).flatMap((topic) => topic.partitions);
+  const partitions = (await describeLatestTopics(admin)).flatMap((topic) => topic.partitions);
   return partitions.filter(({ leaderId }) => leaderId === id).length;
 }

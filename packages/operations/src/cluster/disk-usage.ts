@@ -27,7 +27,7 @@ interface TopicOnBroker {
 }
 
 /** Free space in percent, rounded down. Undefined if unknown. */
-export const freePercent = ({ usableBytes, totalBytes }: BrokerDisk): number | undefined =>
+export const freeDiskPercent = ({ usableBytes, totalBytes }: BrokerDisk): number | undefined =>
   totalBytes > 0 ? Math.floor((100 * usableBytes) / totalBytes) : undefined;
 
 /** Sorts the fullest disks first and unknown ones last. */
@@ -45,7 +45,9 @@ export function brokerDisks(
   return Array.from(sizes, ([id, sizeBytes]) => {
     const { usableBytes = -1, totalBytes = -1, path = '' } = dirs.get(id) ?? {};
     return { id, sizeBytes, usableBytes, totalBytes, path };
-  }).sort((one, other) => (freePercent(one) ?? 101) - (freePercent(other) ?? 101) || one.id - other.id);
+  }).sort(
+    (one, other) => (freeDiskPercent(one) ?? 101) - (freeDiskPercent(other) ?? 101) || one.id - other.id,
+  );
 }
 
 /** Sorts the largest topics first. */

@@ -1,7 +1,7 @@
 // Decides which nodes can be stopped without rejecting writes or losing the controllers' majority, and in which order to restart them. Pure.
 import type { PartitionExplanation, QuorumDescription, TopicPartition } from '@tidemark/client';
 import { hostLookup, type HostLookup } from '@tidemark/core';
-import { nameOf } from '../partitions/partition-names.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
 
 export interface RestartRow {
   readonly nodeId: number;
@@ -99,6 +99,6 @@ function quorumObstacles(stopped: readonly number[], { voters, leaderId }: Quoru
 
 function listed(what: string, partitions: readonly TopicPartition[]): readonly string[] {
   if (partitions.length === 0) return [];
-  const names = partitions.slice(0, NAMED).map(nameOf).join(', ');
+  const names = partitions.slice(0, NAMED).map(formatPartition).join(', ');
   return [`${what}: ${partitions.length > NAMED ? `${names} and ${partitions.length - NAMED} more` : names}`];
 }

@@ -2,10 +2,10 @@
 import type { Admin } from '@tidemark/client';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
-import { nameOf, type RecordName } from '../partitions/partition-names.ts';
-import { partitionRanges } from '../partitions/partition-selection.ts';
+import { formatPartition, type RecordAddress } from '../partitions/partition-names.ts';
+import { fetchOffsetRanges } from '../partitions/partition-selection.ts';
 import { deletedTopicCheck, readDeadLetters, type DeadLetter } from './dead-letters.ts';
-import { openCheck } from './open-dead-letters.ts';
+import { openDeadLetterCheck } from './open-dead-letters.ts';
 
 export interface DeadLetterTopic {
   readonly groupId: string;
@@ -14,10 +14,10 @@ export interface DeadLetterTopic {
   readonly records: number;
 }
 
-type Letter = Omit<DeadLetter, 'copy'> & { readonly copy: RecordName };
+type Letter = Omit<DeadLetter, 'copy'> & { readonly copy: RecordAddress };
 
 /** `isOpen`: neither resent nor discarded. Undefined if the brokers cannot tell. */
-export type LetterRow = Omit<Letter, 'copy'> & {
+export type DeadLetterRow = Omit<Letter, 'copy'> & {
   readonly isTopicDeleted: boolean;
   readonly isOpen?: boolean | undefined;
 };
@@ -27,7 +27,7 @@ export async function latestDeadLetters(
   context: OperationContext,
   groupId: string,
   num: number,
-): Promise<{ readonly letters: readonly LetterRow[]; readonly count: number }> {
+): Promise<{ readonly letters: readonly DeadLetterRow[]; readonly count: number }> {
   let rows: Letter[] = [];
   let count = 0;
   await readDeadLetters(context, groupId, ({ copy: { topic, partition, offset }, ...letter }) => {
@@ -42,12 +42,12 @@ async function withStates(
   { admin }: OperationContext,
   groupId: string,
   letters: readonly Letter[],
-): Promise<readonly LetterRow[]> {
+): Promise<readonly DeadLetterRow[]> {
   const isDeleted = await deletedTopicCheck(
     admin,
     letters.map(({ origin }) => origin),
   );
-  const isOpen = await openCheck(
+  const isOpen = await openDeadLetterCheck(
     admin,
     groupId,
     letters.map(({ copy }) => copy),
@@ -71,11 +71,11 @@ export async function deadLetterTopics(admin: Admin): Promise<readonly DeadLette
   const partitions = described.flatMap(({ name: topic, partitions: all }) =>
     all.map(({ partition }) => ({ topic, partition })),
   );
-  const ranges = await partitionRanges(admin, partitions);
+  const ranges = await fetchOffsetRanges(admin, partitions);
   const recordsIn = (topic: string): number =>
     partitions
       .filter((each) => each.topic === topic)
-      .map((each) => ranges.get(nameOf(each)))
+      .map((each) => ranges.get(formatPartition(each)))
       .reduce((sum, range) => sum + (range === undefined ? 0 : range.endOffset - range.startOffset), 0);
   return groupIds.flatMap((groupId, at) => {
     const topic = topics[at];

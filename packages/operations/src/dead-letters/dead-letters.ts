@@ -3,7 +3,7 @@ import { Consumer, readDeadLetterHeaders, type Admin, type ConsumerRecord } from
 import { isTopicName } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
-import { resolveSpans } from '../records/record-range.ts';
+import { resolveReadRanges } from '../records/record-range.ts';
 
 export interface DeadLetter {
   /** `TOPIC:PARTITION:OFFSET` of the original record. */
@@ -51,7 +51,7 @@ export async function readDeadLetters(
   const { signal } = context;
   try {
     const range = { from: { kind: 'start' }, stopsAtEnd: true } as const;
-    const spans = (await resolveSpans(consumer, partitions, range)).filter(
+    const spans = (await resolveReadRanges(consumer, partitions, range)).filter(
       ({ fromOffset, endOffset }) => fromOffset < endOffset,
     );
     const open = new Map(spans.map(({ partition, endOffset }) => [partition, endOffset]));

@@ -1,31 +1,31 @@
 // Asks the leaders of a dead-letter topic which dead letters were neither resent nor discarded.
 import type { Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import { nameOf, type RecordName } from '../partitions/partition-names.ts';
+import { formatPartition, type RecordAddress } from '../partitions/partition-names.ts';
 
 /** Returns undefined if the brokers cannot tell, for example below `metadata.version` 2. */
-export async function openCheck(
+export async function openDeadLetterCheck(
   admin: Admin,
   groupId: string,
-  letters: readonly RecordName[],
-): Promise<((letter: RecordName) => boolean) | undefined> {
+  letters: readonly RecordAddress[],
+): Promise<((letter: RecordAddress) => boolean) | undefined> {
   const open = new Set<string>();
   /** By partition: the offset before which all open ones are known. */
   const listedTo = new Map<string, number>();
   try {
     for (const letter of letters.toSorted((one, other) => one.offset - other.offset)) {
       const { topic, partition, offset: fromOffset } = letter;
-      if (fromOffset < (listedTo.get(nameOf(letter)) ?? 0)) continue;
+      if (fromOffset < (listedTo.get(formatPartition(letter)) ?? 0)) continue;
       const { offsets } = await admin.deadLetters.listOpen(
         { groupId, topic, partition, sourceTopic: '' },
         { fromOffset },
       );
-      for (const offset of offsets) open.add(`${nameOf(letter)}:${offset}`);
-      listedTo.set(nameOf(letter), (offsets.at(-1) ?? Infinity) + 1);
+      for (const offset of offsets) open.add(`${formatPartition(letter)}:${offset}`);
+      listedTo.set(formatPartition(letter), (offsets.at(-1) ?? Infinity) + 1);
     }
   } catch (error) {
     if (error instanceof TidemarkError && !error.retriable) return undefined;
     throw error;
   }
-  return (letter) => open.has(`${nameOf(letter)}:${letter.offset}`);
+  return (letter) => open.has(`${formatPartition(letter)}:${letter.offset}`);
 }

@@ -3,9 +3,9 @@ import type { Admin, RecordsToRedeliver, ShareRecordState, TopicPartition } from
 import { TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
-import { nameOf, type RecordName } from '../partitions/partition-names.ts';
+import { formatPartition, type RecordAddress } from '../partitions/partition-names.ts';
 import { readDeadLetters } from './dead-letters.ts';
-import { openCheck } from './open-dead-letters.ts';
+import { openDeadLetterCheck } from './open-dead-letters.ts';
 
 export interface ResendOptions {
   /** Also resends records without an open dead letter, even accepted ones. */
@@ -21,7 +21,7 @@ export async function resendRecords(
   { force = false, onStillOpen }: ResendOptions = {},
 ): Promise<void> {
   const { admin } = context;
-  const letters = new Map<string, RecordName>();
+  const letters = new Map<string, RecordAddress>();
   const records = force ? named : await requireDeadLetters(context, groupId, named, letters);
 
   const isTracked = await requireOpen(admin, groupId, letters);
@@ -45,7 +45,7 @@ async function requireDeadLetters(
   context: OperationContext,
   groupId: string,
   records: readonly RecordsToRedeliver[],
-  letters: Map<string, RecordName>,
+  letters: Map<string, RecordAddress>,
 ): Promise<readonly RecordsToRedeliver[]> {
   const missing = new Set(
     records.flatMap(({ topic, partition, offsets }) =>
@@ -82,9 +82,10 @@ async function requireDeadLetters(
 async function requireOpen(
   admin: Admin,
   groupId: string,
-  letters: ReadonlyMap<string, RecordName>,
+  letters: ReadonlyMap<string, RecordAddress>,
 ): Promise<boolean> {
-  const isOpen = letters.size === 0 ? undefined : await openCheck(admin, groupId, [...letters.values()]);
+  const isOpen =
+    letters.size === 0 ? undefined : await openDeadLetterCheck(admin, groupId, [...letters.values()]);
   if (isOpen === undefined) return false;
   const closed = [...letters].flatMap(([origin, letter]) => (isOpen(letter) ? [] : [origin]));
   if (closed.length === 0) return true;
@@ -99,10 +100,10 @@ async function closeLetters(
   admin: Admin,
   groupId: string,
   record: RecordsToRedeliver,
-  letters: ReadonlyMap<string, RecordName>,
+  letters: ReadonlyMap<string, RecordAddress>,
   onStillOpen: ResendOptions['onStillOpen'],
 ): Promise<void> {
-  const own = record.offsets.map((offset) => letters.get(`${nameOf(record)}:${offset}`)!);
+  const own = record.offsets.map((offset) => letters.get(`${formatPartition(record)}:${offset}`)!);
   try {
     for (const partition of new Set(own.map((letter) => letter.partition))) {
       const offsets = own.filter((letter) => letter.partition === partition).map(({ offset }) => offset);

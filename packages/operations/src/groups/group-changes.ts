@@ -1,8 +1,8 @@
 // Computes the changes of a group between two observations, and its read and write rates. Pure functions.
 import type { TopicPartition } from '@tidemark/client';
-import { formatPartitions, nameOf } from '../partitions/partition-names.ts';
+import { formatPartitions, formatPartition } from '../partitions/partition-names.ts';
 import { diagnoseGroup, memberName } from './group-diagnosis.ts';
-import type { GroupSituation } from './group-situation.ts';
+import type { GroupStatus } from './group-status.ts';
 
 export interface GroupChange {
   readonly type:
@@ -28,7 +28,7 @@ export interface GroupRates {
 }
 
 /** Ordered from cause to effect: rebalances, state, members, moved partitions, offsets. */
-export function groupChanges(before: GroupSituation, after: GroupSituation): readonly GroupChange[] {
+export function groupChanges(before: GroupStatus, after: GroupStatus): readonly GroupChange[] {
   return [
     ...rebalances(before, after),
     ...fields(before, after),
@@ -38,12 +38,12 @@ export function groupChanges(before: GroupSituation, after: GroupSituation): rea
   ];
 }
 
-export function groupRates(before: GroupSituation, after: GroupSituation, elapsedMs: number): GroupRates {
-  const old = new Map(before.partitions.map((row) => [nameOf(row), row]));
+export function groupRates(before: GroupStatus, after: GroupStatus, elapsedMs: number): GroupRates {
+  const old = new Map(before.partitions.map((row) => [formatPartition(row), row]));
   let read = 0;
   let written = 0;
   for (const row of after.partitions) {
-    const last = old.get(nameOf(row));
+    const last = old.get(formatPartition(row));
     if (last === undefined) continue;
     // The first commit in a partition is ignored, because its start position is unknown.
     if (last.committedOffset >= 0) read += Math.max(0, row.committedOffset - last.committedOffset);
@@ -53,10 +53,10 @@ export function groupRates(before: GroupSituation, after: GroupSituation, elapse
   return { readPerSecond: perSecond(read), writtenPerSecond: perSecond(written) };
 }
 
-function rebalances(before: GroupSituation, after: GroupSituation): GroupChange[] {
+function rebalances(before: GroupStatus, after: GroupStatus): GroupChange[] {
   // A new coordinator does not know the rebalances before its time.
   const lastMs = before.rebalances.at(-1)?.timestampMs ?? before.stateTimestampMs;
-  const countAt = ({ rebalances: all }: GroupSituation): number =>
+  const countAt = ({ rebalances: all }: GroupStatus): number =>
     all.filter(({ timestampMs }) => timestampMs === lastMs).length;
   const known = Math.min(countAt(before), countAt(after));
   return diagnoseGroup(withNamesOf(before, after))
@@ -66,13 +66,13 @@ function rebalances(before: GroupSituation, after: GroupSituation): GroupChange[
 }
 
 /** Includes members that have left, so that their names can still be shown. */
-function withNamesOf(before: GroupSituation, after: GroupSituation): GroupSituation {
+function withNamesOf(before: GroupStatus, after: GroupStatus): GroupStatus {
   const here = new Set(after.members.map(({ memberId }) => memberId));
   const gone = before.members.filter(({ memberId }) => !here.has(memberId));
   return { ...after, members: [...after.members, ...gone] };
 }
 
-function fields(before: GroupSituation, after: GroupSituation): GroupChange[] {
+function fields(before: GroupStatus, after: GroupStatus): GroupChange[] {
   const changes: GroupChange[] = [];
   if (before.coordinatorId !== after.coordinatorId) {
     const text = `coordinator: broker ${before.coordinatorId} -> ${after.coordinatorId} (${after.coordinator})`;
@@ -88,7 +88,7 @@ function fields(before: GroupSituation, after: GroupSituation): GroupChange[] {
   return changes;
 }
 
-function members(before: GroupSituation, after: GroupSituation): GroupChange[] {
+function members(before: GroupStatus, after: GroupStatus): GroupChange[] {
   const old = new Set(before.members.map(({ memberId }) => memberId));
   const now = new Set(after.members.map(({ memberId }) => memberId));
   return [
@@ -102,14 +102,14 @@ function members(before: GroupSituation, after: GroupSituation): GroupChange[] {
 }
 
 /** One line for each pair of old and new owner. */
-function moves(before: GroupSituation, after: GroupSituation): GroupChange[] {
+function moves(before: GroupStatus, after: GroupStatus): GroupChange[] {
   const names = new Map([...before.members, ...after.members].map((one) => [one.memberId, memberName(one)]));
-  const owners = new Map(before.partitions.map((row) => [nameOf(row), row.memberId]));
+  const owners = new Map(before.partitions.map((row) => [formatPartition(row), row.memberId]));
   const moved = new Map<string, TopicPartition[]>();
   const clientOf = (memberId: string): string =>
     memberId === '' ? 'none' : (names.get(memberId) ?? memberId);
   for (const { topic, partition, memberId } of after.partitions) {
-    const from = owners.get(nameOf({ topic, partition })) ?? '';
+    const from = owners.get(formatPartition({ topic, partition })) ?? '';
     if (from === memberId) continue;
     const way = `${clientOf(from)} -> ${clientOf(memberId)}`;
     moved.set(way, [...(moved.get(way) ?? []), { topic, partition }]);
@@ -120,12 +120,12 @@ function moves(before: GroupSituation, after: GroupSituation): GroupChange[] {
   }));
 }
 
-function steps(before: GroupSituation, after: GroupSituation): GroupChange[] {
-  const old = new Map(before.partitions.map((row) => [nameOf(row), row.committedOffset]));
+function steps(before: GroupStatus, after: GroupStatus): GroupChange[] {
+  const old = new Map(before.partitions.map((row) => [formatPartition(row), row.committedOffset]));
   return after.partitions
-    .filter((row) => row.committedOffset < (old.get(nameOf(row)) ?? -1))
+    .filter((row) => row.committedOffset < (old.get(formatPartition(row)) ?? -1))
     .map(({ topic, partition, committedOffset }) => {
-      const was = old.get(nameOf({ topic, partition }))!;
+      const was = old.get(formatPartition({ topic, partition }))!;
       const now = committedOffset < 0 ? 'none' : String(committedOffset);
       return { type: 'offset-went-back', text: `${topic} ${partition}: committed offset ${was} -> ${now}` };
     });

@@ -1,7 +1,7 @@
 // Explains the state, the rebalances and the lag of a group. Pure functions.
 import type { GroupMemberInfo, RebalanceInfo, TopicPartition } from '@tidemark/client';
 import type { UnstablePartition } from '../partitions/unstable-partitions.ts';
-import type { GroupSituation } from './group-situation.ts';
+import type { GroupStatus } from './group-status.ts';
 
 /** The member's instance id, client id or member id, with its host. */
 export function memberName({ memberId, groupInstanceId, clientId, clientHost }: GroupMemberInfo): string {
@@ -50,7 +50,7 @@ export interface GroupDiagnosis {
   readonly blocked: readonly UnstablePartition[];
 }
 
-export function diagnoseGroup(group: GroupSituation): GroupDiagnosis {
+export function diagnoseGroup(group: GroupStatus): GroupDiagnosis {
   const { groupId, state, generation } = group;
   const names = new Map(group.members.map((member) => [member.memberId, memberName(member)]));
   const lags = (memberId: string): number =>
@@ -85,7 +85,7 @@ export function diagnoseGroup(group: GroupSituation): GroupDiagnosis {
   };
 }
 
-function meaningOf(group: GroupSituation, awaited: readonly string[]): string {
+function meaningOf(group: GroupStatus, awaited: readonly string[]): string {
   const { state, members, partitions, blocked } = group;
   const waits = awaited.length === 0 ? '' : `; waiting for ${awaited.join(', ')}`;
   switch (state) {

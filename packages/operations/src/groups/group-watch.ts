@@ -1,11 +1,11 @@
 // Keeps the recent changes of a group that is observed repeatedly. The caller passes the time.
 import type { TidemarkError } from '@tidemark/core';
 import { groupChanges, groupRates, type GroupChange, type GroupRates } from './group-changes.ts';
-import type { GroupSituation } from './group-situation.ts';
+import type { GroupStatus } from './group-status.ts';
 
-export interface GroupLook {
+export interface GroupObservation {
   readonly atMs: number;
-  readonly group: GroupSituation;
+  readonly group: GroupStatus;
   /** Undefined for the first update. */
   readonly rates: GroupRates | undefined;
   readonly changes: readonly GroupChange[];
@@ -16,7 +16,7 @@ const REMEMBERED = 12;
 
 /** Compares each observation of a group with the previous one. */
 export class GroupWatch {
-  #last: { readonly atMs: number; readonly group: GroupSituation } | undefined;
+  #last: { readonly atMs: number; readonly group: GroupStatus } | undefined;
   #isSilent = false;
   #remembered: { readonly atMs: number; readonly text: string }[] = [];
 
@@ -29,7 +29,7 @@ export class GroupWatch {
     return this.#remembered;
   }
 
-  seen(group: GroupSituation, atMs: number): GroupLook {
+  seen(group: GroupStatus, atMs: number): GroupObservation {
     const last = this.#last;
     const changes: GroupChange[] = last === undefined ? [] : [...groupChanges(last.group, group)];
     if (this.#isSilent) changes.unshift({ type: 'answers-again', text: 'the coordinator responds again' });
@@ -41,7 +41,7 @@ export class GroupWatch {
   }
 
   /** Returns the last known state with a note that the coordinator does not respond. Undefined if nothing is known yet. */
-  unanswered({ message }: TidemarkError, atMs: number): GroupLook | undefined {
+  unanswered({ message }: TidemarkError, atMs: number): GroupObservation | undefined {
     if (this.#last === undefined) return undefined;
     const changes: GroupChange[] = this.#isSilent
       ? []

@@ -3,10 +3,10 @@ import type { Admin, GroupInfo, OffsetToCommit, PartitionOutcome, TopicPartition
 import { TidemarkError } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
 import type { OffsetSpec } from '../partitions/offset-spec.ts';
-import { nameOf } from '../partitions/partition-names.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
 import {
-  knownRanges,
-  positionsIn,
+  requireOffsetRanges,
+  resolvePositions,
   selectPartitions,
   type TopicSelector,
 } from '../partitions/partition-selection.ts';
@@ -38,18 +38,18 @@ export async function planOffsetReset(
   await requireNoMembers(admin, groupId);
   const isShare = await isShareGroup(admin, groupId);
   const committed = await currentOffsets(admin, groupId, isShare);
-  const from = new Map(committed.map((each) => [nameOf(each), each.offset]));
+  const from = new Map(committed.map((each) => [formatPartition(each), each.offset]));
   let wanted: readonly OffsetToCommit[];
   if (spec.kind === 'group') {
     const others = await offsetsOf(admin, spec.groupId, await isShareGroup(admin, spec.groupId));
     const names =
       selectors.length === 0
         ? undefined
-        : new Set((await selectPartitions(admin, selectors, [])).map((each) => nameOf(each)));
-    wanted = others.filter((each) => names?.has(nameOf(each)) ?? true);
+        : new Set((await selectPartitions(admin, selectors, [])).map((each) => formatPartition(each)));
+    wanted = others.filter((each) => names?.has(formatPartition(each)) ?? true);
   } else {
     const partitions = await selectPartitions(admin, selectors, committed);
-    wanted = await positionsIn(admin, partitions, spec, await knownRanges(admin, partitions));
+    wanted = await resolvePositions(admin, partitions, spec, await requireOffsetRanges(admin, partitions));
   }
   if (wanted.length === 0) {
     throw new OperationError({ type: 'no-offsets-to-reset' }, `group ${groupId} has no committed offsets`);
@@ -62,8 +62,8 @@ export async function planGroupClone(admin: Admin, source: string, target: strin
   const isShare = await isShareGroup(admin, source);
   const wanted = await offsetsOf(admin, source, isShare);
   await requireNoMembers(admin, target);
-  const there = await admin.groupOffsets(target);
-  if (there.length > 0) {
+  const existing = await admin.groupOffsets(target);
+  if (existing.length > 0) {
     throw new OperationError(
       { type: 'group-has-offsets', source, target },
       `group ${target} already has committed offsets`,
@@ -86,7 +86,7 @@ function previewOf(wanted: readonly OffsetToCommit[], from: ReadonlyMap<string, 
     one.topic === other.topic ? one.partition - other.partition : one.topic < other.topic ? -1 : 1,
   );
   return inOrder.map(({ topic, partition, offset }): SeekRow => {
-    const fromOffset = from.get(nameOf({ topic, partition })) ?? -1;
+    const fromOffset = from.get(formatPartition({ topic, partition })) ?? -1;
     return { topic, partition, fromOffset, toOffset: offset, change: offset - Math.max(0, fromOffset) };
   });
 }

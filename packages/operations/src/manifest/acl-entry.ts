@@ -1,10 +1,10 @@
 // ACLs as text, and checks that need no cluster.
 import type { AclEntry } from '@tidemark/client';
-import { aclWordProblem } from '@tidemark/core';
-import { invalidInput } from '../operation-error.ts';
+import { validateAclEnums } from '@tidemark/core';
+import { invalidInputError } from '../operation-error.ts';
 
 /** Formats an ACL as one line: `allow User:ann write on topic orders from *`. */
-export const aclSentence = (acl: AclEntry): string =>
+export const formatAcl = (acl: AclEntry): string =>
   `${acl.permission} ${acl.principal} ${acl.operation} on ${acl.resourceType} ${acl.resourceName}${
     acl.patternType === 'prefixed' ? '…' : ''
   } from ${acl.host}`;
@@ -12,11 +12,11 @@ export const aclSentence = (acl: AclEntry): string =>
 /** Throws an `OperationError` for unknown values and for a principal without its type. `where` names the ACL in a file. */
 export function checkAcl(acl: Partial<AclEntry>, where = ''): void {
   const prefix = where === '' ? '' : `${where}: `;
-  const problem = aclWordProblem(acl);
-  if (problem !== undefined) throw invalidInput(`${prefix}${problem}`);
+  const problem = validateAclEnums(acl);
+  if (problem !== undefined) throw invalidInputError(`${prefix}${problem}`);
   const { principal } = acl;
   if (principal === undefined || /^User:./.test(principal)) return;
-  throw invalidInput(
+  throw invalidInputError(
     `${prefix}${JSON.stringify(principal)} is not a principal`,
     `use User:${principal || 'NAME'}`,
   );

@@ -3,7 +3,7 @@ import type { Admin } from '@tidemark/client';
 import { replicationFactorOf } from '../moves/reassignment-plan.ts';
 import { isMoveSetting } from '../moves/reassignment-throttle.ts';
 import { OperationError } from '../operation-error.ts';
-import { planManifest, type Change } from './manifest-plan.ts';
+import { planManifest, type ManifestChange } from './manifest-plan.ts';
 import type { Manifest, TopicManifest } from './manifest.ts';
 
 /** Returns the named topics, or all except internal ones. */
@@ -54,7 +54,7 @@ export async function manifestChanges(
   admin: Admin,
   wanted: Manifest,
   { prune }: { readonly prune: boolean },
-): Promise<readonly Change[]> {
+): Promise<readonly ManifestChange[]> {
   const { security } = admin;
   const current: Manifest = {
     topics: await topicsOf(
@@ -72,7 +72,7 @@ export async function manifestChanges(
 }
 
 /** After a partial failure, `manifestChanges` returns the changes that are left. */
-export async function applyChange(admin: Admin, { action }: Change): Promise<void> {
+export async function applyChange(admin: Admin, { action }: ManifestChange): Promise<void> {
   const { security } = admin;
   switch (action.type) {
     case 'createTopic':

@@ -2,18 +2,18 @@
 // already matches, the plan is empty.
 import type { AclEntry, NewTopicSpec, QuotaDescription } from '@tidemark/client';
 import { isMoveSetting } from '../moves/reassignment-throttle.ts';
-import { aclSentence } from './acl-entry.ts';
-import { targetName, type Manifest, type TopicManifest } from './manifest.ts';
+import { formatAcl } from './acl-entry.ts';
+import { formatQuotaTarget, type Manifest, type TopicManifest } from './manifest.ts';
 
 /** One change in a plan. `remove` deletes an ACL or quota, or resets a topic setting. */
-export interface Change {
+export interface ManifestChange {
   readonly kind: 'add' | 'change' | 'remove';
   /** The line printed by `apply`, without its sign. */
   readonly text: string;
-  readonly action: Action;
+  readonly action: ManifestAction;
 }
 
-export type Action =
+export type ManifestAction =
   | { readonly type: 'createTopic'; readonly topic: NewTopicSpec }
   | { readonly type: 'addPartitions'; readonly name: string; readonly totalCount: number }
   | {
@@ -31,14 +31,14 @@ export type Action =
       readonly value: number | undefined;
     };
 
-export interface Plan {
-  readonly changes: readonly Change[];
+export interface ManifestPlan {
+  readonly changes: readonly ManifestChange[];
   /** Requested changes that `apply` cannot make. If there are any, nothing is applied. */
   readonly conflicts: readonly string[];
 }
 
 /** `current` must contain all existing topics of `wanted`. With `prune`, ACLs and quotas that are not in the file are removed. */
-export function planManifest(current: Manifest, wanted: Manifest, prune: boolean): Plan {
+export function planManifest(current: Manifest, wanted: Manifest, prune: boolean): ManifestPlan {
   const conflicts: string[] = [];
   const existing = new Map(current.topics.map((topic) => [topic.name, topic]));
   const changes = [
@@ -52,7 +52,7 @@ export function planManifest(current: Manifest, wanted: Manifest, prune: boolean
   return { changes, conflicts };
 }
 
-function creation({ name, partitions, replicas, configs = {} }: TopicManifest): Change {
+function creation({ name, partitions, replicas, configs = {} }: TopicManifest): ManifestChange {
   const details = [
     partitions === undefined ? '' : `partitions=${partitions}`,
     replicas === undefined ? '' : `replicas=${replicas}`,
@@ -65,9 +65,9 @@ function creation({ name, partitions, replicas, configs = {} }: TopicManifest): 
   };
 }
 
-function alterations(now: TopicManifest, wanted: TopicManifest, conflicts: string[]): Change[] {
+function alterations(now: TopicManifest, wanted: TopicManifest, conflicts: string[]): ManifestChange[] {
   const { name } = wanted;
-  const changes: Change[] = [];
+  const changes: ManifestChange[] = [];
   const { partitions = now.partitions!, replicas = now.replicas! } = wanted;
   if (partitions < now.partitions!) {
     conflicts.push(
@@ -92,7 +92,7 @@ function configChanges(
   name: string,
   { configs: now = {} }: TopicManifest,
   wanted: Readonly<Record<string, string>>,
-): Change[] {
+): ManifestChange[] {
   const kept = Object.keys(now).filter((config) => !isMoveSetting(config));
   const names = [...new Set([...kept, ...Object.keys(wanted)])].sort();
   return names
@@ -107,21 +107,25 @@ function configChanges(
     });
 }
 
-function aclChanges(current: readonly AclEntry[], wanted: readonly AclEntry[], prune: boolean): Change[] {
+function aclChanges(
+  current: readonly AclEntry[],
+  wanted: readonly AclEntry[],
+  prune: boolean,
+): ManifestChange[] {
   const keyed = (acls: readonly AclEntry[]): Map<string, AclEntry> =>
-    new Map(acls.map((acl) => [`${acl.patternType} ${aclSentence(acl)}`, acl]));
+    new Map(acls.map((acl) => [`${acl.patternType} ${formatAcl(acl)}`, acl]));
   const [now, then] = [keyed(current), keyed(wanted)];
   const added = [...then].filter(([key]) => !now.has(key));
   const removed = prune ? [...now].filter(([key]) => !then.has(key)) : [];
   return [
-    ...added.map(([, acl]): Change => ({
+    ...added.map(([, acl]): ManifestChange => ({
       kind: 'add',
-      text: `acl ${aclSentence(acl)}`,
+      text: `acl ${formatAcl(acl)}`,
       action: { type: 'createAcl', acl },
     })),
-    ...removed.map(([, acl]): Change => ({
+    ...removed.map(([, acl]): ManifestChange => ({
       kind: 'remove',
-      text: `acl ${aclSentence(acl)}`,
+      text: `acl ${formatAcl(acl)}`,
       action: { type: 'deleteAcl', acl },
     })),
   ];
@@ -131,20 +135,20 @@ function quotaChanges(
   current: readonly QuotaDescription[],
   wanted: readonly QuotaDescription[],
   prune: boolean,
-): Change[] {
-  const now = new Map(current.map((quota) => [targetName(quota), quota]));
-  const then = new Map(wanted.map((quota) => [targetName(quota), quota]));
+): ManifestChange[] {
+  const now = new Map(current.map((quota) => [formatQuotaTarget(quota), quota]));
+  const then = new Map(wanted.map((quota) => [formatQuotaTarget(quota), quota]));
   const targets = [
     ...then.values(),
-    ...(prune ? current.filter((quota) => !then.has(targetName(quota))) : []),
+    ...(prune ? current.filter((quota) => !then.has(formatQuotaTarget(quota))) : []),
   ];
   return targets.flatMap((target) => {
-    const label = targetName(target);
+    const label = formatQuotaTarget(target);
     const [before, after] = [now.get(label)?.values ?? {}, then.get(label)?.values ?? {}];
     const names = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
     return names
       .filter((name) => before[name] !== after[name])
-      .map((name): Change => {
+      .map((name): ManifestChange => {
         const value = after[name];
         const { user, clientId, ip } = target;
         return {

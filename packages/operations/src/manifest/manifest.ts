@@ -2,7 +2,7 @@
 // validated before anything is changed. Unknown fields are errors, because a misspelled one would otherwise be ignored.
 import type { AclEntry, QuotaDescription } from '@tidemark/client';
 import { formatSetting, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
-import { invalidInput } from '../operation-error.ts';
+import { invalidInputError } from '../operation-error.ts';
 import { checkAcl } from './acl-entry.ts';
 
 export interface TopicManifest {
@@ -46,7 +46,7 @@ export async function parseManifest(text: string, source: string): Promise<Manif
     value = parse(text, { maxAliasCount: 0 });
   } catch (error) {
     if (error instanceof YAMLParseError || error instanceof ReferenceError) {
-      throw invalidInput(`${source} is not valid YAML: ${error.message.trimEnd()}`);
+      throw invalidInputError(`${source} is not valid YAML: ${error.message.trimEnd()}`);
     }
     throw error;
   }
@@ -58,7 +58,7 @@ export async function parseManifest(text: string, source: string): Promise<Manif
   );
   const quotas = root['quotas'] === undefined ? undefined : listOf(root['quotas'], 'quotas').map(quotaOf);
   // Of two for the same clients only one would count.
-  requireUnique((quotas ?? []).map(targetName), 'quotas');
+  requireUnique((quotas ?? []).map(formatQuotaTarget), 'quotas');
   return {
     topics,
     ...(root['acls'] === undefined ? {} : { acls: listOf(root['acls'], 'acls').map(aclOf) }),
@@ -82,10 +82,10 @@ function configsOf(value: unknown, where: string): Readonly<Record<string, strin
   return Object.fromEntries(
     Object.entries(fieldsOf(value ?? {}, where)).map(([name, setting]) => {
       const isScalar = ['string', 'number', 'boolean'].includes(typeof setting);
-      if (!isScalar) throw invalidInput(`${where}.${name} must be a string, a number or a boolean`);
+      if (!isScalar) throw invalidInputError(`${where}.${name} must be a string, a number or a boolean`);
       // Parsing integers above 2^53 has already lost digits.
       if (typeof setting === 'number' && Number.isInteger(setting) && !Number.isSafeInteger(setting)) {
-        throw invalidInput(`${where}.${name} is too large for a YAML number`, 'put it in quotes');
+        throw invalidInputError(`${where}.${name} is too large for a YAML number`, 'put it in quotes');
       }
       return [name, asBrokersShow(name, String(setting))];
     }),
@@ -121,14 +121,14 @@ function quotaOf(value: unknown, index: number): QuotaDescription {
   const where = `quotas[${index}]`;
   const { user, clientId, ip, values } = fieldsOf(value, where, ['user', 'clientId', 'ip', 'values']);
   if (user === undefined && clientId === undefined && ip === undefined) {
-    throw invalidInput(
+    throw invalidInputError(
       `${where} names neither a user nor a clientId nor an ip`,
       'an empty name is the default quota',
     );
   }
   const limits = Object.entries(fieldsOf(values, `${where}.values`)).map(([name, limit]) => {
     if (typeof limit === 'number' && Number.isFinite(limit)) return [name, limit] as const;
-    throw invalidInput(`${where}.values.${name} must be a number`);
+    throw invalidInputError(`${where}.values.${name} must be a number`);
   });
   return {
     ...(user === undefined ? {} : { user: textOf(user, `${where}.user`, true) }),
@@ -140,24 +140,24 @@ function quotaOf(value: unknown, index: number): QuotaDescription {
 
 function fieldsOf(value: unknown, where: string, allowed?: readonly string[]): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw invalidInput(`${where} must be a mapping of names to values`);
+    throw invalidInputError(`${where} must be a mapping of names to values`);
   }
   const unknown = Object.keys(value).find((name) => allowed?.includes(name) === false);
   if (unknown === undefined) return value as Fields;
-  throw invalidInput(`${where} has an unknown field "${unknown}"`, `it can have ${allowed!.join(', ')}`);
+  throw invalidInputError(`${where} has an unknown field "${unknown}"`, `it can have ${allowed!.join(', ')}`);
 }
 
 function listOf(value: unknown, where: string): readonly unknown[] {
   if (value === undefined || value === null) return [];
   if (Array.isArray(value)) return value;
-  throw invalidInput(`${where} must be a list`);
+  throw invalidInputError(`${where} must be a list`);
 }
 
 function textOf(value: unknown, where: string, canBeEmpty = false): string {
   if (typeof value === 'string' && (canBeEmpty || value !== '')) return value;
   if (typeof value === 'number')
-    throw invalidInput(`${where} must be a string, not a number`, 'put it in quotes');
-  throw invalidInput(`${where} is missing or not a string`);
+    throw invalidInputError(`${where} must be a string, not a number`, 'put it in quotes');
+  throw invalidInputError(`${where} is missing or not a string`);
 }
 
 function countOf(
@@ -168,11 +168,11 @@ function countOf(
   const value = fields[name];
   if (value === undefined) return {};
   if (typeof value === 'number' && Number.isSafeInteger(value) && value > 0) return { [name]: value };
-  throw invalidInput(`${where}.${name} must be a whole number of at least 1`);
+  throw invalidInputError(`${where}.${name} must be a whole number of at least 1`);
 }
 
 /** `user ann client app`, as a plan shows it. */
-export const targetName = ({ user, clientId, ip }: QuotaDescription): string =>
+export const formatQuotaTarget = ({ user, clientId, ip }: QuotaDescription): string =>
   [
     ...(user === undefined ? [] : [`user ${user || '(default)'}`]),
     ...(clientId === undefined ? [] : [`client ${clientId || '(default)'}`]),
@@ -182,7 +182,7 @@ export const targetName = ({ user, clientId, ip }: QuotaDescription): string =>
 function requireUnique(names: readonly string[], where: string): void {
   const seen = new Set<string>();
   for (const name of names) {
-    if (seen.has(name)) throw invalidInput(`${where} has "${name}" twice`);
+    if (seen.has(name)) throw invalidInputError(`${where} has "${name}" twice`);
     seen.add(name);
   }
 }

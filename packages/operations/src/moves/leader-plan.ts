@@ -1,6 +1,6 @@
 // Plans that balance leaders between brokers without copying data. Pure and deterministic, so that the displayed plan is the one that is
 // applied.
-import { nameOf } from '../partitions/partition-names.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
 
 /** Brokers that are drained or fenced get no additional leaders. */
@@ -10,7 +10,7 @@ export interface BrokerStates {
 }
 
 /** A partition with its current leader, which is -1 if there is none. */
-export interface LedPartition extends PlannedPartition {
+export interface PartitionWithLeader extends PlannedPartition {
   readonly leaderId: number;
 }
 
@@ -71,13 +71,13 @@ export function balanceLeaderPlan(
  * plan, but are led by another replica than the preferred one. Fenced brokers cannot be elected. Others can as soon as they are in sync.
  */
 export function leaderChanges(
-  partitions: readonly LedPartition[],
+  partitions: readonly PartitionWithLeader[],
   plan: readonly PlannedPartition[],
   states: BrokerStates = ALL_UP,
 ): readonly LeaderChange[] {
-  const planned = new Map(plan.map((each) => [nameOf(each), each.replicas]));
+  const planned = new Map(plan.map((each) => [formatPartition(each), each.replicas]));
   return partitions.flatMap(({ topic, partition, leaderId, replicas: from }) => {
-    const to = planned.get(nameOf({ topic, partition })) ?? from;
+    const to = planned.get(formatPartition({ topic, partition })) ?? from;
     const preferred = preferredLeader(to, states);
     const newLeaderId = states.isFenced(preferred) ? leaderId : preferred;
     if (to === from && newLeaderId === leaderId) return [];

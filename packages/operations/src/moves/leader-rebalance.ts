@@ -3,7 +3,7 @@ import { retry, Sleeper } from '@tidemark/async';
 import type { Admin, PartitionOutcome, TopicPartition } from '@tidemark/client';
 import { failure } from '@tidemark/core';
 import { nodeClock } from '@tidemark/grpc';
-import { currentTopics } from '../partitions/partition-selection.ts';
+import { describeLatestTopics } from '../partitions/partition-selection.ts';
 import { balanceLeaderPlan, leaderChanges, type LeaderChange } from './leader-plan.ts';
 import { startMoves } from './partition-moves.ts';
 import { targetReplicas } from './reassignment-plan.ts';
@@ -11,14 +11,14 @@ import { targetReplicas } from './reassignment-plan.ts';
 /** How long to wait for preferred leaders that are not in sync yet, for example after a restart, in ms. */
 const IN_SYNC_MS = 10_000;
 
-const LOOK_EVERY_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 interface LeaderPlan {
   readonly changes: readonly LeaderChange[];
   readonly fenced: readonly number[];
 }
 
-export async function planLeaders(admin: Admin): Promise<LeaderPlan> {
+export async function planLeaderRebalance(admin: Admin): Promise<LeaderPlan> {
   const { nodes } = await admin.describeCluster();
   const drained = new Set(nodes.filter((node) => node.drained).map(({ id }) => id));
   const fenced = new Set(nodes.filter((node) => node.fenced).map(({ id }) => id));
@@ -26,7 +26,7 @@ export async function planLeaders(admin: Admin): Promise<LeaderPlan> {
     isDrained: (id: number): boolean => drained.has(id),
     isFenced: (id: number): boolean => fenced.has(id),
   };
-  const partitions = (await currentTopics(admin)).flatMap(({ name: topic, partitions: found }) =>
+  const partitions = (await describeLatestTopics(admin)).flatMap(({ name: topic, partitions: found }) =>
     found.map((each) => ({ ...each, topic, replicas: targetReplicas(each) })),
   );
   const changes = leaderChanges(partitions, balanceLeaderPlan(partitions, states), states);
@@ -58,8 +58,8 @@ async function elect(
 ): Promise<readonly PartitionOutcome[]> {
   let failed: readonly PartitionOutcome[] = [];
   const policy = {
-    firstMs: LOOK_EVERY_MS,
-    maxMs: LOOK_EVERY_MS,
+    firstMs: POLL_INTERVAL_MS,
+    maxMs: POLL_INTERVAL_MS,
     timeoutMs: IN_SYNC_MS,
     isRetriable: () => !signal.aborted,
   };

@@ -3,16 +3,16 @@ import { setTimeout } from 'node:timers/promises';
 import type { Admin } from '@tidemark/client';
 import type { TidemarkError } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
-import { nameOf } from '../partitions/partition-names.ts';
-import { currentTopics } from '../partitions/partition-selection.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
+import { describeLatestTopics } from '../partitions/partition-selection.ts';
 import {
   targetReplicas,
-  throttleOf,
-  type PlacedPartition,
+  planMoveThrottle,
+  type PartitionPlacement,
   type PlannedPartition,
 } from './reassignment-plan.ts';
 import { hasThrottle, removeThrottle, setThrottle } from './reassignment-throttle.ts';
-import type { WeighedPartition } from './rebalance-plan.ts';
+import type { WeightedPartition } from './rebalance-plan.ts';
 
 export interface MovePreview {
   readonly topic: string;
@@ -26,37 +26,37 @@ export interface MovePreview {
 /** The controller's limit for one request (MAX_CHANGED_PARTITIONS). */
 const MOVES_PER_REQUEST = 1_000;
 
-const LOOK_EVERY_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
-const LOOKS = 3;
+const MAX_CHECKS = 3;
 
 /** The current state of a partition with its size. */
-export interface SizedPartition extends PlacedPartition {
+export interface SizedPartition extends PartitionPlacement {
   /** Size of the largest replica, or 0 if no broker responded. */
   readonly sizeBytes: number;
 }
 
-export const weighedBySize = (place: SizedPartition): WeighedPartition => ({
-  ...place,
-  weight: place.sizeBytes,
+export const weightBySize = (placement: SizedPartition): WeightedPartition => ({
+  ...placement,
+  weight: placement.sizeBytes,
 });
 
 /**
  * Returns the replicas and sizes of partitions, as they will be after all moves in progress. Without topics, those of all topics including
  * internal ones.
  */
-export async function placedPartitions(
+export async function fetchPartitionPlacements(
   admin: Admin,
   timeoutMs: number,
   topics: readonly string[] = [],
 ): Promise<readonly SizedPartition[]> {
-  const found = await currentTopics(admin, topics);
+  const found = await describeLatestTopics(admin, topics);
   // A frozen broker must not hold up the operation that replaces it: other brokers know the sizes of its partitions.
   const { replicas } = await admin.describeReplicas(topics, { timeoutMs });
   const sizes = new Map<string, number>();
   for (const each of replicas) {
     if (each.error === undefined)
-      sizes.set(nameOf(each), Math.max(sizes.get(nameOf(each)) ?? 0, each.sizeBytes));
+      sizes.set(formatPartition(each), Math.max(sizes.get(formatPartition(each)) ?? 0, each.sizeBytes));
   }
   return found.flatMap(({ name, partitions, error }) => {
     if (error !== undefined) throw error;
@@ -65,7 +65,7 @@ export async function placedPartitions(
       partition: each.partition,
       replicas: targetReplicas(each),
       addingReplicas: each.addingReplicas,
-      sizeBytes: sizes.get(nameOf({ topic: name, partition: each.partition })) ?? 0,
+      sizeBytes: sizes.get(formatPartition({ topic: name, partition: each.partition })) ?? 0,
     }));
   });
 }
@@ -77,21 +77,21 @@ export interface MovePlan {
 }
 
 export function previewMoves({ places, plan }: MovePlan): readonly MovePreview[] {
-  const known = new Map(places.map((place) => [nameOf(place), place]));
+  const known = new Map(places.map((placement) => [formatPartition(placement), placement]));
   return plan.map(({ topic, partition, replicas }): MovePreview => {
-    const { replicas: from, sizeBytes } = known.get(nameOf({ topic, partition }))!;
+    const { replicas: from, sizeBytes } = known.get(formatPartition({ topic, partition }))!;
     const added = replicas.filter((id) => !from.includes(id));
     return { topic, partition, from, to: replicas, copiedBytes: added.length * sizeBytes };
   });
 }
 
-export interface FollowOptions {
+export interface FollowMovesOptions {
   readonly signal: AbortSignal;
   /** Called whenever the number of moved partitions changes. */
   readonly onProgress?: (moved: number, total: number) => void;
 }
 
-export interface MoveOptions extends FollowOptions {
+export interface MoveOptions extends FollowMovesOptions {
   /** Limit of the data that each broker sends and receives for the moves. Default: no limit. */
   readonly throttleBytesPerSecond?: number | undefined;
   /** Called before an error is thrown, if the throttle may still be set. */
@@ -118,7 +118,7 @@ export async function executeMoves(
       if (await hasThrottle(admin, topics)) await removeThrottle(admin, topics);
     } else {
       isThrottled = true;
-      await setThrottle(admin, throttleOf(places, plan), throttle);
+      await setThrottle(admin, planMoveThrottle(places, plan), throttle);
     }
     const { started, refused } = await startMoves(admin, plan, signal);
     if (started > 0 && !(await followMoves(admin, started, options))) {
@@ -158,15 +158,15 @@ export async function startMoves(
         .map(({ topic, partition, replicas }) => ({ topic, partition, brokerIds: replicas })),
     );
     started += outcomes.filter(({ error }) => error === undefined).length;
-    const refused = outcomes.find(({ error }) => error !== undefined)?.error;
-    if (refused !== undefined) return { started, refused };
+    const error = outcomes.find(({ error }) => error !== undefined)?.error;
+    if (error !== undefined) return { started, refused: error };
   }
   return { started, refused: undefined };
 }
 
 /** A move also ends when an operator cancels it. Partitions that were deleted meanwhile do not count. */
 async function checkMoved(admin: Admin, plan: readonly PlannedPartition[]): Promise<MoveResult> {
-  const wanted = new Map(plan.map((each) => [nameOf(each), each.replicas.join()]));
+  const wanted = new Map(plan.map((each) => [formatPartition(each), each.replicas.join()]));
   const missed = await misplacedPartitions(admin, (name, replicas) => {
     const expected = wanted.get(name);
     return expected !== undefined && expected !== replicas.join();
@@ -180,12 +180,12 @@ export async function misplacedPartitions(
   isMisplaced: (name: string, replicas: readonly number[]) => boolean,
 ): Promise<readonly string[]> {
   let found: readonly string[] = [];
-  for (let look = 1; look <= LOOKS; look++) {
-    if (look > 1) await setTimeout(LOOK_EVERY_MS);
-    found = (await currentTopics(admin)).flatMap(({ name: topic, partitions }) =>
+  for (let attempt = 1; attempt <= MAX_CHECKS; attempt++) {
+    if (attempt > 1) await setTimeout(POLL_INTERVAL_MS);
+    found = (await describeLatestTopics(admin)).flatMap(({ name: topic, partitions }) =>
       partitions
-        .filter(({ partition, replicas }) => isMisplaced(nameOf({ topic, partition }), replicas))
-        .map(({ partition }) => nameOf({ topic, partition })),
+        .filter(({ partition, replicas }) => isMisplaced(formatPartition({ topic, partition }), replicas))
+        .map(({ partition }) => formatPartition({ topic, partition })),
     );
     if (found.length === 0) break;
   }
@@ -196,7 +196,7 @@ export async function misplacedPartitions(
 export async function followMoves(
   admin: Admin,
   total: number,
-  { signal, onProgress }: FollowOptions,
+  { signal, onProgress }: FollowMovesOptions,
 ): Promise<boolean> {
   let shown = -1;
   while (!signal.aborted) {
@@ -205,7 +205,7 @@ export async function followMoves(
     if (done !== shown) onProgress?.(done, total);
     shown = done;
     if (left === 0) return true;
-    await setTimeout(LOOK_EVERY_MS, undefined, { signal }).catch(() => undefined);
+    await setTimeout(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
   }
   return false;
 }

@@ -3,7 +3,7 @@
 // Existing followers that are catching up are not throttled.
 import { hostLookup, type HostLookup } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
-import { nameOf } from '../partitions/partition-names.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
 
 export interface PlannedPartition {
   readonly topic: string;
@@ -13,7 +13,7 @@ export interface PlannedPartition {
 }
 
 /** The current state of a partition. `addingReplicas` are those that an ongoing reassignment adds. */
-export interface PlacedPartition extends PlannedPartition {
+export interface PartitionPlacement extends PlannedPartition {
   readonly addingReplicas: readonly number[];
 }
 
@@ -43,32 +43,32 @@ const isCount = (value: unknown): value is number => Number.isSafeInteger(value)
 
 /** `source` is the file name for error messages. The only accepted value in `log_dirs` is "any", because a node has one log folder. */
 export function parseReassignment(text: string, source: string): readonly PlannedPartition[] {
-  const refuse = (cause: string): OperationError =>
+  const reject = (cause: string): OperationError =>
     new OperationError({ type: 'invalid-reassignment' }, `${source} is not a reassignment file: ${cause}`);
   let document: unknown;
   try {
     document = JSON.parse(text);
   } catch (error) {
-    throw refuse(error instanceof Error ? error.message : String(error));
+    throw reject(error instanceof Error ? error.message : String(error));
   }
   const { version, partitions } = (document ?? {}) as { version?: unknown; partitions?: unknown };
-  if (version !== 1) throw refuse('its version is not 1');
-  if (!Array.isArray(partitions) || partitions.length === 0) throw refuse('it contains no partitions');
+  if (version !== 1) throw reject('its version is not 1');
+  if (!Array.isArray(partitions) || partitions.length === 0) throw reject('it contains no partitions');
   const seen = new Set<string>();
   return partitions.map((each: unknown, at): PlannedPartition => {
     const { topic, partition, replicas, log_dirs } = (each ?? {}) as Record<string, unknown>;
     if (typeof topic !== 'string' || !isCount(partition)) {
-      throw refuse(`entry ${at + 1} has no topic and partition`);
+      throw reject(`entry ${at + 1} has no topic and partition`);
     }
-    const name = nameOf({ topic, partition });
-    if (seen.has(name)) throw refuse(`${name} is listed twice`);
+    const name = formatPartition({ topic, partition });
+    if (seen.has(name)) throw reject(`${name} is listed twice`);
     seen.add(name);
     if (!Array.isArray(replicas) || replicas.length === 0 || !replicas.every(isCount)) {
-      throw refuse(`the replicas of ${name} are not broker IDs`);
+      throw reject(`the replicas of ${name} are not broker IDs`);
     }
-    if (new Set(replicas).size < replicas.length) throw refuse(`${name} has a broker twice`);
+    if (new Set(replicas).size < replicas.length) throw reject(`${name} has a broker twice`);
     if (Array.isArray(log_dirs) && log_dirs.some((folder) => folder !== 'any')) {
-      throw refuse(`${name} names a log directory, but a node has only one: use "any"`);
+      throw reject(`${name} names a log directory, but a node has only one: use "any"`);
     }
     return { topic, partition, replicas };
   });
@@ -100,7 +100,7 @@ export function proposeReassignment(
       const named = hosts < brokerIds.length ? `brokers of ${hosts} hosts` : `${hosts} brokers`;
       throw new OperationError(
         { type: 'too-few-brokers' },
-        `${nameOf({ topic, partition })} has ${replicas.length} replicas, and only ${named} are named`,
+        `${formatPartition({ topic, partition })} has ${replicas.length} replicas, and only ${named} are named`,
       );
     }
     const taken = new Set(replicas.filter((id) => load.has(id)).map(hostOf));
@@ -119,11 +119,11 @@ export function proposeReassignment(
   });
 }
 
-export function throttleOf(
-  current: readonly PlacedPartition[],
+export function planMoveThrottle(
+  current: readonly PartitionPlacement[],
   planned: readonly PlannedPartition[],
 ): MoveThrottle {
-  const places = new Map(current.map((each) => [nameOf(each), each]));
+  const placements = new Map(current.map((each) => [formatPartition(each), each]));
   const brokers = new Set<number>();
   const leaders = new Map<string, string[]>();
   const followers = new Map<string, string[]>();
@@ -133,8 +133,8 @@ export function throttleOf(
     else members.push(member);
   };
   for (const { topic, partition, replicas } of planned) {
-    const place = places.get(nameOf({ topic, partition }));
-    const sources = place?.replicas.filter((id) => !place.addingReplicas.includes(id)) ?? [];
+    const placement = placements.get(formatPartition({ topic, partition }));
+    const sources = placement?.replicas.filter((id) => !placement.addingReplicas.includes(id)) ?? [];
     const coming = replicas.filter((id) => !sources.includes(id));
     if (coming.length === 0) continue;
     for (const id of sources) note(leaders, topic, `${partition}:${id}`);
@@ -145,7 +145,7 @@ export function throttleOf(
 }
 
 /** Adds entries to a topic's list. Ongoing reassignments keep their throttle, and `*` already covers all replicas. */
-export function mergedMembers(before: string, added: readonly string[]): string {
+export function mergeThrottledReplicas(before: string, added: readonly string[]): string {
   if (before === '*') return before;
   return [...new Set([...before.split(',').filter((member) => member !== ''), ...added])].join(',');
 }

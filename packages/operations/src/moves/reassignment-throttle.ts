@@ -1,7 +1,7 @@
 // Sets and removes the throttles of a reassignment (KIP-73): the rate on every broker that sends or receives data, and the list of
 // throttled replicas on each topic. Removal resets the rates on all brokers, because they have no purpose after the last reassignment.
 import type { Admin, ConfigAlteration } from '@tidemark/client';
-import { mergedMembers, type MoveThrottle } from './reassignment-plan.ts';
+import { mergeThrottledReplicas, type MoveThrottle } from './reassignment-plan.ts';
 
 const RATES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
 const LEADERS = 'leader.replication.throttled.replicas';
@@ -45,8 +45,8 @@ export async function setThrottle(
     ...before.map((lists): ConfigAlteration => ({
       resource: { type: 'topic', name: lists.topic },
       changes: {
-        [LEADERS]: mergedMembers(lists.leaders, leaders.get(lists.topic) ?? []),
-        [FOLLOWERS]: mergedMembers(lists.followers, followers.get(lists.topic) ?? []),
+        [LEADERS]: mergeThrottledReplicas(lists.leaders, leaders.get(lists.topic) ?? []),
+        [FOLLOWERS]: mergeThrottledReplicas(lists.followers, followers.get(lists.topic) ?? []),
       },
     })),
   ]);

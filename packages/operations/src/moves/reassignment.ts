@@ -1,16 +1,16 @@
 // Starts, verifies and cancels a reassignment without waiting for it, like the reassignment tool of Kafka.
 import type { Admin, OngoingMove, PartitionOutcome } from '@tidemark/client';
 import { OperationError } from '../operation-error.ts';
-import { nameOf } from '../partitions/partition-names.ts';
-import { currentTopics } from '../partitions/partition-selection.ts';
-import { throttleOf, type PlacedPartition, type PlannedPartition } from './reassignment-plan.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
+import { describeLatestTopics } from '../partitions/partition-selection.ts';
+import { planMoveThrottle, type PartitionPlacement, type PlannedPartition } from './reassignment-plan.ts';
 import { removeThrottle, setThrottle } from './reassignment-throttle.ts';
 
 export async function currentAssignment(
   admin: Admin,
   topics: readonly string[],
-): Promise<readonly PlacedPartition[]> {
-  const found = await currentTopics(admin, [...new Set(topics)]);
+): Promise<readonly PartitionPlacement[]> {
+  const found = await describeLatestTopics(admin, [...new Set(topics)]);
   return found.flatMap(({ name, partitions, error }) => {
     if (error !== undefined) throw error;
     return partitions.map(({ partition, replicas, addingReplicas }) => ({
@@ -47,13 +47,13 @@ export async function beginReassignment(
     throw new OperationError({ type: 'reassignment-in-progress' }, `${countOf(ongoing)} already being moved`);
   }
   const topics = [...new Set(plan.map(({ topic }) => topic))];
-  const places = await currentAssignment(admin, topics);
+  const placements = await currentAssignment(admin, topics);
   const moves = plan.map(({ topic, partition, replicas }) => ({ topic, partition, brokerIds: replicas }));
   if (rate === undefined) return { outcomes: await admin.reassignPartitions(moves), throttle: '' };
   let hasBegun = false;
   try {
     // Set the throttle before the reassignment, so that it applies from the start.
-    const throttle = await setThrottle(admin, throttleOf(places, plan), rate);
+    const throttle = await setThrottle(admin, planMoveThrottle(placements, plan), rate);
     const outcomes = await admin.reassignPartitions(moves);
     hasBegun = outcomes.some(({ error }) => error === undefined);
     return { outcomes, throttle: hasBegun ? throttle : '' };
@@ -73,13 +73,13 @@ export async function verifyReassignment(
 ): Promise<{ readonly rows: readonly MoveRow[]; readonly throttle: string }> {
   const topics = [...new Set(plan.map(({ topic }) => topic))];
   const ongoing = await admin.listPartitionReassignments();
-  const places = await currentAssignment(admin, topics);
-  const moving = new Map(ongoing.map((move) => [nameOf(move), move]));
-  const now = new Map(places.map((place) => [nameOf(place), place]));
+  const placements = await currentAssignment(admin, topics);
+  const moving = new Map(ongoing.map((move) => [formatPartition(move), move]));
+  const now = new Map(placements.map((placement) => [formatPartition(placement), placement]));
   return {
     rows: plan.map((each) => ({
       ...each,
-      ...statusOf(each, moving.get(nameOf(each)), now.get(nameOf(each))),
+      ...statusOf(each, moving.get(formatPartition(each)), now.get(formatPartition(each))),
     })),
     throttle:
       ongoing.length > 0
@@ -93,16 +93,16 @@ export async function verifyReassignment(
 function statusOf(
   { replicas }: PlannedPartition,
   move: OngoingMove | undefined,
-  place: PlacedPartition | undefined,
+  placement: PartitionPlacement | undefined,
 ): { readonly status: string; readonly message?: string } {
   if (move !== undefined) {
     return { status: 'moving', message: `adding ${move.addingReplicas.join(',') || '-'}` };
   }
-  if (place === undefined) return { status: 'missing', message: 'the partition does not exist' };
-  if (place.replicas.join() === replicas.join()) return { status: 'complete' };
+  if (placement === undefined) return { status: 'missing', message: 'the partition does not exist' };
+  if (placement.replicas.join() === replicas.join()) return { status: 'complete' };
   return {
     status: 'different',
-    message: `the partition is not being moved, and its replicas are ${place.replicas.join(',')}`,
+    message: `the partition is not being moved, and its replicas are ${placement.replicas.join(',')}`,
   };
 }
 
@@ -117,8 +117,8 @@ export async function cancelMoves(
   readonly throttle: string;
 }> {
   const ongoing = await admin.listPartitionReassignments();
-  const names = new Set(ongoing.map(nameOf));
-  const found = plan.filter((each) => names.has(nameOf(each)));
+  const names = new Set(ongoing.map(formatPartition));
+  const found = plan.filter((each) => names.has(formatPartition(each)));
   const taken = found.map(({ topic, partition }) => ({ topic, partition, brokerIds: null }));
   const results = taken.length === 0 ? [] : await admin.reassignPartitions(taken);
   const topics = [...new Set(plan.map(({ topic }) => topic))];

@@ -4,14 +4,14 @@ import { hostLookup, type HostLookup } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
 import type { PlannedPartition } from './reassignment-plan.ts';
 
-export interface BrokerPlace {
+export interface BrokerLocation {
   readonly id: number;
   /** Empty if the broker has no rack. */
   readonly rack: string;
 }
 
 /** A partition with the weight of each of its replicas: bytes on disk, or bytes per second. */
-export interface WeighedPartition extends PlannedPartition {
+export interface WeightedPartition extends PlannedPartition {
   readonly weight: number;
 }
 
@@ -24,8 +24,8 @@ const MIN_GAIN = 0.01;
  * ones.
  */
 export function balanceReplicaPlan(
-  partitions: readonly WeighedPartition[],
-  brokers: readonly BrokerPlace[],
+  partitions: readonly WeightedPartition[],
+  brokers: readonly BrokerLocation[],
   maxMoves: number,
   hostOf: HostLookup = hostLookup([]),
 ): readonly PlannedPartition[] {
@@ -36,7 +36,7 @@ export function balanceReplicaPlan(
   };
   for (const { replicas, weight } of partitions) for (const id of replicas) add(id, weight);
   const now = new Map(partitions.map((partition) => [partition, partition.replicas]));
-  const moved = new Set<WeighedPartition>();
+  const moved = new Set<WeightedPartition>();
   const byWeight = partitions.toSorted((a, b) => b.weight - a.weight);
 
   const step = (): boolean => {
@@ -83,9 +83,9 @@ export function balanceReplicaPlan(
  * host in the list.
  */
 export function evacuationPlan(
-  partitions: readonly WeighedPartition[],
+  partitions: readonly WeightedPartition[],
   from: number,
-  brokers: readonly BrokerPlace[],
+  brokers: readonly BrokerLocation[],
   hostOf: HostLookup = hostLookup([]),
 ): readonly PlannedPartition[] {
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]));
@@ -122,10 +122,10 @@ export function evacuationPlan(
  * `evacuationPlan`.
  */
 export function replacementPlan(
-  partitions: readonly WeighedPartition[],
+  partitions: readonly WeightedPartition[],
   from: number,
   to: number,
-  brokers: readonly BrokerPlace[],
+  brokers: readonly BrokerLocation[],
   hostOf: HostLookup = hostLookup([]),
 ): readonly PlannedPartition[] {
   const replaced = partitions.map((partition) => {

@@ -4,8 +4,13 @@ import type { Admin, BrokerInfo } from '@tidemark/client';
 import { hostLookup } from '@tidemark/core';
 import { availableBrokers } from '../cluster/brokers.ts';
 import { OperationError } from '../operation-error.ts';
-import { nameOf } from '../partitions/partition-names.ts';
-import { placedPartitions, weighedBySize, type MovePlan, type SizedPartition } from './partition-moves.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
+import {
+  fetchPartitionPlacements,
+  weightBySize,
+  type MovePlan,
+  type SizedPartition,
+} from './partition-moves.ts';
 import { balanceReplicaPlan, evacuationPlan, replacementPlan } from './rebalance-plan.ts';
 
 /** Measurement period in ms, long enough to distinguish busy partitions from idle ones. */
@@ -18,12 +23,12 @@ async function loadsOf(
   before: readonly SizedPartition[],
 ): Promise<ReadonlyMap<string, number>> {
   await setTimeout(SAMPLE_MS);
-  const after = await placedPartitions(admin, timeoutMs);
-  const sizes = new Map(before.map((place) => [nameOf(place), place.sizeBytes]));
+  const after = await fetchPartitionPlacements(admin, timeoutMs);
+  const sizes = new Map(before.map((placement) => [formatPartition(placement), placement.sizeBytes]));
   return new Map(
-    after.map((place) => {
-      const grown = place.sizeBytes - (sizes.get(nameOf(place)) ?? place.sizeBytes);
-      return [nameOf(place), Math.max(0, grown) / (SAMPLE_MS / 1_000)];
+    after.map((placement) => {
+      const grown = placement.sizeBytes - (sizes.get(formatPartition(placement)) ?? placement.sizeBytes);
+      return [formatPartition(placement), Math.max(0, grown) / (SAMPLE_MS / 1_000)];
     }),
   );
 }
@@ -34,11 +39,13 @@ export async function planRebalance(
   options: { readonly by: 'disk' | 'load'; readonly maxMoves: number },
   timeoutMs: number,
 ): Promise<MovePlan> {
-  const places = await placedPartitions(admin, timeoutMs);
+  const placements = await fetchPartitionPlacements(admin, timeoutMs);
   const cluster = await admin.describeCluster();
-  const loads = options.by === 'load' ? await loadsOf(admin, timeoutMs, places) : undefined;
-  const weighed = places.map((place) =>
-    loads === undefined ? weighedBySize(place) : { ...place, weight: loads.get(nameOf(place)) ?? 0 },
+  const loads = options.by === 'load' ? await loadsOf(admin, timeoutMs, placements) : undefined;
+  const weighed = placements.map((placement) =>
+    loads === undefined
+      ? weightBySize(placement)
+      : { ...placement, weight: loads.get(formatPartition(placement)) ?? 0 },
   );
   const plan = balanceReplicaPlan(
     weighed,
@@ -46,16 +53,16 @@ export async function planRebalance(
     options.maxMoves,
     hostLookup(cluster.nodes),
   );
-  return { places, plan };
+  return { places: placements, plan };
 }
 
 /** Plans to move all replicas away from a broker. */
 export async function planEvacuation(admin: Admin, id: number, timeoutMs: number): Promise<MovePlan> {
   const cluster = await admin.describeCluster();
   const others = availableBrokers(cluster).filter((each) => each.id !== id);
-  const places = await placedPartitions(admin, timeoutMs);
-  const plan = evacuationPlan(places.map(weighedBySize), id, others, hostLookup(cluster.nodes));
-  return { places, plan };
+  const placements = await fetchPartitionPlacements(admin, timeoutMs);
+  const plan = evacuationPlan(placements.map(weightBySize), id, others, hostLookup(cluster.nodes));
+  return { places: placements, plan };
 }
 
 /** Plans to move all replicas from `old` to `next`. */
@@ -79,8 +86,14 @@ export async function planReplacement(
       `broker ${next.id} is drained and cannot take replicas`,
     );
   }
-  const places = await placedPartitions(admin, timeoutMs);
+  const placements = await fetchPartitionPlacements(admin, timeoutMs);
   const others = available.filter(({ id }) => id !== old.id);
-  const plan = replacementPlan(places.map(weighedBySize), old.id, next.id, others, hostLookup(cluster.nodes));
-  return { places, plan };
+  const plan = replacementPlan(
+    placements.map(weightBySize),
+    old.id,
+    next.id,
+    others,
+    hostLookup(cluster.nodes),
+  );
+  return { places: placements, plan };
 }

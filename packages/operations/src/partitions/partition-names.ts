@@ -22,11 +22,11 @@ function runs(sorted: readonly number[]): readonly string[] {
   return texts;
 }
 
-export const nameOf = ({ topic, partition }: TopicPartition): string => `${topic}:${partition}`;
+export const formatPartition = ({ topic, partition }: TopicPartition): string => `${topic}:${partition}`;
 
-export interface RecordName extends TopicPartition {
+export interface RecordAddress extends TopicPartition {
   readonly offset: number;
 }
 
-export const recordName = ({ topic, partition, offset }: RecordName): string =>
+export const formatRecordAddress = ({ topic, partition, offset }: RecordAddress): string =>
   `${topic}:${partition}:${offset}`;

@@ -2,13 +2,13 @@
 import type { Admin, OffsetToCommit, TopicDescription, TopicPartition } from '@tidemark/client';
 import { OperationError } from '../operation-error.ts';
 import { startingOffset, type OffsetSpec } from './offset-spec.ts';
-import { nameOf } from './partition-names.ts';
+import { formatPartition } from './partition-names.ts';
 
 /**
  * Describes these topics, or all topics, with every change that was acknowledged before. Plans need this: a broker that lags behind would
  * show replicas and leaders from before the last operation.
  */
-export async function currentTopics(
+export async function describeLatestTopics(
   admin: Admin,
   names: readonly string[] = [],
 ): Promise<readonly TopicDescription[]> {
@@ -23,7 +23,7 @@ export interface TopicSelector {
   readonly partition: number | undefined;
 }
 
-export interface PartitionEnds {
+export interface PartitionOffsetRange {
   readonly startOffset: number;
   readonly endOffset: number;
 }
@@ -49,17 +49,17 @@ export async function selectPartitions(
       throw noSuchPartition(topic, partition, all.length);
     }
     for (const index of partition === undefined ? all : [partition]) {
-      chosen.set(nameOf({ topic, partition: index }), { topic, partition: index });
+      chosen.set(formatPartition({ topic, partition: index }), { topic, partition: index });
     }
   }
   return [...chosen.values()];
 }
 
 /** Start and end offsets by `topic:partition`. Partitions without a leader are omitted. */
-export async function partitionRanges(
+export async function fetchOffsetRanges(
   admin: Admin,
   partitions: readonly TopicPartition[],
-): Promise<ReadonlyMap<string, PartitionEnds>> {
+): Promise<ReadonlyMap<string, PartitionOffsetRange>> {
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   if (topics.length === 0) return new Map();
   const described = await admin.describeTopics(topics);
@@ -69,41 +69,44 @@ export async function partitionRanges(
       .flatMap(({ name, partitions: all }) =>
         all
           .filter(({ leaderId }) => leaderId >= 0)
-          .map(({ partition }) => nameOf({ topic: name, partition })),
+          .map(({ partition }) => formatPartition({ topic: name, partition })),
       ),
   );
-  const asked = partitions.filter((each) => led.has(nameOf(each)));
-  if (asked.length === 0) return new Map();
-  const look = (spec: 'start' | 'end') =>
-    admin.listOffsets(asked.map(({ topic, partition }) => ({ topic, partition, spec })));
-  const [starts, ends] = await Promise.all([look('start'), look('end')]);
+  const requested = partitions.filter((each) => led.has(formatPartition(each)));
+  if (requested.length === 0) return new Map();
+  const check = (spec: 'start' | 'end') =>
+    admin.listOffsets(requested.map(({ topic, partition }) => ({ topic, partition, spec })));
+  const [starts, ends] = await Promise.all([check('start'), check('end')]);
   return new Map(
-    asked.map((each, at) => [nameOf(each), { startOffset: starts[at]!.offset, endOffset: ends[at]!.offset }]),
+    requested.map((each, at) => [
+      formatPartition(each),
+      { startOffset: starts[at]!.offset, endOffset: ends[at]!.offset },
+    ]),
   );
 }
 
-/** Like `partitionRanges`, but throws if the offsets of a partition are unknown. */
-export async function knownRanges(
+/** Like `fetchOffsetRanges`, but throws if the offsets of a partition are unknown. */
+export async function requireOffsetRanges(
   admin: Admin,
   partitions: readonly TopicPartition[],
-): Promise<ReadonlyMap<string, PartitionEnds>> {
-  const ranges = await partitionRanges(admin, partitions);
-  const missing = partitions.find((each) => !ranges.has(nameOf(each)));
+): Promise<ReadonlyMap<string, PartitionOffsetRange>> {
+  const ranges = await fetchOffsetRanges(admin, partitions);
+  const missing = partitions.find((each) => !ranges.has(formatPartition(each)));
   if (missing !== undefined) {
     throw new OperationError(
-      { type: 'offsets-unknown', name: nameOf(missing) },
-      `${nameOf(missing)} does not exist or has no leader, so its offsets are unknown`,
+      { type: 'offsets-unknown', name: formatPartition(missing) },
+      `${formatPartition(missing)} does not exist or has no leader, so its offsets are unknown`,
     );
   }
   return ranges;
 }
 
 /** Resolves the position to an offset in each partition. `ranges` contains their start and end offsets. */
-export async function positionsIn(
+export async function resolvePositions(
   admin: Admin,
   partitions: readonly TopicPartition[],
   spec: OffsetSpec,
-  ranges: ReadonlyMap<string, PartitionEnds>,
+  ranges: ReadonlyMap<string, PartitionOffsetRange>,
 ): Promise<readonly OffsetToCommit[]> {
   const found =
     spec.kind === 'timestamp'
@@ -113,7 +116,11 @@ export async function positionsIn(
       : undefined;
   return partitions.map((each, at) => {
     const byTime = found?.[at]?.offset;
-    const { offset } = startingOffset(spec, ranges.get(nameOf(each))!, byTime === -1 ? undefined : byTime);
+    const { offset } = startingOffset(
+      spec,
+      ranges.get(formatPartition(each))!,
+      byTime === -1 ? undefined : byTime,
+    );
     return { ...each, offset };
   });
 }

@@ -7,9 +7,9 @@ import type {
   TopicPartition,
   TransactionInfo,
 } from '@tidemark/client';
-import { ANSWER_MS, orNone } from '../operation-context.ts';
-import { nameOf } from './partition-names.ts';
-import { partitionRanges } from './partition-selection.ts';
+import { RESPONSE_TIMEOUT_MS, undefinedOnError } from '../operation-context.ts';
+import { formatPartition } from './partition-names.ts';
+import { fetchOffsetRanges } from './partition-selection.ts';
 
 export interface OpenTransaction {
   readonly producerId: number;
@@ -42,7 +42,7 @@ export async function unstablePartitions(
 ): Promise<readonly UnstablePartition[]> {
   if (partitions.length === 0) return [];
   const targets = partitions.map(({ topic, partition }) => ({ topic, partition, spec: 'end' as const }));
-  const stable = await orNone(admin.listOffsets(targets, { isolationLevel: 'read_committed' }));
+  const stable = await undefinedOnError(admin.listOffsets(targets, { isolationLevel: 'read_committed' }));
   if (stable === undefined) return [];
   const unstable = partitions
     .map(({ topic, partition, highWatermark }, at) => ({
@@ -56,7 +56,7 @@ export async function unstablePartitions(
   const causes = await oldestTransactions(admin, unstable);
   const known = await coordinatorView(admin, new Set([...causes.values()].map(idOf)));
   return unstable.map((each) => {
-    const producer = causes.get(nameOf(each));
+    const producer = causes.get(formatPartition(each));
     return { ...each, transaction: producer && transactionOf(producer, known.get(producer.producerId)) };
   });
 }
@@ -78,14 +78,14 @@ async function oldestTransactions(
   admin: Admin,
   partitions: readonly TopicPartition[],
 ): Promise<ReadonlyMap<string, ProducerInfo>> {
-  const asked = partitions.map(({ topic, partition }) => ({ topic, partition }));
-  const described = await orNone(admin.describeProducers(asked));
+  const requested = partitions.map(({ topic, partition }) => ({ topic, partition }));
+  const described = await undefinedOnError(admin.describeProducers(requested));
   const oldest = new Map<string, ProducerInfo>();
   for (const each of described ?? []) {
     const [first] = each.producers
       .filter(({ transactionStartOffset }) => transactionStartOffset >= 0)
       .sort((one, other) => one.transactionStartOffset - other.transactionStartOffset);
-    if (first !== undefined) oldest.set(nameOf(each), first);
+    if (first !== undefined) oldest.set(formatPartition(each), first);
   }
   return oldest;
 }
@@ -102,13 +102,15 @@ async function coordinatorView(
 ): Promise<ReadonlyMap<number, TransactionInfo>> {
   const found = new Map<number, TransactionInfo>();
   if (producerIds.size === 0) return found;
-  const listed = await orNone(admin.listTransactions({ states: OPEN_STATES }, { timeoutMs: ANSWER_MS }));
+  const listed = await undefinedOnError(
+    admin.listTransactions({ states: OPEN_STATES }, { timeoutMs: RESPONSE_TIMEOUT_MS }),
+  );
   const ids = (listed?.transactions ?? [])
     .filter(({ producerId }) => producerIds.has(producerId))
     .map(({ transactionalId }) => transactionalId);
   for (let at = 0; at < ids.length; at += AT_ONCE) {
     const infos = await Promise.all(
-      ids.slice(at, at + AT_ONCE).map((id) => orNone(admin.describeTransaction(id))),
+      ids.slice(at, at + AT_ONCE).map((id) => undefinedOnError(admin.describeTransaction(id))),
     );
     for (const info of infos) if (info !== undefined) found.set(info.producerId, info);
   }
@@ -116,7 +118,7 @@ async function coordinatorView(
 }
 
 /** The partition, if an open transaction blocks consumers with `isolation.level=read_committed`. */
-export async function blockedReads(
+export async function findBlockedReads(
   admin: Admin,
   { topic, partition, highWatermark }: PartitionExplanation,
 ): Promise<readonly UnstablePartition[]> {
@@ -130,9 +132,9 @@ export async function findUnstablePartitions(
   admin: Admin,
   partitions: readonly TopicPartition[],
 ): Promise<readonly UnstablePartition[]> {
-  const ranges = await partitionRanges(admin, partitions);
+  const ranges = await fetchOffsetRanges(admin, partitions);
   const ends = partitions.flatMap(({ topic, partition }) => {
-    const range = ranges.get(nameOf({ topic, partition }));
+    const range = ranges.get(formatPartition({ topic, partition }));
     return range === undefined ? [] : [{ topic, partition, highWatermark: range.endOffset }];
   });
   return unstablePartitions(admin, ends);

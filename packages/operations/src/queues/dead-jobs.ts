@@ -1,6 +1,6 @@
 // Resends or discards the dead jobs of a queue.
 import type { Admin } from '@tidemark/client';
-import { recordName, type RecordName } from '../partitions/partition-names.ts';
+import { formatRecordAddress, type RecordAddress } from '../partitions/partition-names.ts';
 import { requireQueue } from './queues.ts';
 
 /** `notOpen` names the records and IDs that are not dead jobs, or were already resent or discarded. */
@@ -8,7 +8,7 @@ export async function closeDeadJobs(
   admin: Admin,
   queue: string,
   action: 'discard' | 'resend',
-  jobs: 'all' | { readonly locations: readonly RecordName[]; readonly ids: readonly string[] },
+  jobs: 'all' | { readonly locations: readonly RecordAddress[]; readonly ids: readonly string[] },
 ): Promise<{ readonly count: number; readonly notOpen: readonly string[] }> {
   await requireQueue(admin, queue);
   if (jobs === 'all') return { count: await admin.jobs.closeAll(queue, action), notOpen: [] };
@@ -17,7 +17,7 @@ export async function closeDeadJobs(
   let closed = 0;
   for (const record of locations) {
     if (await admin.jobs.close(queue, action, { record })) closed++;
-    else notOpen.push(recordName(record));
+    else notOpen.push(formatRecordAddress(record));
   }
   for (const id of new Set(ids)) {
     const job = await admin.jobIds.find(queue, id);

@@ -5,7 +5,7 @@ import { partitionName, TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
 import type { HeaderView } from '../records/record-view.ts';
-import type { LogBounds, LogReader, ReadRecords } from './receipt-verifier.ts';
+import type { LogBounds, LogReader, RecordChecksums } from './receipt-verifier.ts';
 import { RecordChecksum } from './record-checksum.ts';
 
 const NO_HEADERS: readonly HeaderView[] = [];
@@ -49,12 +49,12 @@ export class ClusterLogReader implements LogReader {
     partition: number,
     fromOffset: number,
     toOffset: number,
-  ): AsyncGenerator<ReadRecords, void, undefined> {
+  ): AsyncGenerator<RecordChecksums, void, undefined> {
     for (let at = fromOffset; at < toOffset;) {
       try {
-        for await (const piece of this.#stretch(topic, partition, at, toOffset)) {
-          yield piece;
-          at = piece.nextOffset;
+        for await (const chunk of this.#stretch(topic, partition, at, toOffset)) {
+          yield chunk;
+          at = chunk.nextOffset;
         }
       } catch (error) {
         if (!isCorrupt(error)) throw error;
@@ -70,7 +70,7 @@ export class ClusterLogReader implements LogReader {
     partition: number,
     fromOffset: number,
     toOffset: number,
-  ): AsyncGenerator<ReadRecords & { readonly nextOffset: number }, void, undefined> {
+  ): AsyncGenerator<RecordChecksums & { readonly nextOffset: number }, void, undefined> {
     const timeoutMs = this.#idleTimeoutMs;
     const { signal: interrupted } = this.#context;
     const idle = new AbortController();
@@ -99,7 +99,7 @@ export class ClusterLogReader implements LogReader {
     );
   }
 
-  #recordsOf(batch: ConsumerBatch<Uint8Array, Uint8Array>, toOffset: number): ReadRecords {
+  #recordsOf(batch: ConsumerBatch<Uint8Array, Uint8Array>, toOffset: number): RecordChecksums {
     const offsets: number[] = [];
     const checksums: number[] = [];
     const cursor = batch.cursor();
@@ -148,8 +148,8 @@ export class ClusterLogReader implements LogReader {
 
   async #isReadable(topic: string, partition: number, offset: number): Promise<boolean> {
     try {
-      for await (const piece of this.#stretch(topic, partition, offset, offset + 1)) {
-        if (piece.nextOffset > offset) break;
+      for await (const chunk of this.#stretch(topic, partition, offset, offset + 1)) {
+        if (chunk.nextOffset > offset) break;
       }
       return true;
     } catch (error) {

@@ -15,7 +15,12 @@ export interface LogReader {
    * Yields the records from `fromOffset` (inclusive) to `toOffset` (exclusive) in order. Unreadable records have the checksum -1. Throws
    * OFFSET_OUT_OF_RANGE if the log start has passed `fromOffset` in the meantime.
    */
-  read(topic: string, partition: number, fromOffset: number, toOffset: number): AsyncIterable<ReadRecords>;
+  read(
+    topic: string,
+    partition: number,
+    fromOffset: number,
+    toOffset: number,
+  ): AsyncIterable<RecordChecksums>;
 }
 
 export interface LogBounds {
@@ -23,12 +28,12 @@ export interface LogBounds {
   readonly endOffset: number;
 }
 
-export interface ReadRecords {
+export interface RecordChecksums {
   readonly offsets: readonly number[];
   readonly checksums: readonly number[];
 }
 
-export type Verdict =
+export type ReceiptVerdict =
   /** The record is at its offset with the acknowledged content. */
   | 'ok'
   /** The offset does not exist, and the content was not found nearby. */
@@ -42,11 +47,18 @@ export type Verdict =
   /** The receipt has no offset. */
   | 'unplaced';
 
-export const VERDICTS: readonly Verdict[] = ['ok', 'lost', 'moved', 'changed', 'expired', 'unplaced'];
+export const RECEIPT_VERDICTS: readonly ReceiptVerdict[] = [
+  'ok',
+  'lost',
+  'moved',
+  'changed',
+  'expired',
+  'unplaced',
+];
 
 /** Consecutive records of one receipt with the same verdict. */
-export interface Finding {
-  readonly verdict: Exclude<Verdict, 'ok'>;
+export interface VerifyFinding {
+  readonly verdict: Exclude<ReceiptVerdict, 'ok'>;
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
@@ -66,14 +78,14 @@ export interface VerifierOptions {
   readonly reader: LogReader;
   /** Maximum distance to search for a record in both directions, in offsets. */
   readonly searchOffsets: number;
-  readonly onFinding: (finding: Finding) => Promise<void>;
+  readonly onFinding: (finding: VerifyFinding) => Promise<void>;
   readonly onRead?: ((records: number) => void) | undefined;
 }
 
-export interface Verification {
+export interface VerifyResult {
   /** Number of lines. */
   readonly receipts: number;
-  readonly records: Readonly<Record<Verdict, number>>;
+  readonly records: Readonly<Record<ReceiptVerdict, number>>;
 }
 
 /** If the gap between two receipts is at most this many offsets, the reader reads through it. Otherwise it skips the gap. */
@@ -98,7 +110,7 @@ interface Check {
 
 export class ReceiptVerifier {
   readonly #options: VerifierOptions;
-  readonly #counts: Record<Verdict, number> = {
+  readonly #counts: Record<ReceiptVerdict, number> = {
     ok: 0,
     lost: 0,
     moved: 0,
@@ -112,7 +124,7 @@ export class ReceiptVerifier {
     this.#options = options;
   }
 
-  get result(): Verification {
+  get result(): VerifyResult {
     return { receipts: this.#receipts, records: { ...this.#counts } };
   }
 
@@ -121,7 +133,7 @@ export class ReceiptVerifier {
     const byPartition = new Map<string, NumberedReceipt[]>();
     for (const receipt of window) {
       if (receipt.baseOffset < 0) {
-        await this.#tell(
+        await this.#notify(
           receipt,
           'unplaced',
           0,
@@ -150,7 +162,7 @@ export class ReceiptVerifier {
             ? `the topic has ${found.partitions} partitions`
             : undefined;
     if (gone !== undefined) {
-      for (const receipt of receipts) await this.#tell(receipt, 'lost', 0, receipt.count, gone);
+      for (const receipt of receipts) await this.#notify(receipt, 'lost', 0, receipt.count, gone);
       return;
     }
     const sorted = receipts.toSorted((a, b) => a.baseOffset - b.baseOffset || a.line - b.line);
@@ -168,7 +180,7 @@ export class ReceiptVerifier {
           continue;
         throw error;
       }
-      for (const check of checks) await this.#judge(check, bounds);
+      for (const check of checks) await this.#evaluate(check, bounds);
       return;
     }
   }
@@ -246,8 +258,8 @@ export class ReceiptVerifier {
     }
   }
 
-  async #judge({ receipt, states, movedTo }: Check, { startOffset, endOffset }: LogBounds): Promise<void> {
-    const verdictAt = (at: number): Verdict => {
+  async #evaluate({ receipt, states, movedTo }: Check, { startOffset, endOffset }: LogBounds): Promise<void> {
+    const verdictAt = (at: number): ReceiptVerdict => {
       if (states[at] === FOUND) return 'ok';
       if (receipt.baseOffset + at < startOffset) return 'expired';
       if (movedTo.has(at)) return 'moved';
@@ -277,15 +289,15 @@ export class ReceiptVerifier {
           expired: `the log starts at ${startOffset}`,
           unplaced: '',
         }[verdict];
-        await this.#tell(receipt, verdict, at, end - at, detail, target);
+        await this.#notify(receipt, verdict, at, end - at, detail, target);
       }
       at = end;
     }
   }
 
-  async #tell(
+  async #notify(
     receipt: NumberedReceipt,
-    verdict: Exclude<Verdict, 'ok'>,
+    verdict: Exclude<ReceiptVerdict, 'ok'>,
     at: number,
     count: number,
     detail: string,

@@ -1,6 +1,6 @@
 // Reads a receipt file in windows of limited size. A window is large enough to read the partitions efficiently, and small enough that the
 // memory does not depend on the length of the file.
-import { invalidInput, OperationError } from '../operation-error.ts';
+import { invalidInputError, OperationError } from '../operation-error.ts';
 import { parseReceiptLine, type ReceiptLine } from './receipt-line.ts';
 
 export interface NumberedReceipt extends ReceiptLine {
@@ -14,7 +14,7 @@ export interface WindowLimits {
 }
 
 /** Takes less than 30 MB, with 4 bytes per record and a few hundred bytes per line. */
-export const DEFAULT_WINDOW: WindowLimits = { maxRecords: 500_000, maxLines: 50_000 };
+export const DEFAULT_RECEIPT_WINDOW: WindowLimits = { maxRecords: 500_000, maxLines: 50_000 };
 
 /** 1,000 checksums take 8 KB. */
 const MAX_LINE_BYTES = 64 * 1_024;
@@ -24,7 +24,7 @@ export class ReceiptWindows {
   #line = 0;
   #isTorn = false;
 
-  constructor(limits: WindowLimits = DEFAULT_WINDOW) {
+  constructor(limits: WindowLimits = DEFAULT_RECEIPT_WINDOW) {
     this.#limits = limits;
   }
 
@@ -67,7 +67,9 @@ export class ReceiptWindows {
       }
       rest = Buffer.from(bytes.subarray(at));
       if (rest.length > MAX_LINE_BYTES) {
-        throw invalidInput(`line ${this.#line + 1} of the receipts has more than ${MAX_LINE_BYTES} bytes`);
+        throw invalidInputError(
+          `line ${this.#line + 1} of the receipts has more than ${MAX_LINE_BYTES} bytes`,
+        );
       }
     }
     this.#isTorn = rest.length > 0;

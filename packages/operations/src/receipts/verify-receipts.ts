@@ -1,10 +1,10 @@
 // Verifies a stream of receipt lines against a cluster, with bounded memory.
 import type { OperationContext } from '../operation-context.ts';
 import { ClusterLogReader } from './cluster-log-reader.ts';
-import { ReceiptVerifier, type Verification, type VerifierOptions } from './receipt-verifier.ts';
+import { ReceiptVerifier, type VerifyResult, type VerifierOptions } from './receipt-verifier.ts';
 import { ReceiptWindows } from './receipt-windows.ts';
 
-export interface VerifySummary extends Verification {
+export interface VerifySummary extends VerifyResult {
   /** True if no record is lost, moved or changed. */
   readonly ok: boolean;
   /** The last line of the file is incomplete and was ignored. */

@@ -1,7 +1,7 @@
 // Explains why the first records of partitions are missing: when the oldest remaining ones were written, and the topic's retention.
 import type { Admin, TopicPartition } from '@tidemark/client';
-import { orNone } from '../operation-context.ts';
-import { nameOf } from '../partitions/partition-names.ts';
+import { undefinedOnError } from '../operation-context.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
 
 export interface PartitionStart extends TopicPartition {
   readonly startOffset: number;
@@ -23,12 +23,14 @@ export async function deletionNote(admin: Admin, starts: readonly PartitionStart
     starts.length === 1
       ? ''
       : `, and ${(starts.length - 1).toLocaleString('en-US')} other partitions lack records, too`;
-  return `${nameOf(first!)} starts at offset ${startOffset}${time}${others}${retention === '' ? '' : `; ${retention}`}`;
+  return `${formatPartition(first!)} starts at offset ${startOffset}${time}${others}${retention === '' ? '' : `; ${retention}`}`;
 }
 
 /** For example `retention.ms=604800000`. Empty if the user must not see the settings. */
 async function retentionOf(admin: Admin, topic: string): Promise<string> {
-  const described = await orNone(admin.describeConfigs([{ type: 'topic', name: topic }], RETENTION));
+  const described = await undefinedOnError(
+    admin.describeConfigs([{ type: 'topic', name: topic }], RETENTION),
+  );
   return RETENTION.flatMap((name) => {
     const entry = described?.[0]?.entries.find((each) => each.name === name);
     return entry === undefined ? [] : [`${name}=${entry.value}`];

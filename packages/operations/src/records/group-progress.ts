@@ -4,7 +4,7 @@ import { TidemarkError } from '@tidemark/core';
 import { deletedTopicCheck, readDeadLetters } from '../dead-letters/dead-letters.ts';
 import { memberName } from '../groups/group-diagnosis.ts';
 import type { OperationContext } from '../operation-context.ts';
-import { nameOf, type RecordName } from '../partitions/partition-names.ts';
+import { formatPartition, type RecordAddress } from '../partitions/partition-names.ts';
 
 interface Progress {
   readonly groupId: string;
@@ -42,7 +42,7 @@ export type TraceGap =
 /** The groups that read the partition of the record. */
 export async function groupProgress(
   context: OperationContext,
-  record: RecordName,
+  record: RecordAddress,
   onGap: (gap: TraceGap) => void,
 ): Promise<readonly GroupProgress[]> {
   const { admin } = context;
@@ -70,14 +70,16 @@ export async function groupProgress(
 async function consumerProgress(
   admin: Admin,
   groupId: string,
-  { topic, partition, offset }: RecordName,
+  { topic, partition, offset }: RecordAddress,
 ): Promise<ConsumerGroupProgress | undefined> {
   const place = { topic, partition };
   const [{ members }, [committed]] = await Promise.all([
     admin.describeGroup(groupId),
     admin.groupOffsets(groupId, [place]),
   ]);
-  const reader = members.find(({ partitions }) => partitions.some((each) => nameOf(each) === nameOf(place)));
+  const reader = members.find(({ partitions }) =>
+    partitions.some((each) => formatPartition(each) === formatPartition(place)),
+  );
   const isSubscribed = members.some(({ topics }) => topics?.includes(topic) === true);
   if (committed === undefined && reader === undefined && !isSubscribed) return undefined;
   const committedOffset = committed?.offset ?? -1;
@@ -93,11 +95,11 @@ async function consumerProgress(
 async function shareProgress(
   context: OperationContext,
   groupId: string,
-  record: RecordName,
+  record: RecordAddress,
 ): Promise<ShareGroupProgress | undefined> {
   const { admin } = context;
   const offsets = await admin.shareGroupOffsets(groupId);
-  const place = offsets.find((each) => nameOf(each) === nameOf(record));
+  const place = offsets.find((each) => formatPartition(each) === formatPartition(record));
   if (place === undefined) return undefined;
   if (place.error !== undefined) throw place.error;
   const { state, deliveryCount, memberId, remainingMs } = await stateOf(
@@ -108,7 +110,7 @@ async function shareProgress(
   );
   const { members } = memberId === '' ? { members: [] } : await admin.describeGroup(groupId);
   const member = members.find((each) => each.memberId === memberId);
-  const isOver = state === 'archived' || state === 'passed';
+  const isEnded = state === 'archived' || state === 'passed';
   return {
     groupId,
     type: 'share',
@@ -116,7 +118,7 @@ async function shareProgress(
     deliveryCount,
     member: member === undefined ? memberId : memberName(member),
     untilTimestampMs: state === 'acquired' || state === 'waiting' ? Date.now() + remainingMs : undefined,
-    deadLetter: isOver ? await deadLetterOf(context, groupId, record) : undefined,
+    deadLetter: isEnded ? await deadLetterOf(context, groupId, record) : undefined,
   };
 }
 
@@ -131,7 +133,7 @@ const withState = (state: ShareRecordInfo['state']): ShareRecordInfo => ({
 function stateOf(
   admin: Admin,
   groupId: string,
-  record: RecordName,
+  record: RecordAddress,
   startOffset: number,
 ): Promise<ShareRecordInfo> {
   // No member has read the partition yet, which decides where the group starts.
@@ -143,7 +145,7 @@ function stateOf(
 async function deadLetterOf(
   context: OperationContext,
   groupId: string,
-  { topic, partition, offset }: RecordName,
+  { topic, partition, offset }: RecordAddress,
 ): Promise<ShareGroupProgress['deadLetter']> {
   const { admin } = context;
   const [deadLetterTopic] = await admin.deadLetters.topics([groupId]);
@@ -153,7 +155,7 @@ async function deadLetterOf(
   let found: ShareGroupProgress['deadLetter'];
   await readDeadLetters(context, groupId, ({ origin, topicId, reason, copy }) => {
     if (origin !== name || isTopicDeleted({ origin, topicId })) return;
-    found = { record: `${nameOf(copy)}:${copy.offset}`, reason };
+    found = { record: `${formatPartition(copy)}:${copy.offset}`, reason };
   });
   return found;
 }

@@ -5,7 +5,7 @@ import { OperationError } from '../operation-error.ts';
 import { startingOffset, type OffsetSpec, type PartitionRange } from '../partitions/offset-spec.ts';
 
 /** The range to read from one partition. */
-export interface Span {
+export interface PartitionReadRange {
   readonly topic: string;
   readonly partition: number;
   /** The first offset in the partition. */
@@ -25,11 +25,11 @@ export interface RangeOptions {
   readonly onDeleted?: (partition: number, startOffset: number, count: number) => void;
 }
 
-export async function resolveSpans(
+export async function resolveReadRanges(
   consumer: Consumer,
   partitions: readonly { readonly topic: string; readonly partition: number }[],
   { from: spec, to, stopsAtEnd, onDeleted }: RangeOptions,
-): Promise<readonly Span[]> {
+): Promise<readonly PartitionReadRange[]> {
   const atTime = (position: OffsetSpec | undefined) =>
     position?.kind === 'timestamp'
       ? consumer.offsetsForTime(partitions, position.timestampMs)
@@ -73,16 +73,16 @@ export function requirePartitions(topic: string, all: readonly number[], chosen:
   }
 }
 
-export async function topicSpans(
+export async function topicReadRanges(
   context: OperationContext,
   topic: string,
   partitions: readonly number[],
   range: RangeOptions,
-): Promise<readonly Span[]> {
+): Promise<readonly PartitionReadRange[]> {
   const consumer = new Consumer(context.clientOptions({ 'auto.offset.reset': 'none' }));
   try {
     const places = partitions.map((partition) => ({ topic, partition }));
-    return await resolveSpans(consumer, places, range);
+    return await resolveReadRanges(consumer, places, range);
   } finally {
     await consumer.close();
   }

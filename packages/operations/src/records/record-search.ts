@@ -1,34 +1,34 @@
 // Lets brokers search ranges of partitions, several at a time.
 import type { Admin, FoundRecord } from '@tidemark/client';
 import type { IsolationLevel } from '@tidemark/core';
-import type { Span } from './record-range.ts';
+import type { PartitionReadRange } from './record-range.ts';
 
 const MAX_PAGE_RECORDS = 10_000;
 
 /** Each broker searches one partition after the other, so more requests would only wait. */
 const AT_ONCE = 8;
 
-export interface SpanSearch {
-  readonly spans: readonly Span[];
+export interface RangeSearch {
+  readonly spans: readonly PartitionReadRange[];
   /** See `RecordSearchOptions` of the client. */
   readonly selectors: readonly string[];
   readonly maxRecords: number;
 }
 
-export interface SearchedPart {
+export interface SearchStats {
   /** Number of records that were read. */
   readonly searchedRecords: number;
   /** Approximate size of the batches that search indexes have ruled out. */
   readonly skippedBytes: number;
 }
 
-export interface SearchOptions extends SpanSearch {
+export interface SearchOptions extends RangeSearch {
   readonly isolationLevel: IsolationLevel;
   readonly signal: AbortSignal;
   /** Receives the matches of each response, and the totals so far. Resolves with false to end the search. */
   readonly onPage: (
     records: readonly FoundRecord[],
-    totals: SearchedPart & { readonly searchedBytes: number },
+    totals: SearchStats & { readonly searchedBytes: number },
   ) => Promise<boolean>;
 }
 
@@ -36,20 +36,20 @@ export interface SearchOptions extends SpanSearch {
 export async function searchRecords(
   admin: Admin,
   { spans, selectors, maxRecords, isolationLevel, signal, onPage }: SearchOptions,
-): Promise<SearchedPart> {
+): Promise<SearchStats> {
   let count = 0;
   const open = spans.filter(({ fromOffset, endOffset }) => fromOffset < endOffset);
   let searchedRecords = 0;
   let searchedBytes = 0;
   let skippedBytes = 0;
   let isClosed = false;
-  const isOver = (): boolean => isClosed || signal.aborted || count >= maxRecords;
-  const search = async ({ topic, partition, fromOffset, endOffset }: Span): Promise<void> => {
-    for (let next = fromOffset; next < endOffset && !isOver();) {
+  const isEnded = (): boolean => isClosed || signal.aborted || count >= maxRecords;
+  const search = async ({ topic, partition, fromOffset, endOffset }: PartitionReadRange): Promise<void> => {
+    for (let next = fromOffset; next < endOffset && !isEnded();) {
       const range = { topic, partition, fromOffset: next, endOffset };
       const left = Math.min(maxRecords - count, MAX_PAGE_RECORDS);
       const page = await admin.searchRecords({ ...range, selectors, isolationLevel, maxRecords: left });
-      const records = isOver() ? [] : page.records.slice(0, maxRecords - count);
+      const records = isEnded() ? [] : page.records.slice(0, maxRecords - count);
       count += records.length;
       next = page.nextOffset;
       searchedRecords += page.searchedRecords;
@@ -59,7 +59,7 @@ export async function searchRecords(
     }
   };
   const work = async (): Promise<void> => {
-    for (let span = open.shift(); span !== undefined && !isOver(); span = open.shift()) await search(span);
+    for (let span = open.shift(); span !== undefined && !isEnded(); span = open.shift()) await search(span);
   };
 
   // Brokers may need seconds for the requests that are under way.

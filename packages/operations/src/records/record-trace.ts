@@ -1,13 +1,13 @@
 // Follows a record from its producer to its replicas and to the groups that read it.
 import { exchangeOf, type ReplicaInfo } from '@tidemark/client';
-import { orNone, type OperationContext } from '../operation-context.ts';
-import type { RecordName } from '../partitions/partition-names.ts';
+import { undefinedOnError, type OperationContext } from '../operation-context.ts';
+import type { RecordAddress } from '../partitions/partition-names.ts';
 import { groupProgress, type GroupProgress, type TraceGap } from './group-progress.ts';
-import { noRecordAt, readRecord, type StoredRecord } from './one-record.ts';
+import { noRecordError, readRecord, type StoredRecord } from './read-record.ts';
 import type { RecordView } from './record-view.ts';
 import { transactionOf, type RecordTransaction } from './transaction-outcome.ts';
 
-export interface RecordTrace extends RecordName {
+export interface RecordTrace extends RecordAddress {
   readonly timestampMs: number;
   readonly timestampType: 'CreateTime' | 'LogAppendTime';
   readonly highWatermark: number;
@@ -31,19 +31,19 @@ export interface RecordTrace extends RecordName {
   readonly groups: readonly GroupProgress[];
 }
 
-export async function readTrace(
+export async function readRecordTrace(
   context: OperationContext,
-  name: RecordName,
+  name: RecordAddress,
   onGap: (gap: TraceGap) => void,
 ): Promise<{ readonly trace: RecordTrace; readonly record: RecordView }> {
   const { admin } = context;
   const stored = await readRecord(context, name);
-  if (stored === undefined) throw noRecordAt(name);
+  if (stored === undefined) throw noRecordError(name);
 
   const timeoutMs = context.brokerTimeoutMs;
   const [transaction, described, groups] = await Promise.all([
     transactionOf(context, name, stored.batch),
-    orNone(admin.describeReplicas([name.topic], { timeoutMs })),
+    undefinedOnError(admin.describeReplicas([name.topic], { timeoutMs })),
     groupProgress(context, name, onGap),
   ]);
   for (const each of described?.unreachable ?? []) {
@@ -54,7 +54,10 @@ export async function readTrace(
   return { trace, record: stored.record };
 }
 
-function originOf({ topic, partition, offset }: RecordName, { record, batch, highWatermark }: StoredRecord) {
+function originOf(
+  { topic, partition, offset }: RecordAddress,
+  { record, batch, highWatermark }: StoredRecord,
+) {
   const { producerId, producerEpoch, baseSequence, baseOffset } = batch;
   // Sequence numbers continue at 0 after 2^31 - 1.
   const sequence = (baseSequence + offset - baseOffset) % 2 ** 31;
@@ -79,7 +82,7 @@ function exchangeIn({ headers }: RecordView): RecordTrace['exchange'] {
 }
 
 const copyOf =
-  ({ offset }: RecordName) =>
+  ({ offset }: RecordAddress) =>
   ({ brokerId, inSync, logEndOffset }: ReplicaInfo): RecordTrace['replicas'][number] => ({
     brokerId,
     inSync,

@@ -1,7 +1,7 @@
 // Finds out whether the transaction of a record is open, committed or aborted.
-import { ANSWER_MS, orNone, type OperationContext } from '../operation-context.ts';
-import type { RecordName } from '../partitions/partition-names.ts';
-import { readRecord, type StoredRecord } from './one-record.ts';
+import { RESPONSE_TIMEOUT_MS, undefinedOnError, type OperationContext } from '../operation-context.ts';
+import type { RecordAddress } from '../partitions/partition-names.ts';
+import { readRecord, type StoredRecord } from './read-record.ts';
 
 export interface RecordTransaction {
   /** `ended`: committed or aborted. Consumers learn the outcome when an earlier transaction in the partition has ended. */
@@ -13,12 +13,12 @@ export interface RecordTransaction {
 /** Undefined if the record was written without a transaction. */
 export async function transactionOf(
   context: OperationContext,
-  name: RecordName,
+  name: RecordAddress,
   { isTransactional, producerId }: StoredRecord['batch'],
 ): Promise<RecordTransaction | undefined> {
   const { admin } = context;
   if (!isTransactional) return undefined;
-  const listed = await orNone(admin.listTransactions({}, { timeoutMs: ANSWER_MS }));
+  const listed = await undefinedOnError(admin.listTransactions({}, { timeoutMs: RESPONSE_TIMEOUT_MS }));
   const known = listed?.transactions.find((each) => each.producerId === producerId);
   return {
     outcome: await outcomeOf(context, name, producerId),
@@ -28,7 +28,7 @@ export async function transactionOf(
 
 async function outcomeOf(
   context: OperationContext,
-  name: RecordName,
+  name: RecordAddress,
   producerId: number,
 ): Promise<RecordTransaction['outcome']> {
   const { admin } = context;
@@ -39,7 +39,7 @@ async function outcomeOf(
   if (offset < stable!.offset) {
     return (await readRecord(context, name, 'read_committed')) === undefined ? 'aborted' : 'committed';
   }
-  const [described] = (await orNone(admin.describeProducers([{ topic, partition }]))) ?? [];
+  const [described] = (await undefinedOnError(admin.describeProducers([{ topic, partition }]))) ?? [];
   const producer = described?.producers.find((each) => each.producerId === producerId);
   const startOffset = producer?.transactionStartOffset ?? 0;
   return startOffset >= 0 && startOffset <= offset ? 'open' : 'ended';

@@ -1,15 +1,15 @@
 // Previews which offsets `Admin.deleteRecords` would delete.
 import type { Admin, TopicPartition } from '@tidemark/client';
 import type { OffsetSpec } from '../partitions/offset-spec.ts';
-import { nameOf } from '../partitions/partition-names.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
 import {
-  knownRanges,
-  positionsIn,
+  requireOffsetRanges,
+  resolvePositions,
   selectPartitions,
   type TopicSelector,
 } from '../partitions/partition-selection.ts';
 
-export interface Deletion extends TopicPartition {
+export interface PlannedRecordDeletion extends TopicPartition {
   readonly logStartOffset: number;
   readonly beforeOffset: number;
   /** Number of offsets to delete. A compacted topic may have fewer records. */
@@ -20,12 +20,12 @@ export async function planRecordDeletion(
   admin: Admin,
   selectors: readonly TopicSelector[],
   spec: OffsetSpec,
-): Promise<readonly Deletion[]> {
+): Promise<readonly PlannedRecordDeletion[]> {
   const partitions = await selectPartitions(admin, selectors, []);
-  const ranges = await knownRanges(admin, partitions);
-  const positions = await positionsIn(admin, partitions, spec, ranges);
-  return positions.map(({ topic, partition, offset }): Deletion => {
-    const logStartOffset = ranges.get(nameOf({ topic, partition }))!.startOffset;
+  const ranges = await requireOffsetRanges(admin, partitions);
+  const positions = await resolvePositions(admin, partitions, spec, ranges);
+  return positions.map(({ topic, partition, offset }): PlannedRecordDeletion => {
+    const logStartOffset = ranges.get(formatPartition({ topic, partition }))!.startOffset;
     const beforeOffset = exactly(spec) ?? offset;
     const offsets = Math.max(0, beforeOffset - logStartOffset);
     return { topic, partition, logStartOffset, beforeOffset, offsets };

@@ -4,13 +4,13 @@ import { replicationFactorOf } from '../moves/reassignment-plan.ts';
 import { isMoveSetting } from '../moves/reassignment-throttle.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
-import { resolveSpans, type RangeOptions, type Span } from '../records/record-range.ts';
+import { resolveReadRanges, type RangeOptions, type PartitionReadRange } from '../records/record-range.ts';
 
 /**
  * Creates or checks the target topic and returns the partitions of the source. Fails if the target has fewer partitions, because records
  * could not keep their partition.
  */
-export async function prepareCopy(
+export async function prepareTopicCopy(
   admin: Admin,
   source: string,
   target: string,
@@ -69,7 +69,7 @@ export async function copyRecords(
   });
   const copy = new Copy(producer, options, context.signal);
   try {
-    const spans = await resolveSpans(consumer, partitions, range);
+    const spans = await resolveReadRanges(consumer, partitions, range);
     await copy.run(consumer, spans, () => failures.length > 0);
   } finally {
     await consumer.close();
@@ -98,7 +98,11 @@ class Copy {
   }
 
   /** Runs until all spans are copied, `hasFailed` returns true, or the signal is aborted. */
-  async run(consumer: Consumer, spans: readonly Span[], hasFailed: () => boolean): Promise<void> {
+  async run(
+    consumer: Consumer,
+    spans: readonly PartitionReadRange[],
+    hasFailed: () => boolean,
+  ): Promise<void> {
     const open = new Map(
       spans
         .filter(({ fromOffset, endOffset }) => fromOffset < endOffset)
@@ -122,7 +126,7 @@ class Copy {
     }
   }
 
-  async #batch(batch: ConsumerBatch<Uint8Array, Uint8Array>, span: Span): Promise<void> {
+  async #batch(batch: ConsumerBatch<Uint8Array, Uint8Array>, span: PartitionReadRange): Promise<void> {
     const cursor = batch.cursor();
     const partition = this.#ignoresPartitions ? undefined : batch.partition;
     while (cursor.next()) {

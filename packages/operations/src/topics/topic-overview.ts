@@ -1,7 +1,7 @@
 // Lists topics with their size, traffic and lag.
 import type { Admin, PartitionDescription, TopicDescription, UnreachableBroker } from '@tidemark/client';
 import type { TidemarkError } from '@tidemark/core';
-import { topicLags } from '../groups/group-situation.ts';
+import { topicLags } from '../groups/group-status.ts';
 
 interface TopicRow {
   readonly name: string;

@@ -1,13 +1,13 @@
 // The pages of the states in one partition of `__share_group_state`, including uncommitted ones.
 
-import { Timeline } from '@tidemark/core';
+import { TimelineMap } from '@tidemark/core';
 import { countPagesUpTo } from './paged-state.ts';
 import type { StoredPage } from './share-state-record.ts';
 
 const NONE: readonly StoredPage[] = [];
 
 export class PageTable {
-  readonly #pages = new Timeline<StoredPage>();
+  readonly #pages = new TimelineMap<StoredPage>();
   /** Built when the pages of a state are first needed, and then kept up to date. */
   readonly #sorted = new Map<string, StoredPage[]>();
 

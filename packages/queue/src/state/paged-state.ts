@@ -2,7 +2,7 @@
 // their records. As in the leaves of a B-tree, pages are split and joined, so the cost of a change does not depend on the size of the state.
 
 import { mergeBatches, type ShareState, type StateBatch } from './share-state.ts';
-import { batchesOf, pageOf, type StatePage } from './state-page.ts';
+import { readPageBatches, buildStatePage, type StatePage } from './state-page.ts';
 
 export interface PagedState extends ShareState {
   /** In offset order, without overlaps. */
@@ -10,11 +10,11 @@ export interface PagedState extends ShareState {
 }
 
 /** The batches of the state in offset order, from `firstOffset` on. Decodes one page at a time. */
-export function* allBatches(state: PagedState, firstOffset = state.startOffset): Generator<StateBatch> {
+export function* allStateBatches(state: PagedState, firstOffset = state.startOffset): Generator<StateBatch> {
   const changes = new BatchReader(state.batches);
   for (const page of state.pages ?? []) {
     if (page.lastOffset < firstOffset) continue;
-    yield* mergeBatches(batchesOf(page), changes.takeBefore(page.lastOffset + 1), firstOffset);
+    yield* mergeBatches(readPageBatches(page), changes.takeBefore(page.lastOffset + 1), firstOffset);
   }
   yield* mergeBatches([], changes.takeBefore(Infinity), firstOffset);
 }
@@ -39,10 +39,10 @@ export function moveToPages(
     const at = Math.max(0, countPagesUpTo(pages, changes.nextOffset) - 1);
     const [page, next] = [pages[at], pages[at + 1]];
     const taken = changes.takeBefore(next?.firstOffset ?? Infinity, pageBatches);
-    let batches = mergeBatches(page === undefined ? [] : batchesOf(page), taken, startOffset);
+    let batches = mergeBatches(page === undefined ? [] : readPageBatches(page), taken, startOffset);
     const isJoined = next !== undefined && 3 * batches.length < pageBatches;
-    if (isJoined) batches = mergeBatches(batches, batchesOf(next), startOffset);
-    const added = evenParts(batches, pageBatches).map(pageOf);
+    if (isJoined) batches = mergeBatches(batches, readPageBatches(next), startOffset);
+    const added = evenParts(batches, pageBatches).map(buildStatePage);
     for (const removed of pages.splice(at, isJoined ? 2 : 1, ...added)) {
       changed.set(removed.firstOffset, undefined);
       bytes += keyBytes;

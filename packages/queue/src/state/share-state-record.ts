@@ -10,9 +10,9 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
-import { deathCauses, type StateBatch, type StoredRecordState } from './share-state.ts';
+import { decodeRateWindowRecord, RATE_WINDOW_KEY, type RateWindowRecord } from './rate-window-record.ts';
+import { deadLetterReasons, type StateBatch, type StoredRecordState } from './share-state.ts';
 import { decodePage, type StatePage } from './state-page.ts';
-import { decodeStartsRecord, STARTS_KEY, type StartsRecord } from './stored-starts.ts';
 
 const { array, branded, bytes, coded, int8, int16, int32, int64, string, struct, tag, topicId } = storedTypes;
 
@@ -75,10 +75,10 @@ const holder = string.map<string | undefined>(
   (member) => member || undefined,
   (member) => member ?? '',
 );
-const deathCause = int8.map<(typeof deathCauses)[number]>(
+const deathCause = int8.map<(typeof deadLetterReasons)[number]>(
   // A cause of a later version is still a reason for a dead letter.
-  (code) => deathCauses[code] ?? 'rejected',
-  (cause) => deathCauses.indexOf(cause),
+  (code) => deadLetterReasons[code] ?? 'rejected',
+  (cause) => deadLetterReasons.indexOf(cause),
 );
 
 const batch = struct({
@@ -88,17 +88,26 @@ const batch = struct({
   deliveryCount: int16,
   // Kafka does not have these fields, and ignores them.
   hold: tag(10_000, struct({ timestampMs: int64, waitMs: int32, member: holder.or(undefined) }).inflexible()),
-  death: tag(10_001, deathCause),
+  deadLetterReason: tag(10_001, deathCause),
   acknowledgedPriority: tag(10_002, int8),
   marks: tag(10_003, int8),
 }).map<StateBatch>(
-  ({ firstOffset, lastOffset, state, deliveryCount, hold, death, acknowledgedPriority, marks }) => ({
+  ({
+    firstOffset,
+    lastOffset,
+    state,
+    deliveryCount,
+    hold,
+    deadLetterReason,
+    acknowledgedPriority,
+    marks,
+  }) => ({
     firstOffset,
     lastOffset,
     state,
     deliveryCount,
     ...(hold && { hold }),
-    ...(death && { death }),
+    ...(deadLetterReason && { deadLetterReason }),
     ...(acknowledgedPriority !== undefined && { acknowledgedPriority }),
     ...(marks !== undefined && { marks }),
   }),
@@ -156,10 +165,10 @@ export function encodeShareStateRecord(record: ShareStateRecord): EncodedRecord 
 export function decodeShareStateRecord(
   key: Uint8Array,
   value: Uint8Array | null,
-): DecodedRecord<ShareStateRecord | StartsRecord> {
+): DecodedRecord<ShareStateRecord | RateWindowRecord> {
   try {
     const code = versionOf(key);
-    if (code === STARTS_KEY) return { ok: true, record: decodeStartsRecord(key, value) };
+    if (code === RATE_WINDOW_KEY) return { ok: true, record: decodeRateWindowRecord(key, value) };
     const type = code === PAGE_TYPE ? 'page' : TYPES[code];
     if (type === undefined) return tooNew(`a key of type ${code}`);
     const id = stateKey.decode(key);

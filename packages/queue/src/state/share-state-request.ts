@@ -2,9 +2,9 @@
 
 import type { Failure, RequestId } from '@tidemark/core';
 import type { PagedState } from './paged-state.ts';
+import type { StoredRateWindow } from './rate-window-record.ts';
 import type { SharePartitionId, ShareSnapshot } from './share-state-record.ts';
 import type { ShareStateChange } from './share-state.ts';
-import type { StoredStarts } from './stored-starts.ts';
 
 /**
  * Creates the state of a partition that a group begins to consume, or replaces it if the state epoch is newer. A repeated request changes
@@ -54,11 +54,11 @@ export interface DeleteShareState {
 export type ShareStateRequest = InitializeShareState | ReadShareState | WriteShareState | DeleteShareState;
 
 /** Replaces the recent starts of a group, or deletes them. */
-export interface WriteStarts {
+export interface WriteRateWindow {
   readonly type: 'writeStarts';
   readonly requestId: RequestId;
   readonly groupId: string;
-  readonly value: StoredStarts | undefined;
+  readonly value: StoredRateWindow | undefined;
 }
 
 export type ReadShareStateResponse =
@@ -66,7 +66,7 @@ export type ReadShareStateResponse =
   | Failure;
 
 export interface ShareStateReply {
-  readonly type: ShareStateRequest['type'] | WriteStarts['type'];
+  readonly type: ShareStateRequest['type'] | WriteRateWindow['type'];
   readonly requestId: RequestId;
   /** A success of `read` has the fields of `ReadShareStateResponse`. */
   readonly response: { readonly ok: true } | ReadShareStateResponse;

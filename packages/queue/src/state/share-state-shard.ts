@@ -3,12 +3,12 @@
 // Contract: that of `Shard`. The leader of the consumed partition reads the state once and then writes its changes. Epochs fence earlier
 // leaders and outdated states. Requests write only snapshots and updates. `tick` keeps these small by moving their batches to pages.
 
-import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
+import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
 import {
   failure,
   invariant,
   NO_OUTPUT,
-  Timeline,
+  TimelineMap,
   type EncodedRecord,
   type Failure,
   type Shard,
@@ -19,6 +19,11 @@ import {
 import { PageTable } from './page-table.ts';
 import { moveToPages, type PagedState } from './paged-state.ts';
 import {
+  encodeRateWindowRecord,
+  type RateWindowRecord,
+  type StoredRateWindow,
+} from './rate-window-record.ts';
+import {
   decodeShareStateRecord,
   encodeShareStateRecord,
   type SharePartitionId,
@@ -26,17 +31,16 @@ import {
   type ShareStateRecord,
   type StoredPage,
 } from './share-state-record.ts';
-import type { ShareStateReply, ShareStateRequest, WriteStarts } from './share-state-request.ts';
+import type { ShareStateReply, ShareStateRequest, WriteRateWindow } from './share-state-request.ts';
 import { MAX_WRITTEN_BATCHES, mergeBatches, type ShareStateChange, type StateBatch } from './share-state.ts';
-import { encodeStartsRecord, type StartsRecord, type StoredStarts } from './stored-starts.ts';
 
-export interface ShareStateTypes {
-  readonly request: ShareStateRequest | WriteStarts;
-  readonly record: ShareStateRecord | StartsRecord;
+export interface ShareStateShardTypes {
+  readonly request: ShareStateRequest | WriteRateWindow;
+  readonly record: ShareStateRecord | RateWindowRecord;
   readonly reply: ShareStateReply;
 }
 
-export type ShareStateOutput = ShardOutput<ShareStateTypes>;
+export type ShareStateOutput = ShardOutput<ShareStateShardTypes>;
 
 export interface PagingOptions {
   /** Whether `metadata.version` allows pages. */
@@ -45,7 +49,7 @@ export interface PagingOptions {
   readonly pageBatches: number;
 }
 
-export const PAGE_BATCHES = 256;
+export const BATCHES_PER_PAGE = 256;
 
 /** The latest snapshot with all later changes. */
 interface KnownState extends ShareSnapshot {
@@ -65,13 +69,13 @@ const STATE = '';
 export const shareStateKey = ({ groupId, topicId, partition }: SharePartitionId): string =>
   `${groupId}:${topicId}:${partition}`;
 
-export class ShareStateShard implements Shard<ShareStateTypes> {
+export class ShareStateShard implements Shard<ShareStateShardTypes> {
   /** A large state has many updates, and each contains the changes of the earlier ones. */
   readonly skipsReplaced = true;
   readonly decode = decodeShareStateRecord;
-  readonly #states = new Timeline<KnownState>();
+  readonly #states = new TimelineMap<KnownState>();
   /** By group. */
-  readonly #starts = new Timeline<StoredStarts>();
+  readonly #starts = new TimelineMap<StoredRateWindow>();
   readonly #pages = new PageTable();
   readonly #paging: PagingOptions;
   /** The states whose pages may have to be written or removed, in the order of their turns. */
@@ -82,17 +86,17 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
     this.#paging = paging;
   }
 
-  encode(record: ShareStateTypes['record']): EncodedRecord {
-    return record.type === 'starts' ? encodeStartsRecord(record) : encodeShareStateRecord(record);
+  encode(record: ShareStateShardTypes['record']): EncodedRecord {
+    return record.type === 'starts' ? encodeRateWindowRecord(record) : encodeShareStateRecord(record);
   }
 
-  nameOf(record: ShareStateTypes['record']): string {
+  nameOf(record: ShareStateShardTypes['record']): string {
     if (record.type === 'starts') return `the rate limit of share group ${record.groupId}`;
     const { id } = record;
     return `partition ${id.topicId}-${id.partition} of share group ${id.groupId}`;
   }
 
-  replay(record: ShareStateTypes['record'], offset: number): void {
+  replay(record: ShareStateShardTypes['record'], offset: number): void {
     if (record.type === 'starts') {
       this.#starts.set(offset, record.groupId, STATE, record.value);
       return;
@@ -141,34 +145,34 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
     return this.#nextTick(time);
   }
 
-  handle(request: ShareStateTypes['request'], time: ShardTime): ShareStateOutput {
+  handle(request: ShareStateShardTypes['request'], time: ShardTime): ShareStateOutput {
     if (request.type === 'writeStarts') {
-      if (this.#serving !== 'active') return this.#answered(request, failure('NOT_COORDINATOR'));
+      if (this.#serving !== 'active') return this.#onResponse(request, failure('NOT_COORDINATOR'));
       const { groupId, value } = request;
-      return this.#answered(request, { ok: true }, [{ type: 'starts', groupId, value }]);
+      return this.#onResponse(request, { ok: true }, [{ type: 'starts', groupId, value }]);
     }
     const key = shareStateKey(request.id);
     const state = this.#latest(key);
-    const refused = this.#refusal(request, state);
-    if (refused !== undefined) return this.#answered(request, refused);
+    const error = this.#rejectionReason(request, state);
+    if (error !== undefined) return this.#onResponse(request, error);
     switch (request.type) {
       case 'initialize':
-        return this.#answered(request, { ok: true }, [initialized(request, state, time)]);
+        return this.#onResponse(request, { ok: true }, [initialized(request, state, time)]);
       case 'delete':
-        return this.#answered(request, { ok: true }, tombstones(request.id));
+        return this.#onResponse(request, { ok: true }, tombstones(request.id));
       case 'read': {
         const record = changed(state!, request.leaderEpoch, unchanged(state!), time);
         const pages = [...this.#pagesOf(key, state!)];
         // The record is also written if the epoch is the same: the response must not be sent before everything in it is committed.
-        return this.#answered(request, { ok: true, state: { ...state!, pages } }, [record]);
+        return this.#onResponse(request, { ok: true, state: { ...state!, pages } }, [record]);
       }
       case 'write': {
         const { leaderEpoch, change } = request;
         if (state!.batches.length > 2 * MAX_WRITTEN_BATCHES && this.#needsPaging(key)) {
           this.#due.add(key);
-          return { ...this.#answered(request, BEHIND), nextDeadlineMs: time.nowMs };
+          return { ...this.#onResponse(request, BEHIND), nextDeadlineMs: time.nowMs };
         }
-        return this.#answered(request, { ok: true }, [changed(state!, leaderEpoch, change, time)]);
+        return this.#onResponse(request, { ok: true }, [changed(state!, leaderEpoch, change, time)]);
       }
     }
   }
@@ -205,7 +209,7 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
   }
 
   /** The committed starts, by group. */
-  *starts(): Generator<readonly [string, StoredStarts]> {
+  *starts(): Generator<readonly [string, StoredRateWindow]> {
     for (const groupId of this.#starts.committedOwners())
       yield [groupId, this.#starts.committed(groupId).get(STATE)!];
   }
@@ -269,10 +273,10 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
     return [...records, snapshot({ ...state, batches }, timestampMs)];
   }
 
-  #refusal(request: ShareStateRequest, state: KnownState | undefined): Failure | undefined {
+  #rejectionReason(request: ShareStateRequest, state: KnownState | undefined): Failure | undefined {
     if (this.#serving === 'loading') return failure('COORDINATOR_LOAD_IN_PROGRESS');
     if (this.#serving === 'resigned') return failure('NOT_COORDINATOR');
-    if (isTooLong(request.id.groupId)) {
+    if (exceedsMaxStringBytes(request.id.groupId)) {
       return failure('INVALID_GROUP_ID', `the group ID is longer than ${MAX_STRING_BYTES} bytes`);
     }
     if (request.type === 'delete') return undefined;
@@ -299,8 +303,8 @@ export class ShareStateShard implements Shard<ShareStateTypes> {
       : fencedState(request.state.stateEpoch, state.stateEpoch);
   }
 
-  #answered(
-    { type, requestId }: ShareStateTypes['request'],
+  #onResponse(
+    { type, requestId }: ShareStateShardTypes['request'],
     response: ShareStateReply['response'],
     records: ShareStateOutput['records'] = [],
   ): ShareStateOutput {

@@ -2,13 +2,13 @@
 // stored, too, so that members keep their records when the leader changes. In Kafka, others get them at once.
 
 /** Why a record is not delivered again. Their positions are stored. */
-export const deathCauses = ['rejected', 'deliveries exhausted', 'expired'] as const;
-export type DeathCause = (typeof deathCauses)[number];
+export const deadLetterReasons = ['rejected', 'deliveries exhausted', 'expired'] as const;
+export type DeadLetterReason = (typeof deadLetterReasons)[number];
 
 export type StoredRecordState = 'available' | 'acknowledged' | 'archived';
 
 /** Until when records cannot be delivered: a member has locked them, or they wait for their next delivery. */
-export interface StoredHold {
+export interface StoredAcquisitionLock {
   /** In ms since the Unix epoch. */
   readonly timestampMs: number;
   /** How long the hold still lasted when the state was stored, in ms. A later leader does not wait longer, even if its clock is behind. */
@@ -24,15 +24,15 @@ export interface StateBatch {
   readonly state: StoredRecordState;
   /** How often the records were delivered. */
   readonly deliveryCount: number;
-  readonly hold?: StoredHold | undefined;
+  readonly hold?: StoredAcquisitionLock | undefined;
   /** Set for archived records whose dead letters are not stored yet. */
-  readonly death?: DeathCause | undefined;
+  readonly deadLetterReason?: DeadLetterReason | undefined;
   /**
    * Only for available records that were never delivered: those with this priority or a higher one are acknowledged. Otherwise, each urgent
    * record in a backlog would need a batch of its own.
    */
   readonly acknowledgedPriority?: number | undefined;
-  /** Only for available records: `SUSPECT` and `UNSTARTED`. A version that ignores them counts every delivery. */
+  /** Only for available records: `LOCK_LOST_MARK` and `UNSTARTED_MARK`. A version that ignores them counts every delivery. */
   readonly marks?: number | undefined;
 }
 
@@ -58,7 +58,7 @@ export const MAX_WRITTEN_BATCHES = 2_048;
  * Divides a change into parts that are written one after the other. The state is valid after each of them: the last batches come first, so that
  * the start offset moves back only over records whose state is stored.
  */
-export function partsOf(
+export function splitStateChange(
   change: ShareStateChange,
   maxBatches = MAX_WRITTEN_BATCHES,
 ): readonly ShareStateChange[] {
@@ -89,17 +89,17 @@ export function mergeBatches(
     while (next < changed.length && changed[next]!.firstOffset <= batch.lastOffset) {
       const change = changed[next]!;
       if (change.firstOffset > firstOffset) {
-        append(merged, { ...batch, firstOffset, lastOffset: change.firstOffset - 1 }, startOffset);
+        appendStateBatch(merged, { ...batch, firstOffset, lastOffset: change.firstOffset - 1 }, startOffset);
       }
       firstOffset = Math.max(firstOffset, change.lastOffset + 1);
       // It may cover the next batch, too.
       if (change.lastOffset > batch.lastOffset) break;
-      append(merged, change, startOffset);
+      appendStateBatch(merged, change, startOffset);
       next++;
     }
-    if (firstOffset <= batch.lastOffset) append(merged, { ...batch, firstOffset }, startOffset);
+    if (firstOffset <= batch.lastOffset) appendStateBatch(merged, { ...batch, firstOffset }, startOffset);
   }
-  for (; next < changed.length; next++) append(merged, changed[next]!, startOffset);
+  for (; next < changed.length; next++) appendStateBatch(merged, changed[next]!, startOffset);
   return merged;
 }
 
@@ -118,7 +118,7 @@ export function includesOffset(
 }
 
 /** Adds a batch to the end of a list, or extends the last one. */
-export function append(batches: StateBatch[], batch: StateBatch, startOffset = 0): void {
+export function appendStateBatch(batches: StateBatch[], batch: StateBatch, startOffset = 0): void {
   if (batch.lastOffset < startOffset) return;
   const firstOffset = Math.max(batch.firstOffset, startOffset);
   const last = batches.at(-1);
@@ -128,7 +128,7 @@ export function append(batches: StateBatch[], batch: StateBatch, startOffset = 0
     last.deliveryCount === batch.deliveryCount &&
     last.hold?.timestampMs === batch.hold?.timestampMs &&
     last.hold?.member === batch.hold?.member &&
-    last.death === batch.death &&
+    last.deadLetterReason === batch.deadLetterReason &&
     last.marks === batch.marks &&
     last.acknowledgedPriority === batch.acknowledgedPriority;
   if (isSame) batches[batches.length - 1] = { ...last, lastOffset: batch.lastOffset };

@@ -2,14 +2,19 @@
 // Pages stay in this form in memory. Malformed bytes throw `MalformedRecord`.
 
 import { FieldReader, FieldWriter, MalformedRecord, text } from '@tidemark/codec';
-import { deathCauses, type StateBatch, type StoredHold, type StoredRecordState } from './share-state.ts';
+import {
+  deadLetterReasons,
+  type StateBatch,
+  type StoredAcquisitionLock,
+  type StoredRecordState,
+} from './share-state.ts';
 
 export interface StatePage {
   readonly firstOffset: number;
   readonly lastOffset: number;
   readonly highestDeliveryCount: number;
-  /** Whether a batch has a `death`. */
-  readonly hasDeaths: boolean;
+  /** Whether a batch has a `deadLetterReason`. */
+  readonly hasDeadLetters: boolean;
   readonly bytes: Uint8Array;
 }
 
@@ -21,28 +26,29 @@ const COUNT = 8;
 const HOLD = 16;
 /** Instead of `HOLD`: that of the last batch that had one. */
 const SAME_HOLD = 32;
-const DEATH = 64;
+const DEAD_LETTER_REASON = 64;
 const PRIORITY = 128;
 const MARKS = 256;
 const ALL_FLAGS = 511;
 
-const NO_HOLD: StoredHold = { timestampMs: 0, waitMs: 0, member: undefined };
+const NO_HOLD: StoredAcquisitionLock = { timestampMs: 0, waitMs: 0, member: undefined };
 
 /** `batches` are in offset order, and at least one. */
-export function pageOf(batches: readonly StateBatch[]): StatePage {
+export function buildStatePage(batches: readonly StateBatch[]): StatePage {
   const writer = new FieldWriter(4 * batches.length);
   /** Each member is written once, and later by its position from 1. */
   const members = new Map<string, number>();
   let previous = NO_HOLD;
   let next = 0;
   for (const batch of batches) {
-    const { firstOffset, lastOffset, deliveryCount, hold, death, acknowledgedPriority, marks } = batch;
+    const { firstOffset, lastOffset, deliveryCount, hold, deadLetterReason, acknowledgedPriority, marks } =
+      batch;
     const flags =
       STATES.indexOf(batch.state) |
       (firstOffset > next ? GAP : 0) |
       (deliveryCount > 0 ? COUNT : 0) |
       (hold === undefined ? 0 : isSameHold(hold, previous) ? SAME_HOLD : HOLD) |
-      (death === undefined ? 0 : DEATH) |
+      (deadLetterReason === undefined ? 0 : DEAD_LETTER_REASON) |
       (acknowledgedPriority === undefined ? 0 : PRIORITY) |
       (marks === undefined ? 0 : MARKS);
     writer.unsigned(flags);
@@ -50,7 +56,7 @@ export function pageOf(batches: readonly StateBatch[]): StatePage {
     if (flags & GAP) writer.unsigned(firstOffset - next);
     if (flags & COUNT) writer.unsigned(deliveryCount);
     if (flags & HOLD) writeHold(writer, hold!, previous, members);
-    if (flags & DEATH) writer.unsigned(deathCauses.indexOf(death!));
+    if (flags & DEAD_LETTER_REASON) writer.unsigned(deadLetterReasons.indexOf(deadLetterReason!));
     if (flags & PRIORITY) writer.unsigned(acknowledgedPriority!);
     if (flags & MARKS) writer.unsigned(marks!);
     previous = hold ?? previous;
@@ -61,12 +67,12 @@ export function pageOf(batches: readonly StateBatch[]): StatePage {
 
 /** Keeps no reference to the bytes. */
 export function decodePage(bytes: Uint8Array): StatePage {
-  const batches = batchesOf({ bytes });
+  const batches = readPageBatches({ bytes });
   if (batches.length === 0) throw new MalformedRecord('has an empty page');
   return summarized(batches, Uint8Array.from(bytes));
 }
 
-export function batchesOf({ bytes }: Pick<StatePage, 'bytes'>): readonly StateBatch[] {
+export function readPageBatches({ bytes }: Pick<StatePage, 'bytes'>): readonly StateBatch[] {
   const reader = new FieldReader(bytes);
   const batches: StateBatch[] = [];
   const members: string[] = [];
@@ -87,7 +93,8 @@ export function batchesOf({ bytes }: Pick<StatePage, 'bytes'>): readonly StateBa
       deliveryCount,
       hold: flags & (HOLD | SAME_HOLD) ? hold : undefined,
       // A cause of a later version is still a reason for a dead letter.
-      death: flags & DEATH ? (deathCauses[reader.unsigned()] ?? 'rejected') : undefined,
+      deadLetterReason:
+        flags & DEAD_LETTER_REASON ? (deadLetterReasons[reader.unsigned()] ?? 'rejected') : undefined,
       acknowledgedPriority: flags & PRIORITY ? reader.unsigned() : undefined,
       marks: flags & MARKS ? reader.unsigned() : undefined,
     });
@@ -101,18 +108,18 @@ function summarized(batches: readonly StateBatch[], bytes: Uint8Array): StatePag
     firstOffset: batches[0]!.firstOffset,
     lastOffset: batches.at(-1)!.lastOffset,
     highestDeliveryCount: batches.reduce((highest, batch) => Math.max(highest, batch.deliveryCount), 0),
-    hasDeaths: batches.some(({ death }) => death !== undefined),
+    hasDeadLetters: batches.some(({ deadLetterReason }) => deadLetterReason !== undefined),
     bytes,
   };
 }
 
-const isSameHold = (one: StoredHold, other: StoredHold): boolean =>
+const isSameHold = (one: StoredAcquisitionLock, other: StoredAcquisitionLock): boolean =>
   one.timestampMs === other.timestampMs && one.waitMs === other.waitMs && one.member === other.member;
 
 function writeHold(
   writer: FieldWriter,
-  { timestampMs, waitMs, member }: StoredHold,
-  previous: StoredHold,
+  { timestampMs, waitMs, member }: StoredAcquisitionLock,
+  previous: StoredAcquisitionLock,
   members: Map<string, number>,
 ): void {
   writer.unsigned(zigzag(timestampMs - previous.timestampMs));
@@ -123,7 +130,11 @@ function writeHold(
   writer.text(member);
 }
 
-function readHold(reader: FieldReader, previous: StoredHold, members: string[]): StoredHold {
+function readHold(
+  reader: FieldReader,
+  previous: StoredAcquisitionLock,
+  members: string[],
+): StoredAcquisitionLock {
   const timestampMs = previous.timestampMs + fromZigzag(reader.unsigned());
   const waitMs = previous.waitMs + fromZigzag(reader.unsigned());
   const position = reader.unsigned(members.length + 1);

@@ -1,8 +1,9 @@
+import { expect } from 'chai';
 import type { PartitionIndex, RequestId, TopicId } from '@tidemark/core';
 import {
-  allBatches,
+  allStateBatches,
   mergeBatches,
-  partsOf,
+  splitStateChange,
   SharePartition,
   ShareStateShard,
   type PagedState,
@@ -11,9 +12,8 @@ import {
   type ShareStateRequest,
   type StateBatch,
 } from '@tidemark/queue';
-import { expect } from 'chai';
 import { SeededPrng } from '../../../raft/test/seeded-prng.ts';
-import { NEW, settings } from '../scene.ts';
+import { NEW, settings } from '../fixture.ts';
 
 const time = { nowMs: 0, timestampMs: 1_000 };
 const MAX_WRITE_BYTES = 1_000_000;
@@ -59,7 +59,7 @@ class Coordinator {
 
   write(whole: ShareStateChange): void {
     const state = { stateEpoch: this.stateEpoch, createTimestampMs: 1_000 };
-    for (const change of partsOf(whole)) {
+    for (const change of splitStateChange(whole)) {
       while (!this.send({ type: 'write', state, leaderEpoch: 0, change }).ok) expect(this.tick()).equal(true);
     }
   }
@@ -123,7 +123,7 @@ function randomBatch(prng: SeededPrng, firstOffset: number): StateBatch {
   };
   const kinds: readonly Partial<StateBatch>[] = [
     { state: 'acknowledged' },
-    { state: 'archived', death: 'expired' },
+    { state: 'archived', deadLetterReason: 'expired' },
     { acknowledgedPriority: 1 + prng.below(9) },
     { deliveryCount: prng.below(4), hold },
     { deliveryCount: 1, hold, marks: 1 + prng.below(3) },
@@ -161,7 +161,7 @@ describe('the pages of a share state', () => {
       }
       if (step % 20 !== 0) continue;
       const state = coordinator.read();
-      expect(plain(allBatches(state))).deep.equal(plain(batches));
+      expect(plain(allStateBatches(state))).deep.equal(plain(batches));
       mostPages = Math.max(mostPages, state.pages!.length);
     }
     expect(mostPages).above(10);
@@ -188,7 +188,7 @@ describe('the pages of a share state', () => {
 
   it('are valid after each part of a change that moves the start offset back', () => {
     const change = { startOffset: 0, formerStartOffset: 5, completeCount: 0, batches: alternating(9) };
-    const parts = partsOf(change, 2).map(({ startOffset, batches }) => [
+    const parts = splitStateChange(change, 2).map(({ startOffset, batches }) => [
       startOffset,
       batches[0]!.firstOffset,
     ]);

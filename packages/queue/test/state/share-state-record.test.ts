@@ -72,7 +72,13 @@ describe('records of __share_group_state', () => {
         deliveryCount: 1,
         hold: { timestampMs: 1_700_000_000_010, waitMs: 500, member: 'a' },
       },
-      { firstOffset: 2, lastOffset: 9, state: 'archived', deliveryCount: 5, death: 'deliveries exhausted' },
+      {
+        firstOffset: 2,
+        lastOffset: 9,
+        state: 'archived',
+        deliveryCount: 5,
+        deadLetterReason: 'deliveries exhausted',
+      },
     ] as const;
     const record: ShareStateRecord = { id, type: 'snapshot', value: { ...snapshot.value!, batches } };
     const { key, value } = encodeShareStateRecord(record);
@@ -81,8 +87,8 @@ describe('records of __share_group_state', () => {
 
   it('are refused if they are damaged or newer', () => {
     const decoded = (key: string, value: string): string => {
-      const answer = decodeShareStateRecord(unhex(key), unhex(value));
-      return answer.ok ? 'ok' : answer.error;
+      const response = decodeShareStateRecord(unhex(key), unhex(value));
+      return response.ok ? 'ok' : response.error;
     };
     expect(decoded(`0002${ID}`, UPDATE_VALUE)).equal('UNSUPPORTED_VERSION');
     expect(decoded(`0001${ID}`, `0001${UPDATE_VALUE.slice(4)}`)).equal('UNSUPPORTED_VERSION');

@@ -31,7 +31,7 @@ class Coordinator {
     this.shard.activate(time);
   }
 
-  ask(request: Unnumbered<ShareStateRequest>): ReadShareStateResponse | { ok: true } {
+  send(request: Unnumbered<ShareStateRequest>): ReadShareStateResponse | { ok: true } {
     const output = this.shard.handle({ ...request, id, requestId: 1 as RequestId }, time);
     for (const record of output.records) if (record.type !== 'starts') this.#append(record);
     return output.replies[0]!.response;
@@ -39,8 +39,8 @@ class Coordinator {
 
   /** The error, or `ok`. */
   say(request: Unnumbered<ShareStateRequest>): string {
-    const answer = this.ask(request);
-    return answer.ok ? 'ok' : answer.error;
+    const response = this.send(request);
+    return response.ok ? 'ok' : response.error;
   }
 
   write(
@@ -78,7 +78,7 @@ describe('the coordinator of the state of share partitions', () => {
     expect(coordinator.say({ type: 'read', leaderEpoch: 0 })).equal('RESOURCE_NOT_FOUND');
     expect(coordinator.say({ type: 'initialize', stateEpoch: 0, startOffset: 7 })).equal('ok');
     expect(coordinator.write(7, [available(7, 9)])).equal('ok');
-    const read = coordinator.ask({ type: 'read', leaderEpoch: 1 }) as { state?: ShareSnapshot };
+    const read = coordinator.send({ type: 'read', leaderEpoch: 1 }) as { state?: ShareSnapshot };
     expect(read.state).deep.include({ stateEpoch: 0, startOffset: 7, batches: [available(7, 9)] });
     expect(coordinator.write(8)).equal('FENCED_LEADER_EPOCH');
     expect(coordinator.write(8, [], { leaderEpoch: 1 })).equal('ok');

@@ -30,13 +30,13 @@ export function serveBrokerBarriers(metadata: MetadataNode): void {
 }
 
 /** Returns REQUEST_TIMED_OUT if a broker has not confirmed it in time, or before `call` is over. Needs the format `shareControls`. */
-export async function awaitBrokers(
+export async function waitForBrokersToApply(
   {
     self,
     clock,
     metadata,
   }: { readonly self: BrokerId; readonly clock: Clock; readonly metadata: MetadataNode },
-  call: { readonly isOver: boolean },
+  call: { readonly isClosed: boolean },
 ): Promise<Failure | undefined> {
   const endMs = clock.monotonicMs() + TIMEOUT_MS;
   const confirm = async (id: BrokerId): Promise<{ readonly ok: true } | Failure> => {
@@ -48,7 +48,7 @@ export async function awaitBrokers(
     const policy = {
       ...fixedBackoff(RETRY_MS),
       timeoutMs: endMs - clock.monotonicMs(),
-      isRetriable: () => !call.isOver,
+      isRetriable: () => !call.isClosed,
     };
     const result = await retry(new Sleeper(clock), policy, () => confirm(id));
     if (result.ok) return undefined;

@@ -39,7 +39,7 @@ export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRet
   readonly onFatal: (cause: unknown) => void;
 }
 
-const RETRY_TOLD_EVERY_MS = 10_000;
+const RETRY_LOG_INTERVAL_MS = 10_000;
 /** Minimum delay between two heartbeats when the controller waits for news from this broker, in ms. */
 const PROMPT_HEARTBEAT_MS = 50;
 /** A broker that shuts down stops waiting after the session timeout divided by this number without an answer from the controller. */
@@ -66,18 +66,18 @@ export class BrokerLifecycle {
   #timer: Timer | undefined;
   #inFlight = false;
   /** News for the controller that the heartbeat in flight does not include. */
-  #hasNews = false;
+  #hasUpdates = false;
   /** The last heartbeat failed. The next one waits for the backoff. */
   #isFailing = false;
   #isReady = false;
   #shutdown: { readonly done: Promise<boolean>; readonly settle: (controlled: boolean) => void } | undefined;
   #shutdownMs = -Infinity;
-  #told: { readonly error: string; readonly atMs: number } | undefined;
+  #reported: { readonly error: string; readonly atMs: number } | undefined;
   #isStarted = false;
   #isFenced = false;
   /** `fenced` of the last heartbeat response, which can be newer than the local image. */
-  #isToldFenced = false;
-  #isOver = false;
+  #isReportedFenced = false;
+  #isClosed = false;
 
   constructor(options: BrokerLifecycleOptions) {
     this.#options = options;
@@ -85,7 +85,7 @@ export class BrokerLifecycle {
       { firstMs: options.retryBackoffMs, maxMs: MAX_RETRY_BACKOFF_MS },
       jitterFrom(options.prng),
     );
-    const onRetry = (cause: Failure): void => this.#tell(cause, 'register');
+    const onRetry = (cause: Failure): void => this.#reportRetry(cause, 'register');
     this.#registering = new BrokerRegistration({ ...options, onRetry });
   }
 
@@ -103,13 +103,13 @@ export class BrokerLifecycle {
   /** Starts the heartbeats. The broker stays fenced until `ready`. Call once, after `register`. */
   start(): void {
     invariant(this.#registration !== undefined && !this.#isStarted, 'started once, after it registered');
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.#isStarted = true;
-    this.#stopWatching = this.#options.metadata.onImage((image) => this.#look(image));
+    this.#stopWatching = this.#options.metadata.onImage((image) => this.#check(image));
     // The broker stays isolated until the controller has answered, so send a heartbeat immediately.
     this.#stopListening = this.#options.reachability?.onReturn(() => this.#prompt(0));
     this.#schedule(0);
-    this.#look(this.#options.metadata.image);
+    this.#check(this.#options.metadata.image);
   }
 
   /** Called when the broker's partitions are open and it can be unfenced. */
@@ -119,13 +119,13 @@ export class BrokerLifecycle {
   }
 
   /** Called when the result of `wantsFence` may have changed. */
-  wishesChanged(): void {
+  onWantsFenceChanged(): void {
     this.#prompt(0);
   }
 
   /** Resolves once this node's image shows the broker unfenced. Rejects with TidemarkError when the lifecycle has ended. */
   unfenced(): Promise<void> {
-    if (this.#isOver) return Promise.reject(overError());
+    if (this.#isClosed) return Promise.reject(closedError());
     if (this.#isUnfenced(this.#options.metadata.image)) return Promise.resolve();
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
   }
@@ -145,7 +145,7 @@ export class BrokerLifecycle {
   get isIsolated(): boolean {
     const { clock, sessionTimeoutMs, metadata, reachability, withdrawnUntilMs } = this.#options;
     if (withdrawnUntilMs !== undefined && this.#lastContactMs < withdrawnUntilMs()) return true;
-    if (this.#isToldFenced && this.#isUnfenced(metadata.image)) return true;
+    if (this.#isReportedFenced && this.#isUnfenced(metadata.image)) return true;
     if (this.#isFenced || clock.monotonicMs() - this.#lastContactMs >= sessionTimeoutMs) return true;
     return reachability !== undefined && this.#lastContactMs < reachability.cutOffUntilMs;
   }
@@ -156,14 +156,14 @@ export class BrokerLifecycle {
    */
   shutDown(timeoutMs: number): Promise<boolean> {
     if (this.#shutdown !== undefined) return this.#shutdown.done;
-    if (this.#isOver || !this.#isStarted) return Promise.resolve(false);
+    if (this.#isClosed || !this.#isStarted) return Promise.resolve(false);
     let resolveDone: (controlled: boolean) => void = () => undefined;
     const done = new Promise<boolean>((resolve) => (resolveDone = resolve));
     const deadline = this.#options.clock.setTimer(timeoutMs, () => settle(false));
     const settle = (controlled: boolean): void => {
       deadline.cancel();
       resolveDone(controlled);
-      this.#end(overError());
+      this.#end(closedError());
     };
     this.#shutdown = { done, settle };
     this.#shutdownMs = this.#options.clock.monotonicMs();
@@ -174,12 +174,12 @@ export class BrokerLifecycle {
   /** Stops the heartbeats and rejects pending calls. Idempotent. The session then expires on the controller. */
   close(): void {
     this.#registering.close();
-    this.#end(overError());
+    this.#end(closedError());
   }
 
   #end(cause: TidemarkError): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#timer?.cancel();
     this.#stopWatching?.();
     this.#stopListening?.();
@@ -188,14 +188,14 @@ export class BrokerLifecycle {
   }
 
   #fence(cause: Failure): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.#isFenced = true;
     this.#end(TidemarkError.from(cause));
     this.#options.onFenced(cause);
   }
 
-  #look(image: MetadataImage): void {
-    if (this.#isOver) return;
+  #check(image: MetadataImage): void {
+    if (this.#isClosed) return;
     const { brokerId } = this.#options.identity;
     const shown = image.broker(brokerId);
     if (shown?.epoch !== this.#registration?.epoch) {
@@ -218,8 +218,8 @@ export class BrokerLifecycle {
 
   /** Sends the next heartbeat `afterLastMs` after the previous one was sent, but never before the one in flight is answered. */
   #prompt(afterLastMs: number): void {
-    if (this.#isOver || !this.#isStarted) return;
-    if (this.#inFlight) this.#hasNews = true;
+    if (this.#isClosed || !this.#isStarted) return;
+    if (this.#inFlight) this.#hasUpdates = true;
     else if (!this.#isFailing || afterLastMs === 0)
       this.#schedule(this.#lastSentMs + afterLastMs - this.#options.clock.monotonicMs());
   }
@@ -236,8 +236,8 @@ export class BrokerLifecycle {
     const sentMs = clock.monotonicMs();
     this.#lastSentMs = sentMs;
     this.#inFlight = true;
-    this.#hasNews = false;
-    const answer = await metadata.submit(
+    this.#hasUpdates = false;
+    const response = await metadata.submit(
       {
         type: 'heartbeat',
         brokerId: this.#options.identity.brokerId,
@@ -249,9 +249,9 @@ export class BrokerLifecycle {
       requestTimeoutMs,
     );
     this.#inFlight = false;
-    if (this.#isOver) return;
-    if (isFailure(answer)) this.#beatFailed(answer);
-    else this.#beatAnswered(answer, sentMs);
+    if (this.#isClosed) return;
+    if (isFailure(response)) this.#beatFailed(response);
+    else this.#onHeartbeatResponse(response, sentMs);
   }
 
   #beatFailed(cause: Failure): void {
@@ -266,35 +266,36 @@ export class BrokerLifecycle {
       this.#shutdown.settle(false);
       return;
     }
-    this.#tell(cause, 'heartbeat');
+    this.#reportRetry(cause, 'heartbeat');
     this.#isFailing = true;
     this.#schedule(Math.min(this.#backoff.next(), this.#options.heartbeatIntervalMs));
   }
 
-  #beatAnswered(answer: HeartbeatResponse, sentMs: number): void {
+  #onHeartbeatResponse(response: HeartbeatResponse, sentMs: number): void {
     const { clock, heartbeatIntervalMs } = this.#options;
     this.#lastContactMs = sentMs;
-    this.#isToldFenced = answer.fenced;
+    this.#isReportedFenced = response.fenced;
     this.#isFailing = false;
     this.#backoff.reset();
-    this.#told = undefined;
-    if (this.#shutdown !== undefined && answer.shouldShutDown) {
+    this.#reported = undefined;
+    if (this.#shutdown !== undefined && response.shouldShutDown) {
       this.#shutdown.settle(true);
       return;
     }
-    const isWaiting = answer.fenced && this.#isReady && this.#options.wantsFence?.() !== true;
+    const isWaiting = response.fenced && this.#isReady && this.#options.wantsFence?.() !== true;
     const paceMs = this.#shutdown === undefined && !isWaiting ? heartbeatIntervalMs : IMPATIENT_HEARTBEAT_MS;
-    const afterMs = this.#hasNews ? PROMPT_HEARTBEAT_MS : Math.min(paceMs, heartbeatIntervalMs);
+    const afterMs = this.#hasUpdates ? PROMPT_HEARTBEAT_MS : Math.min(paceMs, heartbeatIntervalMs);
     this.#schedule(sentMs + afterMs - clock.monotonicMs());
   }
 
-  #tell(cause: Failure, doing: 'register' | 'heartbeat'): void {
+  #reportRetry(cause: Failure, doing: 'register' | 'heartbeat'): void {
     const nowMs = this.#options.clock.monotonicMs();
-    const told = this.#told;
-    if (told?.error === cause.error && nowMs - told.atMs < RETRY_TOLD_EVERY_MS) return;
-    this.#told = { error: cause.error, atMs: nowMs };
+    const reported = this.#reported;
+    if (reported?.error === cause.error && nowMs - reported.atMs < RETRY_LOG_INTERVAL_MS) return;
+    this.#reported = { error: cause.error, atMs: nowMs };
     this.#options.onRetry(cause, doing);
   }
 }
 
-const overError = (): TidemarkError => new TidemarkError('NETWORK_EXCEPTION', 'This node is shutting down.');
+const closedError = (): TidemarkError =>
+  new TidemarkError('NETWORK_EXCEPTION', 'This node is shutting down.');

@@ -84,7 +84,7 @@ export class BrokerRegistration {
   #settle: (outcome: BrokerEpoch | Failure) => void = () => undefined;
   /** Resolves with the epoch once the image shows it, or with the permanent error. */
   readonly #shown: Promise<BrokerEpoch | Failure>;
-  #answered: BrokerEpoch | undefined;
+  #grantedEpoch: BrokerEpoch | undefined;
   #duplicateSince: { readonly atMs: number; readonly term: number } | undefined;
   /** Closed when the outcome is known. */
   readonly #sleeper: Sleeper;
@@ -105,7 +105,7 @@ export class BrokerRegistration {
         this.#sleeper.close();
       };
     });
-    this.#stopWatching = options.metadata.onImage((image) => this.#look(image));
+    this.#stopWatching = options.metadata.onImage((image) => this.#check(image));
   }
 
   /** Call once. Rejects with TidemarkError when the registration is rejected permanently, superseded or closed. */
@@ -113,24 +113,24 @@ export class BrokerRegistration {
     const { metadata, clock, requestTimeoutMs } = this.#options;
     const firstMs = clock.monotonicMs();
     let contactMs = firstMs;
-    this.#look(metadata.image);
-    while (!this.#sleeper.isClosed && this.#answered === undefined) {
+    this.#check(metadata.image);
+    while (!this.#sleeper.isClosed && this.#grantedEpoch === undefined) {
       contactMs = clock.monotonicMs();
       const shown = this.#shown.then(() => undefined);
-      const answer = await Promise.race([metadata.submit(this.#command, requestTimeoutMs), shown]);
-      if (answer === undefined) break;
-      if (!isFailure(answer)) {
-        this.#answered = answer.brokerEpoch;
-        this.#look(metadata.image);
-      } else if (this.#isFinal(answer)) this.#settle(answer);
+      const response = await Promise.race([metadata.submit(this.#command, requestTimeoutMs), shown]);
+      if (response === undefined) break;
+      if (!isFailure(response)) {
+        this.#grantedEpoch = response.brokerEpoch;
+        this.#check(metadata.image);
+      } else if (this.#isFinal(response)) this.#settle(response);
       else {
-        this.#options.onRetry(answer);
+        this.#options.onRetry(response);
         await this.#sleeper.sleep(this.#backoff.next());
       }
     }
     const outcome = await this.#shown;
     if (isFailure(outcome)) throw TidemarkError.from(outcome);
-    return { epoch: outcome, contactMs: this.#answered === undefined ? firstMs : contactMs };
+    return { epoch: outcome, contactMs: this.#grantedEpoch === undefined ? firstMs : contactMs };
   }
 
   /** Stops an unfinished registration: `run` rejects. */
@@ -138,11 +138,11 @@ export class BrokerRegistration {
     this.#settle(failure('NETWORK_EXCEPTION', 'This node is shutting down.'));
   }
 
-  #look(image: MetadataImage): void {
+  #check(image: MetadataImage): void {
     const { brokerId } = this.#options.identity;
     const shown = image.broker(brokerId);
     if (shown?.incarnationId === this.#command.incarnationId) this.#settle(shown.epoch);
-    else if (shown !== undefined && this.#answered !== undefined && shown.epoch > this.#answered) {
+    else if (shown !== undefined && this.#grantedEpoch !== undefined && shown.epoch > this.#grantedEpoch) {
       this.#settle(failure('STALE_BROKER_EPOCH', `Another process registered as broker ${brokerId}.`));
     }
   }

@@ -8,7 +8,7 @@
 import {
   applyRecords,
   BrokerSessions,
-  RecentRefusals,
+  RefusedConnections,
   type Controller,
   type ControllerCommand,
   type MetadataImage,
@@ -59,14 +59,14 @@ interface Waiting {
   /** Offset of the first record, if the command has records. `after` is the image with them applied. */
   readonly baseOffset: number | undefined;
   readonly after: MetadataImage | undefined;
-  readonly answer: () => void;
-  readonly giveUp: () => void;
+  readonly respond: () => void;
+  readonly abandon: () => void;
 }
 
 export class ActiveController {
   readonly sessions: BrokerSessions;
   /** Connection refusals observed while this node is not the active controller. */
-  readonly refusals: RecentRefusals;
+  readonly refusals: RefusedConnections;
   readonly #options: ActiveControllerOptions;
   /** Term in which this node is the active controller; undefined while it is not. */
   #term: Term | undefined;
@@ -80,7 +80,7 @@ export class ActiveController {
     this.#options = options;
     const { sessionTimeoutMs, refusedTimeoutMs, isReachable } = options;
     this.sessions = new BrokerSessions(sessionTimeoutMs, refusedTimeoutMs, isReachable);
-    this.refusals = new RecentRefusals(options.refusedTimeoutMs);
+    this.refusals = new RefusedConnections(options.refusedTimeoutMs);
   }
 
   /** The image with all decided records, committed or not. */
@@ -108,7 +108,7 @@ export class ActiveController {
       this.#term = undefined;
       const lost = this.#waiting;
       this.#waiting = [];
-      for (const { giveUp } of lost) giveUp();
+      for (const { abandon } of lost) abandon();
       onActive(false);
     }
     this.#closeIfDrained();
@@ -133,8 +133,8 @@ export class ActiveController {
   /** Called when all offsets below `endOffset` are applied. */
   applied(endOffset: Offset): void {
     const done = this.#waiting.findIndex((waiting) => waiting.endOffset > endOffset);
-    const answered = this.#waiting.splice(0, done < 0 ? this.#waiting.length : done);
-    for (const { answer } of answered) answer();
+    const responded = this.#waiting.splice(0, done < 0 ? this.#waiting.length : done);
+    for (const { respond } of responded) respond();
     this.#closeIfDrained();
     if (this.#term === undefined) this.update();
   }
@@ -199,8 +199,8 @@ export class ActiveController {
   async #unchanged<R>(command: ControllerCommand, endOffset: number, result: R): Promise<R | Failure> {
     const waited = this.#wait(endOffset, result);
     if (command.type === 'heartbeat') return waited;
-    const [read, answer] = await Promise.all([this.#options.quorum.readIndex(), waited]);
-    return read.ok ? answer : read;
+    const [read, response] = await Promise.all([this.#options.quorum.readIndex(), waited]);
+    return read.ok ? response : read;
   }
 
   #closeIfDrained(): void {
@@ -232,8 +232,8 @@ export class ActiveController {
         endOffset,
         baseOffset,
         after,
-        answer: () => resolve(result),
-        giveUp: () => resolve(after === undefined ? noLongerActive : outcomeUnknown),
+        respond: () => resolve(result),
+        abandon: () => resolve(after === undefined ? noLongerActive : outcomeUnknown),
       });
     });
   }

@@ -5,10 +5,10 @@
 import { decodeResponse, type ControllerCommand, type ResponseTo } from '@tidemark/controller';
 import type { Clock, Failure, NodeId, Offset, Prng } from '@tidemark/core';
 import type { Voter, VoterChange } from '@tidemark/raft';
-import type { AppliedBarriers } from '../applied-barriers.ts';
+import type { AppliedOffsetWaiters } from '../applied-offset-waiters.ts';
 import {
   READ_ATTEMPT_MS,
-  tooLate,
+  timeoutFailure,
   type CallOrigin,
   type LeaderCall,
   type LeaderCaller,
@@ -16,8 +16,8 @@ import {
 import {
   decodeOffset,
   encodeCommandRequest,
-  encodeForwarded,
-  encodeTransfer,
+  encodeForwardedRequest,
+  encodeLeadershipTransfer,
   requestKinds,
 } from '../peer/leader-requests.ts';
 import { encodeVoter, encodeVoterChange } from '../peer/voter-change-codec.ts';
@@ -33,7 +33,7 @@ export interface ControllerRequestsOptions {
   readonly quorum: Pick<RaftQuorum, 'readIndex' | 'term'>;
   readonly active: Pick<ActiveController, 'submit'>;
   readonly changes: QuorumChanges;
-  readonly barriers: AppliedBarriers;
+  readonly barriers: AppliedOffsetWaiters;
   readonly clock: Clock;
   readonly prng: Prng;
 }
@@ -45,7 +45,7 @@ export interface ReadBarrier {
 }
 
 /** The leader's response to a forwarded client request. */
-export interface Forwarded {
+export interface ForwardedResponse {
   readonly ok: true;
   readonly response: Uint8Array;
 }
@@ -68,12 +68,12 @@ export class ControllerRequests {
     const creation = new TopicCreation(command, this.#options.node, this.#options.prng);
     try {
       const call = this.#callOf(creation.command, () => creation.sent());
-      const answer = await this.#options.leader.call(timeoutMs, {
+      const response = await this.#options.leader.call(timeoutMs, {
         ...call,
         origin,
         inDoubt: (leftMs) => creation.find(leftMs),
       });
-      return answer as ResponseTo<C> | Failure;
+      return response as ResponseTo<C> | Failure;
     } finally {
       creation.close();
     }
@@ -81,7 +81,7 @@ export class ControllerRequests {
 
   async readBarrier(timeoutMs: number): Promise<ReadBarrier | Failure> {
     const deadlineMs = this.#options.clock.monotonicMs() + timeoutMs;
-    const asked = await this.#options.leader.call(timeoutMs, {
+    const requested = await this.#options.leader.call(timeoutMs, {
       attemptMs: READ_ATTEMPT_MS,
       here: () => this.#options.quorum.readIndex(),
       kind: requestKinds.readIndex,
@@ -89,9 +89,11 @@ export class ControllerRequests {
       read: (body) => ({ ok: true as const, offset: decodeOffset(body) }),
       inDoubt: 'repeat',
     });
-    if (!asked.ok) return asked;
+    if (!requested.ok) return requested;
     const leftMs = deadlineMs - this.#options.clock.monotonicMs();
-    return (await this.#options.barriers.reach(asked.offset, leftMs)) ? asked : tooLate(timeoutMs);
+    return (await this.#options.barriers.reach(requested.offset, leftMs))
+      ? requested
+      : timeoutFailure(timeoutMs);
   }
 
   changeVoters(
@@ -127,7 +129,7 @@ export class ControllerRequests {
       origin,
       here: (leftMs) => this.#options.changes.transfer(to, leftMs),
       kind: requestKinds.transfer,
-      body: () => encodeTransfer(to),
+      body: () => encodeLeadershipTransfer(to),
       read: () => ({ ok: true }),
     });
   }
@@ -137,13 +139,13 @@ export class ControllerRequests {
     method: string,
     request: Uint8Array,
     timeoutMs: number,
-    here: () => Promise<Forwarded | Failure>,
-  ): Promise<Forwarded | Failure> {
-    return this.#options.leader.call<Forwarded>(timeoutMs, {
+    here: () => Promise<ForwardedResponse | Failure>,
+  ): Promise<ForwardedResponse | Failure> {
+    return this.#options.leader.call<ForwardedResponse>(timeoutMs, {
       attemptMs: READ_ATTEMPT_MS,
       here,
       kind: requestKinds.forwarded,
-      body: () => encodeForwarded(method, request),
+      body: () => encodeForwardedRequest(method, request),
       read: (response) => ({ ok: true, response }),
       inDoubt: 'repeat',
     });

@@ -4,14 +4,14 @@
 import { Sleeper } from '@tidemark/async';
 import { failure, type Clock, type Failure, type NodeId, type Offset } from '@tidemark/core';
 import type { VoterChange, VoterUpdate } from '@tidemark/raft';
-import type { AppliedBarriers } from '../applied-barriers.ts';
-import { type CallOrigin, tooLate } from '../peer/leader-caller.ts';
+import type { AppliedOffsetWaiters } from '../applied-offset-waiters.ts';
+import { type CallOrigin, timeoutFailure } from '../peer/leader-caller.ts';
 import type { RaftQuorum } from '../raft/raft-quorum.ts';
 
 export interface QuorumChangesOptions {
   readonly self: NodeId;
   readonly quorum: Pick<RaftQuorum, 'proposeVoters' | 'transferLeadership' | 'term' | 'leader'>;
-  readonly barriers: AppliedBarriers;
+  readonly barriers: AppliedOffsetWaiters;
   readonly clock: Clock;
   /** Delay between two checks, in ms. */
   readonly retryBackoffMs: number;
@@ -40,12 +40,13 @@ export class QuorumChanges {
     while (!proposed.ok && proposed.error === 'REPLICA_NOT_AVAILABLE' && clock.monotonicMs() < deadlineMs) {
       if (this.#sleeper.isClosed || change.type === 'update') break;
       await this.#sleeper.sleep(this.#options.retryBackoffMs);
-      if (origin?.isOver === true) break;
+      if (origin?.isClosed === true) break;
       proposed = quorum.proposeVoters(change);
     }
     if (!proposed.ok) return proposed;
     const endOffset = (proposed.baseOffset + 1) as Offset;
-    if (!(await barriers.reach(endOffset, deadlineMs - clock.monotonicMs()))) return tooLate(timeoutMs);
+    if (!(await barriers.reach(endOffset, deadlineMs - clock.monotonicMs())))
+      return timeoutFailure(timeoutMs);
     // The log is applied up to this offset. In another term, however, the entry there can be a different one.
     if (quorum.term === proposed.term) return { ok: true };
     return failure(

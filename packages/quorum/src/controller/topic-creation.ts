@@ -3,7 +3,7 @@
 // command was valid only for the earlier term, and uncommitted records of that term are gone.
 
 import {
-  drawTopicId,
+  generateTopicId,
   type CreateTopicsCommand,
   type CreateTopicsResponse,
   type MetadataImage,
@@ -30,10 +30,10 @@ export class TopicCreation {
   #term = -1;
 
   constructor(command: CreateTopicsCommand, node: TopicCreationNode, prng: Prng) {
-    const topics = command.topics.map((topic) => ({ ...topic, topicId: drawTopicId(prng, node.image) }));
+    const topics = command.topics.map((topic) => ({ ...topic, topicId: generateTopicId(prng, node.image) }));
     this.command = { ...command, topics };
     this.#node = node;
-    this.#close = node.onImage((image) => this.#look(image));
+    this.#close = node.onImage((image) => this.#check(image));
   }
 
   /**
@@ -51,7 +51,7 @@ export class TopicCreation {
     if (this.#seen.size === 0) return 'repeat';
     const created = this.command.topics.map(({ topicId }) => this.#seen.get(topicId!));
     if (created.includes(undefined)) return undefined;
-    return { topics: created.map((topic) => answerOf(topic!)) };
+    return { topics: created.map((topic) => responseOf(topic!)) };
   }
 
   /** Called when the command is sent to the controller of the current term. */
@@ -63,7 +63,7 @@ export class TopicCreation {
     this.#close();
   }
 
-  #look(image: MetadataImage): void {
+  #check(image: MetadataImage): void {
     for (const { topicId } of this.command.topics) {
       if (topicId === undefined || this.#seen.has(topicId)) continue;
       const topic = image.topicById(topicId);
@@ -72,7 +72,7 @@ export class TopicCreation {
   }
 }
 
-function answerOf({ id, name, partitions }: TopicImage): CreateTopicsResponse['topics'][number] {
+function responseOf({ id, name, partitions }: TopicImage): CreateTopicsResponse['topics'][number] {
   const replicationFactor = partitions[0]!.replicas.length;
   return { ok: true, name, topicId: id, partitionCount: partitions.length, replicationFactor };
 }

@@ -12,7 +12,7 @@ import {
   type NodeId,
   type Timer,
 } from '@tidemark/core';
-import type { PeerAnswer, PeerRequests } from './peer-requests.ts';
+import type { PeerResponse, PeerRequests } from './peer-requests.ts';
 
 export interface LeaderCallerOptions {
   readonly self: NodeId;
@@ -27,7 +27,7 @@ export interface LeaderCallerOptions {
 /** The request of a client for which the leader is called. */
 export interface CallOrigin {
   /** True if the client has disconnected or given up. */
-  readonly isOver: boolean;
+  readonly isClosed: boolean;
 }
 
 export interface LeaderCall<R> {
@@ -73,11 +73,11 @@ export class LeaderCaller {
     let doubt: Failure | undefined;
     for (;;) {
       const leftMs = deadlineMs - clock.monotonicMs();
-      const answer = await this.#ask(call, Math.min(leftMs, call.attemptMs ?? leftMs));
-      if (!isFailure(answer)) return answer;
-      if (answer.error === 'REQUEST_TIMED_OUT') doubt = answer;
-      const isOver = this.#sleeper.isClosed || deadlineMs - clock.monotonicMs() <= retryBackoffMs;
-      if (isOver || !(isHarmless(answer) || answer === doubt)) return doubt ?? answer;
+      const response = await this.#send(call, Math.min(leftMs, call.attemptMs ?? leftMs));
+      if (!isFailure(response)) return response;
+      if (response.error === 'REQUEST_TIMED_OUT') doubt = response;
+      const isClosed = this.#sleeper.isClosed || deadlineMs - clock.monotonicMs() <= retryBackoffMs;
+      if (isClosed || !(isHarmless(response) || response === doubt)) return doubt ?? response;
       if (doubt !== undefined) {
         const { inDoubt } = call;
         const found =
@@ -87,7 +87,7 @@ export class LeaderCaller {
         if (typeof inDoubt === 'function') doubt = undefined;
       }
       await this.#sleeper.sleep(retryBackoffMs);
-      if (call.origin?.isOver === true) return doubt ?? answer;
+      if (call.origin?.isClosed === true) return doubt ?? response;
     }
   }
 
@@ -101,7 +101,7 @@ export class LeaderCaller {
     this.#sleeper.close();
   }
 
-  async #ask<R extends object>(
+  async #send<R extends object>(
     { here, kind, body, read }: LeaderCall<R>,
     leftMs: number,
   ): Promise<R | Failure> {
@@ -114,10 +114,10 @@ export class LeaderCaller {
       );
     }
     if (leader === self) return this.#inTime(here(leftMs), leftMs);
-    const answer = await this.#unlessReplaced(leader, requests.call(leader, kind, body(), leftMs));
-    if (!answer.ok) return answer;
+    const response = await this.#unlessReplaced(leader, requests.call(leader, kind, body(), leftMs));
+    if (!response.ok) return response;
     try {
-      return read(answer.body);
+      return read(response.body);
     } catch (error) {
       if (error instanceof MalformedRecord) return failure('CORRUPT_MESSAGE', `A response ${error.message}.`);
       throw error;
@@ -125,17 +125,17 @@ export class LeaderCaller {
   }
 
   /** A replaced leader may still answer for a short time. Stop waiting for it after `REPLACED_MS`. */
-  #unlessReplaced(leader: NodeId, work: Promise<PeerAnswer>): Promise<PeerAnswer> {
+  #unlessReplaced(leader: NodeId, work: Promise<PeerResponse>): Promise<PeerResponse> {
     return new Promise((resolve) => {
       let timer: Timer | undefined;
       const watch = (): void => {
         if (timer !== undefined || this.#options.leader() === leader) return;
         timer = this.#options.clock.setTimer(REPLACED_MS, () => done(replaced));
       };
-      const done = (answer: PeerAnswer): void => {
+      const done = (response: PeerResponse): void => {
         timer?.cancel();
         this.#watches.delete(watch);
-        resolve(answer);
+        resolve(response);
       };
       this.#watches.add(watch);
       void work.then(done);
@@ -146,7 +146,7 @@ export class LeaderCaller {
     const { clock } = this.#options;
     return new Promise((resolve, reject) => {
       const boundedMs = Math.min(Math.max(0, Math.floor(timeoutMs)), MAX_TIMER_MS);
-      const timer = clock.setTimer(boundedMs, () => resolve(tooLate(timeoutMs)));
+      const timer = clock.setTimer(boundedMs, () => resolve(timeoutFailure(timeoutMs)));
       work.then(
         (result) => {
           timer.cancel();
@@ -170,7 +170,7 @@ const replaced = failure(
 const isHarmless = ({ error }: Failure): boolean =>
   error === 'NOT_CONTROLLER' || error === 'NETWORK_EXCEPTION';
 
-export const tooLate = (timeoutMs: number): Failure =>
+export const timeoutFailure = (timeoutMs: number): Failure =>
   failure(
     'REQUEST_TIMED_OUT',
     `The operation did not complete within ${Math.round(timeoutMs)} ms. It may still complete later.`,

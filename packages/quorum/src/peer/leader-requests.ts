@@ -71,7 +71,7 @@ function decodeCommandRequest(body: Uint8Array): {
   readonly term: Term;
   readonly command: ControllerCommand;
 } {
-  const { term, rest } = readable('command', () => {
+  const { term, rest } = decodeOrReject('command', () => {
     const reader = new FieldReader(body);
     return { term: termCodec.read(reader), rest: reader.bytes(reader.left) };
   });
@@ -90,14 +90,14 @@ export function encodeOffset(offset: Offset): Uint8Array {
 export const decodeOffset = (bytes: Uint8Array): Offset => offsetCodec.read(new FieldReader(bytes));
 
 /** Encodes a leadership transfer request. undefined selects the most up-to-date voter. */
-export function encodeTransfer(to: NodeId | undefined): Uint8Array {
+export function encodeLeadershipTransfer(to: NodeId | undefined): Uint8Array {
   const writer = new FieldWriter();
   nodeCodec.write(writer, to ?? -1);
   return writer.finish();
 }
 
 function decodeTransfer(body: Uint8Array): NodeId | undefined {
-  const to = readable('transfer', () => nodeCodec.read(new FieldReader(body)));
+  const to = decodeOrReject('transfer', () => nodeCodec.read(new FieldReader(body)));
   return to < 0 ? undefined : (to as NodeId);
 }
 
@@ -107,25 +107,25 @@ function decodeTransfer(body: Uint8Array): NodeId | undefined {
  */
 export type ForwardedHandler = (method: string, request: Uint8Array) => Promise<Uint8Array>;
 
-export function encodeForwarded(method: string, request: Uint8Array): Uint8Array {
+export function encodeForwardedRequest(method: string, request: Uint8Array): Uint8Array {
   const writer = new FieldWriter();
   text.write(writer, method);
   writer.bytes(request);
   return writer.finish();
 }
 
-export function serveForwarded(requests: PeerRequests, answer: ForwardedHandler): void {
+export function serveForwardedRequests(requests: PeerRequests, respond: ForwardedHandler): void {
   requests.serve(requestKinds.forwarded, (_from, body) => {
-    const { method, request } = readable('forwarded', () => {
+    const { method, request } = decodeOrReject('forwarded', () => {
       const reader = new FieldReader(body);
       return { method: text.read(reader), request: reader.bytes(reader.left) };
     });
-    return answer(method, request);
+    return respond(method, request);
   });
 }
 
 /** Rejects a request with an unreadable body. That is an error of the sender, not a bug in this process. */
-export function readable<T>(what: string, read: () => T): T {
+export function decodeOrReject<T>(what: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
@@ -137,7 +137,7 @@ export function readable<T>(what: string, read: () => T): T {
 type Done = { readonly ok: true } | Failure;
 
 /** Operations of this node as the leader. Each fails with NOT_CONTROLLER while it does not lead. */
-export interface LeaderWork {
+export interface LeaderOperations {
   /** Term in which this node is the active controller; undefined while it is not. */
   readonly term: Term | undefined;
   submit<C extends ControllerCommand>(command: C): Promise<ResponseTo<C> | Failure>;
@@ -147,7 +147,7 @@ export interface LeaderWork {
 }
 
 /** Registers the handlers for requests of other nodes. */
-export function serveLeaderRequests(requests: PeerRequests, clock: Clock, leader: LeaderWork): void {
+export function serveLeaderRequests(requests: PeerRequests, clock: Clock, leader: LeaderOperations): void {
   requests.serve(requestKinds.command, async (_from, body) => {
     const { term, command } = decodeCommandRequest(body);
     if (leader.term !== term) {
@@ -172,7 +172,7 @@ export function serveLeaderRequests(requests: PeerRequests, clock: Clock, leader
     return new Uint8Array(0);
   });
   requests.serve(requestKinds.updateVoter, async (from, body, { deadlineMs }) => {
-    const voter = readable('voter update', () => decodeVoter(body));
+    const voter = decodeOrReject('voter update', () => decodeVoter(body));
     if (voter.nodeId !== from) {
       throw new TidemarkError('INVALID_REQUEST', `Node ${from} cannot update voter ${voter.nodeId}.`);
     }
@@ -189,7 +189,7 @@ export function serveLeaderRequests(requests: PeerRequests, clock: Clock, leader
 const isOfTheQuorum = ({ error }: Failure): boolean =>
   error === 'NOT_CONTROLLER' || error === 'THROTTLING_QUOTA_EXCEEDED' || error === 'REQUEST_TIMED_OUT';
 
-function orThrow<R extends object>(answer: R | Failure): R {
-  if (isFailure(answer)) throw TidemarkError.from(answer);
-  return answer;
+function orThrow<R extends object>(response: R | Failure): R {
+  if (isFailure(response)) throw TidemarkError.from(response);
+  return response;
 }

@@ -32,16 +32,16 @@ export interface RequestFrame {
   readonly body: Uint8Array;
 }
 
-export interface AnswerFrame {
+export interface ResponseFrame {
   readonly incarnation: number;
   readonly sequence: number;
-  readonly answer: PeerAnswer;
+  readonly response: PeerResponse;
 }
 
-export type PeerAnswer = { readonly ok: true; readonly body: Uint8Array } | Failure;
+export type PeerResponse = { readonly ok: true; readonly body: Uint8Array } | Failure;
 
 const REQUEST_HEADER_BYTES = 30;
-const ANSWER_HEADER_BYTES = 19;
+const RESPONSE_HEADER_BYTES = 19;
 
 /** Leaves the first byte free for the channel. */
 export function encodeRequestFrame(frame: RequestFrame): Uint8Array {
@@ -68,28 +68,28 @@ export function decodeRequestFrame(payload: Uint8Array): RequestFrame | undefine
 }
 
 /** Leaves the first byte free for the channel. */
-export function encodeAnswerFrame({ incarnation, sequence, answer }: AnswerFrame): Uint8Array {
-  const body = answer.ok ? answer.body : encodeUtf8(answer.message);
-  const bytes = new Uint8Array(ANSWER_HEADER_BYTES + body.length);
-  writeInt16(bytes, 1, answer.ok ? 0 : errorTable[answer.error].code);
+export function encodeResponseFrame({ incarnation, sequence, response }: ResponseFrame): Uint8Array {
+  const body = response.ok ? response.body : encodeUtf8(response.message);
+  const bytes = new Uint8Array(RESPONSE_HEADER_BYTES + body.length);
+  writeInt16(bytes, 1, response.ok ? 0 : errorTable[response.error].code);
   writeInt64(bytes, 3, incarnation);
   writeInt64(bytes, 11, sequence);
-  bytes.set(body, ANSWER_HEADER_BYTES);
+  bytes.set(body, RESPONSE_HEADER_BYTES);
   return bytes;
 }
 
 /** `payload` is the frame without its first byte. Unknown error codes become UNKNOWN_SERVER_ERROR. */
-export function decodeAnswerFrame(payload: Uint8Array): AnswerFrame | undefined {
-  if (payload.length < ANSWER_HEADER_BYTES - 1) return undefined;
+export function decodeResponseFrame(payload: Uint8Array): ResponseFrame | undefined {
+  if (payload.length < RESPONSE_HEADER_BYTES - 1) return undefined;
   const code = readInt16(payload, 0);
   const incarnation = readInt64(payload, 2);
   const sequence = readInt64(payload, 10);
   if (!isCount(incarnation) || !isCount(sequence)) return undefined;
-  const body = payload.subarray(ANSWER_HEADER_BYTES - 1);
-  if (code === 0) return { incarnation, sequence, answer: { ok: true, body } };
+  const body = payload.subarray(RESPONSE_HEADER_BYTES - 1);
+  if (code === 0) return { incarnation, sequence, response: { ok: true, body } };
   const message = decodeUtf8Strict(body);
   if (message === undefined) return undefined;
-  return { incarnation, sequence, answer: failure(errorName(code), message) };
+  return { incarnation, sequence, response: failure(errorName(code), message) };
 }
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;

@@ -20,7 +20,7 @@ export class PeerRequestWindow {
     this.#above.add(sequence);
     this.#highest = Math.max(this.#highest, sequence);
     // Waiting for twice the window amortizes the cost of the scan over `REORDER_WINDOW` requests.
-    if (this.#highest - this.#floor > 2 * REORDER_WINDOW) this.#giveUpBelow(this.#highest - REORDER_WINDOW);
+    if (this.#highest - this.#floor > 2 * REORDER_WINDOW) this.#discardBelow(this.#highest - REORDER_WINDOW);
     while (this.#above.delete(this.#floor + 1)) this.#floor += 1;
     return true;
   }
@@ -39,7 +39,7 @@ export class PeerRequestWindow {
     return 0;
   }
 
-  #giveUpBelow(floor: number): void {
+  #discardBelow(floor: number): void {
     for (const sequence of this.#above) if (sequence <= floor) this.#above.delete(sequence);
     this.#floor = floor;
   }

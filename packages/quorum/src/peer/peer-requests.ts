@@ -15,17 +15,17 @@ import {
   type Timer,
 } from '@tidemark/core';
 import {
-  decodeAnswerFrame,
+  decodeResponseFrame,
   decodeRequestFrame,
-  encodeAnswerFrame,
+  encodeResponseFrame,
   encodeRequestFrame,
-  type PeerAnswer,
+  type PeerResponse,
   type RequestFrame,
 } from './peer-request-frames.ts';
 import { PeerRequestWindow } from './peer-request-window.ts';
 import type { PeerChannel } from './peer-router.ts';
 
-export type { PeerAnswer } from './peer-request-frames.ts';
+export type { PeerResponse } from './peer-request-frames.ts';
 
 export interface PeerRequestLimits {
   /** Limits of calls that wait for an answer: their number, and the total size of their bodies. */
@@ -47,7 +47,7 @@ export const defaultPeerRequestLimits: PeerRequestLimits = {
 
 export interface PeerRequestsOptions {
   readonly requests: PeerChannel;
-  readonly answers: PeerChannel;
+  readonly responses: PeerChannel;
   readonly clock: Clock;
   readonly prng: Prng;
   readonly limits: PeerRequestLimits;
@@ -66,7 +66,7 @@ export type PeerRequestHandler = (from: NodeId, body: Uint8Array, call: ServedCa
 interface WaitingCall {
   readonly bytes: number;
   readonly timer: Timer;
-  readonly settle: (answer: PeerAnswer) => void;
+  readonly settle: (response: PeerResponse) => void;
 }
 
 /** State of the calls to one node. */
@@ -96,7 +96,7 @@ export class PeerRequests {
     // 48 random bits, so that answers to an earlier process of this node are ignored.
     this.#incarnation = options.prng.below(2 ** 16) * 2 ** 32 + options.prng.uint32();
     options.requests.onMessage((message) => this.#request(message));
-    options.answers.onMessage((message) => this.#answer(message));
+    options.responses.onMessage((message) => this.#onResponse(message));
   }
 
   /** Number of calls that wait for an answer. */
@@ -119,11 +119,11 @@ export class PeerRequests {
    * THROTTLING_QUOTA_EXCEEDED (nothing happened), UNSUPPORTED_VERSION (the node has no handler for this kind), REQUEST_TIMED_OUT (no answer
    * before the deadline or `close`; the outcome is unknown).
    */
-  call(to: NodeId, kind: number, body: Uint8Array, timeoutMs: number): Promise<PeerAnswer> {
+  call(to: NodeId, kind: number, body: Uint8Array, timeoutMs: number): Promise<PeerResponse> {
     invariant(Number.isInteger(kind) && kind >= 0 && kind <= 255, 'a kind is a byte', { kind });
     if (this.#closed) return Promise.resolve(failure('NETWORK_EXCEPTION', 'This node is shutting down.'));
-    const refused = this.#tooManyCalls(body.length);
-    if (refused !== undefined) return Promise.resolve(refused);
+    const error = this.#tooManyCalls(body.length);
+    if (error !== undefined) return Promise.resolve(error);
     const { clock, requests } = this.#options;
     const boundedMs = Math.min(Math.max(0, Math.floor(timeoutMs)), MAX_TIMER_MS);
     const server = this.#server(to);
@@ -187,25 +187,25 @@ export class PeerRequests {
   }
 
   /** Settles the call if it is still waiting. Returns whether it was. */
-  #settle(server: Server, sequence: number, answer: PeerAnswer): boolean {
+  #settle(server: Server, sequence: number, response: PeerResponse): boolean {
     const call = server.waiting.get(sequence);
     if (call === undefined) return false;
     server.waiting.delete(sequence);
     this.#calls -= 1;
     this.#callBytes -= call.bytes;
     call.timer.cancel();
-    call.settle(answer);
+    call.settle(response);
     return true;
   }
 
-  #answer({ from, payload }: NetworkMessage): void {
-    const frame = decodeAnswerFrame(payload);
+  #onResponse({ from, payload }: NetworkMessage): void {
+    const frame = decodeResponseFrame(payload);
     const server = this.#servers.get(from);
     const settled =
       frame !== undefined &&
       server !== undefined &&
       frame.incarnation === this.#incarnation &&
-      this.#settle(server, frame.sequence, frame.answer);
+      this.#settle(server, frame.sequence, frame.response);
     if (!settled) this.#ignored += 1;
   }
 
@@ -259,9 +259,9 @@ export class PeerRequests {
   }
 
   /** If the network rejects the answer, it is lost like any other message and the caller times out. */
-  #reply(to: NodeId, { incarnation, sequence }: RequestFrame, answer: PeerAnswer): void {
+  #reply(to: NodeId, { incarnation, sequence }: RequestFrame, response: PeerResponse): void {
     if (this.#closed) return;
-    this.#options.answers.sendPrefixed(to, encodeAnswerFrame({ incarnation, sequence, answer }));
+    this.#options.responses.sendPrefixed(to, encodeResponseFrame({ incarnation, sequence, response }));
   }
 
   #caller(node: NodeId, incarnation: number): PeerRequestWindow {

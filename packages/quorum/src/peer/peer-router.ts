@@ -8,7 +8,7 @@ export const peerChannels = {
   raft: 1,
   request: 2,
   response: 3,
-  formation: 4,
+  quorumBootstrap: 4,
   replica: 5,
   brokerProbe: 6,
   roundTrip: 7,

@@ -6,12 +6,12 @@ import {
   UnreachableBrokers,
   type BrokerImage,
   type MetadataImage,
-  type SilentBroker,
+  type UnresponsiveBroker,
 } from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, Clock, NodeId } from '@tidemark/core';
+import { FailureDetector } from './failure-detector.ts';
 import type { PeerChannel } from './peer-router.ts';
-import { decodeRoundTrip, encodeRoundTrip } from './round-trip-codec.ts';
-import { RoundTrips } from './round-trips.ts';
+import { decodeReachabilityMessage, encodeReachabilityMessage } from './reachability-codec.ts';
 
 export interface ReachabilityOptions {
   readonly clock: Clock;
@@ -39,7 +39,7 @@ const PART_OF_SESSION = 1 / 3;
 export class Reachability {
   readonly #options: ReachabilityOptions;
   readonly #timeoutMs: number;
-  readonly #trips: RoundTrips;
+  readonly #failureDetector: FailureDetector;
   readonly #unreachable: UnreachableBrokers;
   readonly #returnListeners = new Set<() => void>();
   readonly #excludedUntilMs = new Map<BrokerId, number>();
@@ -47,14 +47,14 @@ export class Reachability {
     | { readonly image: MetadataImage; readonly isActive: boolean; readonly leader: unknown }
     | undefined;
   #hasReported = false;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(options: ReachabilityOptions) {
     this.#options = options;
     const { clock, channel, sessionTimeoutMs } = options;
     this.#timeoutMs = options.timeoutMs || Math.max(1, sessionTimeoutMs * PART_OF_SESSION);
     this.#unreachable = new UnreachableBrokers(this.#timeoutMs, sessionTimeoutMs);
-    this.#trips = new RoundTrips({
+    this.#failureDetector = new FailureDetector({
       clock,
       channel,
       timeoutMs: this.#timeoutMs,
@@ -68,8 +68,8 @@ export class Reachability {
 
   /** Stops permanently. */
   end(): void {
-    this.#isOver = true;
-    this.#trips.end();
+    this.#isClosed = true;
+    this.#failureDetector.end();
   }
 
   /**
@@ -77,13 +77,13 @@ export class Reachability {
    * the watched nodes.
    */
   changed(): void {
-    if (this.#trips.isIdle) this.#watch();
+    if (this.#failureDetector.isIdle) this.#watch();
   }
 
   /** For the active controller: whether a heartbeat of the broker proves that it is alive and may serve. */
   isReachable(id: BrokerId, epoch: BrokerEpoch, nowMs: number): boolean {
     if (nowMs < (this.#excludedUntilMs.get(id) ?? -Infinity)) return false;
-    return !this.#trips.isLost(nodeOf(id)) && this.#unreachable.mayServe(id, epoch, nowMs);
+    return !this.#failureDetector.isLost(nodeOf(id)) && this.#unreachable.mayServe(id, epoch, nowMs);
   }
 
   /** The broker answers probes, but cannot serve. A heartbeat that it sent before it knew that must not unfence it. */
@@ -92,13 +92,13 @@ export class Reachability {
   }
 
   /**
-   * Time until which this node was cut off from all others, by the monotonic clock in ms; see `RoundTrips`. Other brokers may have taken
+   * Time until which this node was cut off from all others, by the monotonic clock in ms; see `FailureDetector`. Other brokers may have taken
    * over its leaderships.
    */
   get cutOffUntilMs(): number {
     const { clock, isActive, timeoutMs } = this.#options;
     if (timeoutMs === 0 || isActive()) return -Infinity;
-    return this.#trips.cutOffUntilMs(clock.monotonicMs());
+    return this.#failureDetector.cutOffUntilMs(clock.monotonicMs());
   }
 
   /** Calls the listener when this node gets answers again after it was cut off from all others. Returns an unsubscribe function. */
@@ -116,21 +116,21 @@ export class Reachability {
   }
 
   #receive(from: NodeId, payload: Uint8Array): void {
-    const message = decodeRoundTrip(payload);
+    const message = decodeReachabilityMessage(payload);
     if (message === undefined) return;
     const { clock, channel } = this.#options;
     switch (message.type) {
       case 'probe':
-        channel.sendPrefixed(from, encodeRoundTrip({ type: 'answer' }));
-        this.#trips.probed(from);
+        channel.sendPrefixed(from, encodeReachabilityMessage({ type: 'response' }));
+        this.#failureDetector.probed(from);
         return;
-      case 'answer':
-        this.#trips.answered(from);
+      case 'response':
+        this.#failureDetector.onResponse(from);
         return;
       case 'report': {
         const nowMs = clock.monotonicMs();
         this.#unreachable.reported(from as number as BrokerId, message.silent, nowMs);
-        this.#judge(nowMs);
+        this.#evaluate(nowMs);
       }
     }
   }
@@ -138,31 +138,31 @@ export class Reachability {
   #round(nowMs: number): void {
     this.#watch();
     this.#report();
-    this.#judge(nowMs);
+    this.#evaluate(nowMs);
   }
 
   /**
    * Skipped right after a pause of this process: messages that arrived during the pause are still unread, and those read first may be
    * outdated.
    */
-  #judge(nowMs: number): void {
+  #evaluate(nowMs: number): void {
     const { timeoutMs, isActive, image, broker, onUnreachable } = this.#options;
-    if (timeoutMs === 0 || !isActive() || !this.#trips.isOnTime(nowMs)) return;
-    const own = { silentMs: (id: BrokerId) => this.#trips.silentMs(nodeOf(id)) };
-    for (const id of this.#unreachable.judge(image(), broker, own, nowMs)) onUnreachable(id);
+    if (timeoutMs === 0 || !isActive() || !this.#failureDetector.isOnTime(nowMs)) return;
+    const own = { silentMs: (id: BrokerId) => this.#failureDetector.silentMs(nodeOf(id)) };
+    for (const id of this.#unreachable.brokersToFence(image(), broker, own, nowMs)) onUnreachable(id);
   }
 
   #report(): void {
     const { channel, image, leader, broker, timeoutMs } = this.#options;
     const to = leader();
     if (timeoutMs === 0 || broker === undefined || to === undefined || to === channel.self) return;
-    const silent = this.#trips.silent.flatMap((node): readonly SilentBroker[] => {
+    const silent = this.#failureDetector.silent.flatMap((node): readonly UnresponsiveBroker[] => {
       const found = image().broker(node);
       return found?.fenced === false ? [{ brokerId: found.id, brokerEpoch: found.epoch }] : [];
     });
     if (silent.length === 0 && !this.#hasReported) return;
     this.#hasReported = silent.length > 0;
-    channel.sendPrefixed(to, encodeRoundTrip({ type: 'report', silent }));
+    channel.sendPrefixed(to, encodeReachabilityMessage({ type: 'report', silent }));
   }
 
   /**
@@ -170,7 +170,7 @@ export class Reachability {
    * for which they are witnesses. Voters also watch each other, and all nodes watch the quorum leader.
    */
   #watch(): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     const { channel, broker, voters } = this.#options;
     const image = this.#options.image();
     const isActive = this.#options.isActive();
@@ -193,7 +193,7 @@ export class Reachability {
     const quorum = isVoter ? voters().map(({ nodeId }) => nodeId) : [];
     const nodes = new Set([...watched, ...quorum, ...(leader === undefined ? [] : [leader])]);
     nodes.delete(channel.self);
-    this.#trips.watch(new Map([...nodes].map((node) => [node, image.broker(node)?.epoch])));
+    this.#failureDetector.watch(new Map([...nodes].map((node) => [node, image.broker(node)?.epoch])));
   }
 }
 

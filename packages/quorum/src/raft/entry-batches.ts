@@ -33,8 +33,8 @@ import {
 const CONTROL_TYPES: { readonly [K in Exclude<EntryKind, 'data'>]: number } = { leaderChange: 2, voters: 6 };
 const KEY_BYTES = 4;
 
-const refusal = failure('UNSUPPORTED_COMPRESSION_TYPE', 'The metadata log does not support compression.');
-const noCodec: CompressionCodec = { compress: (bytes) => bytes, decompress: () => refusal };
+const error = failure('UNSUPPORTED_COMPRESSION_TYPE', 'The metadata log does not support compression.');
+const noCodec: CompressionCodec = { compress: (bytes) => bytes, decompress: () => error };
 export const noCodecs: Codecs = { gzip: noCodec, snappy: noCodec, lz4: noCodec, zstd: noCodec };
 
 export interface EntryBatch {
@@ -59,7 +59,7 @@ function controlBatch(kind: Exclude<EntryKind, 'data'>, value: Uint8Array): Uint
 }
 
 /** Decodes entries from complete consecutive batches read from the log. Fails with CORRUPT_MESSAGE for anything else. */
-export function entriesOf(
+export function decodeEntries(
   bytes: Uint8Array,
 ): { readonly ok: true; readonly entries: readonly Entry[] } | Failure {
   const entries: Entry[] = [];
@@ -108,7 +108,7 @@ const RULES = {
 } as const;
 
 /** Validates an entry received from another node. Returns the error if it must not be written to the log. */
-export function entryFault({ kind, payload, baseOffset, endOffset }: Entry): Failure | undefined {
+export function validateEntry({ kind, payload, baseOffset, endOffset }: Entry): Failure | undefined {
   if (kind !== 'data') return undefined;
   const checked = validateBatches(payload, RULES);
   if (!checked.ok) return checked;

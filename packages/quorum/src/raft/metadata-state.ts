@@ -22,7 +22,7 @@ import {
   type Timer,
 } from '@tidemark/core';
 import type { InstallSnapshot, LogPosition, VoterSet } from '@tidemark/raft';
-import { decodeSnapshotPiece, type ImageState, type MetadataStore } from './metadata-store.ts';
+import { decodeSnapshotChunk, type ImageState, type MetadataStore } from './metadata-store.ts';
 
 export type ImageListener = (image: MetadataImage, previous: MetadataImage) => void;
 
@@ -49,7 +49,7 @@ export class MetadataState {
   #applied: Applied;
   #saved: Applied;
   /** Serializes the operations on the store. Rejected after the first failure, which prevents all later operations. */
-  #turn: Promise<void> = Promise.resolve();
+  #queueTail: Promise<void> = Promise.resolve();
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -129,14 +129,14 @@ export class MetadataState {
   /** Replaces the image with a snapshot. Resolves when it is stored and applied. Rejects when it cannot be read or stored. */
   install(snapshot: InstallSnapshot): Promise<void> {
     // Serialized with image writes: a difference to the old image must not be written into the new one.
-    return this.#inTurn(() => this.#install(snapshot));
+    return this.#serialize(() => this.#install(snapshot));
   }
 
-  async #install({ snapshot, voters, pieces }: InstallSnapshot): Promise<void> {
+  async #install({ snapshot, voters, chunks }: InstallSnapshot): Promise<void> {
     const loader = new ImageLoader();
     const entries: KeyValueEntry[] = [];
-    for (const piece of pieces) {
-      const some = decodedPiece(piece);
+    for (const chunk of chunks) {
+      const some = decodedChunk(chunk);
       addAll(loader, some);
       entries.push(...some);
     }
@@ -153,12 +153,12 @@ export class MetadataState {
   async save(sync: boolean): Promise<void> {
     this.#timer?.cancel();
     this.#timer = undefined;
-    await this.#inTurn(() => this.#write(sync));
+    await this.#serialize(() => this.#write(sync));
   }
 
   /** Like `save` with `sync`. Resolves with the position that is durable. */
   saveDurably(): Promise<LogPosition> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       await this.#write(true);
       return this.#saved.position;
     });
@@ -167,7 +167,7 @@ export class MetadataState {
   /** Opens the newest image in the store as a snapshot and returns its position. The caller closes the iterator. */
   openSnapshot(): Promise<{ readonly position: LogPosition; readonly entries: KeyValueIterator }> {
     // Serialized with writes: no other write may happen between writing the image and opening the iterator.
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       await this.#write(false);
       return { position: this.#saved.position, entries: this.#options.store.iterateImage() };
     });
@@ -180,7 +180,7 @@ export class MetadataState {
     this.#timer?.cancel();
     this.#timer = undefined;
     if (isSaved) await this.save(true);
-    else await Promise.allSettled([this.#turn]);
+    else await Promise.allSettled([this.#queueTail]);
   }
 
   #saveSoon(): void {
@@ -191,11 +191,11 @@ export class MetadataState {
     });
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(work);
-    this.#turn = done.then(() => undefined);
-    // The caller gets the error from `done`, and later callers get it from `#turn`.
-    this.#turn.catch(() => undefined);
+  #serialize<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#queueTail.then(work);
+    this.#queueTail = done.then(() => undefined);
+    // The caller gets the error from `done`, and later callers get it from `#queueTail`.
+    this.#queueTail.catch(() => undefined);
     return done;
   }
 
@@ -212,8 +212,8 @@ export class MetadataState {
 
 function addAll(loader: ImageLoader, entries: readonly KeyValueEntry[]): void {
   for (const entry of entries) {
-    const refused = loader.add(entry);
-    if (refused !== undefined) throw TidemarkError.from(refused);
+    const error = loader.add(entry);
+    if (error !== undefined) throw TidemarkError.from(error);
   }
 }
 
@@ -223,9 +223,9 @@ function built(loader: ImageLoader): MetadataImage {
   throw TidemarkError.from(result);
 }
 
-function decodedPiece(piece: Uint8Array): readonly KeyValueEntry[] {
+function decodedChunk(chunk: Uint8Array): readonly KeyValueEntry[] {
   try {
-    return decodeSnapshotPiece(piece);
+    return decodeSnapshotChunk(chunk);
   } catch (error) {
     if (!(error instanceof MalformedRecord)) throw error;
     throw TidemarkError.from(failure('CORRUPT_MESSAGE', `A metadata snapshot ${error.message}.`));

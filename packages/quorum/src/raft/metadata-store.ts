@@ -23,16 +23,21 @@ import {
   type Term,
 } from '@tidemark/core';
 import {
-  ORIGIN,
+  EMPTY_LOG_POSITION,
   replicaCodec,
   votersCodec,
   type HardState,
   type LogPosition,
   type VoterSet,
 } from '@tidemark/raft';
+import type { DiskSpaceGuard } from './disk-space-guard.ts';
 import type { HardStateCopy } from './hard-state-copy.ts';
-import type { MetadataRoom } from './metadata-room.ts';
-import { NEVER_RECOVERED, recoveriesCodec, type Membership, type RecoveryState } from './recovery-history.ts';
+import {
+  NEVER_RECOVERED,
+  recoveriesCodec,
+  type RecoveryMembership,
+  type RecoveryState,
+} from './recovery-history.ts';
 
 /** Position and voters of the stored image. */
 export interface ImageState {
@@ -55,7 +60,7 @@ const imageStateCodec = struct<ImageState>({
   voters: votersCodec,
 });
 
-const MEMBERSHIPS: readonly Membership[] = ['member', 'excluded', 'rejoining'];
+const MEMBERSHIPS: readonly RecoveryMembership[] = ['member', 'excluded', 'rejoining'];
 const membershipCode = integer<number>(MEMBERSHIPS.length - 1);
 const recoveryStateCodec = struct<RecoveryState>({
   recoveries: recoveriesCodec,
@@ -71,13 +76,13 @@ const READ_BYTES = 1024 * 1024;
 /** Writes wait while the disk is full. */
 export class MetadataStore {
   readonly #store: KeyValueStore;
-  readonly #room: Pick<MetadataRoom, 'persist'>;
+  readonly #diskSpace: Pick<DiskSpaceGuard, 'persist'>;
   readonly #copy: HardStateCopy | undefined;
 
-  constructor(store: KeyValueStore, room: Pick<MetadataRoom, 'persist'>, copy?: HardStateCopy) {
+  constructor(store: KeyValueStore, diskSpace: Pick<DiskSpaceGuard, 'persist'>, copy?: HardStateCopy) {
     this.#copy = copy;
     this.#store = store;
-    this.#room = room;
+    this.#diskSpace = diskSpace;
   }
 
   /** Undefined in a new store. Rejects with TidemarkError when the state cannot be read. */
@@ -95,7 +100,7 @@ export class MetadataStore {
 
   async loadImageState(): Promise<ImageState> {
     const state = await this.#load(IMAGE_STATE_KEY, imageStateCodec, 'image state');
-    return state ?? { position: ORIGIN, voters: [] };
+    return state ?? { position: EMPTY_LOG_POSITION, voters: [] };
   }
 
   async loadRecoveryState(): Promise<RecoveryState> {
@@ -127,8 +132,8 @@ export class MetadataStore {
   }
 
   /** Stores the voters of the initial formation and an initial hard state, which make this replica a member of the quorum. Durable. */
-  saveFormation(voters: VoterSet): Promise<void> {
-    const state = { position: ORIGIN, voters };
+  saveBootstrap(voters: VoterSet): Promise<void> {
+    const state = { position: EMPTY_LOG_POSITION, voters };
     const writes = [
       { key: HARD_STATE_KEY, value: encoded(hardStateCodec, { term: 0 as Term, vote: undefined }) },
       { key: IMAGE_STATE_KEY, value: encoded(imageStateCodec, state) },
@@ -167,7 +172,7 @@ export class MetadataStore {
   }
 
   #write(writes: readonly KeyValueWrite[], sync: boolean): Promise<void> {
-    return this.#room.persist(() => this.#store.write(writes, { sync }));
+    return this.#diskSpace.persist(() => this.#store.write(writes, { sync }));
   }
 
   async #load<T extends object>(key: Uint8Array, codec: FieldCodec<T>, what: string): Promise<T | undefined> {
@@ -203,7 +208,7 @@ function encoded<T>(codec: FieldCodec<T>, value: T): Uint8Array {
 const keyText = (key: Uint8Array): string => String.fromCharCode(...key);
 
 /** Encodes image entries for a snapshot, as alternating keys and values. */
-export function encodeSnapshotPiece(entries: readonly KeyValueEntry[]): Uint8Array {
+export function encodeSnapshotChunk(entries: readonly KeyValueEntry[]): Uint8Array {
   const writer = new FieldWriter();
   for (const { key, value } of entries) {
     byteString.write(writer, key);
@@ -213,7 +218,7 @@ export function encodeSnapshotPiece(entries: readonly KeyValueEntry[]): Uint8Arr
 }
 
 /** Decodes a snapshot piece, which contains complete entries. Returns copies. Throws MalformedRecord. */
-export function decodeSnapshotPiece(bytes: Uint8Array): readonly KeyValueEntry[] {
+export function decodeSnapshotChunk(bytes: Uint8Array): readonly KeyValueEntry[] {
   const reader = new FieldReader(bytes);
   const entries: KeyValueEntry[] = [];
   while (reader.left > 0) {

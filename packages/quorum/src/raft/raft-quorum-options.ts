@@ -2,9 +2,9 @@
 
 import type { Clock, PeerEndpoint } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
-import type { Entry, RaftOptions, Ready, ReplicaKey, SnapshotPiece, SnapshotRead } from '@tidemark/raft';
+import type { Entry, RaftOptions, Ready, ReplicaKey, SnapshotChunk, SnapshotRead } from '@tidemark/raft';
 import type { PeerChannel } from '../peer/peer-router.ts';
-import type { MetadataRoom } from './metadata-room.ts';
+import type { DiskSpaceGuard } from './disk-space-guard.ts';
 import type { MetadataStore } from './metadata-store.ts';
 
 /** The part of a `PartitionLog` opened with `metadataLogConfig` that the quorum uses. */
@@ -29,7 +29,7 @@ export interface QuorumListener {
   committed(entries: readonly Entry[]): void;
   /** Replaces everything applied with a snapshot. Must resolve when the snapshot is stored. */
   install(snapshot: NonNullable<Ready['install']>): Promise<void>;
-  readSnapshot(read: SnapshotRead): Promise<SnapshotPiece | undefined>;
+  readSnapshot(read: SnapshotRead): Promise<SnapshotChunk | undefined>;
   /** Called when the role, term or leader changed, or when the leader began to serve. Earlier proposals of this node may be lost. */
   roleChanged(): void;
   /** Called when another voter set took effect, before any message is sent to its voters. */
@@ -40,7 +40,7 @@ export interface RaftQuorumOptions {
   readonly raft: Omit<RaftOptions, 'observer'> & Pick<RaftOptions, 'observer'>;
   readonly log: MetadataLog;
   readonly store: MetadataStore;
-  readonly room: Pick<MetadataRoom, 'persist' | 'isFull'>;
+  readonly diskSpace: Pick<DiskSpaceGuard, 'persist' | 'isFull'>;
   readonly channel: Pick<PeerChannel, 'onMessage' | 'sendPrefixed'>;
   readonly clock: Clock;
   readonly listener: QuorumListener;

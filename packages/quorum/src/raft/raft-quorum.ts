@@ -2,7 +2,7 @@
 // (raft/src/ready.ts). Entries are appended immediately, so that several `Ready`s share one sync. Work that depends on the disk is queued
 // separately, so a slow disk does not block messages.
 //
-// A write that fails for lack of space is repeated in order (metadata-room.ts), while a leader transfers its leadership. Any other failed
+// A write that fails for lack of space is repeated in order (disk-space-guard.ts), while a leader transfers its leadership. Any other failed
 // write stops the replica: it does not retry, sends nothing more and calls `onFatal`.
 
 import {
@@ -16,7 +16,7 @@ import {
   type Term,
   type Timer,
 } from '@tidemark/core';
-import { DISK_FULL_MESSAGE, saysDiskFull } from '@tidemark/log';
+import { DISK_FULL_MESSAGE, isCausedByFullDisk } from '@tidemark/log';
 import {
   decodeMessage,
   encodeMessage,
@@ -35,11 +35,11 @@ import {
   type VoterSet,
   type VoterUpdate,
 } from '@tidemark/raft';
-import { entriesOf, entryBatch, entryFault } from './entry-batches.ts';
+import { decodeEntries, entryBatch, validateEntry } from './entry-batches.ts';
 import type { MetadataLog, RaftQuorumOptions } from './raft-quorum-options.ts';
 
 interface WaitingRead {
-  readonly settle: (answer: { readonly ok: true; readonly offset: Offset } | Failure) => void;
+  readonly settle: (response: { readonly ok: true; readonly offset: Offset } | Failure) => void;
 }
 
 /** With this many `Ready`s waiting for the disk, further ones that only have responses to send are dropped. */
@@ -62,7 +62,7 @@ export class RaftQuorum {
   #unapplied = 0;
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined;
   /** Reads in progress for other replicas. */
-  readonly #asides = new Set<Promise<void>>();
+  readonly #backgroundTasks = new Set<Promise<void>>();
   /** A term or vote is being written to disk. */
   #isSavingHardState = false;
   /** The disk hangs during that write. */
@@ -72,7 +72,7 @@ export class RaftQuorum {
   #isClosed = false;
   #hasFailed = false;
   /** What the listener was last told. */
-  #toldRole:
+  #reportedRole:
     | {
         readonly role: Raft['role'];
         readonly term: Term;
@@ -80,7 +80,7 @@ export class RaftQuorum {
         readonly isServing: boolean;
       }
     | undefined;
-  #toldVoters: VoterSet | undefined;
+  #reportedVoters: VoterSet | undefined;
   #rejected = 0;
 
   constructor(options: RaftQuorumOptions) {
@@ -156,16 +156,16 @@ export class RaftQuorum {
 
   /** Proposes a batch with `count` records. Takes ownership of `batch`. */
   propose(batch: Uint8Array, count: number): RaftProposed | Failure {
-    const refused = this.#proposalRefusal();
-    if (refused !== undefined) return refused;
+    const error = this.#proposalRejection();
+    if (error !== undefined) return error;
     const proposed = this.#raft.propose(batch, count, this.#now());
     this.#kick();
     return proposed;
   }
 
   proposeVoters(change: VoterChange | VoterUpdate): RaftProposed | Failure {
-    const refused = this.#proposalRefusal();
-    if (refused !== undefined) return refused;
+    const error = this.#proposalRejection();
+    if (error !== undefined) return error;
     const proposed = this.#raft.proposeVoters(change, this.#now());
     this.#kick();
     return proposed;
@@ -181,7 +181,7 @@ export class RaftQuorum {
   /** Called when `peer` refused a connection. */
   peerRefused(peer: NodeId): void {
     if (this.#isClosed) return;
-    this.#raft.refused(peer, this.#now());
+    this.#raft.onConnectionRefused(peer, this.#now());
     this.#kick();
   }
 
@@ -210,7 +210,7 @@ export class RaftQuorum {
   /**
    * Called when the disk is full, repeatedly. A leader cannot apply entries that it cannot persist, so it asks another voter to take over.
    */
-  roomLost(): void {
+  onDiskFull(): void {
     if (this.#isClosed) return;
     if (this.#isSilenced) {
       this.#failLeaderRequests();
@@ -246,7 +246,7 @@ export class RaftQuorum {
     this.#stop();
     await this.#run;
     await this.#line;
-    await Promise.all(this.#asides);
+    await Promise.all(this.#backgroundTasks);
   }
 
   /**
@@ -256,7 +256,7 @@ export class RaftQuorum {
   fail(cause: unknown): void {
     if (this.#hasFailed) return;
     // A write that waited for disk space was given up on close. Nothing was acknowledged based on it.
-    if (this.#isClosed && saysDiskFull(cause)) return;
+    if (this.#isClosed && isCausedByFullDisk(cause)) return;
     this.#hasFailed = true;
     this.#stop();
     this.#options.listener.roleChanged();
@@ -275,12 +275,12 @@ export class RaftQuorum {
    * messages, as if it were disconnected, because the responses would accumulate.
    */
   get #isSilenced(): boolean {
-    return this.#isSavingHardState && (this.#isHardStateStuck || this.#options.room.isFull);
+    return this.#isSavingHardState && (this.#isHardStateStuck || this.#options.diskSpace.isFull);
   }
 
-  #proposalRefusal(): Failure | undefined {
+  #proposalRejection(): Failure | undefined {
     if (this.#isClosed || this.#isSilenced) return stopped();
-    if (!this.#options.room.isFull || !this.isLeader) return undefined;
+    if (!this.#options.diskSpace.isFull || !this.isLeader) return undefined;
     if (this.#isHandingOver) {
       return failure(
         'NOT_CONTROLLER',
@@ -309,7 +309,7 @@ export class RaftQuorum {
       this.#rejected += 1;
       return;
     }
-    if (message.type === 'append' && message.entries.some((entry) => entryFault(entry) !== undefined)) {
+    if (message.type === 'append' && message.entries.some((entry) => validateEntry(entry) !== undefined)) {
       this.#rejected += 1;
       return;
     }
@@ -349,12 +349,12 @@ export class RaftQuorum {
       this.#isHardStateStuck = false;
     }
     if (this.#isClosed) return;
-    if (this.#toldVoters !== this.voters) {
-      this.#toldVoters = this.voters;
+    if (this.#reportedVoters !== this.voters) {
+      this.#reportedVoters = this.voters;
       this.#options.listener.votersChanged();
     }
     this.#send(ready.messages);
-    this.#tellRole();
+    this.#reportRole();
     this.#settleReads(ready);
     const { committed } = ready;
     // Committed entries are already on this disk. Apply them immediately, unless earlier ones are still queued.
@@ -365,7 +365,7 @@ export class RaftQuorum {
     }
     const written = this.#write(ready);
     // A disk may be full or hang for days. Responses that would wait for it are dropped, because the leader will retry.
-    const isBlocked = this.#options.room.isFull || this.#queuedReadies >= MAX_QUEUED_READIES;
+    const isBlocked = this.#options.diskSpace.isFull || this.#queuedReadies >= MAX_QUEUED_READIES;
     const isDropped = isBlocked && written === undefined && (isNext || committed.length === 0);
     if (!isDropped) {
       this.#queuedReadies += 1;
@@ -389,7 +389,7 @@ export class RaftQuorum {
       this.#unapplied -= 1;
       this.#options.listener.committed(ready.committed);
     }
-    this.#tellRole();
+    this.#reportRole();
     this.#kick();
   }
 
@@ -398,33 +398,33 @@ export class RaftQuorum {
    */
   #write(ready: Ready): Promise<void> | undefined {
     const { install, truncateTo, entries } = ready;
-    const isCut = install !== undefined || truncateTo !== undefined;
-    if (!isCut && entries.length === 0) return undefined;
+    const isTruncation = install !== undefined || truncateTo !== undefined;
+    if (!isTruncation && entries.length === 0) return undefined;
     let work: Promise<void>;
-    if (isCut || this.#waitingWrites > 0) {
+    if (isTruncation || this.#waitingWrites > 0) {
       this.#waitingWrites += 1;
-      work = this.#line.then(() => (isCut ? this.#cut(ready) : this.#append(entries)));
-      const over = (): void => {
+      work = this.#line.then(() => (isTruncation ? this.#truncate(ready) : this.#append(entries)));
+      const finish = (): void => {
         this.#waitingWrites -= 1;
       };
-      work.then(over, over);
+      work.then(finish, finish);
     } else work = this.#append(entries);
     // Handled in `#line`.
     work.catch(() => undefined);
     return work;
   }
 
-  async #cut({ install, truncateTo, entries }: Ready): Promise<void> {
-    const { log, listener, room } = this.#options;
+  async #truncate({ install, truncateTo, entries }: Ready): Promise<void> {
+    const { log, listener, diskSpace } = this.#options;
     if (this.#isClosed) return;
     if (install !== undefined) {
       // Store the image first. The next start can reset a log that is behind its image, but cannot repair an image that is behind the start
       // of its log.
       await listener.install(install);
-      await room.persist(() => log.truncateFullyAndStartAt(install.snapshot.endOffset));
+      await diskSpace.persist(() => log.truncateFullyAndStartAt(install.snapshot.endOffset));
     }
     if (truncateTo !== undefined && truncateTo < log.nextOffset) {
-      await room.persist(() => log.truncateTo(truncateTo));
+      await diskSpace.persist(() => log.truncateTo(truncateTo));
     }
     if (entries.length > 0) await this.#append(entries);
   }
@@ -439,14 +439,14 @@ export class RaftQuorum {
    * Runs in order, so that no other entry comes in between. A full disk has reverted all pending appends, and accepts one append at a time.
    */
   async #appendAgain(entries: readonly Entry[], cause: unknown): Promise<void> {
-    if (this.#isClosed || !saysDiskFull(cause)) throw cause;
-    const { log, room } = this.#options;
+    if (this.#isClosed || !isCausedByFullDisk(cause)) throw cause;
+    const { log, diskSpace } = this.#options;
     this.#waitingWrites += 1;
     try {
       for (const entry of entries) {
         if (entry.baseOffset < log.nextOffset) continue;
         invariant(entry.baseOffset === log.nextOffset, 'entries before this one are written');
-        await room.persist(() => appendEntry(log, entry));
+        await diskSpace.persist(() => appendEntry(log, entry));
       }
       await log.flush();
     } finally {
@@ -460,16 +460,16 @@ export class RaftQuorum {
     }
   }
 
-  #tellRole(): void {
+  #reportRole(): void {
     const { role, term, leader, isServing } = this.#raft;
-    const told = this.#toldRole;
+    const reported = this.#reportedRole;
     const isSame =
-      told?.role === role &&
-      told.term === term &&
-      told.leader === leader?.nodeId &&
-      told.isServing === isServing;
+      reported?.role === role &&
+      reported.term === term &&
+      reported.leader === leader?.nodeId &&
+      reported.isServing === isServing;
     if (isSame) return;
-    this.#toldRole = { role, term, leader: leader?.nodeId, isServing };
+    this.#reportedRole = { role, term, leader: leader?.nodeId, isServing };
     this.#options.listener.roleChanged();
   }
 
@@ -478,34 +478,34 @@ export class RaftQuorum {
     for (const { id, cause } of failedReads) this.#settleRead(id, cause);
   }
 
-  #settleRead(id: number, answer: { readonly ok: true; readonly offset: Offset } | Failure): void {
+  #settleRead(id: number, response: { readonly ok: true; readonly offset: Offset } | Failure): void {
     const read = this.#reads.get(id);
     this.#reads.delete(id);
-    read?.settle(answer);
+    read?.settle(response);
   }
 
   /** Reads old entries for a replica that has fallen behind, in parallel with other work. Failed reads are retried later. */
   #readEntries({ to, from, upTo, maxBytes }: EntryRead): void {
-    this.#aside(async () => {
+    this.#runInBackground(async () => {
       const found = await readEntries(this.#options.log, from, upTo, maxBytes);
       this.#raft.entriesRead(to, from, found.ok ? found.entries : []);
     });
   }
 
   #readSnapshot(read: SnapshotRead): void {
-    this.#aside(async () => {
-      const piece = await this.#options.listener.readSnapshot(read);
-      this.#raft.snapshotPiece(read.to, piece, this.#now());
+    this.#runInBackground(async () => {
+      const chunk = await this.#options.listener.readSnapshot(read);
+      this.#raft.snapshotChunk(read.to, chunk, this.#now());
     });
   }
 
-  #aside(work: () => Promise<void>): void {
+  #runInBackground(work: () => Promise<void>): void {
     const done = work().then(
       () => this.#kick(),
       (cause: unknown) => this.fail(cause),
     );
-    this.#asides.add(done);
-    void done.then(() => this.#asides.delete(done));
+    this.#backgroundTasks.add(done);
+    void done.then(() => this.#backgroundTasks.delete(done));
   }
 
   /** Keeps one timer for the state machine's next deadline. An early timer is harmless. */
@@ -541,7 +541,7 @@ export async function readEntries(
   if (!read.ok) return read;
   const entries: Entry[] = [];
   for (const part of read.parts) {
-    const decoded = entriesOf(part);
+    const decoded = decodeEntries(part);
     if (!decoded.ok) return decoded;
     entries.push(...decoded.entries);
   }

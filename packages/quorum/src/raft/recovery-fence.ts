@@ -16,7 +16,12 @@ import {
 import type { LogPosition } from '@tidemark/raft';
 import { peerChannels, type PeerChannel, type PeerRouter } from '../peer/peer-router.ts';
 import type { MetadataStore } from './metadata-store.ts';
-import { covers, recoveriesCodec, supersedes, type Recoveries } from './recovery-history.ts';
+import {
+  recoveryCoversLog,
+  recoveriesCodec,
+  supersedesQuorum,
+  type RecoveryHistory,
+} from './recovery-history.ts';
 
 /** The replica behind the fence. */
 export interface FencedReplica {
@@ -28,12 +33,12 @@ export interface FencedReplica {
 export interface RecoveryFenceOptions {
   readonly router: PeerRouter;
   readonly store: Pick<MetadataStore, 'saveRecoveryState'>;
-  readonly recoveries: Recoveries;
+  readonly recoveries: RecoveryHistory;
   /** Nodes that are told of a recovery periodically. Two quorums without a common node would otherwise never meet. */
   readonly peers: readonly NodeId[];
   readonly clock: Clock;
   /** Called when this node has joined a recovered quorum. */
-  readonly onJoined: (recoveries: Recoveries) => void;
+  readonly onJoined: (recoveries: RecoveryHistory) => void;
 }
 
 const RAFT_MESSAGE = 1;
@@ -51,7 +56,7 @@ export class RecoveryFence {
   readonly #options: RecoveryFenceOptions;
   readonly #plain: PeerChannel;
   readonly #recovered: PeerChannel;
-  #recoveries: Recoveries;
+  #recoveries: RecoveryHistory;
   #replica: FencedReplica | undefined;
   #receiver: (message: NetworkMessage) => void = () => undefined;
   /** No message passes while a change of the quorum is being stored, or after this node was excluded. */
@@ -104,8 +109,8 @@ export class RecoveryFence {
     const decoded = decodeFrame(payload);
     if (decoded === undefined) return;
     if ('id' in decoded) this.#deliver(decoded.id, { from, payload: decoded.message });
-    else if (supersedes(this.#recoveries, decoded.recoveries)) this.#sendHistory(from);
-    else if (supersedes(decoded.recoveries, this.#recoveries)) this.#leaveFor(decoded.recoveries);
+    else if (supersedesQuorum(this.#recoveries, decoded.recoveries)) this.#sendHistory(from);
+    else if (supersedesQuorum(decoded.recoveries, this.#recoveries)) this.#leaveFor(decoded.recoveries);
   }
 
   #deliver(recoveryId: string | undefined, message: NetworkMessage): void {
@@ -114,16 +119,16 @@ export class RecoveryFence {
     else this.#sendHistory(message.from);
   }
 
-  #leaveFor(next: Recoveries): void {
+  #leaveFor(next: RecoveryHistory): void {
     if (this.#isBlocked || this.#isClosed) return;
     this.#isBlocked = true;
     const replica = this.#replica!;
     this.#saving = this.#joinOrStop(replica, next).catch((cause: unknown) => replica.fail(cause));
   }
 
-  async #joinOrStop(replica: FencedReplica, next: Recoveries): Promise<void> {
+  async #joinOrStop(replica: FencedReplica, next: RecoveryHistory): Promise<void> {
     const { store, onJoined } = this.#options;
-    if (!covers(next, this.#recoveries, replica.logEnd)) {
+    if (!recoveryCoversLog(next, this.#recoveries, replica.logEnd)) {
       // Stored, so that the old voters cannot form their quorum again after a restart.
       await store.saveRecoveryState({ recoveries: this.#recoveries, membership: 'excluded' });
       throw excludedError();
@@ -158,7 +163,7 @@ function frame(type: number): FieldWriter {
   return writer;
 }
 
-type Frame = { readonly id: string; readonly message: Uint8Array } | { readonly recoveries: Recoveries };
+type Frame = { readonly id: string; readonly message: Uint8Array } | { readonly recoveries: RecoveryHistory };
 
 function decodeFrame(payload: Uint8Array): Frame | undefined {
   const reader = new FieldReader(payload);

@@ -5,7 +5,7 @@ import { integer, listOf, struct, uuid } from '@tidemark/codec';
 import type { Offset, Term } from '@tidemark/core';
 import { isUpToDate, type LogPosition } from '@tidemark/raft';
 
-export interface Recovery {
+export interface QuorumRecovery {
   /** A random UUID. */
   readonly id: string;
   /** Wall-clock time in ms, above that of every recovery that the command knew of. The latest recovery wins. */
@@ -17,15 +17,15 @@ export interface Recovery {
 }
 
 /** Oldest first. Each one continues the quorum of the one before. Empty for a quorum that was never recovered. */
-export type Recoveries = readonly Recovery[];
+export type RecoveryHistory = readonly QuorumRecovery[];
 
 /** `excluded`: the node has metadata that the latest recovery lacks. `rejoining`: an operator has decided to discard that metadata. */
-export type Membership = 'member' | 'excluded' | 'rejoining';
+export type RecoveryMembership = 'member' | 'excluded' | 'rejoining';
 
 export interface RecoveryState {
   /** The recoveries that this node's log continues, or will continue once it has a snapshot. */
-  readonly recoveries: Recoveries;
-  readonly membership: Membership;
+  readonly recoveries: RecoveryHistory;
+  readonly membership: RecoveryMembership;
 }
 
 export const NEVER_RECOVERED: RecoveryState = { recoveries: [], membership: 'member' };
@@ -33,7 +33,7 @@ export const NEVER_RECOVERED: RecoveryState = { recoveries: [], membership: 'mem
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
 const term = integer<Term>(2 ** 31 - 1);
 export const recoveriesCodec = listOf(
-  struct<Recovery>({
+  struct<QuorumRecovery>({
     id: uuid<string>(),
     atMs: count,
     source: struct<LogPosition>({ endOffset: integer<Offset>(Number.MAX_SAFE_INTEGER), term }),
@@ -42,20 +42,20 @@ export const recoveriesCodec = listOf(
 );
 
 /** Whether the quorum of `a` has replaced that of `b`. */
-export function supersedes(a: Recoveries, b: Recoveries): boolean {
+export function supersedesQuorum(a: RecoveryHistory, b: RecoveryHistory): boolean {
   const [first, second] = [a.at(-1), b.at(-1)];
   if (first === undefined || second === undefined) return first !== undefined;
   return first.atMs === second.atMs ? first.id > second.id : first.atMs > second.atMs;
 }
 
 /** The recoveries that have reached a log that ends at `end`. */
-export function reachedBy(recoveries: Recoveries, end: LogPosition): Recoveries {
+export function recoveriesUpTo(recoveries: RecoveryHistory, end: LogPosition): RecoveryHistory {
   return recoveries.filter((recovery) => recovery.term <= end.term);
 }
 
 /** Whether the quorum of `next` has everything that can be committed in a log that continues `own` and ends at `end`. */
-export function covers(next: Recoveries, own: Recoveries, end: LogPosition): boolean {
-  const reached = reachedBy(own, end);
+export function recoveryCoversLog(next: RecoveryHistory, own: RecoveryHistory, end: LogPosition): boolean {
+  const reached = recoveriesUpTo(own, end);
   if (reached.some(({ id }, at) => next[at]?.id !== id)) return false;
   const successor = next[reached.length];
   return successor === undefined || isUpToDate(successor.source, end);

@@ -26,7 +26,13 @@ import {
 import { decodeMetadataBatches } from '../metadata-batch.ts';
 import { MetadataStore, type ImageState } from './metadata-store.ts';
 import { openReplica } from './open-replica.ts';
-import { covers, reachedBy, supersedes, type Recoveries, type RecoveryState } from './recovery-history.ts';
+import {
+  recoveryCoversLog,
+  recoveriesUpTo,
+  supersedesQuorum,
+  type RecoveryHistory,
+  type RecoveryState,
+} from './recovery-history.ts';
 
 /** The metadata of one node. It includes entries that are not known to be committed, because the lost voters may have committed them. */
 export interface MetadataCopy extends RecoveryState {
@@ -52,7 +58,7 @@ export interface RecoveryPlan {
   readonly excluded: readonly NodeId[];
   readonly image: MetadataImage;
   readonly state: ImageState;
-  readonly recoveries: Recoveries;
+  readonly recoveries: RecoveryHistory;
 }
 
 /** A full disk fails the command. */
@@ -100,7 +106,8 @@ export function planRecovery(
   const hasCopy = (key: ReplicaKey): boolean => copies.some(({ replica }) => isSameReplica(replica, key));
   const lostVoters = voters.filter((voter) => !hasCopy(voter)).map(({ nodeId }) => nodeId);
   const isReplaced = copies.some(
-    ({ membership, recoveries }) => membership !== 'member' || supersedes(recoveries, historyOf(source)),
+    ({ membership, recoveries }) =>
+      membership !== 'member' || supersedesQuorum(recoveries, historyOf(source)),
   );
   if (!isReplaced && voters.length - lostVoters.length >= majorityOf(voters.length)) {
     return failure(
@@ -114,7 +121,7 @@ export function planRecovery(
     ...copies.map(({ recoveries }) => (recoveries.at(-1)?.atMs ?? 0) + 1),
   );
   const recoveries = [...historyOf(source), { id, atMs, source: source.end, term }];
-  const isCovered = (copy: MetadataCopy): boolean => covers(recoveries, copy.recoveries, copy.end);
+  const isCovered = (copy: MetadataCopy): boolean => recoveryCoversLog(recoveries, copy.recoveries, copy.end);
   if (!isCovered(own)) {
     return failure(
       'INVALID_REQUEST',
@@ -158,7 +165,7 @@ export function storeRecovery(
 }
 
 /** Whether a recovery has excluded the node with this store. */
-export async function isExcluded(store: KeyValueStore): Promise<boolean> {
+export async function isExcludedByRecovery(store: KeyValueStore): Promise<boolean> {
   return (await storeOf(store).loadRecoveryState()).membership === 'excluded';
 }
 
@@ -168,12 +175,12 @@ export async function storeRejoin(store: KeyValueStore): Promise<void> {
   await storeOf(store).saveRecoveryState({ recoveries, membership: 'rejoining' });
 }
 
-const historyOf = ({ recoveries, end }: MetadataCopy): Recoveries => reachedBy(recoveries, end);
+const historyOf = ({ recoveries, end }: MetadataCopy): RecoveryHistory => recoveriesUpTo(recoveries, end);
 
 /** Within one quorum, the log that would win an election has everything that is committed in the other one (Raft, 5.4.1). */
 function isBetter(a: MetadataCopy, b: MetadataCopy): boolean {
-  if (supersedes(historyOf(b), historyOf(a))) return false;
-  return supersedes(historyOf(a), historyOf(b)) || !isUpToDate(b.end, a.end);
+  if (supersedesQuorum(historyOf(b), historyOf(a))) return false;
+  return supersedesQuorum(historyOf(a), historyOf(b)) || !isUpToDate(b.end, a.end);
 }
 
 function partitionsWithout(image: MetadataImage, survivors: ReadonlySet<BrokerId>): readonly string[] {

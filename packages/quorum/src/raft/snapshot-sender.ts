@@ -3,16 +3,16 @@
 
 import { Mutex } from '@tidemark/async';
 import type { Clock, KeyValueIterator, Offset, Timer } from '@tidemark/core';
-import { saysDiskFull } from '@tidemark/log';
+import { isCausedByFullDisk } from '@tidemark/log';
 import {
   replicaName,
   type ReplicaKey,
   type SnapshotId,
-  type SnapshotPiece,
+  type SnapshotChunk,
   type SnapshotRead,
   type VoterSet,
 } from '@tidemark/raft';
-import { encodeSnapshotPiece } from './metadata-store.ts';
+import { encodeSnapshotChunk } from './metadata-store.ts';
 import type { MetadataState } from './metadata-state.ts';
 
 interface Sending {
@@ -20,7 +20,7 @@ interface Sending {
   readonly voters: VoterSet;
   readonly iterator: KeyValueIterator;
   /** The last piece that was read. */
-  piece: SnapshotPiece | undefined;
+  chunk: SnapshotChunk | undefined;
   lastUsedMs: number;
 }
 
@@ -49,7 +49,7 @@ export class SnapshotSender {
   }
 
   /** Resolves with undefined if the snapshot or piece is no longer available. The receiver must then start over. */
-  read(read: SnapshotRead): Promise<SnapshotPiece | undefined> {
+  read(read: SnapshotRead): Promise<SnapshotChunk | undefined> {
     return this.#mutex.run(() => this.#read(read, this.#options.clock.monotonicMs()));
   }
 
@@ -64,7 +64,7 @@ export class SnapshotSender {
     });
   }
 
-  async #read(read: SnapshotRead, nowMs: number): Promise<SnapshotPiece | undefined> {
+  async #read(read: SnapshotRead, nowMs: number): Promise<SnapshotChunk | undefined> {
     const name = replicaName(read.to);
     const known = this.#sending.get(name);
     const isKnown =
@@ -74,11 +74,11 @@ export class SnapshotSender {
     if (!isKnown && read.position > 0) return undefined;
     const sending = isKnown ? known : await this.#begin(read.to, nowMs);
     sending.lastUsedMs = nowMs;
-    const { piece } = sending;
-    if (piece?.position === read.position) return piece;
-    const expected = piece === undefined ? 0 : piece.position + piece.bytes.length;
-    if (read.position !== expected || piece?.isLast === true) return undefined;
-    return this.#next(sending, read).catch((cause: unknown) => this.#giveUp(read.to, cause));
+    const { chunk } = sending;
+    if (chunk?.position === read.position) return chunk;
+    const expected = chunk === undefined ? 0 : chunk.position + chunk.bytes.length;
+    if (read.position !== expected || chunk?.isLast === true) return undefined;
+    return this.#next(sending, read).catch((cause: unknown) => this.#abandon(read.to, cause));
   }
 
   async #begin(to: ReplicaKey, nowMs: number): Promise<Sending> {
@@ -90,33 +90,33 @@ export class SnapshotSender {
       snapshot: { endOffset, term },
       voters: this.#options.votersAsOf(endOffset),
       iterator,
-      piece: undefined,
+      chunk: undefined,
       lastUsedMs: nowMs,
     };
     this.#sending.set(name, sending);
-    this.#lookForIdle();
+    this.#checkIdle();
     return sending;
   }
 
-  async #next(sending: Sending, { position, maxBytes }: SnapshotRead): Promise<SnapshotPiece> {
+  async #next(sending: Sending, { position, maxBytes }: SnapshotRead): Promise<SnapshotChunk> {
     const entries = await sending.iterator.next(maxBytes);
     const { snapshot, voters } = sending;
     const isLast = entries.length === 0;
-    sending.piece = { snapshot, voters, position, bytes: encodeSnapshotPiece(entries), isLast };
+    sending.chunk = { snapshot, voters, position, bytes: encodeSnapshotChunk(entries), isLast };
     if (isLast) await sending.iterator.close();
-    return sending.piece;
+    return sending.chunk;
   }
 
   /** A write that failed for lack of disk space has invalidated the iterator. */
-  async #giveUp(to: ReplicaKey, cause: unknown): Promise<undefined> {
-    if (!saysDiskFull(cause)) throw cause;
+  async #abandon(to: ReplicaKey, cause: unknown): Promise<undefined> {
+    if (!isCausedByFullDisk(cause)) throw cause;
     const name = replicaName(to);
     await this.#sending.get(name)?.iterator.close();
     this.#sending.delete(name);
     return undefined;
   }
 
-  #lookForIdle(): void {
+  #checkIdle(): void {
     const { clock, onFatal } = this.#options;
     this.#idleTimer ??= clock.setTimer(IDLE_MS, () => {
       this.#idleTimer = undefined;
@@ -125,7 +125,7 @@ export class SnapshotSender {
   }
 
   async #forgetIdle(nowMs: number): Promise<void> {
-    if (this.#sending.size > 0) this.#lookForIdle();
+    if (this.#sending.size > 0) this.#checkIdle();
     for (const [name, { iterator, lastUsedMs }] of this.#sending) {
       if (nowMs - lastUsedMs < IDLE_MS) continue;
       this.#sending.delete(name);

@@ -8,7 +8,7 @@ import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import {
   failure,
   isFailure,
-  partitionFor,
+  coordinatorPartitionFor,
   partitionName,
   TidemarkError,
   type BrokerId,
@@ -73,7 +73,7 @@ export class BrokerCalls<Request, Response> {
   /** Calls the leader of the partition of the internal `topic` that contains `key`. COORDINATOR_NOT_AVAILABLE if there is none. */
   callCoordinator(topic: TopicName, key: string, request: Request): Promise<Response | Failure> {
     const found = this.#image().topicByName(topic);
-    const leader = leaderOf(found, partitionFor(key, found?.partitions.length ?? 1));
+    const leader = leaderOf(found, coordinatorPartitionFor(key, found?.partitions.length ?? 1));
     if (!isFailure(leader)) return this.call(leader, request);
     return Promise.resolve(failure('COORDINATOR_NOT_AVAILABLE', leader.message));
   }

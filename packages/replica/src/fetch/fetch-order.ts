@@ -15,9 +15,9 @@ export interface FetchPosition {
 }
 
 /** What a response has for one partition that is read at `offset`. */
-export interface FetchTurn extends FetchPosition {
+export interface PartitionFetchProgress extends FetchPosition {
   readonly nextOffset: Offset;
-  /** It got less than its share; see `keepsTurn`. */
+  /** It got less than its share; see `keepsFetchPriority`. */
   readonly isWaiting: boolean;
 }
 
@@ -67,16 +67,16 @@ export class FetchOrder {
       .map(({ position }) => position);
   }
 
-  /** Records a response. `turns` are the partitions that have records in it or had to wait, in the order of reading. */
-  responded(turns: readonly FetchTurn[]): void {
-    if (!turns.some(({ isWaiting }) => isWaiting)) return;
-    const kept = turns.slice(0, MAX_POSITIONS);
+  /** Records a response. `progressList` are the partitions that have records in it or had to wait, in the order of reading. */
+  responded(progressList: readonly PartitionFetchProgress[]): void {
+    if (!progressList.some(({ isWaiting }) => isWaiting)) return;
+    const kept = progressList.slice(0, MAX_POSITIONS);
     const first = kept[0]!;
     const response: Response = {
       sequence: this.#nextSequence++,
       first: nameOf(first),
       firstOffset: first.offset,
-      next: new Map(kept.map((turn) => [nameOf(turn), turn.nextOffset])),
+      next: new Map(kept.map((progress) => [nameOf(progress), progress.nextOffset])),
       waiting: kept.filter(({ isWaiting }) => isWaiting).map(nameOf),
     };
     this.#responses.add(response);

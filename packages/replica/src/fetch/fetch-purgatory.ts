@@ -6,23 +6,23 @@ import type { Clock, Failure, IsolationLevel } from '@tidemark/core';
 /** Events of a partition for its watchers. */
 export interface PartitionWatcher {
   /** The high watermark advanced and `bytes` more bytes of batches are readable. */
-  progressed(bytes: number): void;
+  onHighWatermark(bytes: number): void;
   /** The last stable offset advanced, and about `bytes` more bytes are readable for readers of committed data. */
-  stabilized?(bytes: number): void;
+  onLastStableOffset?(bytes: number): void;
   /** Leadership, epoch, log start offset or existence changed. Earlier reads may be invalid. */
-  disturbed(): void;
+  onInvalidated(): void;
   /** This broker leads the partition but cannot commit for now: too few replicas are in sync, or the broker has lost the controller. */
-  fellShort?(why: Failure): void;
+  onUnderMinIsr?(why: Failure): void;
 }
 
-export interface Watchable {
+export interface WatchablePartition {
   watch(watcher: PartitionWatcher): void;
   unwatch(watcher: PartitionWatcher): void;
 }
 
-export type WakeReason = 'progressed' | 'disturbed' | 'timed-out' | 'cancelled' | 'full';
+export type WakeReason = 'data-available' | 'invalidated' | 'timed-out' | 'cancelled' | 'full';
 
-export interface Waiting {
+export interface DelayedFetch {
   readonly woken: Promise<WakeReason>;
   /** Ends the wait with `cancelled`. No effect after the wait has ended. */
   cancel(): void;
@@ -50,11 +50,11 @@ export class FetchPurgatory {
    * count.
    */
   wait(
-    partitions: readonly Watchable[],
+    partitions: readonly WatchablePartition[],
     bytes: number,
     maxWaitMs: number,
     isolationLevel?: IsolationLevel,
-  ): Waiting {
+  ): DelayedFetch {
     if (this.#closed) return { woken: Promise.resolve('cancelled'), cancel: () => undefined };
     if (this.#waiting.size >= this.#maxWaiting) {
       return { woken: Promise.resolve('full'), cancel: () => undefined };
@@ -64,10 +64,10 @@ export class FetchPurgatory {
     const woken = new Promise<WakeReason>((resolve) => {
       settle = resolve;
     });
-    let over = false;
+    let isDone = false;
     const end = (reason: WakeReason): void => {
-      if (over) return;
-      over = true;
+      if (isDone) return;
+      isDone = true;
       timer.cancel();
       this.#waiting.delete(cancel);
       for (const partition of partitions) partition.unwatch(watcher);
@@ -76,14 +76,14 @@ export class FetchPurgatory {
     const cancel = (): void => end('cancelled');
     const readable = (more: number): void => {
       missing -= more;
-      if (missing <= 0) end('progressed');
+      if (missing <= 0) end('data-available');
     };
     const ignored = (): void => undefined;
     const isCommitted = isolationLevel === 'read_committed';
     const watcher: PartitionWatcher = {
-      progressed: isCommitted ? ignored : readable,
-      stabilized: isCommitted ? readable : ignored,
-      disturbed: () => end('disturbed'),
+      onHighWatermark: isCommitted ? ignored : readable,
+      onLastStableOffset: isCommitted ? readable : ignored,
+      onInvalidated: () => end('invalidated'),
     };
     const timer = this.#clock.setTimer(maxWaitMs, () => end('timed-out'));
     this.#waiting.add(cancel);

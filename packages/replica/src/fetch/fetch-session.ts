@@ -19,9 +19,9 @@ import {
 } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
 import type { FetchOutcome, FetchPartition, PartitionAddress } from '../requests.ts';
-import { BeyondEndCheck, isBeyondEnd, type ReadBarrier } from './beyond-end.ts';
 import type { PartitionWatcher } from './fetch-purgatory.ts';
-import { fetchFailure, keepsTurn, readPartition } from './partition-read.ts';
+import { OffsetOutOfRangeCheck, isBeyondLogEnd, type ReadBarrier } from './offset-out-of-range-check.ts';
+import { fetchFailure, keepsFetchPriority, readPartition } from './partition-read.ts';
 
 export interface SessionPartition extends FetchPartition {
   /** Returned with every push for this position. */
@@ -31,16 +31,16 @@ export interface SessionPartition extends FetchPartition {
 }
 
 /** Delay before retrying when the memory queue is full. */
-const NO_MEMORY_PAUSE_MS = 100;
+const NO_MEMORY_BACKOFF_MS = 100;
 
 /** A partition as named by the client, possibly invalid. */
-export interface WireNamed {
+export interface RequestedPartition {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
 }
 
-export interface SessionPush extends Omit<FetchOutcome, keyof WireNamed> {
+export interface SessionPush extends Omit<FetchOutcome, keyof RequestedPartition> {
   readonly topic: string | undefined;
   readonly topicId: string | undefined;
   readonly partition: number;
@@ -71,11 +71,11 @@ class Entry implements PartitionWatcher {
     partition.watch(this);
   }
 
-  progressed(bytes: number): void {
+  onHighWatermark(bytes: number): void {
     if (!this.#isCommitted) this.#woken(this, bytes);
   }
 
-  stabilized(bytes: number): void {
+  onLastStableOffset(bytes: number): void {
     if (this.#isCommitted) this.#woken(this, bytes);
   }
 
@@ -89,7 +89,7 @@ class Entry implements PartitionWatcher {
     return this.request.isolationLevel === 'read_committed';
   }
 
-  disturbed(): void {
+  onInvalidated(): void {
     this.#woken(this, Infinity);
   }
 }
@@ -107,7 +107,7 @@ export class FetchSession {
   #readyBytes = 0;
   #held: Timer | undefined;
   #heldLongEnough = false;
-  readonly #refused: SessionPush[] = [];
+  readonly #rejected: SessionPush[] = [];
   #credit = 0;
   #limits: SessionLimits = { maxBytes: 1024 * 1024, minBytes: 1, maxWaitMs: 0 };
   #wake: (() => void) | undefined;
@@ -143,7 +143,7 @@ export class FetchSession {
     if (this.#closed) return;
     const { address } = request;
     const partition = this.#find(address);
-    const refused = isFailure(partition)
+    const error = isFailure(partition)
       ? partition
       : this.#entries.size >= this.#maxPartitions && !this.#entries.has(keyOf(partition))
         ? failure(
@@ -151,7 +151,7 @@ export class FetchSession {
             `the limit is ${this.#maxPartitions} partitions per stream; open another stream`,
           )
         : undefined;
-    if (refused !== undefined) this.#refuse(fetchFailure(address, refused), request.positionId);
+    if (error !== undefined) this.#reject(fetchFailure(address, error), request.positionId);
     else if (!isFailure(partition)) {
       this.#forget(this.#entries.get(keyOf(partition)));
       const entry = new Entry(request, partition, (woken, bytes) => this.#markReady(woken, bytes));
@@ -188,9 +188,9 @@ export class FetchSession {
   }
 
   /** Returns, as a push, the error of a partition that was rejected earlier. */
-  refuse(named: WireNamed, failed: Failure, positionId: number): void {
+  reject(named: RequestedPartition, failed: Failure, positionId: number): void {
     const nowhere = { topic: undefined, topicId: undefined, partition: 0 as PartitionIndex };
-    this.#refuse({ ...fetchFailure(nowhere, failed), ...named }, positionId);
+    this.#reject({ ...fetchFailure(nowhere, failed), ...named }, positionId);
   }
 
   /**
@@ -200,10 +200,10 @@ export class FetchSession {
   async next(lease?: BufferLease): Promise<readonly SessionPush[] | undefined> {
     for (;;) {
       if (this.#closed) return undefined;
-      if (this.#refused.length > 0) return this.#refused.splice(0);
+      if (this.#rejected.length > 0) return this.#rejected.splice(0);
       if (this.#mayPush()) {
         const pushes = await this.#collect(lease);
-        if (pushes === undefined) await this.#sleeper.sleep(NO_MEMORY_PAUSE_MS);
+        if (pushes === undefined) await this.#sleeper.sleep(NO_MEMORY_BACKOFF_MS);
         else if (pushes.length > 0) return pushes;
         lease?.clear();
         continue;
@@ -248,7 +248,7 @@ export class FetchSession {
   /** Returns undefined if the memory queue is full. The ready entries then stay ready. */
   async #collect(lease: BufferLease | undefined): Promise<readonly SessionPush[] | undefined> {
     const taken = Math.min(this.#limits.maxBytes, this.#credit);
-    if (!(await this.#responses.take(taken))) return undefined;
+    if (!(await this.#responses.acquire(taken))) return undefined;
     this.#held?.cancel();
     this.#held = undefined;
     this.#heldLongEnough = false;
@@ -256,7 +256,7 @@ export class FetchSession {
     const pushes: SessionPush[] = [];
     let left = taken;
     let bytes = 0;
-    const beyondEnd = new BeyondEndCheck(this.#readBarrier);
+    const beyondEnd = new OffsetOutOfRangeCheck(this.#readBarrier);
     // Visits each entry once per push. Entries that got their share move to the end. The push ends with the first one that did not.
     for (const entry of [...this.#ready]) {
       if (left <= 0) {
@@ -274,7 +274,7 @@ export class FetchSession {
         lease,
       };
       let outcome = await readPartition(entry.partition, range);
-      if (isBeyondEnd(outcome, entry.offset)) outcome = await beyondEnd.confirm(entry.partition, outcome);
+      if (isBeyondLogEnd(outcome, entry.offset)) outcome = await beyondEnd.confirm(entry.partition, outcome);
       if (this.#closed) break;
       if (this.#entries.get(keyOf(entry.partition)) !== entry) continue;
       if (outcome.failure !== undefined) {
@@ -287,19 +287,19 @@ export class FetchSession {
         pushes.push({ ...outcome, positionId: entry.request.positionId });
         if (entry.isBehind) this.#markReady(entry, Infinity);
       }
-      if (keepsTurn(range, entry.request.maxBytes, outcome)) {
+      if (keepsFetchPriority(range, entry.request.maxBytes, outcome)) {
         this.#ready = new Set([entry, ...this.#ready]);
         this.#readyBytes = Infinity;
         break;
       }
     }
     this.#credit -= bytes;
-    this.#responses.giveBack(taken - bytes);
+    this.#responses.release(taken - bytes);
     return pushes;
   }
 
-  #refuse(outcome: Omit<SessionPush, 'positionId'>, positionId: number): void {
-    this.#refused.push({ ...outcome, positionId });
+  #reject(outcome: Omit<SessionPush, 'positionId'>, positionId: number): void {
+    this.#rejected.push({ ...outcome, positionId });
     this.#wakeUp();
   }
 

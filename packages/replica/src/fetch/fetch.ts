@@ -5,29 +5,29 @@ import type { ByteBudget } from '@tidemark/async';
 import { failure, type Failure, isFailure, type IsolationLevel } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
 import type {
-  FetchAnswer,
+  ReplicaFetchResult,
   FetchOutcome,
   FetchPartition,
   FetchRequest,
   PartitionAddress,
 } from '../requests.ts';
-import { BeyondEndCheck, isBeyondEnd, type ReadBarrier } from './beyond-end.ts';
-import { FetchOrder, type FetchPosition, type FetchTurn } from './fetch-order.ts';
+import { FetchOrder, type FetchPosition, type PartitionFetchProgress } from './fetch-order.ts';
 import type { FetchPurgatory } from './fetch-purgatory.ts';
+import { OffsetOutOfRangeCheck, isBeyondLogEnd, type ReadBarrier } from './offset-out-of-range-check.ts';
 import {
-  afterEmptyBatches,
+  readPastEmptyBatches,
   fetchFailure,
-  hasMore,
-  isWithoutRecords,
-  keepsTurn,
+  hasMoreToRead,
+  hasOnlyEmptyBatches,
+  keepsFetchPriority,
   readPartition,
 } from './partition-read.ts';
 
 /** Throttle time for clients when too many fetches are waiting, in ms. */
 const FULL_THROTTLE_MS = 500;
 
-export interface Fetching {
-  readonly answer: Promise<FetchAnswer | Failure>;
+export interface PendingFetch {
+  readonly response: Promise<ReplicaFetchResult | Failure>;
   /** Called when the client has disconnected. Stops waiting. */
   cancel(): void;
 }
@@ -72,18 +72,18 @@ export class FetchPath {
   }
 
   /**
-   * The response bytes stay reserved in the response budget. The caller gives back `sizeOf(answer)` once they are sent or the client has
+   * The response bytes stay reserved in the response budget. The caller gives back `fetchSizeBytes(answer)` once they are sent or the client has
    * disconnected.
    */
-  fetch(request: FetchRequest): Fetching {
+  fetch(request: FetchRequest): PendingFetch {
     let cancelled = false;
     let cancelWait = (): void => undefined;
-    const answer = this.#fetch(request, (cancel) => {
+    const response = this.#fetch(request, (cancel) => {
       if (cancelled) cancel();
       else cancelWait = cancel;
     });
     return {
-      answer,
+      response,
       cancel: () => {
         cancelled = true;
         cancelWait();
@@ -91,26 +91,30 @@ export class FetchPath {
     };
   }
 
-  async #fetch(request: FetchRequest, onWait: (cancel: () => void) => void): Promise<FetchAnswer | Failure> {
+  async #fetch(
+    request: FetchRequest,
+    onWait: (cancel: () => void) => void,
+  ): Promise<ReplicaFetchResult | Failure> {
     const targets = this.#targets(request);
     const partitions = targets.found.map(({ partition }) => partition);
     const { isolationLevel } = request;
     const seen = readableBytes(partitions, isolationLevel);
-    const seenDisturbances = disturbances(partitions);
+    const seenInvalidations = invalidations(partitions);
     const first = await this.#read(targets, request);
     if (isFailure(first)) return first;
-    const missing = Math.max(1, Math.min(request.minBytes, targets.maxBytes)) - sizeOf(first);
+    const missing = Math.max(1, Math.min(request.minBytes, targets.maxBytes)) - fetchSizeBytes(first);
     const failed = first.some((outcome) => outcome.failure !== undefined);
     // A read ends at a size limit or at the end of a segment. Waiting would not make it longer.
-    const hasBacklog = sizeOf(first) > 0 && first.some((outcome) => hasMore(outcome, isolationLevel));
+    const hasBacklog =
+      fetchSizeBytes(first) > 0 && first.some((outcome) => hasMoreToRead(outcome, isolationLevel));
     if (missing <= 0 || hasBacklog || failed || request.maxWaitMs <= 0)
       return { outcomes: first, throttleMs: 0 };
     // Include data and changes that arrived during the first read, otherwise a wake-up could be missed.
     const since = readableBytes(partitions, isolationLevel) - seen;
-    const isDisturbed = disturbances(partitions) !== seenDisturbances;
-    this.#responses.giveBack(sizeOf(first));
+    const isInvalidated = invalidations(partitions) !== seenInvalidations;
+    this.#responses.release(fetchSizeBytes(first));
     request.lease?.clear();
-    if (since < missing && !isDisturbed) {
+    if (since < missing && !isInvalidated) {
       const waiting = this.#purgatory.wait(partitions, missing - since, request.maxWaitMs, isolationLevel);
       onWait(() => waiting.cancel());
       const reason = await waiting.woken;
@@ -121,8 +125,8 @@ export class FetchPath {
       }
       // Nothing has happened, so another read would return the same.
       const isSame =
-        readableBytes(partitions, isolationLevel) === seen && disturbances(partitions) === seenDisturbances;
-      if (isSame && sizeOf(first) === 0) return { outcomes: first, throttleMs: 0 };
+        readableBytes(partitions, isolationLevel) === seen && invalidations(partitions) === seenInvalidations;
+      if (isSame && fetchSizeBytes(first) === 0) return { outcomes: first, throttleMs: 0 };
     }
     const second = await this.#read(targets, request);
     return isFailure(second) ? second : { outcomes: second, throttleMs: 0 };
@@ -146,16 +150,16 @@ export class FetchPath {
     { found, missing, maxBytes: taken }: Targets,
     { isolationLevel, maxBytes, lease }: FetchRequest,
   ): Promise<readonly FetchOutcome[] | Failure> {
-    if (!this.#responses.tryTake(taken) && !(await this.#responses.take(taken))) {
+    if (!this.#responses.tryAcquire(taken) && !(await this.#responses.acquire(taken))) {
       return failure('THROTTLING_QUOTA_EXCEEDED', 'too many fetches are waiting for memory: try again later');
     }
     const outcomes = missing.slice();
-    const turns: FetchTurn[] = [];
+    const progressList: PartitionFetchProgress[] = [];
     let left = Math.min(maxBytes, this.#maxBytes);
-    const beyondEnd = new BeyondEndCheck(this.#readBarrier);
+    const beyondEnd = new OffsetOutOfRangeCheck(this.#readBarrier);
     for (const target of this.#order.sorted(found)) {
       const { request, partition, offset } = target;
-      const isFirst = turns.length === 0;
+      const isFirst = progressList.length === 0;
       const range = {
         offset,
         currentLeaderEpoch: request.currentLeaderEpoch,
@@ -166,17 +170,17 @@ export class FetchPath {
       };
       const reading = readPartition(partition, range);
       let outcome = reading instanceof Promise ? await reading : reading;
-      if (isWithoutRecords(outcome)) outcome = await afterEmptyBatches(partition, range, outcome);
-      if (isBeyondEnd(outcome, offset)) outcome = await beyondEnd.confirm(partition, outcome);
+      if (hasOnlyEmptyBatches(outcome)) outcome = await readPastEmptyBatches(partition, range, outcome);
+      if (isBeyondLogEnd(outcome, offset)) outcome = await beyondEnd.confirm(partition, outcome);
       outcomes[target.at] = outcome;
       const { sizeBytes, nextOffset } = outcome;
-      const isWaiting = keepsTurn(range, request.maxBytes, outcome);
-      if (sizeBytes > 0 || isWaiting) turns.push({ partition, offset, nextOffset, isWaiting });
+      const isWaiting = keepsFetchPriority(range, request.maxBytes, outcome);
+      if (sizeBytes > 0 || isWaiting) progressList.push({ partition, offset, nextOffset, isWaiting });
       left = Math.max(0, left - sizeBytes);
     }
-    this.#order.responded(turns);
+    this.#order.responded(progressList);
     // The first batch may be larger than the reserved size. The budget is then overdrawn, and the next fetch waits.
-    this.#responses.giveBack(taken - sizeOf(outcomes));
+    this.#responses.release(taken - fetchSizeBytes(outcomes));
     return outcomes;
   }
 }
@@ -186,12 +190,12 @@ function readableBytes(partitions: readonly Partition[], isolationLevel: Isolati
   return partitions.reduce((sum, each) => sum + (isCommitted ? each.stableBytes : each.readableBytes), 0);
 }
 
-function disturbances(partitions: readonly Partition[]): number {
-  return partitions.reduce((sum, each) => sum + each.disturbances, 0);
+function invalidations(partitions: readonly Partition[]): number {
+  return partitions.reduce((sum, each) => sum + each.invalidations, 0);
 }
 
 /** Total size of the batches in the outcomes, in bytes. */
-export function sizeOf(outcomes: readonly FetchOutcome[]): number {
+export function fetchSizeBytes(outcomes: readonly FetchOutcome[]): number {
   let bytes = 0;
   for (const outcome of outcomes) bytes += outcome.sizeBytes;
   return bytes;

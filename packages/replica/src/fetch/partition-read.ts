@@ -57,8 +57,8 @@ export function readableEnd({ highWatermark, log }: Partition, isolationLevel: I
 /** Returns a promise only if the data is not in memory. Most partitions of a fetch have nothing new, and are then read in one go. */
 export function readPartition(partition: Partition, range: ReadRange): FetchOutcome | Promise<FetchOutcome> {
   const named = { topic: partition.topic, topicId: partition.topicId, partition: partition.index };
-  const refused = partition.checkLeader(range.currentLeaderEpoch);
-  if (refused !== undefined) return fetchFailure(named, refused, partition);
+  const error = partition.checkLeader(range.currentLeaderEpoch);
+  if (error !== undefined) return fetchFailure(named, error, partition);
   const { highWatermark, log, leaderEpoch } = partition;
   const lastStableOffset = log.lastStableOffset(highWatermark);
   const isCommitted = range.isolationLevel === 'read_committed';
@@ -93,16 +93,16 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     atLeastOne: range.atLeastOne,
     lease: range.lease,
   };
-  const answer = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
+  const response = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
   const outcomeOf = (read: ReadResult | CommittedResult): FetchOutcome => {
     if (!read.ok) return fetchFailure(named, partition.repair.readError(read), partition);
     const { parts, sizeBytes, nextOffset } = read;
     const aborted = 'aborted' in read ? read.aborted : NONE_ABORTED;
     return { ...empty, parts, sizeBytes, nextOffset, aborted };
   };
-  return answer instanceof Promise
-    ? answer.then(outcomeOf, (cause: unknown) => outcomeOf(storageFailure(cause)))
-    : outcomeOf(answer);
+  return response instanceof Promise
+    ? response.then(outcomeOf, (cause: unknown) => outcomeOf(storageFailure(cause)))
+    : outcomeOf(response);
 }
 
 /** The size of the batches that contain these offsets, each counted once. Those that cannot be read count as 0. */
@@ -124,7 +124,7 @@ export async function sizeOfBatchesAt(partition: Partition, offsets: readonly nu
 }
 
 /** Whether the reader could read on after this outcome. */
-export function hasMore(outcome: FetchOutcome, isolationLevel: IsolationLevel | undefined): boolean {
+export function hasMoreToRead(outcome: FetchOutcome, isolationLevel: IsolationLevel | undefined): boolean {
   const endOffset = isolationLevel === 'read_committed' ? outcome.lastStableOffset : outcome.highWatermark;
   return outcome.failure === undefined && outcome.nextOffset < endOffset;
 }
@@ -133,8 +133,12 @@ export function hasMore(outcome: FetchOutcome, isolationLevel: IsolationLevel | 
  * Whether a partition must come before the others in the next response, because it got less than it would have got as the first one: its next
  * batch did not fit, or only a rest of the response was left for it. `partitionMaxBytes` is the reader's limit for the partition.
  */
-export function keepsTurn(range: ReadRange, partitionMaxBytes: number, outcome: FetchOutcome): boolean {
-  if (range.atLeastOne || !hasMore(outcome, range.isolationLevel)) return false;
+export function keepsFetchPriority(
+  range: ReadRange,
+  partitionMaxBytes: number,
+  outcome: FetchOutcome,
+): boolean {
+  if (range.atLeastOne || !hasMoreToRead(outcome, range.isolationLevel)) return false;
   return outcome.sizeBytes === 0 || range.maxBytes < partitionMaxBytes;
 }
 
@@ -144,7 +148,7 @@ function storageFailure(cause: unknown): Failure {
   throw cause;
 }
 
-export function* batchesIn({ parts }: FetchOutcome): Iterable<Uint8Array> {
+export function* fetchedBatches({ parts }: FetchOutcome): Iterable<Uint8Array> {
   for (const part of parts) {
     for (let at = 0; at < part.length;) {
       const end = at + batchSizeBytes(part, at);
@@ -158,13 +162,13 @@ export function* batchesIn({ parts }: FetchOutcome): Iterable<Uint8Array> {
  * Continues after a read that returned only batches without records, which compaction leaves behind. kafkajs 2.2.4 would repeat such a fetch for
  * ever. At the end of the log, clients get these batches, because they show the next offset.
  */
-export async function afterEmptyBatches(
+export async function readPastEmptyBatches(
   partition: Partition,
   range: ReadRange,
   read: FetchOutcome,
 ): Promise<FetchOutcome> {
   let outcome = read;
-  while (isWithoutRecords(outcome)) {
+  while (hasOnlyEmptyBatches(outcome)) {
     // A lease would keep all the skipped batches in memory.
     const next = await readPartition(partition, { ...range, offset: outcome.nextOffset, lease: undefined });
     if (next.parts.length === 0) break;
@@ -174,9 +178,9 @@ export async function afterEmptyBatches(
 }
 
 /** Whether there are batches, all without records. */
-export function isWithoutRecords(outcome: FetchOutcome): boolean {
+export function hasOnlyEmptyBatches(outcome: FetchOutcome): boolean {
   const first = outcome.parts[0];
   if (first === undefined || batchRecordCount(first) > 0) return false;
-  for (const batch of batchesIn(outcome)) if (batchRecordCount(batch) > 0) return false;
+  for (const batch of fetchedBatches(outcome)) if (batchRecordCount(batch) > 0) return false;
   return true;
 }

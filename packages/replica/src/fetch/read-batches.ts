@@ -52,19 +52,19 @@ export function deliverableBatches(
 }
 
 /** The bytes of the batches that contain acquired records. Neighboring batches stay in one piece. */
-export function bytesOf(
+export function acquiredBatchBytes(
   batches: readonly ReadBatch[],
   acquired: readonly AcquiredRange[],
 ): readonly Uint8Array[] {
-  const pieces: { part: Uint8Array; from: number; to: number }[] = [];
+  const chunks: { part: Uint8Array; from: number; to: number }[] = [];
   let next = 0;
   for (const { firstOffset, lastOffset, part, from, to } of batches) {
     while (next < acquired.length && acquired[next]!.lastOffset < firstOffset) next++;
     if (next === acquired.length) break;
     if (acquired[next]!.firstOffset > lastOffset) continue;
-    const last = pieces.at(-1);
+    const last = chunks.at(-1);
     if (last?.part === part && last.to === from) last.to = to;
-    else pieces.push({ part, from, to });
+    else chunks.push({ part, from, to });
   }
-  return pieces.map(({ part, from, to }) => part.subarray(from, to));
+  return chunks.map(({ part, from, to }) => part.subarray(from, to));
 }

@@ -75,14 +75,14 @@ export class CommitWaiters {
   }
 
   /** Fails all waiters with `why`. Their records may still be committed. */
-  refuse(why: Failure): void {
+  reject(why: Failure): void {
     for (const waiter of this.#waiters.splice(0)) waiter.done(why);
   }
 
   /** Fails all waiters and forgets all tracked appends. */
   fail(why: Failure): void {
     this.#uncommitted = [];
-    this.refuse(why);
+    this.reject(why);
   }
 
   /**

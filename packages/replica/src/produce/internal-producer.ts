@@ -54,7 +54,7 @@ export interface InternalWrite extends WriteIntent {
   readonly addedBytes?: number;
 }
 
-export type Unwritten =
+export type FailedWrite =
   /** The owner's quota is used up for this time, unless it is raised. */
   | { readonly type: 'throttled'; readonly throttleMs: number }
   /** The same write may succeed soon. The batch may have been appended. */
@@ -65,7 +65,7 @@ export type Unwritten =
    */
   | { readonly type: 'rejected'; readonly scope: 'batch' | 'destination'; readonly error: Failure };
 
-export type WriteOutcome = { readonly type: 'written' } | Unwritten;
+export type WriteOutcome = { readonly type: 'written' } | FailedWrite;
 
 interface AppendRequest {
   readonly topicId: TopicId;
@@ -113,7 +113,7 @@ export class InternalProducer {
   }
 
   /** Why a write would not be attempted now. Charges nothing. */
-  check({ topicId, owner, source }: WriteIntent): Unwritten | undefined {
+  check({ topicId, owner, source }: WriteIntent): FailedWrite | undefined {
     const topic = this.#options.image().topicById(topicId)?.name;
     if (topic === undefined) return retriable(failure('UNKNOWN_TOPIC_ID'));
     const internal = checkProducible(topic);
@@ -188,7 +188,7 @@ export class InternalProducer {
   }
 }
 
-const retriable = (error: Failure): Unwritten => ({ type: 'retriable', error });
+const retriable = (error: Failure): FailedWrite => ({ type: 'retriable', error });
 
 function checkSendable({ length }: Uint8Array): Failure | undefined {
   if (length <= MAX_REMOTE_BYTES) return undefined;

@@ -5,12 +5,18 @@
 import { ANONYMOUS } from '@tidemark/config';
 import { failure, isFailure, type Clock, type Failure, type Offset } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
-import { batchesIn, readPartition } from '../fetch/partition-read.ts';
-import type { Appended, Partition } from '../partition.ts';
+import { fetchedBatches, readPartition } from '../fetch/partition-read.ts';
+import type { SuccessfulAppend, Partition } from '../partition.ts';
 import type { ProduceRequest } from '../requests.ts';
-import { jobsIn, requestedIds, withOwner, type Batches, type JobTransaction } from './job-batches.ts';
+import {
+  readJobsInBatch,
+  requestedJobIds,
+  withJobOwnerHeader,
+  type PartitionBatches,
+  type JobTransaction,
+} from './job-batches.ts';
 
-export interface ClaimRequest {
+export interface JobIdClaimRequest {
   /** By the index of their record in the request. */
   readonly ids: ReadonlyMap<number, string>;
   readonly owner: string | undefined;
@@ -19,23 +25,23 @@ export interface ClaimRequest {
   readonly deadlineMs: number;
 }
 
-export interface Claim {
+export interface JobIdClaim {
   /** The indexes of the records whose ID is taken. */
   readonly duplicates: readonly number[];
-  /** Call this in the turn of the append. Returns `CLAIM_LOST`, or the error of `JobIdMemory.check`. */
+  /** Call this in the turn of the append. Returns `JOB_ID_CLAIM_LOST`, or the error of `JobIdMemory.check`. */
   readonly check: () => Failure | undefined;
 }
 
 /** The IDs have to be claimed again. */
-export const CLAIM_LOST = failure('REQUEST_TIMED_OUT', 'another producer adds a job with the same ID');
+export const JOB_ID_CLAIM_LOST = failure('REQUEST_TIMED_OUT', 'another producer adds a job with the same ID');
 
 /** Decides which job IDs are taken. `JobIds` in `coordinators` implements it, and documents the errors. */
 export interface JobIdClaims {
   checkIds(partition: Partition, ids: Iterable<string>): Failure | undefined;
   claim<T>(
     partition: Partition,
-    request: ClaimRequest,
-    append: (claim: Claim) => Promise<T | Failure>,
+    request: JobIdClaimRequest,
+    append: (claim: JobIdClaim) => Promise<T | Failure>,
   ): Promise<T | Failure>;
 }
 
@@ -46,11 +52,11 @@ export interface JobAdmissionOptions {
 }
 
 /** A request whose turn it is. */
-export interface AdmittedJobs extends Claim {
+export interface AdmittedJobs extends JobIdClaim {
   /** Its batches with the owners of the jobs. */
   readonly bytes: Uint8Array;
   /** Resolves with the indexes of the records that were dropped. Call it when the append is acknowledged. */
-  readonly dropped: (appended: Appended) => Promise<readonly number[] | Failure>;
+  readonly dropped: (appended: SuccessfulAppend) => Promise<readonly number[] | Failure>;
 }
 
 /** The IDs of a request are sent to other brokers in one message. */
@@ -68,7 +74,7 @@ export class JobAdmission {
   }
 
   /** Whether the batches have to go through `admit`. */
-  isNeeded(partition: Partition, batches: Batches['batches']): boolean {
+  isNeeded(partition: Partition, batches: PartitionBatches['batches']): boolean {
     if (this.#last.get(partition)?.has(batches[0]!.producerId) === true) return true;
     return batches.some(({ hasJobId }) => hasJobId);
   }
@@ -76,7 +82,7 @@ export class JobAdmission {
   /** Calls `append` when it is the turn of the request. See `JobIds.claim`. */
   admit<T>(
     partition: Partition,
-    request: Batches,
+    request: PartitionBatches,
     production: ProduceRequest,
     append: (jobs: AdmittedJobs) => Promise<T | Failure>,
   ): Promise<T | Failure> {
@@ -95,15 +101,15 @@ export class JobAdmission {
 
   async #admit<T>(
     partition: Partition,
-    request: Batches,
+    request: PartitionBatches,
     owner: string | undefined,
     deadlineMs: number,
     append: (jobs: AdmittedJobs) => Promise<T | Failure>,
   ): Promise<T | Failure> {
     const { codecs, jobIds } = this.#options;
     const first = request.batches[0]!;
-    const { ids, hasOwner } = requestedIds(request, codecs, MAX_IDS);
-    const admitted = ({ duplicates, check }: Claim, bytes: Uint8Array): Promise<T | Failure> =>
+    const { ids, hasOwner } = requestedJobIds(request, codecs, MAX_IDS);
+    const admitted = ({ duplicates, check }: JobIdClaim, bytes: Uint8Array): Promise<T | Failure> =>
       append({
         bytes,
         duplicates,
@@ -114,7 +120,7 @@ export class JobAdmission {
     if (ids.size === 0) return admitted({ duplicates: [], check: () => undefined }, request.bytes);
     // The log responds to a repeated batch with its offset, unless the write of the first one fails in the meantime.
     const check = (): Failure | undefined =>
-      partition.log.producers.isDuplicate(first) ? undefined : CLAIM_LOST;
+      partition.log.producers.isDuplicate(first) ? undefined : JOB_ID_CLAIM_LOST;
     if (check() === undefined) return admitted({ duplicates: [], check }, request.bytes);
     if (ids.size > MAX_IDS) {
       return failure(
@@ -125,7 +131,7 @@ export class JobAdmission {
     const invalid = jobIds.checkIds(partition, ids.values());
     if (invalid !== undefined) return invalid;
     const user = owner ?? ANONYMOUS;
-    const bytes = user === ANONYMOUS && !hasOwner ? request.bytes : withOwner(request, user, codecs);
+    const bytes = user === ANONYMOUS && !hasOwner ? request.bytes : withJobOwnerHeader(request, user, codecs);
     const transaction = first.isTransactional ? first : undefined;
     return jobIds.claim(partition, { ids, owner, transaction, deadlineMs }, (claim) =>
       admitted(claim, bytes),
@@ -136,7 +142,7 @@ export class JobAdmission {
   async #droppedEarlier(
     partition: Partition,
     ids: ReadonlyMap<number, string>,
-    { baseOffset, lastOffset }: Appended,
+    { baseOffset, lastOffset }: SuccessfulAppend,
   ): Promise<readonly number[] | Failure> {
     // Retention has removed the evidence.
     if (ids.size === 0 || baseOffset < partition.log.logStartOffset) return [];
@@ -156,8 +162,8 @@ export class JobAdmission {
           'the batch is stored, but cannot be read yet to tell its duplicate jobs',
         );
       }
-      for (const batch of batchesIn(read)) {
-        const jobs = jobsIn(batch, this.#options.codecs);
+      for (const batch of fetchedBatches(read)) {
+        const jobs = readJobsInBatch(batch, this.#options.codecs);
         if (isFailure(jobs)) return jobs;
         for (const job of jobs) absent.delete(job.offset - baseOffset);
       }

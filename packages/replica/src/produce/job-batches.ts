@@ -1,11 +1,11 @@
 // Reads the job IDs of batches, and changes batches before they are appended. Contract: offsets and sequences do not change.
 
 import { ANONYMOUS, NO_LIMIT } from '@tidemark/config';
-import { encodeUtf8, isFailure, joinBytes, sizeOfParts, type Failure, type Offset } from '@tidemark/core';
+import { encodeUtf8, isFailure, joinBytes, totalByteLength, type Failure, type Offset } from '@tidemark/core';
 import {
   BatchBuilder,
   compactBatch,
-  emptiedBatch,
+  toEmptyBatch,
   isScheduledBatch,
   JOB_ID_HEADER,
   JOB_OWNER_HEADER,
@@ -17,7 +17,7 @@ import {
   type JobHeaders,
   type ValidatedBatch,
 } from '@tidemark/record';
-import { decodePayload, readHidden, type SourcePosition } from '@tidemark/schedule';
+import { decodePayload, readStagedRecords, type SourcePosition } from '@tidemark/schedule';
 
 /** The fields with which a producer's open transaction is recognized. */
 export interface JobTransaction {
@@ -36,19 +36,19 @@ export interface StoredJob extends JobHeaders {
 }
 
 /** The batches of a produce request for one partition. */
-export interface Batches {
+export interface PartitionBatches {
   readonly bytes: Uint8Array;
   readonly batches: readonly ValidatedBatch[];
 }
 
 /** The jobs with IDs in a batch of the log, also delayed ones. Errors: those of `RecordCursor`. */
-export function jobsIn(batch: Uint8Array, codecs: Codecs): readonly StoredJob[] | Failure {
+export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly StoredJob[] | Failure {
   const header = readBatchHeader(batch);
   const jobs: StoredJob[] = [];
   if (isScheduledBatch(header)) {
-    const hidden = readHidden(batch, codecs);
-    if (isFailure(hidden)) return hidden;
-    for (const { payload, offset, source, transactionOf } of hidden) {
+    const staged = readStagedRecords(batch, codecs);
+    if (isFailure(staged)) return staged;
+    for (const { payload, offset, source, transactionOf } of staged) {
       const job = jobHeaders(decodePayload(payload).headers);
       if (job === undefined) continue;
       jobs.push({
@@ -74,8 +74,8 @@ export function jobsIn(batch: Uint8Array, codecs: Codecs): readonly StoredJob[] 
 }
 
 /** The IDs in a request, by the index of their record in it, and whether one of these records names an owner. Stops after more than `maxCount`. */
-export function requestedIds(
-  request: Batches,
+export function requestedJobIds(
+  request: PartitionBatches,
   codecs: Codecs,
   maxCount: number,
 ): { readonly ids: ReadonlyMap<number, string>; readonly hasOwner: boolean } {
@@ -98,7 +98,11 @@ export function requestedIds(
 }
 
 /** The request with `owner` as the last header of each job with an ID. */
-export function withOwner({ bytes, batches }: Batches, owner: string, codecs: Codecs): Uint8Array {
+export function withJobOwnerHeader(
+  { bytes, batches }: PartitionBatches,
+  owner: string,
+  codecs: Codecs,
+): Uint8Array {
   const added = { key: JOB_OWNER_HEADER, value: encodeUtf8(owner) };
   const changed = batches.map((batch) => {
     const sent = bytes.subarray(batch.at, batch.at + batch.sizeBytes);
@@ -114,15 +118,15 @@ export function withOwner({ bytes, batches }: Batches, owner: string, codecs: Co
     const { compression, producerId, producerEpoch, baseSequence, isTransactional } = batch;
     return builder.build({ compression, codecs, producerId, producerEpoch, baseSequence, isTransactional });
   });
-  return joinBytes(changed, sizeOfParts(changed));
+  return joinBytes(changed, totalByteLength(changed));
 }
 
 /** The request without the records that have these indexes in it. They leave gaps, as after compaction. */
 export function withoutRecords(
-  { bytes, batches }: Batches,
+  { bytes, batches }: PartitionBatches,
   indexes: readonly number[],
   codecs: Codecs,
-): Batches | Failure {
+): PartitionBatches | Failure {
   const dropped = new Set(indexes);
   const parts: Uint8Array[] = [];
   const changed: ValidatedBatch[] = [];
@@ -136,14 +140,14 @@ export function withoutRecords(
       deleteHorizonMs: NO_LIMIT,
     });
     if (!rest.ok) return rest;
-    const part = rest.kept === 'some' ? rest.bytes : rest.kept === 'all' ? sent : emptiedBatch(sent);
+    const part = rest.kept === 'some' ? rest.bytes : rest.kept === 'all' ? sent : toEmptyBatch(sent);
     const header = rest.kept === 'all' ? batch : readBatchHeader(part);
     changed.push({ ...header, at, hasMarkedHeader: batch.hasMarkedHeader === true });
     parts.push(part);
     first += batch.recordCount;
     at += part.length;
   }
-  return { bytes: joinBytes(parts, sizeOfParts(parts)), batches: changed };
+  return { bytes: joinBytes(parts, totalByteLength(parts)), batches: changed };
 }
 
 /** The batch has been validated. */

@@ -1,6 +1,6 @@
 // The leader's write path: validate, append, wait for the acknowledgement that `acks` requires. All appends of a request happen
 // synchronously inside the call, so requests are appended in call order. Only the waiting is asynchronous. The exception are the first
-// batches of a transaction, which wait until their partition has joined it (see `transaction-joins.ts`), some scheduled records
+// batches of a transaction, which wait until their partition has joined it (see `transaction-verifications.ts`), some scheduled records
 // (see `schedule/schedule-admission.ts`), jobs with IDs (see `job-ids/job-admission.ts`), and large compressed batches
 // (see `validation-queue.ts`).
 
@@ -24,7 +24,7 @@ import {
   type ValidatedBatch,
   type ValidationRules,
 } from '@tidemark/record';
-import { endOf, type Appended, type Partition } from '../partition.ts';
+import { offsetAfter, type SuccessfulAppend, type Partition } from '../partition.ts';
 import type { ProduceStage, ReplicaObserver } from '../replica-observer.ts';
 import type {
   AcksLevel,
@@ -35,11 +35,11 @@ import type {
 } from '../requests.ts';
 import type { TopicSettings } from '../topic-settings.ts';
 import type { AppendedRange } from './append-times.ts';
-import type { FirstSequences } from './first-sequences.ts';
-import { type AdmittedJobs, type JobAdmission, CLAIM_LOST } from './job-admission.ts';
-import { withoutRecords, type Batches } from './job-batches.ts';
-import { withoutScheduled, type ProducedBatches } from './scheduled-batches.ts';
-import type { TransactionJoins } from './transaction-joins.ts';
+import type { FirstSequenceValidator } from './first-sequence-validator.ts';
+import { type AdmittedJobs, type JobAdmission, JOB_ID_CLAIM_LOST } from './job-admission.ts';
+import { withoutRecords, type PartitionBatches } from './job-batches.ts';
+import { stageScheduledBatches, type ProducedBatches } from './scheduled-batches.ts';
+import type { TransactionVerifications } from './transaction-verifications.ts';
 import type { ValidationQueue, ValidationResult } from './validation-queue.ts';
 
 export interface ProduceLimits {
@@ -49,7 +49,7 @@ export interface ProduceLimits {
   readonly maxBatchesPerPartition: number;
 }
 
-export interface Production {
+export interface PendingProduce {
   /** One outcome per partition, in request order. Resolves when `acks` is satisfied or has failed. */
   readonly outcomes: Promise<readonly ProduceOutcome[]>;
   /** Resolves when the request's bytes are no longer needed. The caller keeps them valid until then. Never rejects. */
@@ -58,7 +58,7 @@ export interface Production {
 
 interface Attempt {
   readonly partition: Partition;
-  readonly appended: Appended;
+  readonly appended: SuccessfulAppend;
   /** See `ProducedBatches`. */
   readonly shift: number | undefined;
   /** Resolves with undefined when acknowledged, or with the error. */
@@ -72,7 +72,7 @@ type Attempted = Attempt | ProduceOutcome;
 const NOTHING = Promise.resolve();
 
 /** Takes over the scheduled records of produce requests. */
-export interface ProducedSchedules {
+export interface ScheduledRecordSink {
   /**
    * Called for every request, with its first batch and the number of its scheduled records. Returns undefined if it can be appended now. After
    * a promise, call again without `mayWait`. Requests of a producer resume in the order of their arrival.
@@ -94,12 +94,12 @@ export class ProducePath {
   readonly #codecs: Codecs;
   readonly #image: () => MetadataImage;
   readonly #limits: ProduceLimits;
-  readonly #joins: TransactionJoins;
+  readonly #joins: TransactionVerifications;
   readonly #observer: ReplicaObserver | undefined;
-  readonly #firstSequences: FirstSequences;
+  readonly #firstSequences: FirstSequenceValidator;
   readonly #validations: ValidationQueue | undefined;
   /** Without it, scheduled records are ordinary ones. */
-  schedules: ProducedSchedules | undefined;
+  schedules: ScheduledRecordSink | undefined;
   /** Without it, job IDs are ordinary headers. */
   jobAdmission: JobAdmission | undefined;
 
@@ -109,8 +109,8 @@ export class ProducePath {
     codecs: Codecs,
     image: () => MetadataImage,
     limits: ProduceLimits,
-    joins: TransactionJoins,
-    firstSequences: FirstSequences,
+    joins: TransactionVerifications,
+    firstSequences: FirstSequenceValidator,
     observer?: ReplicaObserver,
     validations?: ValidationQueue,
   ) {
@@ -125,7 +125,7 @@ export class ProducePath {
     this.#validations = validations;
   }
 
-  produce(request: ProduceRequest): Production {
+  produce(request: ProduceRequest): PendingProduce {
     const nowMs = this.#clock.wallMs();
     const attempts = request.partitions.map((each) => this.#attempt(each, request, nowMs));
     if (areDone(attempts)) return this.#production(request, attempts);
@@ -176,7 +176,7 @@ export class ProducePath {
     };
   }
 
-  #production(request: ProduceRequest, attempts: readonly Attempted[]): Production {
+  #production(request: ProduceRequest, attempts: readonly Attempted[]): PendingProduce {
     const writes: Promise<void>[] = [];
     for (const [at, attempt] of attempts.entries()) {
       if (!('appended' in attempt)) continue;
@@ -203,14 +203,14 @@ export class ProducePath {
       return { ...request.address, failure: partition };
     }
     const reject = (failed: Failure): ProduceOutcome => {
-      if (failed !== CLAIM_LOST) this.#firstSequences.rejected(request, partition);
+      if (failed !== JOB_ID_CLAIM_LOST) this.#firstSequences.rejected(request, partition);
       return outcomeOf(partition, failed);
     };
-    const refused =
+    const error =
       checkProducible(partition.topic) ??
       partition.checkLeader(request.currentLeaderEpoch) ??
       partition.checkAppend(production.acks);
-    if (refused !== undefined) return reject(refused);
+    if (error !== undefined) return reject(error);
     const bytes = jobs?.bytes ?? request.bytes;
     const addedBytes = Math.max(0, bytes.length - request.bytes.length);
     const isNew = mayWait && jobs === undefined && validated === undefined;
@@ -258,11 +258,11 @@ export class ProducePath {
     if (!(joining instanceof Promise)) return reject(joining);
     return joining.then((outcome) => {
       // The role may have changed in the meantime.
-      const refusedNow =
+      const rejectedNow =
         outcome() ??
         partition.checkLeader(request.currentLeaderEpoch) ??
         partition.checkAppend(production.acks);
-      return refusedNow === undefined ? append() : reject(refusedNow);
+      return rejectedNow === undefined ? append() : reject(rejectedNow);
     });
   }
 
@@ -272,7 +272,7 @@ export class ProducePath {
     jobs: AdmittedJobs,
   ): Promise<Attempted | Failure> {
     const attempt = await this.#attempt(request, production, this.#clock.wallMs(), true, jobs);
-    if (!('appended' in attempt)) return attempt.failure === CLAIM_LOST ? CLAIM_LOST : attempt;
+    if (!('appended' in attempt)) return attempt.failure === JOB_ID_CLAIM_LOST ? JOB_ID_CLAIM_LOST : attempt;
     production.charge?.(Math.max(0, jobs.bytes.length - request.bytes.length));
     const acknowledged = attempt.acknowledged.then(async (failed) => {
       const dropped = failed ?? (await jobs.dropped(attempt.appended));
@@ -286,7 +286,7 @@ export class ProducePath {
 
   /** What is appended for valid batches: duplicate jobs are dropped, and scheduled records are hidden. */
   #produced(
-    sent: Batches,
+    sent: PartitionBatches,
     owner: string | undefined,
     nowMs: number,
     duplicates: readonly number[] | undefined,
@@ -298,7 +298,7 @@ export class ProducePath {
     if (isFailure(kept)) return kept;
     const { bytes, batches } = kept;
     if (!batches.some(({ hasMarkedHeader }) => hasMarkedHeader)) return { ok: true, bytes, batches };
-    return withoutScheduled(bytes, batches, nowMs, this.#codecs, owner);
+    return stageScheduledBatches(bytes, batches, nowMs, this.#codecs, owner);
   }
 
   #append(
@@ -310,7 +310,7 @@ export class ProducePath {
     const appended = partition.append(bytes, batches);
     if (!appended.ok) return appended;
     if (scheduledCount > 0 && !appended.duplicate) {
-      const range = { baseOffset: appended.baseOffset, endOffset: endOf(appended.lastOffset) };
+      const range = { baseOffset: appended.baseOffset, endOffset: offsetAfter(appended.lastOffset) };
       this.schedules?.appended(partition, range, scheduledCount);
       if (scheduledBytes > bytes.length) charge?.(scheduledBytes - bytes.length);
     }
@@ -396,9 +396,9 @@ function areDone(attempts: readonly (Attempted | Promise<Attempted>)[]): attempt
 }
 
 /** Resolves with undefined when a single append is committed, or with the error. */
-export async function committedWithin(
+export async function waitForCommit(
   partition: Partition,
-  appended: Appended,
+  appended: SuccessfulAppend,
   { clock, timeoutMs }: { readonly clock: Clock; readonly timeoutMs: number },
 ): Promise<Failure | undefined> {
   let expire: (value: Failure) => void = () => undefined;
@@ -414,7 +414,7 @@ export async function committedWithin(
 
 function acknowledgement(
   partition: Partition,
-  appended: Appended,
+  appended: SuccessfulAppend,
   acks: AcksLevel,
 ): Promise<Failure | undefined> {
   switch (acks) {
@@ -428,7 +428,7 @@ function acknowledgement(
     case 'all':
       // Whichever comes first: the commit, or a failed write, after which the batch cannot be committed.
       return new Promise((resolve) => {
-        void partition.whenCommitted(endOf(appended.lastOffset)).then(resolve);
+        void partition.whenCommitted(offsetAfter(appended.lastOffset)).then(resolve);
         appended.written.catch((cause: unknown) => resolve(unwritten(partition, cause)));
       });
   }

@@ -1,8 +1,8 @@
 // Hides the scheduled records of a produce request before it is appended.
 
-import { failure, sizeOfParts, type Failure, type TimestampMs } from '@tidemark/core';
+import { failure, totalByteLength, type Failure, type TimestampMs } from '@tidemark/core';
 import { readBatchHeader, type Codecs, type ValidatedBatch } from '@tidemark/record';
-import { hideScheduled } from '@tidemark/schedule';
+import { stageScheduledRecords } from '@tidemark/schedule';
 
 /** What is appended to the log for a partition of a produce request. */
 export interface ProducedBatches {
@@ -18,7 +18,7 @@ export interface ProducedBatches {
 }
 
 /** `bytes` contains the validated `batches`. `owner` is the principal of the producer. Returns INVALID_RECORD if a schedule is invalid. */
-export function withoutScheduled(
+export function stageScheduledBatches(
   bytes: Uint8Array,
   batches: readonly ValidatedBatch[],
   nowMs: TimestampMs,
@@ -31,14 +31,14 @@ export function withoutScheduled(
   }
   const requested = batches.map(({ at, sizeBytes, hasMarkedHeader = false }) => ({
     bytes: bytes.subarray(at, at + sizeBytes),
-    mayHide: hasMarkedHeader,
+    mayStage: hasMarkedHeader,
   }));
-  const hidden = hideScheduled(requested, nowMs, codecs, owner);
-  if (!hidden.ok) return hidden;
-  const joined = new Uint8Array(sizeOfParts(hidden.batches));
+  const staged = stageScheduledRecords(requested, nowMs, codecs, owner);
+  if (!staged.ok) return staged;
+  const joined = new Uint8Array(totalByteLength(staged.batches));
   const appended: ValidatedBatch[] = [];
   let at = 0;
-  for (const batch of hidden.batches) {
+  for (const batch of staged.batches) {
     joined.set(batch, at);
     appended.push({ at, ...readBatchHeader(batch), hasMarkedHeader: false });
     at += batch.length;
@@ -47,8 +47,8 @@ export function withoutScheduled(
     ok: true,
     bytes: joined,
     batches: appended,
-    shift: hidden.shift,
-    scheduledCount: hidden.count,
-    scheduledBytes: hidden.payloadBytes,
+    shift: staged.shift,
+    scheduledCount: staged.count,
+    scheduledBytes: staged.payloadBytes,
   };
 }

@@ -1,4 +1,4 @@
-// The interface between the transaction coordinator and the partitions of a transaction. The coordinator implements `TransactionGate`, and
+// The interface between the transaction coordinator and the partitions of a transaction. The coordinator implements `TransactionVerifier`, and
 // writes markers with `ReplicaManager.appendMarker`.
 
 import type { Failure, ProducerEpoch, ProducerId, TopicIdPartition, TopicName } from '@tidemark/core';
@@ -22,7 +22,7 @@ export interface TransactionPartition extends TopicIdPartition {
   readonly topic: TopicName;
 }
 
-export interface TransactionJoin {
+export interface TransactionVerificationRequest {
   readonly transactionalId: string;
   readonly producerId: ProducerId;
   readonly producerEpoch: ProducerEpoch;
@@ -35,20 +35,20 @@ export interface TransactionJoin {
 }
 
 /** Called before the first batch of a transaction is appended to a partition. */
-export interface TransactionGate {
+export interface TransactionVerifier {
   /**
    * Resolves when the coordinator has persisted that the partition belongs to the transaction, or with the error for the producer:
    * INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, TRANSACTION_ABORTABLE, or NOT_ENOUGH_REPLICAS if the client should
    * try again. Must resolve within a time limit, because the producer's batches wait for it. Errors that pass, such as
    * CONCURRENT_TRANSACTIONS, are retried until then.
    */
-  join(request: TransactionJoin): Promise<Failure | undefined>;
+  join(request: TransactionVerificationRequest): Promise<Failure | undefined>;
 }
 
 /** What the coordinator uses of the partitions on this broker. Implemented by `ReplicaManager`. */
 export interface TransactionPartitions {
   /** Called once, before the first produce request. Without a gate, transactional batches are rejected. */
-  useTransactionGate(gate: TransactionGate): void;
+  useTransactionVerifier(verifier: TransactionVerifier): void;
 
   /**
    * Appends a marker as the leader of the partition and waits like a producer with acks=all. Resolves with undefined when it is committed.

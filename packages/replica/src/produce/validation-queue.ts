@@ -3,14 +3,14 @@
 // charged to `queued.max.request.bytes`.
 
 import type { Clock } from '@tidemark/core';
-import { LoopBudget, type BatchWorker } from '@tidemark/log';
+import { EventLoopBudget, type BatchWorker } from '@tidemark/log';
 import {
   BATCH_HEADER_BYTES,
   batchCompression,
   batchSizeBytes,
   BatchValidation,
   uncheckedHeaders,
-  type BatchFault,
+  type BatchValidationError,
   type RejectedBatches,
   type ValidatedBatch,
   type ValidatedBatches,
@@ -31,14 +31,14 @@ export interface ValidationRequest {
 export class ValidationQueue {
   readonly #clock: Clock;
   readonly #worker: BatchWorker;
-  readonly #budget: LoopBudget;
+  readonly #budget: EventLoopBudget;
   /** The last waiting request of each partition. */
   readonly #last = new Map<Partition, Promise<void>>();
 
   constructor(clock: Clock, worker: BatchWorker) {
     this.#clock = clock;
     this.#worker = worker;
-    this.#budget = new LoopBudget(clock, worker.inlineBytes);
+    this.#budget = new EventLoopBudget(clock, worker.inlineBytes);
   }
 
   /** If false, the caller can validate and append the batches now. */
@@ -130,7 +130,7 @@ export class ValidationQueue {
       validation.finish(header, { error: result.error, text: `could not be validated. ${result.message}` });
       return;
     }
-    let denied: BatchFault | undefined;
+    let denied: BatchValidationError | undefined;
     if (headerRule !== undefined) {
       const checkedMs = await this.#budget.forEach(uncheckedHeaders(result), (each) => {
         denied = headerRule.check(each);

@@ -4,28 +4,31 @@
 import { type BrokerEpoch, DeadlineTimer, type Offset } from '@tidemark/core';
 import {
   FollowerSession,
-  type AskedPosition,
-  type FetchAnswer,
+  type RequestedPosition,
+  type FollowerFetchResponse,
   type LeaderMessage,
   type ResetMessage,
-  type SlotAnswer,
+  type SlotResponse,
   type SlotBatches,
-  type WantedSubscription,
+  type SubscriptionRequest,
 } from '@tidemark/replication';
-import { SILENT_KEEP_ALIVES, type EndOptions } from './leader-fetch-session.ts';
+import { MAX_MISSED_KEEP_ALIVES, type SessionEndpointOptions } from './leader-fetch-session.ts';
 
-export interface FollowerFetchSessionOptions extends EndOptions {
+export interface FollowerFetchSessionOptions extends SessionEndpointOptions {
   /** Epoch of this broker incarnation. */
   readonly brokerEpoch: BrokerEpoch;
 }
 
 /** A followed partition, as a session delivers data to it. */
 export interface FetchingReplica {
-  /** Handles batches for the position `asked`. Calls `done` once, when they are written or discarded. */
-  received(asked: AskedPosition, answer: SlotBatches, done: () => void): void;
-  answered(asked: AskedPosition, answer: Exclude<SlotAnswer, SlotBatches> & FetchAnswer): void;
+  /** Handles batches for the position `requested`. Calls `done` once, when they are written or discarded. */
+  received(requested: RequestedPosition, response: SlotBatches, done: () => void): void;
+  onResponse(
+    requested: RequestedPosition,
+    response: Exclude<SlotResponse, SlotBatches> & FollowerFetchResponse,
+  ): void;
   /** The session was lost: the position must be sent again. */
-  askAgain(): void;
+  requestAgain(): void;
 }
 
 export class FollowerFetchSession {
@@ -44,14 +47,14 @@ export class FollowerFetchSession {
       brokerEpoch: options.brokerEpoch,
       windowBytes,
       keepAliveMs,
-      timeoutMs: keepAliveMs * SILENT_KEEP_ALIVES,
+      timeoutMs: keepAliveMs * MAX_MISSED_KEEP_ALIVES,
       nowMs: this.#now,
     });
   }
 
-  subscribe(replica: FetchingReplica, wanted: WantedSubscription): void {
+  subscribe(replica: FetchingReplica, wanted: SubscriptionRequest): void {
     // The session may have been lost unnoticed while nothing was followed.
-    if (this.#followed.size === 0) this.#look();
+    if (this.#followed.size === 0) this.#check();
     this.#followed.add(replica);
     this.#session.subscribe(replica, wanted);
     this.#wake();
@@ -81,14 +84,14 @@ export class FollowerFetchSession {
 
   receive(message: LeaderMessage | ResetMessage): void {
     if (this.#isClosed) return;
-    const { answers, lost } = this.#session.receive(message, this.#now);
-    for (const { partition: replica, asked, answer } of answers) {
-      if (answer.type === 'batches') {
-        const { sizeBytes } = answer;
-        replica.received(asked, answer, () => this.consumed(sizeBytes));
-      } else replica.answered(asked, answer);
+    const { responses, lost } = this.#session.receive(message, this.#now);
+    for (const { partition: replica, requested, response } of responses) {
+      if (response.type === 'batches') {
+        const { sizeBytes } = response;
+        replica.received(requested, response, () => this.consumed(sizeBytes));
+      } else replica.onResponse(requested, response);
     }
-    this.#askAgain(lost);
+    this.#requestAgain(lost);
     this.#wake();
   }
 
@@ -97,12 +100,12 @@ export class FollowerFetchSession {
     this.#timer.cancel();
   }
 
-  #look(): void {
-    this.#askAgain(this.#session.tick(this.#now));
+  #check(): void {
+    this.#requestAgain(this.#session.tick(this.#now));
   }
 
-  #askAgain(lost: readonly FetchingReplica[]): void {
-    for (const replica of lost) replica.askAgain();
+  #requestAgain(lost: readonly FetchingReplica[]): void {
+    for (const replica of lost) replica.requestAgain();
   }
 
   #wake(): void {
@@ -131,7 +134,7 @@ export class FollowerFetchSession {
   }
 
   #due(): void {
-    if (this.#followed.size > 0) this.#look();
+    if (this.#followed.size > 0) this.#check();
     this.#flush();
   }
 

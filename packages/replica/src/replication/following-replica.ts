@@ -15,14 +15,14 @@ import {
   type TopicId,
   unpoolBytes,
 } from '@tidemark/core';
-import { MAX_APPEND_BATCH_BYTES, saysDiskFull, type PartitionLog } from '@tidemark/log';
+import { MAX_APPEND_BATCH_BYTES, isCausedByFullDisk, type PartitionLog } from '@tidemark/log';
 import { validateBatches, type Codecs, type ValidatedBatches } from '@tidemark/record';
 import {
   PartitionFollower,
-  type AskedPosition,
-  type FetchAnswer,
+  type RequestedPosition,
+  type FollowerFetchResponse,
   type FollowerStep,
-  type SlotAnswer,
+  type SlotResponse,
   type SlotBatches,
 } from '@tidemark/replication';
 import type { FollowerFetchSession } from './follower-fetch-session.ts';
@@ -44,7 +44,7 @@ export interface FollowingReplicaOptions {
 }
 
 /** How often a throttled replica checks whether it must still wait, in ms. */
-const THROTTLE_LOOK_MS = 1_000;
+const THROTTLE_CHECK_MS = 1_000;
 
 const COPY_REASONS = {
   purged:
@@ -63,10 +63,10 @@ export class FollowingReplica {
   #timer: Timer | undefined;
   #deletionTimer: Timer | undefined;
   /** The known reason for waiting. */
-  #refusal: Failure | undefined;
+  #error: Failure | undefined;
   #leaderError: Failure | undefined;
   #isDeleting = false;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(options: FollowingReplicaOptions) {
     const { context, leader, leaderEpoch, highWatermark } = options;
@@ -91,8 +91,8 @@ export class FollowingReplica {
   }
 
   end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#stopListening();
     this.#timer?.cancel();
     this.#deletionTimer?.cancel();
@@ -112,38 +112,38 @@ export class FollowingReplica {
     return this.#leaderError;
   }
 
-  get refusal(): Failure | undefined {
-    return this.state === 'waiting' ? this.#refusal : undefined;
+  get rejection(): Failure | undefined {
+    return this.state === 'waiting' ? this.#error : undefined;
   }
 
   /** Called when the session was lost, and with it this replica's request. */
-  askAgain(): void {
-    if (!this.#isOver) this.#do(this.#machine.askAgain(this.#options.log));
+  requestAgain(): void {
+    if (!this.#isClosed) this.#do(this.#machine.requestAgain(this.#options.log));
   }
 
-  /** Handles batches for the position `asked`. Calls `done` once, when they are written or discarded. */
-  received(asked: AskedPosition, answer: SlotBatches, done: () => void): void {
-    if (this.#isOver) {
+  /** Handles batches for the position `requested`. Calls `done` once, when they are written or discarded. */
+  received(requested: RequestedPosition, response: SlotBatches, done: () => void): void {
+    if (this.#isClosed) {
       done();
       return;
     }
     const { log, context } = this.#options;
-    const bytes = joinBytes(answer.parts, answer.sizeBytes);
+    const bytes = joinBytes(response.parts, response.sizeBytes);
     const checked = this.#check(bytes);
     const last = checked.ok ? checked.batches.at(-1)! : undefined;
-    const step = this.#machine.answered(
-      asked,
+    const step = this.#machine.onResponse(
+      requested,
       {
         type: 'batches',
-        baseOffset: answer.baseOffset,
-        highWatermark: answer.highWatermark,
-        logStartOffset: answer.logStartOffset,
+        baseOffset: response.baseOffset,
+        highWatermark: response.highWatermark,
+        logStartOffset: response.logStartOffset,
         isIntact: last !== undefined,
         firstGap:
           checked.ok && !context.doLeadersCheckPurges()
-            ? log.firstGap([bytes], answer.baseOffset)
+            ? log.firstGap([bytes], response.baseOffset)
             : undefined,
-        firstBatchOffset: checked.ok ? checked.batches[0]!.baseOffset : answer.baseOffset,
+        firstBatchOffset: checked.ok ? checked.batches[0]!.baseOffset : response.baseOffset,
         lastEpoch: (last?.partitionLeaderEpoch ?? -1) as LeaderEpoch,
       },
       log,
@@ -171,7 +171,7 @@ export class FollowingReplica {
     const { quotas, clock } = context;
     if (!quotas.follower.isLimited || !isThrottled()) return;
     const nowMs = clock.monotonicMs();
-    quotas.follower.take(bytes, nowMs);
+    quotas.follower.charge(bytes, nowMs);
     const waitMs = quotas.follower.waitMs(nowMs);
     if (waitMs === 0 || this.state !== 'fetching') return;
     this.#end.unsubscribe(this);
@@ -186,19 +186,22 @@ export class FollowingReplica {
     const { quotas, clock } = context;
     const leftMs = Math.ceil(untilMs - clock.monotonicMs());
     this.#timer?.cancel();
-    this.#timer = clock.setTimer(Math.min(leftMs, THROTTLE_LOOK_MS), () => {
-      if (this.#isOver || this.state !== 'fetching') return;
+    this.#timer = clock.setTimer(Math.min(leftMs, THROTTLE_CHECK_MS), () => {
+      if (this.#isClosed || this.state !== 'fetching') return;
       const nowMs = clock.monotonicMs();
       if (nowMs < untilMs && isThrottled() && quotas.follower.waitMs(nowMs) > 0) this.#pauseUntil(untilMs);
-      else this.#do(this.#machine.askAgain(log));
+      else this.#do(this.#machine.requestAgain(log));
     });
   }
 
-  answered(asked: AskedPosition, answer: Exclude<SlotAnswer, SlotBatches> & FetchAnswer): void {
-    if (this.#isOver) return;
+  onResponse(
+    requested: RequestedPosition,
+    response: Exclude<SlotResponse, SlotBatches> & FollowerFetchResponse,
+  ): void {
+    if (this.#isClosed) return;
     const { log, context } = this.#options;
-    this.#leaderError = answer.type === 'refused' ? answer.failure : undefined;
-    this.#do(this.#machine.answered(asked, answer, log, context.clock.monotonicMs()));
+    this.#leaderError = response.type === 'rejected' ? response.failure : undefined;
+    this.#do(this.#machine.onResponse(requested, response, log, context.clock.monotonicMs()));
     this.#learned();
   }
 
@@ -216,7 +219,7 @@ export class FollowingReplica {
     const { log } = this.#options;
     const isUnnoted = log.durableLogStartOffset < log.logStartOffset && this.state !== 'truncating';
     const before = this.#machine.deletableBefore(log) ?? (isUnnoted ? log.logStartOffset : undefined);
-    if (before === undefined || this.#isDeleting || this.#isOver) return;
+    if (before === undefined || this.#isDeleting || this.#isClosed) return;
     this.#isDeleting = true;
     log.deleteRecordsBefore(before).then(
       (deleted) => {
@@ -227,7 +230,7 @@ export class FollowingReplica {
         this.#deleteRecords();
       },
       (cause: unknown) => {
-        if (saysDiskFull(cause)) {
+        if (isCausedByFullDisk(cause)) {
           this.#options.onLogStart();
           this.#deleteLater();
           return;
@@ -240,7 +243,7 @@ export class FollowingReplica {
 
   /** The records are no longer readable, but the disk has no room to persist that. They would reappear after a crash. */
   #deleteLater(): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     const { clock, settings } = this.#options.context;
     this.#deletionTimer = clock.setTimer(settings.backoffMs, () => {
       this.#isDeleting = false;
@@ -250,7 +253,7 @@ export class FollowingReplica {
 
   /** Reports the durable log start offset to the leader. DeleteRecords requests wait for it. */
   logStartMoved(): void {
-    if (!this.#isOver) this.#end.logStartMoved(this, this.#options.log.durableLogStartOffset);
+    if (!this.#isClosed) this.#end.logStartMoved(this, this.#options.log.durableLogStartOffset);
   }
 
   #check(bytes: Uint8Array): ValidatedBatches | Failure {
@@ -273,7 +276,7 @@ export class FollowingReplica {
     });
     if (!appended.ok) {
       done();
-      this.#refusal = appended;
+      this.#error = appended;
       if (appended.error !== 'THROTTLING_QUOTA_EXCEEDED' && appended.error !== 'REPLICA_NOT_AVAILABLE') {
         this.#report(appended);
       }
@@ -287,20 +290,20 @@ export class FollowingReplica {
     };
     appended.written.then(written, (cause: unknown) => {
       done();
-      this.#refusal = refusalOf(cause);
-      if (!this.#isOver) this.#do(this.#machine.appendFailed(context.clock.monotonicMs()));
+      this.#error = errorOf(cause);
+      if (!this.#isClosed) this.#do(this.#machine.appendFailed(context.clock.monotonicMs()));
     });
   }
 
   #do(step: FollowerStep): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     const { context, log, topicId, index } = this.#options;
     switch (step.type) {
       case 'none':
       case 'append':
       case 'startInside':
         return;
-      case 'ask':
+      case 'fetch':
         this.#end.subscribe(this, {
           topicId,
           partition: index,
@@ -311,14 +314,14 @@ export class FollowingReplica {
         return;
       case 'wait':
         this.#end.unsubscribe(this);
-        if (step.failure !== undefined) this.#refusal = step.failure;
+        if (step.failure !== undefined) this.#error = step.failure;
         this.#waitUntil(step.untilMs);
         return;
       case 'truncate':
-        this.#cut(step.to, step.losesCommitted, () => log.truncateTo(step.to));
+        this.#truncate(step.to, step.losesCommitted, () => log.truncateTo(step.to));
         return;
-      case 'startAnew':
-        this.#cut(step.to, step.losesCommitted, () =>
+      case 'truncateFully':
+        this.#truncate(step.to, step.losesCommitted, () =>
           log.truncateFullyAndStartAt(step.to, { producers: step.producers }),
         );
         return;
@@ -326,7 +329,7 @@ export class FollowingReplica {
         const message = `${log.name} is deleted on this broker and copied again: ${COPY_REASONS[step.reason]}.`;
         context.onError(new TidemarkError('OFFSET_OUT_OF_RANGE', message), `following broker ${this.leader}`);
         // Not at the leader's log start offset: the leader answers with that offset and the state of its producers there.
-        this.#cut(0 as Offset, false, () => log.truncateFullyAndStartAt(0 as Offset));
+        this.#truncate(0 as Offset, false, () => log.truncateFullyAndStartAt(0 as Offset));
         return;
       }
     }
@@ -344,16 +347,16 @@ export class FollowingReplica {
     const { logStartOffset } = log;
     const start = { firstBatchOffset, producers: log.producers.snapshotAtStart() };
     const work = (): Promise<unknown> => log.truncateFullyAndStartAt(logStartOffset, start);
-    const cut = (): void => {
+    const truncate = (): void => {
       this.#machine.truncated(log);
-      if (this.#isOver) {
+      if (this.#isClosed) {
         done();
         return;
       }
       this.#append(bytes, checked, done);
-      this.#do(this.#machine.askAgain(log));
+      this.#do(this.#machine.requestAgain(log));
     };
-    this.#cut(logStartOffset, false, work, cut, done);
+    this.#truncate(logStartOffset, false, work, truncate, done);
   }
 
   #waitUntil(untilMs: number): void {
@@ -361,15 +364,15 @@ export class FollowingReplica {
     if (untilMs === Infinity) return;
     const { clock } = this.#options.context;
     this.#timer = clock.setTimer(Math.max(0, Math.ceil(untilMs - clock.monotonicMs())), () => {
-      if (!this.#isOver) this.#do(this.#machine.resume(this.#options.log, clock.monotonicMs()));
+      if (!this.#isClosed) this.#do(this.#machine.resume(this.#options.log, clock.monotonicMs()));
     });
   }
 
-  #cut(
+  #truncate(
     to: Offset,
     losesCommitted: boolean,
     work: () => Promise<unknown>,
-    cut = (): void => this.#do(this.#machine.truncated(this.#options.log)),
+    truncate = (): void => this.#do(this.#machine.truncated(this.#options.log)),
     failed = (): void => undefined,
   ): void {
     const { log, context } = this.#options;
@@ -378,41 +381,41 @@ export class FollowingReplica {
       const message = `An unclean election has lost committed records: ${log.name} is truncated to offset ${to}, below its high watermark.`;
       context.onError(new TidemarkError('KAFKA_STORAGE_ERROR', message), `following broker ${this.leader}`);
     }
-    work().then(cut, (cause: unknown) => {
+    work().then(truncate, (cause: unknown) => {
       failed();
-      if (saysDiskFull(cause)) this.#cutLater(cause);
+      if (isCausedByFullDisk(cause)) this.#cutLater(cause);
       else this.#failed(cause, 'truncating the log');
     });
   }
 
   /** The log was not truncated because the disk has no room to record the truncation. The leader will give the same response again. */
   #cutLater(cause: unknown): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     const { log, context } = this.#options;
-    this.#refusal = refusalOf(cause);
+    this.#error = errorOf(cause);
     this.#timer?.cancel();
     this.#timer = context.clock.setTimer(context.settings.backoffMs, () => {
       this.#do(this.#machine.truncated(log));
     });
   }
 
-  #report(refused: Failure): void {
+  #report(error: Failure): void {
     const { context, log } = this.#options;
-    this.#refusal = refused;
-    const what = `${log.name}: the records from broker ${this.leader} were not appended. ${refused.message}`;
-    context.onError(new TidemarkError(refused.error, what), 'following a leader');
+    this.#error = error;
+    const what = `${log.name}: the records from broker ${this.leader} were not appended. ${error.message}`;
+    context.onError(new TidemarkError(error.error, what), 'following a leader');
   }
 
   /** If the disk failed, the log folder is already offline and the process ends. Anything else is a bug. */
   #failed(cause: unknown, doing: string): void {
-    this.#refusal = refusalOf(cause);
+    this.#error = errorOf(cause);
     this.#options.context.onError(cause, `${doing} of ${this.#options.log.name}`);
   }
 }
 
 const least = (one: Offset, other: Offset): Offset => (one < other ? one : other);
 
-function refusalOf(cause: unknown): Failure {
+function errorOf(cause: unknown): Failure {
   if (cause instanceof TidemarkError) return failure(cause.error, cause.detail);
   return failure('KAFKA_STORAGE_ERROR', String(cause));
 }

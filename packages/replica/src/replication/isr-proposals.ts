@@ -14,12 +14,12 @@ import {
 import type { IsrProposal, ProposalOutcome } from '@tidemark/replication';
 
 /** A partition led by this broker. */
-export interface Proposer {
+export interface IsrProposer {
   readonly topicId: TopicId;
   readonly index: PartitionIndex;
   /** The replica no longer leads and does not wait for an outcome. */
-  readonly isOver: boolean;
-  alterPartitionAnswered(proposal: IsrProposal, outcome: ProposalOutcome): void;
+  readonly isClosed: boolean;
+  onAlterPartitionResponse(proposal: IsrProposal, outcome: ProposalOutcome): void;
 }
 
 export interface IsrProposalsOptions {
@@ -37,12 +37,12 @@ export interface IsrProposalsOptions {
 /** Maximum number of partitions per request. The rest waits for the next one. */
 const MAX_IN_ONE = 2_000;
 
-const NO_ANSWER = failure('REQUEST_TIMED_OUT', 'The controller did not respond for this partition.');
+const NO_RESPONSE = failure('REQUEST_TIMED_OUT', 'The controller did not respond for this partition.');
 
 export class IsrProposals {
   readonly #options: IsrProposalsOptions;
   /** A newer proposal replaces an unsent one of the same partition. */
-  readonly #waiting = new Map<Proposer, IsrProposal>();
+  readonly #waiting = new Map<IsrProposer, IsrProposal>();
   #isSending = false;
   #isClosed = false;
 
@@ -50,7 +50,7 @@ export class IsrProposals {
     this.#options = options;
   }
 
-  propose(proposer: Proposer, proposal: IsrProposal): void {
+  propose(proposer: IsrProposer, proposal: IsrProposal): void {
     if (this.#isClosed) return;
     this.#waiting.set(proposer, proposal);
     if (this.#isSending) return;
@@ -74,28 +74,28 @@ export class IsrProposals {
         partition: index,
         ...proposal,
       }));
-      const answer = await submit(
+      const response = await submit(
         { type: 'alterPartition', brokerId: self, brokerEpoch, partitions },
         requestTimeoutMs,
       ).catch((cause: unknown) => {
         this.#options.onError(cause, 'changing the in-sync replicas');
-        return NO_ANSWER;
+        return NO_RESPONSE;
       });
       for (const [at, [proposer, proposal]] of sent.entries()) {
-        if (proposer.isOver) continue;
-        const outcome = isFailure(answer) ? answer : (answer.partitions[at] ?? NO_ANSWER);
-        proposer.alterPartitionAnswered(proposal, outcome);
+        if (proposer.isClosed) continue;
+        const outcome = isFailure(response) ? response : (response.partitions[at] ?? NO_RESPONSE);
+        proposer.onAlterPartitionResponse(proposal, outcome);
       }
     }
     this.#isSending = false;
   }
 
-  #take(): readonly (readonly [Proposer, IsrProposal])[] {
-    const taken: [Proposer, IsrProposal][] = [];
+  #take(): readonly (readonly [IsrProposer, IsrProposal])[] {
+    const taken: [IsrProposer, IsrProposal][] = [];
     for (const [proposer, proposal] of this.#waiting) {
       if (taken.length >= MAX_IN_ONE) break;
       this.#waiting.delete(proposer);
-      if (!proposer.isOver) taken.push([proposer, proposal]);
+      if (!proposer.isClosed) taken.push([proposer, proposal]);
     }
     return taken;
   }

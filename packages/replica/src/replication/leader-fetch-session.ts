@@ -18,11 +18,11 @@ import {
 import {
   LeaderSession,
   type Acknowledgement,
-  type FetchAsk,
+  type FollowerFetchRequest,
   type FetchDecision,
   type FollowerMessage,
   type LogStartNotice,
-  type ReadOrder,
+  type LogReadRequest,
   type SessionMessage,
   type SlotEnd,
   type ReplicaOffsets,
@@ -34,11 +34,11 @@ import type { ReplicationSettings } from './replication-settings.ts';
 
 /** A led partition, as a session serves it to a follower. */
 export interface ServedReplica {
-  readonly standing: ReplicaOffsets;
+  readonly offsets: ReplicaOffsets;
   readonly logStartOffset: Offset;
   readonly logEndOffset: Offset;
   /** Handles a follower's fetch request. If the position is accepted, the session starts to serve it. */
-  followerAsked(ask: FetchAsk): FetchDecision;
+  onFollowerFetch(request: FollowerFetchRequest): FetchDecision;
   followerAcknowledged(acknowledgement: Acknowledgement): void;
   followerLogStartMoved(notice: LogStartNotice): void;
   servedBy(session: LeaderFetchSession): void;
@@ -60,7 +60,7 @@ export type LeaderLookup = (
   leaderEpoch: number,
 ) => ServedReplica | Failure | 'early';
 
-export interface EndOptions {
+export interface SessionEndpointOptions {
   readonly peer: BrokerId;
   readonly settings: ReplicationSettings;
   readonly clock: DeadlineClock;
@@ -69,7 +69,7 @@ export interface EndOptions {
   readonly onError: (cause: unknown, doing: string) => void;
 }
 
-export interface LeaderFetchSessionOptions extends EndOptions {
+export interface LeaderFetchSessionOptions extends SessionEndpointOptions {
   readonly find: LeaderLookup;
   /** Quota for throttled followers. */
   readonly quota: ReplicationQuota;
@@ -87,7 +87,7 @@ const HOLD_MS = 5;
 const PROGRESS_DELAY_MS = 50;
 
 /** A session ends after this many keep-alive intervals without a message. */
-export const SILENT_KEEP_ALIVES = 4;
+export const MAX_MISSED_KEEP_ALIVES = 4;
 
 export class LeaderFetchSession {
   readonly #options: LeaderFetchSessionOptions;
@@ -112,7 +112,7 @@ export class LeaderFetchSession {
       maxReadBytes: fetchMaxBytes,
       maxMessageBytes: responseMaxBytes,
       keepAliveMs,
-      timeoutMs: keepAliveMs * SILENT_KEEP_ALIVES,
+      timeoutMs: keepAliveMs * MAX_MISSED_KEEP_ALIVES,
       progressDelayMs: Math.min(PROGRESS_DELAY_MS, keepAliveMs),
     });
   }
@@ -135,7 +135,7 @@ export class LeaderFetchSession {
       replica.followerLogStartMoved({ broker: this.#options.peer, brokerEpoch, leaderEpoch, logStartOffset });
     }
     if (this.#early.size > 0) this.#acknowledgeEarly(message);
-    for (const subscription of received.subscriptions) this.#judge(subscription);
+    for (const subscription of received.subscriptions) this.#evaluate(subscription);
     this.wake();
   }
 
@@ -144,19 +144,19 @@ export class LeaderFetchSession {
     if (this.#early.size === 0) return;
     for (const subscription of [...this.#early.values()]) {
       this.#early.delete(subscription.slot);
-      this.#judge(subscription);
+      this.#evaluate(subscription);
     }
     this.wake();
   }
 
-  advanced(replica: ServedReplica, standing: ReplicaOffsets): void {
-    this.#session.advanced(replica, standing);
+  advanced(replica: ServedReplica, offsets: ReplicaOffsets): void {
+    this.#session.advanced(replica, offsets);
     this.wake();
   }
 
   /** Called when the replica stops leading. */
   ended(replica: ServedReplica, why: Failure): void {
-    this.#session.end(replica, { type: 'refused', failure: why });
+    this.#session.end(replica, { type: 'rejected', failure: why });
     this.wake();
   }
 
@@ -177,7 +177,7 @@ export class LeaderFetchSession {
     this.#end();
   }
 
-  #judge(subscription: Subscription): void {
+  #evaluate(subscription: Subscription): void {
     const { topicId, partition, leaderEpoch, fetchOffset, lastFetchedEpoch } = subscription;
     const replica = this.#options.find(topicId, partition, leaderEpoch);
     if (replica === 'early') {
@@ -185,10 +185,10 @@ export class LeaderFetchSession {
       return;
     }
     if (isFailure(replica)) {
-      this.#session.refuse(subscription, { type: 'refused', failure: replica });
+      this.#session.reject(subscription, { type: 'rejected', failure: replica });
       return;
     }
-    const decision = replica.followerAsked({
+    const decision = replica.onFollowerFetch({
       broker: this.#options.peer,
       brokerEpoch: this.#session.id!.brokerEpoch,
       leaderEpoch,
@@ -198,10 +198,10 @@ export class LeaderFetchSession {
       logStartOffset: subscription.logStartOffset,
     });
     if (decision.type === 'accepted') {
-      this.#session.accept(subscription, replica, replica.standing);
+      this.#session.accept(subscription, replica, replica.offsets);
       replica.servedBy(this);
     } else
-      this.#session.refuse(subscription, decision.type === 'outOfRange' ? outOfRange(replica) : decision);
+      this.#session.reject(subscription, decision.type === 'outOfRange' ? outOfRange(replica) : decision);
   }
 
   /** Acknowledgements and log start offsets that arrive before the position is checked are stored with the subscription. */
@@ -249,7 +249,7 @@ export class LeaderFetchSession {
       if (message === undefined) return;
       // The message is lost and the follower will notice a gap, so reset the session now.
       if (this.#options.send(message)) {
-        if (message.answers.some(({ answer }) => answer.type === 'batches')) {
+        if (message.responses.some(({ response }) => response.type === 'batches')) {
           this.#heldUntilMs = this.#now + HOLD_MS;
         }
         continue;
@@ -259,7 +259,7 @@ export class LeaderFetchSession {
     }
   }
 
-  #read(order: ReadOrder<ServedReplica>): void {
+  #read(order: LogReadRequest<ServedReplica>): void {
     const lease = new BufferLease();
     const read = order.partition.read(order.offset, order.maxBytes, this.#options.peer, lease);
     if (!(read instanceof Promise)) {
@@ -282,14 +282,14 @@ export class LeaderFetchSession {
     );
   }
 
-  #readDone(order: ReadOrder<ServedReplica>, result: FollowerRead): void {
+  #readDone(order: LogReadRequest<ServedReplica>, result: FollowerRead): void {
     if (result === 'copyAgain') {
       this.#readFailed(order, { type: 'copyAgain' });
       return;
     }
     if (result.ok) {
       const { quota, peer } = this.#options;
-      if (quota.isLimited && order.partition.isThrottledFor(peer)) quota.take(result.sizeBytes, this.#now);
+      if (quota.isLimited && order.partition.isThrottledFor(peer)) quota.charge(result.sizeBytes, this.#now);
       for (const part of result.parts) this.#unsent.retain(part);
       this.#session.readDone(order, result.parts, result.nextOffset);
       return;
@@ -303,11 +303,11 @@ export class LeaderFetchSession {
       TidemarkError.from(result),
       `reading for the follower on broker ${this.#options.peer}`,
     );
-    this.#readFailed(order, { type: 'refused', failure: result });
+    this.#readFailed(order, { type: 'rejected', failure: result });
   }
 
-  #readFailed(order: ReadOrder<ServedReplica>, answer: SlotEnd): void {
-    if (this.#session.readFailed(order, answer)) order.partition.notServedBy(this);
+  #readFailed(order: LogReadRequest<ServedReplica>, response: SlotEnd): void {
+    if (this.#session.readFailed(order, response)) order.partition.notServedBy(this);
   }
 
   #end(): void {
@@ -321,7 +321,7 @@ export class LeaderFetchSession {
     const isThrottled = this.#now < this.#throttledUntilMs;
     const dueMs = Math.min(this.#session.nextDeadlineMs, isThrottled ? this.#throttledUntilMs : Infinity);
     // The acknowledgement usually arrives first. Without pending data there is no need to wake up earlier.
-    const wakeMs = this.#session.hasNews ? this.#heldUntilMs : Math.max(this.#heldUntilMs, dueMs);
+    const wakeMs = this.#session.hasUpdates ? this.#heldUntilMs : Math.max(this.#heldUntilMs, dueMs);
     this.#timer.setAt(isHeld ? wakeMs : dueMs);
   }
 

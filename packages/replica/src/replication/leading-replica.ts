@@ -16,7 +16,7 @@ import type { PartitionLog } from '@tidemark/log';
 import {
   PartitionLeader,
   type Acknowledgement,
-  type FetchAsk,
+  type FollowerFetchRequest,
   type FetchDecision,
   type FollowerStatus,
   type IsrProposal,
@@ -27,10 +27,10 @@ import {
   type ReplicaOffsets,
 } from '@tidemark/replication';
 import { readForFollower, type FollowerRead } from './follower-read.ts';
-import type { Proposer } from './isr-proposals.ts';
+import type { IsrProposer } from './isr-proposals.ts';
 import type { LeaderFetchSession } from './leader-fetch-session.ts';
 import type { ReplicaContext } from './replica-context.ts';
-import type { Ticking } from './replica-ticker.ts';
+import type { Tickable } from './replica-ticker.ts';
 
 export interface LeadingReplicaOptions {
   readonly context: ReplicaContext;
@@ -56,7 +56,7 @@ interface DeletionWaiter {
   readonly done: (failed: Failure | undefined) => void;
 }
 
-export class LeadingReplica implements Proposer, Ticking {
+export class LeadingReplica implements IsrProposer, Tickable {
   readonly role = 'leader';
   readonly topicId: TopicId;
   readonly index: PartitionIndex;
@@ -71,11 +71,11 @@ export class LeadingReplica implements Proposer, Ticking {
   readonly #ends = new Set<LeaderFetchSession>();
   readonly #stopListening: (() => void)[] = [];
   #deletions: readonly DeletionWaiter[] = [];
-  #toldHighWatermark: Offset;
+  #reportedHighWatermark: Offset;
   #isIsolated = false;
   #isShort = false;
-  #isRestless = false;
-  #isOver = false;
+  #hasDeadline = false;
+  #isClosed = false;
 
   constructor(options: LeadingReplicaOptions) {
     const { context, image, log, highWatermark } = options;
@@ -100,7 +100,7 @@ export class LeadingReplica implements Proposer, Ticking {
       highWatermark,
       nowMs: context.clock.monotonicMs(),
     });
-    this.#toldHighWatermark = this.#machine.highWatermark;
+    this.#reportedHighWatermark = this.#machine.highWatermark;
   }
 
   /** Starts the replica. Call once after the constructor. */
@@ -109,7 +109,7 @@ export class LeadingReplica implements Proposer, Ticking {
     this.#stopListening.push(
       this.#log.onWritten((end) => {
         this.#machine.appended(end, clock.monotonicMs());
-        this.#tellFollowers();
+        this.#notifyFollowers();
         this.#rest();
       }),
       this.#log.onAcknowledgeable((end) => {
@@ -121,19 +121,19 @@ export class LeadingReplica implements Proposer, Ticking {
   }
 
   /** Called when this replica stops leading. The followers learn the new leader from the metadata. */
-  end(answer: Failure): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  end(response: Failure): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     for (const stop of this.#stopListening) stop();
     this.#context.ticker.unwatch(this);
-    for (const end of this.#ends) end.ended(this, answer);
+    for (const end of this.#ends) end.ended(this, response);
     this.#ends.clear();
-    for (const { done } of this.#deletions) done(this.#overBeforeDeleted);
+    for (const { done } of this.#deletions) done(this.#leadershipEndedFailure);
     this.#deletions = [];
   }
 
-  get isOver(): boolean {
-    return this.#isOver;
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   get leaderEpoch(): LeaderEpoch {
@@ -157,7 +157,7 @@ export class LeadingReplica implements Proposer, Ticking {
   }
 
   get isIsolated(): boolean {
-    this.lookIsolated();
+    this.checkIsolation();
     return this.#isIsolated;
   }
 
@@ -166,7 +166,7 @@ export class LeadingReplica implements Proposer, Ticking {
   }
 
   checkAppend(acks: 'all' | 'leader' | 'none'): Failure | undefined {
-    this.lookIsolated();
+    this.checkIsolation();
     return this.#machine.checkAppend(acks);
   }
 
@@ -180,16 +180,16 @@ export class LeadingReplica implements Proposer, Ticking {
     this.#act(() => this.#machine.metadataChanged(image, this.#context.brokers, settings, nowMs));
   }
 
-  alterPartitionAnswered(proposal: IsrProposal, outcome: ProposalOutcome): void {
+  onAlterPartitionResponse(proposal: IsrProposal, outcome: ProposalOutcome): void {
     const nowMs = this.#context.clock.monotonicMs();
-    this.#act(() => this.#machine.alterPartitionAnswered(proposal, outcome, nowMs));
+    this.#act(() => this.#machine.onAlterPartitionResponse(proposal, outcome, nowMs));
   }
 
   /** Handles a follower's fetch request. If the position is accepted, the session starts to serve it. */
-  followerAsked(ask: FetchAsk): FetchDecision {
-    this.lookIsolated();
-    const { decision, output } = this.#machine.followerAsked(
-      ask,
+  onFollowerFetch(request: FollowerFetchRequest): FetchDecision {
+    this.checkIsolation();
+    const { decision, output } = this.#machine.onFollowerFetch(
+      request,
       this.#log,
       this.#context.clock.monotonicMs(),
     );
@@ -220,7 +220,7 @@ export class LeadingReplica implements Proposer, Ticking {
     readonly cancel: () => void;
   } {
     let cancel = (): void => undefined;
-    if (this.#isOver) return { deleted: Promise.resolve(this.#overBeforeDeleted), cancel };
+    if (this.#isClosed) return { deleted: Promise.resolve(this.#leadershipEndedFailure), cancel };
     this.#machine.deletedBefore(before);
     const deleted = new Promise<Failure | undefined>((done) => {
       const waiter = { before, done };
@@ -241,7 +241,7 @@ export class LeadingReplica implements Proposer, Ticking {
     this.#ends.delete(end);
   }
 
-  get standing(): ReplicaOffsets {
+  get offsets(): ReplicaOffsets {
     const { logEndOffset, logStartOffset } = this.#log;
     return { logEndOffset, logStartOffset, highWatermark: this.#machine.highWatermark };
   }
@@ -277,28 +277,28 @@ export class LeadingReplica implements Proposer, Ticking {
   }
 
   logStartMoved(): void {
-    this.#tellFollowers();
+    this.#notifyFollowers();
   }
 
   tick(nowMs: number): boolean {
-    if (this.#isOver) return false;
+    if (this.#isClosed) return false;
     this.#act(() => this.#machine.tick(nowMs));
-    this.#isRestless = this.#machine.nextDeadlineMs(nowMs) !== Infinity;
-    return this.#isRestless;
+    this.#hasDeadline = this.#machine.nextDeadlineMs(nowMs) !== Infinity;
+    return this.#hasDeadline;
   }
 
   /** Updates the isolation state. Also called before every acknowledgement, so that a lost controller is noticed in time. */
-  lookIsolated(): void {
+  checkIsolation(): void {
     const isIsolated = this.#context.isIsolated();
-    if (isIsolated === this.#isIsolated || this.#isOver) return;
+    if (isIsolated === this.#isIsolated || this.#isClosed) return;
     this.#isIsolated = isIsolated;
     this.#carryOut(() => this.#machine.setIsolated(isIsolated, this.#context.clock.monotonicMs()));
     this.#onIsolation();
   }
 
   #act(input: () => LeaderOutput): void {
-    if (this.#isOver) return;
-    this.lookIsolated();
+    if (this.#isClosed) return;
+    this.checkIsolation();
     this.#carryOut(input);
     this.#rest();
   }
@@ -311,15 +311,15 @@ export class LeadingReplica implements Proposer, Ticking {
     const wasShort = this.#isShort;
     this.#isShort = shortfall !== undefined;
     if (shortfall !== undefined && !wasShort) this.#onShortfall(shortfall);
-    const from = this.#toldHighWatermark;
+    const from = this.#reportedHighWatermark;
     if (this.#machine.highWatermark === from) return;
-    this.#toldHighWatermark = this.#machine.highWatermark;
-    this.#tellFollowers();
+    this.#reportedHighWatermark = this.#machine.highWatermark;
+    this.#notifyFollowers();
     this.#onHighWatermark(from);
   }
 
   /** The next leader may still have the records. */
-  get #overBeforeDeleted(): Failure {
+  get #leadershipEndedFailure(): Failure {
     const message = `the leader of ${this.#log.name} changed before every in-sync replica had deleted the records: delete them again`;
     return failure('NOT_LEADER_OR_FOLLOWER', message);
   }
@@ -332,16 +332,16 @@ export class LeadingReplica implements Proposer, Ticking {
     for (const { done } of settled) done(undefined);
   }
 
-  #tellFollowers(): void {
+  #notifyFollowers(): void {
     if (this.#ends.size === 0) return;
-    const { standing } = this;
-    for (const end of this.#ends) end.advanced(this, standing);
+    const { offsets } = this;
+    for (const end of this.#ends) end.advanced(this, offsets);
   }
 
   #rest(): void {
-    if (this.#isRestless || this.#isOver) return;
+    if (this.#hasDeadline || this.#isClosed) return;
     if (this.#machine.nextDeadlineMs(this.#context.clock.monotonicMs()) === Infinity) return;
-    this.#isRestless = true;
+    this.#hasDeadline = true;
     this.#context.ticker.watch(this);
   }
 }

@@ -6,11 +6,11 @@ import type { BrokerEpoch, BrokerId, Clock } from '@tidemark/core';
 import type { BrokerLookup } from '@tidemark/replication';
 import type { ReplicaObserver } from '../replica-observer.ts';
 import type { IsrProposals } from './isr-proposals.ts';
-import type { ReplicaExchange } from './replica-exchange.ts';
-import type { ReplicationSettings } from './replication-settings.ts';
+import type { ReplicaFetchSessions } from './replica-fetch-sessions.ts';
 import type { ReplicaTicker } from './replica-ticker.ts';
 import type { ReplicaVerifier } from './replica-verifier.ts';
 import type { ReplicationQuota } from './replication-quota.ts';
+import type { ReplicationSettings } from './replication-settings.ts';
 
 /** Quotas shared by all throttled replicas of this broker (KIP-73). */
 export interface ReplicationQuotas {
@@ -29,7 +29,7 @@ export interface ReplicaContext {
   /** Looks up brokers in the current metadata. */
   readonly brokers: BrokerLookup;
   readonly image: () => MetadataImage;
-  readonly exchange: ReplicaExchange;
+  readonly exchange: ReplicaFetchSessions;
   readonly proposals: IsrProposals;
   readonly ticker: ReplicaTicker;
   readonly verifier: ReplicaVerifier;

@@ -2,11 +2,11 @@
 // replica has read its whole log without an error. Being in sync is not enough: that replica may be damaged at another place, where this one
 // has the last copy.
 
-import { levelTooLow, type PartitionImage } from '@tidemark/controller';
+import { metadataVersionTooLowMessage, type PartitionImage } from '@tidemark/controller';
 import { failure, TidemarkError, type BrokerId, type Failure, type TopicId } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
 import type { ReplicaContext } from './replica-context.ts';
-import type { Integrity } from './replica-verifier.ts';
+import type { LogIntegrity } from './replica-verifier.ts';
 
 export interface ReplicaRepairOptions {
   readonly context: ReplicaContext;
@@ -19,7 +19,7 @@ export interface ReplicaRepairOptions {
 export class ReplicaRepair {
   readonly #options: ReplicaRepairOptions;
   /** The latest results of the other in-sync replicas. Undefined until the damage is logged. */
-  #peers: Map<BrokerId, Integrity> | undefined;
+  #peers: Map<BrokerId, LogIntegrity> | undefined;
   #isChecking = false;
 
   constructor(options: ReplicaRepairOptions) {
@@ -69,7 +69,7 @@ export class ReplicaRepair {
   get #nextStep(): string {
     const metadata = this.#options.context.image();
     if (!metadata.allows('replicaRepair'))
-      return levelTooLow('The repair', 'replicaRepair', metadata.metadataVersion);
+      return metadataVersionTooLowMessage('The repair', 'replicaRepair', metadata.metadataVersion);
     if (this.#isPostponed) return 'The repair begins when more replicas are in sync.';
     const { source } = this;
     if (source !== undefined) return `Broker ${source} has an intact replica, so this one is copied again.`;
@@ -98,7 +98,7 @@ export class ReplicaRepair {
 
   async #verifyPeers(): Promise<void> {
     const { context, topicId, image } = this.#options;
-    const peers = (this.#peers ??= new Map<BrokerId, Integrity>());
+    const peers = (this.#peers ??= new Map<BrokerId, LogIntegrity>());
     const others = this.#isPostponed ? [] : this.#others;
     for (const id of peers.keys()) if (!others.includes(id)) peers.delete(id);
     const request = { topicId, partition: image().partition };

@@ -3,7 +3,7 @@
 
 import type { Clock, Timer } from '@tidemark/core';
 
-export interface Ticking {
+export interface Tickable {
   /** Returns whether it needs further ticks. */
   tick(nowMs: number): boolean;
 }
@@ -11,7 +11,7 @@ export interface Ticking {
 export class ReplicaTicker {
   readonly #clock: Clock;
   readonly #intervalMs: number;
-  readonly #restless = new Set<Ticking>();
+  readonly #withDeadline = new Set<Tickable>();
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -21,27 +21,28 @@ export class ReplicaTicker {
   }
 
   /** Ticks the replica until its `tick` returns false. */
-  watch(replica: Ticking): void {
-    this.#restless.add(replica);
+  watch(replica: Tickable): void {
+    this.#withDeadline.add(replica);
     this.#arm();
   }
 
-  unwatch(replica: Ticking): void {
-    this.#restless.delete(replica);
+  unwatch(replica: Tickable): void {
+    this.#withDeadline.delete(replica);
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#restless.clear();
+    this.#withDeadline.clear();
     this.#timer?.cancel();
   }
 
   #arm(): void {
-    if (this.#isClosed || this.#timer !== undefined || this.#restless.size === 0) return;
+    if (this.#isClosed || this.#timer !== undefined || this.#withDeadline.size === 0) return;
     this.#timer = this.#clock.setTimer(this.#intervalMs, () => {
       this.#timer = undefined;
       const nowMs = this.#clock.monotonicMs();
-      for (const replica of [...this.#restless]) if (!replica.tick(nowMs)) this.#restless.delete(replica);
+      for (const replica of [...this.#withDeadline])
+        if (!replica.tick(nowMs)) this.#withDeadline.delete(replica);
       this.#arm();
     });
   }

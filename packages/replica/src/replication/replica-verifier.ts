@@ -4,11 +4,11 @@
 import { FieldReader, FieldWriter, integer, struct, uuid } from '@tidemark/codec';
 import type { BrokerId, Clock, NodeId, PartitionIndex, TopicId } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
-import { readable, requestKinds, type PeerRequests } from '@tidemark/quorum';
+import { decodeOrReject, requestKinds, type PeerRequests } from '@tidemark/quorum';
 
 /** A response is one byte, the index in this list. `unknown`: the log is still being read or is not open, or its broker did not respond. */
 const INTEGRITIES = ['unknown', 'intact', 'damaged'] as const;
-export type Integrity = (typeof INTEGRITIES)[number];
+export type LogIntegrity = (typeof INTEGRITIES)[number];
 
 export interface VerifyRequest {
   readonly topicId: TopicId;
@@ -35,21 +35,23 @@ export class ReplicaVerifier {
   readonly #options: ReplicaVerifierOptions;
   readonly #results = new WeakMap<
     PartitionLog,
-    { readonly integrity: Integrity; readonly untilMs: number }
+    { readonly integrity: LogIntegrity; readonly untilMs: number }
   >();
   #queue: Promise<void> = Promise.resolve();
 
   constructor(options: ReplicaVerifierOptions) {
     this.#options = options;
     options.requests.serve(requestKinds.verifyReplica, (_from, body) => {
-      const log = options.findLog(readable('verification', () => requestCodec.read(new FieldReader(body))));
+      const log = options.findLog(
+        decodeOrReject('verification', () => requestCodec.read(new FieldReader(body))),
+      );
       const integrity = log === undefined ? 'unknown' : this.local(log);
       return Promise.resolve(Uint8Array.of(INTEGRITIES.indexOf(integrity)));
     });
   }
 
   /** Starts a verification unless there is a recent result. */
-  local(log: PartitionLog): Integrity {
+  local(log: PartitionLog): LogIntegrity {
     if (log.damage !== undefined) return 'damaged';
     const { clock, onError } = this.#options;
     const known = this.#results.get(log);
@@ -57,7 +59,7 @@ export class ReplicaVerifier {
       return log.isDamageSuspected ? 'unknown' : known.integrity;
     this.#results.set(log, { integrity: 'unknown', untilMs: Infinity });
     this.#queue = this.#queue.then(async () => {
-      let integrity: Integrity = 'damaged';
+      let integrity: LogIntegrity = 'damaged';
       try {
         if ((await log.verify()) === undefined) integrity = 'intact';
       } catch (cause) {
@@ -69,7 +71,7 @@ export class ReplicaVerifier {
   }
 
   /** Calls `local` on another broker. */
-  async remote(broker: BrokerId, request: VerifyRequest): Promise<Integrity> {
+  async remote(broker: BrokerId, request: VerifyRequest): Promise<LogIntegrity> {
     const { requests, requestTimeoutMs } = this.#options;
     const writer = new FieldWriter();
     requestCodec.write(writer, request);

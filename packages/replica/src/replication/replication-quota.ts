@@ -22,7 +22,7 @@ export class ReplicationQuota {
     return this.#bytesPerSecond !== Infinity;
   }
 
-  take(bytes: number, nowMs: number): void {
+  charge(bytes: number, nowMs: number): void {
     if (!this.isLimited) return;
     this.#fill(nowMs);
     this.#bytes -= bytes;

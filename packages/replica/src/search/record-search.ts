@@ -21,7 +21,7 @@ import { deliverableBatches } from '../fetch/read-batches.ts';
 import type { Partition } from '../partition.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
 import type { FetchOutcome, PartitionAddress } from '../requests.ts';
-import { Pace } from './pace.ts';
+import { CpuThrottle } from './cpu-throttle.ts';
 import { SearchIndexing } from './search-indexing.ts';
 import { SearchPage } from './search-page.ts';
 
@@ -29,7 +29,7 @@ export interface RecordSearchOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
   readonly replicas: Pick<ReplicaManager, 'findPartition'> & {
-    readonly responseBudget: Pick<ByteBudget, 'take'>;
+    readonly responseBudget: Pick<ByteBudget, 'acquire'>;
   };
 }
 
@@ -83,40 +83,44 @@ export class RecordSearch {
   }
 
   async #found(request: RecordSearchRequest, page: SearchPage): Promise<SearchPage | Failure> {
-    const pace = new Pace(this.#options.clock);
+    const pace = new CpuThrottle(this.#options.clock);
     const failed = await this.#run(request, page, pace);
     page.workedMs = pace.workedMs;
     // The client gets the error when it continues.
     if (failed !== undefined && page.nextOffset === request.fromOffset) return failed;
     const { responseBudget } = this.#options.replicas;
-    if (page.foundBytes === 0 || (await responseBudget.take(page.foundBytes))) return page;
+    if (page.foundBytes === 0 || (await responseBudget.acquire(page.foundBytes))) return page;
     return failure('THROTTLING_QUOTA_EXCEEDED', 'too many responses are waiting for memory: try again later');
   }
 
   /** Searches until the page or the time is over. */
-  async #run(request: RecordSearchRequest, page: SearchPage, pace: Pace): Promise<Failure | undefined> {
+  async #run(
+    request: RecordSearchRequest,
+    page: SearchPage,
+    pace: CpuThrottle,
+  ): Promise<Failure | undefined> {
     const { clock, codecs } = this.#options;
     const endMs = clock.monotonicMs() + SEARCH_MS;
     // The log has checked the batches.
     const cursor = new RecordCursor({ codecs, checkCrcs: false });
-    while (!page.isOver() && clock.monotonicMs() < endMs && !request.isCancelled()) {
+    while (!page.isDone() && clock.monotonicMs() < endMs && !request.isCancelled()) {
       const partition = this.#options.replicas.findPartition(request.address);
       if (isFailure(partition)) return partition;
       // Retention may have deleted records since the client has asked for the offsets.
       page.advance(partition.log.logStartOffset);
-      if (page.isOver()) return undefined;
+      if (page.isDone()) return undefined;
       pace.begin();
       const maxBytes = await this.#skip(partition, request, page);
       await pace.keep();
       // The next segment may have an index, too.
-      if (maxBytes === 0 || page.isOver()) continue;
+      if (maxBytes === 0 || page.isDone()) continue;
       const outcome = await this.#read(partition, request.isolationLevel, page.nextOffset, maxBytes);
       if (isFailure(outcome)) return outcome;
       pace.begin();
       for (const { part, from, to, lastOffset } of deliverableBatches(outcome)) {
         cursor.load(part.subarray(from, to), page.nextOffset);
         while (page.search(cursor, RECORDS_PER_STEP)) await pace.keep();
-        if (cursor.failure !== undefined || page.isOver()) return cursor.failure;
+        if (cursor.failure !== undefined || page.isDone()) return cursor.failure;
         page.searchedBytes += to - from;
         page.advance(lastOffset + 1);
         await pace.keep();
@@ -135,8 +139,8 @@ export class RecordSearch {
     // Later records may not be committed yet, and may still be replaced by others.
     const upTo = Math.min(request.endOffset, readableEnd(partition, request.isolationLevel)) as Offset;
     // Only the leader may answer. The read returns the error.
-    const isRefused = nextOffset >= upTo || partition.checkLeader(undefined) !== undefined;
-    if (terms.length === 0 || isRefused) return READ_BYTES;
+    const isRejected = nextOffset >= upTo || partition.checkLeader(undefined) !== undefined;
+    if (terms.length === 0 || isRejected) return READ_BYTES;
     const { log } = partition;
     const plan = await log.search.plan({ from: nextOffset, upTo, terms, maxBytes: READ_BYTES });
     if (!plan.isIndexed) {

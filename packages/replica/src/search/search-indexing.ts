@@ -4,7 +4,7 @@
 import type { Clock, Offset } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
 import type { Codecs } from '@tidemark/record';
-import { Pace } from './pace.ts';
+import { CpuThrottle } from './cpu-throttle.ts';
 
 /** Later searches request the others again. */
 const MAX_WAITING = 1_000;
@@ -45,7 +45,7 @@ export class SearchIndexing {
 
   async #run(): Promise<void> {
     this.#isRunning = true;
-    const pace = new Pace(this.#clock, REST_FACTOR);
+    const pace = new CpuThrottle(this.#clock, REST_FACTOR);
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
       const isSaved = await next.log.search.index(next.baseOffset, { ...this.#options, pace });
       this.#waiting.shift();

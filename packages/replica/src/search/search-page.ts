@@ -2,7 +2,7 @@
 
 import type { Offset } from '@tidemark/core';
 import type { RecordFilter } from '@tidemark/filter';
-import type { RecordCursor, RecordHeader, RecordTerm } from '@tidemark/record';
+import type { RecordCursor, RecordHeader, SearchTerm } from '@tidemark/record';
 
 export interface FoundRecord {
   readonly offset: number;
@@ -36,7 +36,7 @@ export class SearchPage {
   /** How long the search has kept the event loop busy, without the last 2 ms. */
   workedMs = 0;
   /** Every matching record has all of them. */
-  readonly terms: readonly RecordTerm[];
+  readonly terms: readonly SearchTerm[];
   readonly #filters: readonly RecordFilter[];
   readonly #limits: SearchLimits;
   #nextOffset: number;
@@ -54,7 +54,7 @@ export class SearchPage {
   }
 
   /** Whether a limit or the end of the range is reached. */
-  isOver(): boolean {
+  isDone(): boolean {
     const { endOffset, maxRecords, maxBytes } = this.#limits;
     const isFull = this.records.length >= maxRecords || this.foundBytes >= maxBytes;
     return isFull || this.#nextOffset >= endOffset;
@@ -74,11 +74,11 @@ export class SearchPage {
       if (!cursor.next()) return false;
       const { offset } = cursor;
       this.advance(offset);
-      if (this.isOver()) return false;
+      if (this.isDone()) return false;
       this.searchedCount += 1;
       if (this.#matches(cursor)) this.#add(cursor);
       this.advance(offset + 1);
-      if (this.isOver()) return false;
+      if (this.isDone()) return false;
     }
     return true;
   }

@@ -3,30 +3,31 @@
 
 import { type Failure, failure, type ProducerId, type ShardTime } from '@tidemark/core';
 import {
-  CONCURRENT,
-  DONE,
-  fenced,
+  CONCURRENT_TRANSACTIONS_DECISION,
+  SUCCESS_DECISION,
+  rejectFenced,
   isNextProducer,
   NEEDS_PRODUCER_ID,
-  refuse,
-  unknownProducer,
-  type Decision,
+  rejectWith,
+  rejectUnknownProducer,
+  type TransactionDecision,
   type RuleContext,
 } from '../decision.ts';
 import { hasPartition, withPartitions } from '../transaction-partitions.ts';
 import type { AddPartitionsRequest, VerifyPartitionsRequest } from '../transaction-request.ts';
-import { isExhausted, isDecided, type Transaction } from '../transaction.ts';
+import { isEpochExhausted, isDecided, type Transaction } from '../transaction.ts';
 
 export function addPartitions(
   current: Transaction | undefined,
   request: AddPartitionsRequest,
   { time }: RuleContext,
-): Decision {
-  const refused = checkProducer(current, request);
-  if (current === undefined || refused !== undefined) return refused!;
+): TransactionDecision {
+  const rejected = checkProducer(current, request);
+  if (current === undefined || rejected !== undefined) return rejected!;
   const isOngoing = current.state === 'Ongoing';
-  if (isOngoing && request.partitions.every((each) => hasPartition(current.partitions, each))) return DONE;
-  const open = isOngoing ? current : begun(current, request.newProducerId, time);
+  if (isOngoing && request.partitions.every((each) => hasPartition(current.partitions, each)))
+    return SUCCESS_DECISION;
+  const open = isOngoing ? current : beginTransaction(current, request.newProducerId, time);
   if (open === undefined) return { response: NEEDS_PRODUCER_ID };
   const next: Transaction = {
     ...open,
@@ -38,13 +39,13 @@ export function addPartitions(
 }
 
 /** A new transaction. Undefined if it needs another producer ID. */
-export function begun(
+export function beginTransaction(
   current: Transaction,
   newProducerId: ProducerId | undefined,
   { timestampMs }: ShardTime,
 ): Transaction | undefined {
   const next: Transaction = { ...current, state: 'Ongoing', startTimestampMs: timestampMs };
-  if (!isExhausted(current.producerEpoch)) return next;
+  if (!isEpochExhausted(current.producerEpoch)) return next;
   // The coordinator may have to abort this transaction, which takes the last epoch. It then needs the next producer ID at once.
   return newProducerId === undefined ? undefined : { ...next, nextProducerId: newProducerId };
 }
@@ -52,29 +53,29 @@ export function begun(
 export function verifyPartitions(
   current: Transaction | undefined,
   request: VerifyPartitionsRequest,
-): Decision {
-  const refused = checkProducer(current, request);
-  if (current === undefined || refused !== undefined) return refused!;
+): TransactionDecision {
+  const rejected = checkProducer(current, request);
+  if (current === undefined || rejected !== undefined) return rejected!;
   const missing = request.partitions.find((each) => !hasPartition(current.partitions, each));
-  return missing === undefined ? DONE : { response: notAdded(missing) };
+  return missing === undefined ? SUCCESS_DECISION : { response: notAdded(missing) };
 }
 
 function checkProducer(
   current: Transaction | undefined,
   request: AddPartitionsRequest | VerifyPartitionsRequest,
-): Decision | undefined {
+): TransactionDecision | undefined {
   const { producerId, producerEpoch, transactionalId } = request;
-  if (current === undefined) return unknownProducer(transactionalId, producerId);
-  if (isNextProducer(current, request)) return CONCURRENT;
-  if (producerId !== current.producerId) return unknownProducer(transactionalId, producerId);
-  if (producerEpoch !== current.producerEpoch) return fenced(request, current);
+  if (current === undefined) return rejectUnknownProducer(transactionalId, producerId);
+  if (isNextProducer(current, request)) return CONCURRENT_TRANSACTIONS_DECISION;
+  if (producerId !== current.producerId) return rejectUnknownProducer(transactionalId, producerId);
+  if (producerEpoch !== current.producerEpoch) return rejectFenced(request, current);
   if (current.state === 'Prepared') {
-    return refuse(
+    return rejectWith(
       'INVALID_TXN_STATE',
       'the transaction is prepared and accepts no more partitions: commit or abort it',
     );
   }
-  return isDecided(current) ? CONCURRENT : undefined;
+  return isDecided(current) ? CONCURRENT_TRANSACTIONS_DECISION : undefined;
 }
 
 const notAdded = ({ topic, partition }: { topic: string; partition: number }): Failure =>

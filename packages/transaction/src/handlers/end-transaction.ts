@@ -3,33 +3,34 @@
 
 import type { ProducerId, ShardTime } from '@tidemark/core';
 import {
-  CONCURRENT,
-  DONE,
-  fenced,
-  fencedBefore,
+  CONCURRENT_TRANSACTIONS_DECISION,
+  SUCCESS_DECISION,
+  rejectFenced,
+  rejectPreviouslyFenced,
   isNextProducer,
   NEEDS_PRODUCER_ID,
-  refuse,
-  unknownProducer,
-  type Decision,
+  rejectWith,
+  rejectUnknownProducer,
+  type TransactionDecision,
   type RuleContext,
 } from '../decision.ts';
-import { completed, decided, producerAfter } from '../outcome.ts';
+import { completeTransaction, prepareCommitOrAbort, nextProducerIdAndEpoch } from '../outcome.ts';
 import type { EndTransactionRequest, MarkersWrittenRequest } from '../transaction-request.ts';
-import { isDecided, isExhausted, isOpen, NO_PRODUCER_ID, type Transaction } from '../transaction.ts';
+import { isDecided, isEpochExhausted, isOpen, NO_PRODUCER_ID, type Transaction } from '../transaction.ts';
 
 export function endTransaction(
   current: Transaction | undefined,
   request: EndTransactionRequest,
   { time }: RuleContext,
-): Decision {
-  const refused = checkProducer(current, request);
-  if (current === undefined || refused !== undefined) return refused!;
-  const isRepeated = repeats(request, current);
-  if (isOpen(current)) return isRepeated ? fenced(request, current) : end(current, request, time);
+): TransactionDecision {
+  const rejected = checkProducer(current, request);
+  if (current === undefined || rejected !== undefined) return rejected!;
+  const isRepeated = isEndTxnRetry(request, current);
+  if (isOpen(current)) return isRepeated ? rejectFenced(request, current) : end(current, request, time);
   if (request.clientVersion < 2) return endedBefore(current, request);
-  if (isRepeated) return current.state === 'Empty' ? fenced(request, current) : endedBefore(current, request);
-  if (isDecided(current)) return CONCURRENT;
+  if (isRepeated)
+    return current.state === 'Empty' ? rejectFenced(request, current) : endedBefore(current, request);
+  if (isDecided(current)) return CONCURRENT_TRANSACTIONS_DECISION;
   // The client aborts a transaction without records. Kafka raises the epoch here, too.
   return request.commit ? invalidState(current, request) : end(current, request, time);
 }
@@ -43,72 +44,76 @@ type EndingProducer = Pick<
 export function checkProducer(
   current: Transaction | undefined,
   request: EndingProducer,
-): Decision | undefined {
+): TransactionDecision | undefined {
   const { transactionalId, producerId, producerEpoch } = request;
-  if (current === undefined) return unknownProducer(transactionalId, producerId);
+  if (current === undefined) return rejectUnknownProducer(transactionalId, producerId);
   // Its next transaction can only begin when this one is complete.
-  if (isNextProducer(current, request)) return CONCURRENT;
-  if (repeats(request, current)) return undefined;
-  if (producerId >= 0 && producerId === current.previousProducerId) return fencedBefore(request);
-  if (producerId !== current.producerId) return unknownProducer(transactionalId, producerId);
-  return producerEpoch === current.producerEpoch ? undefined : fenced(request, current);
+  if (isNextProducer(current, request)) return CONCURRENT_TRANSACTIONS_DECISION;
+  if (isEndTxnRetry(request, current)) return undefined;
+  if (producerId >= 0 && producerId === current.previousProducerId) return rejectPreviouslyFenced(request);
+  if (producerId !== current.producerId) return rejectUnknownProducer(transactionalId, producerId);
+  return producerEpoch === current.producerEpoch ? undefined : rejectFenced(request, current);
 }
 
 /**
  * Whether the request has the epoch before the current one: its response was lost, or the transaction timed out in the meantime. If another
  * producer raised the epoch, this one is fenced. It must not learn the new epoch, with which it would start transactions again.
  */
-export function repeats(request: EndingProducer, current: Transaction): boolean {
+export function isEndTxnRetry(request: EndingProducer, current: Transaction): boolean {
   const { producerId, producerEpoch, clientVersion } = request;
   if (clientVersion < 2 || current.clientVersion < 2) return false;
   if (producerEpoch < 0 || producerEpoch !== current.lastProducerEpoch) return false;
   return producerId === current.producerId
     ? producerEpoch < current.producerEpoch
-    : producerId === current.previousProducerId && isExhausted(producerEpoch);
+    : producerId === current.previousProducerId && isEpochExhausted(producerEpoch);
 }
 
-function end(current: Transaction, request: EndTransactionRequest, time: ShardTime): Decision {
+function end(current: Transaction, request: EndTransactionRequest, time: ShardTime): TransactionDecision {
   const { commit, clientVersion } = request;
   const nextProducerId = nextId(current, request);
   if (nextProducerId === undefined) return { response: NEEDS_PRODUCER_ID };
-  const next = decided(current, { commit, clientVersion, nextProducerId }, time);
-  return { next, response: { ok: true, ...producerAfter(next) } };
+  const next = prepareCommitOrAbort(current, { commit, clientVersion, nextProducerId }, time);
+  return { next, response: { ok: true, ...nextProducerIdAndEpoch(next) } };
 }
 
 function nextId(
   { producerEpoch, nextProducerId }: Transaction,
   { clientVersion, newProducerId }: EndTransactionRequest,
 ): ProducerId | undefined {
-  if (clientVersion < 2 || !isExhausted(producerEpoch)) return NO_PRODUCER_ID;
+  if (clientVersion < 2 || !isEpochExhausted(producerEpoch)) return NO_PRODUCER_ID;
   return nextProducerId === NO_PRODUCER_ID ? newProducerId : nextProducerId;
 }
 
 /** The response to a request for a transaction whose outcome is already decided. */
-function endedBefore(current: Transaction, request: EndTransactionRequest): Decision {
+function endedBefore(current: Transaction, request: EndTransactionRequest): TransactionDecision {
   const { state } = current;
   const isSameOutcome = request.commit
     ? state === 'PrepareCommit' || state === 'CompleteCommit'
     : state === 'PrepareAbort' || state === 'CompleteAbort';
   if (!isSameOutcome) return invalidState(current, request);
-  return isDecided(current) ? CONCURRENT : { response: { ok: true, ...producerAfter(current) } };
+  return isDecided(current)
+    ? CONCURRENT_TRANSACTIONS_DECISION
+    : { response: { ok: true, ...nextProducerIdAndEpoch(current) } };
 }
 
-const invalidState = ({ state }: Transaction, { commit }: EndTransactionRequest): Decision =>
-  refuse(
+const invalidState = ({ state }: Transaction, { commit }: EndTransactionRequest): TransactionDecision =>
+  rejectWith(
     'INVALID_TXN_STATE',
     `a transaction in state ${state} cannot be ${commit ? 'committed' : 'aborted'}`,
   );
 
 /** The outcome is written to all partitions. */
-export function markersWritten(
+export function onMarkersWritten(
   current: Transaction | undefined,
   { producerId, producerEpoch }: MarkersWrittenRequest,
   { time }: RuleContext,
-): Decision {
-  const isMeant =
+): TransactionDecision {
+  const matches =
     current !== undefined &&
     isDecided(current) &&
     current.producerId === producerId &&
     current.producerEpoch === producerEpoch;
-  return isMeant ? { ...DONE, next: completed(current, time.timestampMs) } : DONE;
+  return matches
+    ? { ...SUCCESS_DECISION, next: completeTransaction(current, time.timestampMs) }
+    : SUCCESS_DECISION;
 }

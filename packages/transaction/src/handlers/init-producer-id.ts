@@ -2,19 +2,19 @@
 
 import { failure, type ProducerEpoch } from '@tidemark/core';
 import {
-  CONCURRENT,
-  fencedBefore,
+  CONCURRENT_TRANSACTIONS_DECISION,
+  rejectPreviouslyFenced,
   NEEDS_PRODUCER_ID,
-  refuse,
-  type Decision,
+  rejectWith,
+  type TransactionDecision,
   type RuleContext,
 } from '../decision.ts';
-import { abortedByCoordinator } from '../outcome.ts';
+import { prepareCoordinatorAbort } from '../outcome.ts';
 import { NO_PARTITIONS } from '../transaction-partitions.ts';
-import type { InitProducerIdRequest, Producer } from '../transaction-request.ts';
+import type { InitProducerIdRequest, ProducerIdAndEpoch } from '../transaction-request.ts';
 import {
   isDecided,
-  isExhausted,
+  isEpochExhausted,
   isOpen,
   NO_PRODUCER_EPOCH,
   NO_PRODUCER_ID,
@@ -27,23 +27,24 @@ export function initProducerId(
   current: Transaction | undefined,
   request: InitProducerIdRequest,
   { time, maxTimeoutMs }: RuleContext,
-): Decision {
+): TransactionDecision {
   const { timeoutMs, expected, keepPrepared } = request;
   if (!(timeoutMs > 0 && timeoutMs <= maxTimeoutMs)) {
     const message = `transaction.timeout.ms is ${timeoutMs}; it must be from 1 to ${maxTimeoutMs} (transaction.max.timeout.ms of the broker)`;
-    return refuse('INVALID_TRANSACTION_TIMEOUT', message);
+    return rejectWith('INVALID_TRANSACTION_TIMEOUT', message);
   }
   if (current === undefined) return withNewId(undefined, request, time.timestampMs);
-  if (expected !== undefined && !isCurrentOrRepeated(expected, current)) return fencedBefore(expected);
-  if (isDecided(current)) return CONCURRENT;
+  if (expected !== undefined && !isCurrentOrRepeated(expected, current))
+    return rejectPreviouslyFenced(expected);
+  if (isDecided(current)) return CONCURRENT_TRANSACTIONS_DECISION;
   if (isOpen(current)) {
     if (expected !== undefined && expected.producerEpoch !== current.producerEpoch) {
-      return fencedBefore(expected);
+      return rejectPreviouslyFenced(expected);
     }
     if (current.state === 'Prepared' && keepPrepared === true) return keptPrepared(current);
     // The client repeats the request until the markers are written. That raises the epoch again, unless the producer itself asked.
     return {
-      next: abortedByCoordinator(current, expected !== undefined, time),
+      next: prepareCoordinatorAbort(current, expected !== undefined, time),
       response: failure(
         'CONCURRENT_TRANSACTIONS',
         'the open transaction of this transactional ID is being aborted',
@@ -51,11 +52,12 @@ export function initProducerId(
     };
   }
   const isRepeated = expected !== undefined && expected.producerEpoch !== current.producerEpoch;
-  if (isRepeated && expected.producerEpoch !== current.lastProducerEpoch) return fencedBefore(expected);
-  if (!isRepeated && isExhausted(current.producerEpoch)) {
+  if (isRepeated && expected.producerEpoch !== current.lastProducerEpoch)
+    return rejectPreviouslyFenced(expected);
+  if (!isRepeated && isEpochExhausted(current.producerEpoch)) {
     return withNewId(current, request, time.timestampMs);
   }
-  return answered({
+  return onResponse({
     ...current,
     ...idle(timeoutMs, time.timestampMs),
     ...(isRepeated
@@ -68,10 +70,13 @@ export function initProducerId(
 }
 
 /** A repeated request may carry the ID that was replaced because its epochs were used up. */
-function isCurrentOrRepeated({ producerId, producerEpoch }: Producer, current: Transaction): boolean {
+function isCurrentOrRepeated(
+  { producerId, producerEpoch }: ProducerIdAndEpoch,
+  current: Transaction,
+): boolean {
   return (
     producerId === current.producerId ||
-    (producerId === current.previousProducerId && isExhausted(producerEpoch))
+    (producerId === current.previousProducerId && isEpochExhausted(producerEpoch))
   );
 }
 
@@ -79,9 +84,9 @@ function withNewId(
   current: Transaction | undefined,
   { newProducerId, timeoutMs, expected }: InitProducerIdRequest,
   timestampMs: number,
-): Decision {
+): TransactionDecision {
   if (newProducerId === undefined) return { response: NEEDS_PRODUCER_ID };
-  return answered({
+  return onResponse({
     producerId: newProducerId,
     producerEpoch: 0 as ProducerEpoch,
     lastProducerEpoch:
@@ -105,13 +110,13 @@ function idle(timeoutMs: number, updateTimestampMs: number): Omit<Transaction, K
   };
 }
 
-function answered(next: Transaction): Decision {
+function onResponse(next: Transaction): TransactionDecision {
   const { producerId, producerEpoch } = next;
   return { next, response: { ok: true, producerId, producerEpoch } };
 }
 
-const keptPrepared = ({ producerId, producerEpoch }: Transaction): Decision =>
-  refuse(
+const keptPrepared = ({ producerId, producerEpoch }: Transaction): TransactionDecision =>
+  rejectWith(
     'INVALID_TXN_STATE',
     `the transaction of producer ID ${producerId} with epoch ${producerEpoch} is prepared: commit or abort it first`,
   );

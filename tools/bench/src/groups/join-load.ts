@@ -29,7 +29,7 @@ class Member {
     config: { 'group.protocol': protocol, 'auto.offset.reset': 'latest' },
   });
   readonly #run: Promise<void>;
-  #isOver = false;
+  #isClosed = false;
   firstRecordMs = 0;
   lastMs = 0;
   longestMs = 0;
@@ -44,13 +44,13 @@ class Member {
   }
 
   async end(): Promise<void> {
-    this.#isOver = true;
+    this.#isClosed = true;
     await this.#run;
     await this.#consumer.close();
   }
 
   async #read(): Promise<void> {
-    while (!this.#isOver) {
+    while (!this.#isClosed) {
       const records = await this.#consumer.poll({ timeoutMs: 100 });
       if (records.length === 0) continue;
       const nowMs = performance.now();

@@ -80,9 +80,9 @@ async function pauses(cluster: Cluster): Promise<void> {
       lastMs[partition] = nowMs;
     };
     const producer = new Producer({ brokers: cluster.addresses() });
-    const state = { isOver: false };
+    const state = { isDone: false };
     const producing = (async () => {
-      for (let at = 0; !state.isOver; at++) {
+      for (let at = 0; !state.isDone; at++) {
         for (let partition = 0; partition < partitions; partition++) {
           producer.send({ topic, partition, value: `${at}` }, () => undefined);
         }
@@ -111,7 +111,7 @@ async function pauses(cluster: Cluster): Promise<void> {
     const of = (isStaying: boolean): number[] => worstMs.filter((_, at) => stayed.has(at) === isStaying);
     say(`${strategy}: pause of the ${stayed.size} partitions that stay: ${spread(of(true))}`);
     say(`${strategy}: pause of the ${partitions - stayed.size} that move: ${spread(of(false))}`);
-    state.isOver = true;
+    state.isDone = true;
     await producing;
     await Promise.all(members.map((member) => member.close()));
   }
@@ -144,9 +144,13 @@ async function rebalances(cluster: Cluster): Promise<void> {
   }
 }
 
-async function coordinatorOf(cluster: Cluster, groupId: string, asked: ClusterNode): Promise<ClusterNode> {
+async function coordinatorOf(
+  cluster: Cluster,
+  groupId: string,
+  requested: ClusterNode,
+): Promise<ClusterNode> {
   return eventually(`the coordinator of ${groupId}`, 60_000, async () => {
-    const { coordinators } = await asked.call(groupService.FindCoordinator, { groupIds: [groupId] });
+    const { coordinators } = await requested.call(groupService.FindCoordinator, { groupIds: [groupId] });
     const [found] = coordinators;
     return found === undefined || found.error !== null ? undefined : cluster.node(found.nodeId);
   });
@@ -229,10 +233,10 @@ async function failover(cluster: Cluster): Promise<void> {
     await Promise.all(
       [...left].slice(0, 64).map(async (name) => {
         for (const node of others) {
-          const answer = await node
+          const response = await node
             .call(groupService.FetchOffsets, { groupId: name, allPartitions: true })
             .catch(() => undefined);
-          if (answer?.error === null && answer.offsets.length === each) {
+          if (response?.error === null && response.offsets.length === each) {
             left.delete(name);
             times.push(performance.now() - killedMs);
             return;

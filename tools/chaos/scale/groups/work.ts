@@ -112,7 +112,7 @@ async function run(values: Options): Promise<Verdict> {
 
     const producer = new Producer({ brokers: cluster.addresses() });
     let acknowledged = 0;
-    const end = { isOver: false };
+    const end = { isDone: false };
     const producing = (async () => {
       const begunMs = performance.now();
       for (let at = 0; at < values.records; at++) {
@@ -154,7 +154,7 @@ async function run(values: Options): Promise<Verdict> {
       }
     }
     const sampling = (async () => {
-      while (!end.isOver) {
+      while (!end.isDone) {
         await sampleCommitted().catch(() => undefined);
         await sleep(200);
       }
@@ -208,7 +208,7 @@ async function run(values: Options): Promise<Verdict> {
     if (outcome !== values.records)
       faults.push(`processed ${processed.total} of ${values.records}: ${outcome}`);
     for (const member of members) await member.end('SIGTERM');
-    end.isOver = true;
+    end.isDone = true;
     await sampling;
     await sampleCommitted();
     const left = committed.reduce((sum, offset) => sum + offset, 0);

@@ -143,16 +143,16 @@ async function read(client: RawClient, partition: number, afterMs: number): Prom
   for (let sessionEpoch = 0; clients.has(client); sessionEpoch++) {
     // Without a session, because the broker has too many, each request names the partition.
     const isFull = sessionId === 0;
-    const answer = await client.call(fetch, 17, {
+    const response = await client.call(fetch, 17, {
       ...wait,
       ...rest,
       sessionId,
       sessionEpoch: isFull ? 0 : sessionEpoch,
       topics: isFull ? topics : [],
     });
-    check(answer.errorCode, 'Fetch');
+    check(response.errorCode, 'Fetch');
     if (isFull) sessionEpoch = 0;
-    ({ sessionId } = answer);
+    ({ sessionId } = response);
   }
 }
 

@@ -110,13 +110,13 @@ async function run(values: Options): Promise<Verdict> {
   const shown = ({ rss, held }: Memory): string => `RSS ${mib(rss)} MiB, heap and buffers ${mib(held)} MiB`;
 
   async function cpu(what: string): Promise<void> {
-    const answered = await requestCount();
+    const responded = await requestCount();
     const startedMs = performance.now();
     const before = cpuMs();
     await pause(seconds * 1000);
     const usedMs = cpuMs() - before;
     const tookMs = performance.now() - startedMs;
-    const rate = ((await requestCount()) - answered) / (tookMs / 1000);
+    const rate = ((await requestCount()) - responded) / (tookMs / 1000);
     row(`CPU, ${what}`, `${((usedMs / tookMs) * 100).toFixed(1)} %, ${rate.toFixed(0)} requests/s`);
   }
 

@@ -7,7 +7,7 @@ import { TidemarkError } from '@tidemark/core';
 import { type CallDefinition, type CallOptions, errorFromStatus } from '@tidemark/grpc';
 import type { NodeSimClock } from '../ports/node-sim-clock.ts';
 import type { SimTime } from '../ports/sim-clock.ts';
-import { bytesOf, type CallStatus, type ServerCall } from './server-call.ts';
+import { messageBytes, type CallStatus, type ServerCall } from './server-call.ts';
 import type { SimListener } from './sim-listener.ts';
 
 const DEFAULT_TIMEOUT_MS = 2_000;
@@ -78,21 +78,21 @@ interface Session {
   readonly calls: Set<ClientCall>;
 }
 
-interface Answers {
+interface Responses {
   readonly onMessage: (bytes: Buffer) => void;
-  readonly onStatus: (told: CallStatus) => void;
+  readonly onStatus: (callStatus: CallStatus) => void;
 }
 
 /** The client side of a call. */
 class ClientCall {
   readonly #session: Session;
-  readonly #answers: Answers;
+  readonly #responses: Responses;
   #server: ServerCall | undefined;
-  #isOver = false;
+  #isClosed = false;
 
-  constructor(session: Session, path: string, peer: string, answers: Answers) {
+  constructor(session: Session, path: string, peer: string, responses: Responses) {
     this.#session = session;
-    this.#answers = answers;
+    this.#responses = responses;
     const { listener, up, down } = session;
     session.calls.add(this);
     up.send(() => {
@@ -100,11 +100,11 @@ class ClientCall {
         peer,
         send: (bytes, taken) => {
           down.send(() => {
-            if (!this.#isOver) answers.onMessage(bytes);
+            if (!this.#isClosed) responses.onMessage(bytes);
             listener.clock.after(0, taken);
           });
         },
-        finish: (told) => down.send(() => this.finish(told)),
+        finish: (callStatus) => down.send(() => this.finish(callStatus)),
       });
     });
   }
@@ -118,8 +118,8 @@ class ClientCall {
   }
 
   cancel(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     // Keep the call until the broker has received the cancellation. If the connection breaks first, the broker must cancel the call then.
     this.#session.up.send(() => {
       this.#session.calls.delete(this);
@@ -127,11 +127,11 @@ class ClientCall {
     });
   }
 
-  finish(told: CallStatus): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  finish(callStatus: CallStatus): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#session.calls.delete(this);
-    this.#answers.onStatus(told);
+    this.#responses.onStatus(callStatus);
   }
 
   /** The connection is lost. The broker notices this itself. */
@@ -162,18 +162,18 @@ export class ClientConnection implements Connection {
     return this.#session?.listener.clock.isDead === true;
   }
 
-  unary<Request, Answer>(
-    method: CallDefinition<Request, Answer>,
+  unary<Request, Response>(
+    method: CallDefinition<Request, Response>,
     request: Request,
     { timeoutMs = DEFAULT_TIMEOUT_MS, signal }: CallOptions = {},
-  ): Promise<Answer> {
+  ): Promise<Response> {
     return new Promise((resolve, reject) => {
       const aborted = (): Error => (signal?.reason instanceof Error ? signal.reason : new Error('aborted'));
       if (this.#isClosed || signal?.aborted === true) {
         reject(this.#isClosed ? this.#closedError() : aborted());
         return;
       }
-      let answer: Answer | undefined;
+      let response: Response | undefined;
       const settle = (work: () => void): void => {
         timer.cancel();
         signal?.removeEventListener('abort', abort);
@@ -181,49 +181,53 @@ export class ClientConnection implements Connection {
       };
       const call = this.#call(method.path, {
         onMessage: (bytes) => {
-          answer = method.responseDeserialize(bytes);
+          response = method.responseDeserialize(bytes);
         },
-        onStatus: (told) =>
+        onStatus: (callStatus) =>
           settle(() => {
-            if (told.code === (status.OK as number)) resolve(answer as Answer);
-            else reject(errorFromStatus(told, this.address));
+            if (callStatus.code === (status.OK as number)) resolve(response as Response);
+            else reject(errorFromStatus(callStatus, this.address));
           }),
       });
-      const giveUp = (error: () => Error): void => {
+      const abandon = (error: () => Error): void => {
         call.cancel();
         settle(() => reject(error()));
       };
-      const abort = (): void => giveUp(aborted);
+      const abort = (): void => abandon(aborted);
       const late = (): Error =>
         new TidemarkError(
           'REQUEST_TIMED_OUT',
           `${this.address}: no response to ${method.path} within ${timeoutMs} ms`,
         );
-      const timer = this.#options.clock.setTimer(timeoutMs, () => giveUp(late));
+      const timer = this.#options.clock.setTimer(timeoutMs, () => abandon(late));
       signal?.addEventListener('abort', abort);
-      call.write(bytesOf(method.requestSerialize(request)));
+      call.write(messageBytes(method.requestSerialize(request)));
       call.end();
     });
   }
 
-  stream<Request, Answer>(method: CallDefinition<Request, Answer>): CallStream<Request, Answer> {
+  stream<Request, Response>(method: CallDefinition<Request, Response>): CallStream<Request, Response> {
     if (this.#isClosed) throw this.#closedError();
-    type Listeners = { data?: (answer: Answer) => void; error?: (cause: unknown) => void; end?: () => void };
+    type Listeners = {
+      data?: (response: Response) => void;
+      error?: (cause: unknown) => void;
+      end?: () => void;
+    };
     const listeners = { data: [], error: [], end: [] } as { [E in keyof Listeners]-?: Listeners[E][] };
     const call = this.#call(method.path, {
       onMessage: (bytes) => {
-        const answer = method.responseDeserialize(bytes);
-        for (const each of listeners.data) each?.(answer);
+        const response = method.responseDeserialize(bytes);
+        for (const each of listeners.data) each?.(response);
       },
-      onStatus: (told) => {
-        if (told.code === (status.OK as number)) for (const each of listeners.end) each?.();
-        else for (const each of listeners.error) each?.(errorFromStatus(told, this.address));
+      onStatus: (callStatus) => {
+        if (callStatus.code === (status.OK as number)) for (const each of listeners.end) each?.();
+        else for (const each of listeners.error) each?.(errorFromStatus(callStatus, this.address));
       },
     });
     return {
       on: (event: keyof Listeners, listener: never) => listeners[event].push(listener),
       write: (request, taken) => {
-        call.write(bytesOf(method.requestSerialize(request)));
+        call.write(messageBytes(method.requestSerialize(request)));
         if (taken !== undefined) queueMicrotask(taken);
       },
       end: () => call.end(),
@@ -251,21 +255,21 @@ export class ClientConnection implements Connection {
     });
   }
 
-  #call(path: string, answers: Answers): ClientCall {
+  #call(path: string, responses: Responses): ClientCall {
     const { client, clock } = this.#options;
     if (this.isPeerDead) this.break('the connection was closed by the broker');
     const listener = this.#options.listener();
-    if (listener === undefined && this.#session === undefined) return this.#refused(answers);
+    if (listener === undefined && this.#session === undefined) return this.#onConnectionRefused(responses);
     const session = (this.#session ??= {
       listener: listener!,
       up: new Pipe(listener!.clock, this.#options),
       down: new Pipe(clock, this.#options),
       calls: new Set(),
     });
-    return new ClientCall(session, path, `${client}:1`, answers);
+    return new ClientCall(session, path, `${client}:1`, responses);
   }
 
-  #refused(answers: Answers): ClientCall {
+  #onConnectionRefused(responses: Responses): ClientCall {
     const nowhere = new Pipe(this.#options.clock, this.#options);
     nowhere.break();
     const session = {
@@ -274,9 +278,9 @@ export class ClientConnection implements Connection {
       down: nowhere,
       calls: new Set<ClientCall>(),
     };
-    const call = new ClientCall(session, '', '', answers);
-    const told = { code: status.UNAVAILABLE, details: 'connection refused' };
-    this.#options.clock.after(this.#options.delayMs(), () => call.finish(told));
+    const call = new ClientCall(session, '', '', responses);
+    const callStatus = { code: status.UNAVAILABLE, details: 'connection refused' };
+    this.#options.clock.after(this.#options.delayMs(), () => call.finish(callStatus));
     return call;
   }
 

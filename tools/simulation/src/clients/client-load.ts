@@ -1,18 +1,18 @@
 // A workload of production clients: producers, consumer groups that subscribe by name and by pattern, an application that reads everything,
 // and an administrator who deletes, creates and extends topics, revokes permissions and restarts readers. The seed determines everything.
-// After `calm` all topics exist and can be read, and `missing` returns what has not finished yet.
+// After `stopFaults` all topics exist and can be read, and `missing` returns what has not finished yet.
 
 import { partitionName } from '@tidemark/core';
 import { CLIENT_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
-import { type SimPrng } from '../ports/sim-prng.ts';
-import { type SimWorld } from '../cluster/nodes/sim-world.ts';
+import type { SimWorld } from '../cluster/nodes/sim-world.ts';
+import type { SimPrng } from '../ports/sim-prng.ts';
 import { ClientNetwork } from './client-network.ts';
 import { CopyLoad, type CopyLoadOptions } from './copy-load.ts';
 import { DeliveryHistory } from './delivery-history.ts';
-import { expectationsInForce, type Expectation } from './expectations.ts';
-import { type GroupProtocolChoice } from './group-protocol.ts';
-import { GroupReader, type Reading } from './group-reader.ts';
-import { OwnerHistory } from './owner-history.ts';
+import { enabledExpectations, type Expectation } from './expectations.ts';
+import type { GroupProtocolChoice } from './group-protocol.ts';
+import { GroupReader, type ReaderMode } from './group-reader.ts';
+import { PartitionOwnerHistory } from './partition-owner-history.ts';
 import { QueueLoad, type QueueLoadOptions } from './queue-load.ts';
 import { ScheduleLoad, type ScheduleLoadOptions } from './schedule-load.ts';
 import { TopicChanges } from './topic-changes.ts';
@@ -54,13 +54,13 @@ export class ClientLoad {
   readonly #changes: TopicChanges;
   readonly #writers: readonly TopicWriter[];
   readonly #readers: GroupReader[] = [];
-  readonly #expected: ReadonlySet<Expectation> = expectationsInForce();
+  readonly #expected: ReadonlySet<Expectation> = enabledExpectations();
   /** Current subscription of the group that subscribes by name. */
   #named: readonly string[];
   readonly #copies: CopyLoad | undefined;
   readonly #queue: QueueLoad | undefined;
   readonly #later: ScheduleLoad | undefined;
-  #isCalm = false;
+  #faultsStopped = false;
 
   constructor(world: SimWorld, options: ClientLoadOptions, prng: SimPrng) {
     this.#world = world;
@@ -68,7 +68,9 @@ export class ClientLoad {
     this.#prng = prng;
     this.#history = new DeliveryHistory(world.violations.report);
     this.#network = new ClientNetwork(world, prng.fork('network'));
-    this.#network.observers.push(new OwnerHistory(world.violations.report, () => world.clock.monotonicMs()));
+    this.#network.observers.push(
+      new PartitionOwnerHistory(world.violations.report, () => world.clock.monotonicMs()),
+    );
     const topics = Array.from({ length: options.topics }, (_, at) => `${CLIENT_TOPIC_PREFIX}${at + 1}`);
     this.#named = topics;
     this.#changes = new TopicChanges(world, this.#network, topics, options.partitions, prng.fork('admin'));
@@ -110,17 +112,17 @@ export class ClientLoad {
   }
 
   /** Ends all faults and changes. */
-  calm(): void {
-    this.#isCalm = true;
+  stopFaults(): void {
+    this.#faultsStopped = true;
     this.#network.heal();
     this.#named = this.#changes.topics;
     // Only these readers: for others a new subscription would hide that they missed a change.
     for (const reader of this.#readers) if (reader.name.startsWith('named')) reader.resubscribe();
     void this.#changes.settle(this.#options.topics > 0 && this.#expected.has('forbidden-topic-apart'));
     for (const writer of this.#writers) writer.finish();
-    this.#copies?.calm();
-    this.#queue?.calm();
-    this.#later?.calm();
+    this.#copies?.stopFaults();
+    this.#queue?.stopFaults();
+    this.#later?.stopFaults();
   }
 
   /** What has not finished yet, or undefined. */
@@ -156,7 +158,7 @@ export class ClientLoad {
     this.#world.clock.trace.note('clients', this.#history.acknowledged, this.#history.deliveries);
   }
 
-  #addGroup(group: string, reading: Reading, reset: 'earliest' | 'latest'): void {
+  #addGroup(group: string, reading: ReaderMode, reset: 'earliest' | 'latest'): void {
     const isLatest = reset === 'latest';
     this.#history.addGroup({
       name: group,
@@ -255,7 +257,7 @@ export class ClientLoad {
 
   #every(pauseMs: number, work: () => void): void {
     this.#world.clock.after((this.#prng.below(2_000) * pauseMs) / 1_000, () => {
-      if (this.#isCalm) return;
+      if (this.#faultsStopped) return;
       work();
       this.#every(pauseMs, work);
     });

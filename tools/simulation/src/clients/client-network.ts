@@ -11,7 +11,7 @@ import { SimListener, type RequestObserver } from './sim-listener.ts';
 
 /** Keepalive closes a connection after messages have been blocked for this long. */
 const KEEPALIVE_MS = 3_000;
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 export class ClientNetwork {
   readonly #world: SimWorld;
@@ -26,7 +26,7 @@ export class ClientNetwork {
   constructor(world: SimWorld, prng: SimPrng) {
     this.#world = world;
     this.#prng = prng;
-    this.#look();
+    this.#check();
   }
 
   /** The transport of a client process. It ends with the process's clock. */
@@ -83,8 +83,8 @@ export class ClientNetwork {
   }
 
   /** Lets both ends notice that the other is gone: immediately after a process has ended, through keepalive when messages are blocked. */
-  #look(): void {
-    this.#world.clock.after(LOOK_EVERY_MS, () => {
+  #check(): void {
+    this.#world.clock.after(POLL_INTERVAL_MS, () => {
       const nowMs = this.#world.clock.monotonicMs();
       for (const connection of this.#connections) {
         const { client, address } = connection;
@@ -95,7 +95,7 @@ export class ClientNetwork {
         } else if (connection.isPeerDead) connection.break('the connection was closed by the broker');
         else if (nowMs - cutMs > KEEPALIVE_MS) connection.break('keepalive: the broker does not respond');
       }
-      this.#look();
+      this.#check();
     });
   }
 }

@@ -5,30 +5,32 @@
 import { partitionName } from '@tidemark/core';
 import { type Receipt } from '@tidemark/client';
 import { COPY_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
-import { type Report } from '../cluster/checkers/violations.ts';
+import { type ReportViolation } from '../cluster/checkers/violations.ts';
 
-export const ORIGINALS = `${COPY_TOPIC_PREFIX}in`;
-export const COPIES = [`${COPY_TOPIC_PREFIX}a`, `${COPY_TOPIC_PREFIX}b`] as const;
+export const COPY_SOURCE_TOPIC = `${COPY_TOPIC_PREFIX}in`;
+export const COPY_TARGET_TOPICS = [`${COPY_TOPIC_PREFIX}a`, `${COPY_TOPIC_PREFIX}b`] as const;
 
 interface Copy {
   readonly where: string;
   readonly transaction: string;
 }
 
-export const copyOf = (partition: number, offset: number, transaction: string): string =>
+export const copiedRecordValue = (partition: number, offset: number, transaction: string): string =>
   `${partition}@${offset} ${transaction}`;
 
 export class CopyHistory {
-  readonly #report: Report;
+  readonly #report: ReportViolation;
   /** Acknowledged originals, as `partition@offset`. */
   readonly #originals = new Set<string>();
   /** The visible copies in each topic, by original. */
-  readonly #copies = new Map<string, Map<string, Copy>>(COPIES.map((topic) => [topic, new Map()]));
+  readonly #copies = new Map<string, Map<string, Copy>>(
+    COPY_TARGET_TOPICS.map((topic) => [topic, new Map()]),
+  );
   readonly #visible = new Map<string, string>();
   readonly #aborted = new Set<string>();
   readonly #committed = new Set<string>();
 
-  constructor(report: Report) {
+  constructor(report: ReportViolation) {
     this.#report = report;
   }
 
@@ -41,7 +43,7 @@ export class CopyHistory {
   }
 
   get copies(): number {
-    return this.#copies.get(COPIES[0])!.size;
+    return this.#copies.get(COPY_TARGET_TOPICS[0])!.size;
   }
 
   acknowledge(_value: string, { partition, offset }: Receipt): void {
@@ -81,7 +83,7 @@ export class CopyHistory {
     }
     for (const [topic, copies] of this.#copies) {
       for (const original of this.#originals) {
-        if (!copies.has(original)) return `a copy of ${ORIGINALS} ${original} in ${topic}`;
+        if (!copies.has(original)) return `a copy of ${COPY_SOURCE_TOPIC} ${original} in ${topic}`;
       }
       for (const others of this.#copies.values()) {
         for (const [original, { where, transaction }] of others) {

@@ -7,7 +7,7 @@ import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
 import { CopyDatabase } from './copy-database.ts';
-import { COPIES, CopyHistory, ORIGINALS } from './copy-history.ts';
+import { COPY_TARGET_TOPICS, CopyHistory, COPY_SOURCE_TOPIC } from './copy-history.ts';
 import { CopyWorker } from './copy-worker.ts';
 import { type GroupProtocolChoice } from './group-protocol.ts';
 import { TopicChanges } from './topic-changes.ts';
@@ -43,7 +43,7 @@ export class CopyLoad {
   /** The running processes of each transactional ID. */
   readonly #workers: readonly Set<CopyWorker>[];
   #starts = 0;
-  #isCalm = false;
+  #faultsStopped = false;
   #canPrepare = true;
 
   constructor(world: SimWorld, network: ClientNetwork, options: CopyLoadOptions, prng: SimPrng) {
@@ -53,9 +53,9 @@ export class CopyLoad {
     this.#prng = prng;
     this.#history = new CopyHistory(world.violations.report);
     this.#database = new CopyDatabase(this.#history);
-    const topics = [ORIGINALS, ...COPIES];
+    const topics = [COPY_SOURCE_TOPIC, ...COPY_TARGET_TOPICS];
     this.#topics = new TopicChanges(world, network, topics, options.partitions, prng.fork('topics'));
-    this.#writer = new TopicWriter(world, network, this.#history, ORIGINALS, prng.fork('writer'));
+    this.#writer = new TopicWriter(world, network, this.#history, COPY_SOURCE_TOPIC, prng.fork('writer'));
     this.#workers = Array.from({ length: options.workers }, () => new Set());
   }
 
@@ -73,8 +73,8 @@ export class CopyLoad {
     this.#change();
   }
 
-  calm(): void {
-    this.#isCalm = true;
+  stopFaults(): void {
+    this.#faultsStopped = true;
     // Later pauses and ends of processes in prepared transactions would delay the last copies for too long.
     this.#world.clock.after(LAST_PREPARED_MS, () => (this.#canPrepare = false));
     void this.#topics.settle(false);
@@ -84,7 +84,8 @@ export class CopyLoad {
 
   get missing(): string | undefined {
     if (!this.#topics.isSettled) return `the topics of the copy job (${this.#topics.underWay})`;
-    if (!this.#writer.isDone) return `an acknowledgement for ${ORIGINALS} (${this.#writer.lastFailure})`;
+    if (!this.#writer.isDone)
+      return `an acknowledgement for ${COPY_SOURCE_TOPIC} (${this.#writer.lastFailure})`;
     return this.#history.missing;
   }
 
@@ -117,7 +118,7 @@ export class CopyLoad {
   #change(): void {
     const prng = this.#prng;
     this.#world.clock.after((prng.below(2_000) * this.#options.changePauseMs) / 1_000, () => {
-      if (this.#isCalm) return;
+      if (this.#faultsStopped) return;
       const at = prng.below(this.#workers.length);
       if (!prng.chance(3)) {
         const running = this.#workers[at]!;
@@ -143,7 +144,7 @@ export class CopyLoad {
     let isReading = false;
     for (;;) {
       try {
-        if (!isReading) await consumer.assignAll(COPIES);
+        if (!isReading) await consumer.assignAll(COPY_TARGET_TOPICS);
         isReading = true;
         for (const { topic, partition, offset, value } of await consumer.poll({ timeoutMs: 200 })) {
           this.#history.read(topic, partition, offset, value ?? '');

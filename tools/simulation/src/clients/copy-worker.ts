@@ -19,7 +19,12 @@ import { type ClientNetwork } from './client-network.ts';
 import { ClientProcess } from './client-process.ts';
 import { type CopyDatabase } from './copy-database.ts';
 import { type GroupProtocolChoice, groupProtocolConfig } from './group-protocol.ts';
-import { COPIES, copyOf, ORIGINALS, type CopyHistory } from './copy-history.ts';
+import {
+  COPY_TARGET_TOPICS,
+  copiedRecordValue,
+  COPY_SOURCE_TOPIC,
+  type CopyHistory,
+} from './copy-history.ts';
 
 const GROUP = 'copiers';
 const POLL_MS = 200;
@@ -99,7 +104,7 @@ export class CopyWorker {
   }
 
   start(): void {
-    this.#consumer.subscribe([ORIGINALS]);
+    this.#consumer.subscribe([COPY_SOURCE_TOPIC]);
     void this.#run();
   }
 
@@ -134,8 +139,8 @@ export class CopyWorker {
     const name = `${this.name}#${++this.#transactions}`;
     const copy = async (tx: Transaction<string, string>): Promise<void> => {
       for (const { partition, offset } of records) {
-        for (const topic of COPIES)
-          void tx.send({ topic, partition, value: copyOf(partition, offset, name) });
+        for (const topic of COPY_TARGET_TOPICS)
+          void tx.send({ topic, partition, value: copiedRecordValue(partition, offset, name) });
       }
       if (prng.chance(4)) await this.#process.pause(prng.below(300));
       await tx.sendOffsets(this.#consumer);

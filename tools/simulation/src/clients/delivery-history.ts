@@ -4,7 +4,7 @@
 
 import { partitionName } from '@tidemark/core';
 import { type Receipt } from '@tidemark/client';
-import { type Report } from '../cluster/checkers/violations.ts';
+import { type ReportViolation } from '../cluster/checkers/violations.ts';
 
 interface Delivery {
   readonly value: string;
@@ -19,7 +19,7 @@ export interface ReadingGroup {
 }
 
 export class DeliveryHistory {
-  readonly #report: Report;
+  readonly #report: ReportViolation;
   readonly #receipts = new Map<string, Receipt>();
   readonly #delivered = new Map<string, Set<string>>();
   readonly #groups: ReadingGroup[] = [];
@@ -27,7 +27,7 @@ export class DeliveryHistory {
   readonly #spans: { readonly where: string; readonly deliveries: Delivery[] }[] = [];
   #deliveries = 0;
 
-  constructor(report: Report) {
+  constructor(report: ReportViolation) {
     this.#report = report;
   }
 

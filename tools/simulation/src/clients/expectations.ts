@@ -1,5 +1,5 @@
 // Expectations of production clients. Every run checks all of them. To merge a check before its fix, leave its name
-// out of `keptExpectations`: then only `--strict` checks it.
+// out of `defaultExpectations`: then only `--strict` checks it.
 
 export const expectationNames = [
   /** A group reads a deleted and recreated topic from its start. Offsets committed for the old topic do not apply. */
@@ -14,11 +14,11 @@ export const expectationNames = [
 export type Expectation = (typeof expectationNames)[number];
 
 /** Expectations that every run checks. */
-export const keptExpectations: readonly Expectation[] = expectationNames;
+export const defaultExpectations: readonly Expectation[] = expectationNames;
 
 /** Set by `--strict` for the processes that run seeds. */
 export const STRICT_VARIABLE = 'TIDEMARK_SIM_STRICT';
 
-export function expectationsInForce(): ReadonlySet<Expectation> {
-  return new Set(process.env[STRICT_VARIABLE] === undefined ? keptExpectations : expectationNames);
+export function enabledExpectations(): ReadonlySet<Expectation> {
+  return new Set(process.env[STRICT_VARIABLE] === undefined ? defaultExpectations : expectationNames);
 }

@@ -10,7 +10,7 @@ import { ClientProcess } from './client-process.ts';
 import { type GroupProtocolChoice, groupProtocolConfig } from './group-protocol.ts';
 import { type DeliveryHistory } from './delivery-history.ts';
 
-export type Reading =
+export type ReaderMode =
   /** A member of a consumer group. */
   | { readonly how: 'subscribe'; readonly topics: () => readonly string[] | RegExp }
   /** Reads all partitions without a group. */
@@ -19,7 +19,7 @@ export type Reading =
 export interface ReaderOptions {
   readonly group: string;
   readonly name: string;
-  readonly reading: Reading;
+  readonly reading: ReaderMode;
   readonly reset: 'earliest' | 'latest';
   readonly protocol: GroupProtocolChoice | undefined;
 }

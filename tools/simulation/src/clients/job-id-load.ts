@@ -47,7 +47,7 @@ export class JobIdLoad {
   readonly #ids = new Map<string, IdHistory>();
   #jobs = 0;
   #isDone = false;
-  #isCalm = false;
+  #faultsStopped = false;
 
   constructor(world: SimWorld, network: ClientNetwork, prng: SimPrng) {
     this.#world = world;
@@ -72,8 +72,8 @@ export class JobIdLoad {
     this.#isDone = true;
   }
 
-  calm(): void {
-    this.#isCalm = true;
+  stopFaults(): void {
+    this.#faultsStopped = true;
   }
 
   get missing(): string | undefined {
@@ -146,7 +146,7 @@ export class JobIdLoad {
         this.#world.violations.report('cancelled-job-started', `job ${value} was started`);
       started.add(value);
       this.#stored(id, value);
-      if (!this.#isCalm) await process.pause(this.#prng.below(120));
+      if (!this.#faultsStopped) await process.pause(this.#prng.below(120));
     };
     for (;;) {
       await consumer.run(({ record }) => run(record.value!)).catch((error: unknown) => this.#note(error));
@@ -155,7 +155,7 @@ export class JobIdLoad {
   }
 
   async #repeat(process: ClientProcess, pauseMs: number, step: () => Promise<void>): Promise<void> {
-    while (!this.#isCalm) {
+    while (!this.#faultsStopped) {
       await step().catch((error: unknown) => this.#note(error));
       await process.pause(this.#prng.below(2 * pauseMs));
     }

@@ -13,7 +13,7 @@ import type {
   ShareFetchRequestOutput,
   ShareFetchResponseOutput,
 } from '@tidemark/messages';
-import type { Report } from '../cluster/checkers/violations.ts';
+import type { ReportViolation } from '../cluster/checkers/violations.ts';
 import type { ServingBroker } from '../cluster/nodes/simulated-node.ts';
 import type { RequestObserver } from './sim-listener.ts';
 
@@ -48,7 +48,7 @@ interface Job {
 }
 
 export interface QueueHistoryOptions {
-  readonly report: Report;
+  readonly report: ReportViolation;
   readonly nowMs: () => number;
   readonly topic: string;
   readonly groupId: string;
@@ -64,7 +64,7 @@ type AcknowledgeType = ShareAcknowledgementOutput['types'][number];
 /** The clocks of brokers run up to 10 % fast. */
 const FAST = 0.9;
 /** The acknowledgement certainly had no effect. */
-const REFUSED: ReadonlySet<string> = new Set([
+const REJECTED: ReadonlySet<string> = new Set([
   'INVALID_RECORD_STATE',
   'INVALID_REQUEST',
   'UNKNOWN_MEMBER_ID',
@@ -108,18 +108,18 @@ export class QueueHistory implements RequestObserver {
     else known.push({ offset, job });
   }
 
-  arrived(_broker: ServingBroker, path: string, request: unknown): ((answer: unknown) => void) | undefined {
+  arrived(_broker: ServingBroker, path: string, request: unknown): ((response: unknown) => void) | undefined {
     const { groupId = this.#options.groupId } = request as { readonly groupId?: string };
     if (groupId !== this.#options.groupId) return undefined;
     const atMs = this.#options.nowMs();
     if (path.endsWith('/ShareFetch')) {
       const { memberId } = request as ShareFetchRequestOutput;
-      return (answer) => this.#delivered(memberId, atMs, answer as ShareFetchResponseOutput);
+      return (response) => this.#delivered(memberId, atMs, response as ShareFetchResponseOutput);
     }
     if (!path.endsWith('/ShareAcknowledge')) return undefined;
     const acknowledgement = request as ShareAcknowledgeRequestOutput;
-    this.#asked(acknowledgement);
-    return (answer) => this.#answered(acknowledgement, atMs, answer as ShareAcknowledgeResponseOutput);
+    this.#onAcknowledgeRequest(acknowledgement);
+    return (response) => this.#onResponse(acknowledgement, atMs, response as ShareAcknowledgeResponseOutput);
   }
 
   /** A dead letter was read. `value` is null if it has no content. */
@@ -189,20 +189,20 @@ export class QueueHistory implements RequestObserver {
 
   #delivered(
     memberId: string,
-    askedMs: number,
+    requestedMs: number,
     { results, lockDurationMs, waitedMs }: ShareFetchResponseOutput,
   ): void {
     const { topic } = this.#options;
     for (const { partition, acquired } of results.filter((result) => result.topic === topic)) {
-      const untilMs = askedMs + (waitedMs + lockDurationMs) * FAST;
+      const untilMs = requestedMs + (waitedMs + lockDurationMs) * FAST;
       for (const { firstOffset, lastOffset, deliveryCount, start } of acquired) {
         const lock = { memberId, deliveryCount, untilMs };
         for (let offset = firstOffset; offset <= lastOffset; offset++) {
           const job = this.#job(partition, offset);
-          this.#checkDelivery(job, lock, askedMs);
-          if (start === 'SHARE_START_RULE_REPORT') this.#checkFirst(job, deliveryCount, askedMs);
+          this.#checkDelivery(job, lock, requestedMs);
+          if (start === 'SHARE_START_RULE_REPORT') this.#checkFirst(job, deliveryCount, requestedMs);
           job.sentMs[deliveryCount] ??= this.#options.nowMs();
-          this.#checkOrder(job, askedMs + waitedMs * FAST);
+          this.#checkOrder(job, requestedMs + waitedMs * FAST);
           this.#overtake(partition, offset, job);
           this.deliveries += 1;
           job.lock = { ...lock };
@@ -211,20 +211,20 @@ export class QueueHistory implements RequestObserver {
     }
   }
 
-  #checkDelivery(job: Job, { memberId, deliveryCount: count }: Lock, askedMs: number): void {
+  #checkDelivery(job: Job, { memberId, deliveryCount: count }: Lock, requestedMs: number): void {
     const { report, nowMs, deliveryLimit } = this.#options;
     const { lock, counted, finishedMs, released, name } = job;
     if (lock !== undefined && nowMs() < lock.untilMs) {
       const leftMs = Math.floor(lock.untilMs - nowMs());
       report('record-locked-twice', `${name} for ${memberId}: ${lock.memberId} has it for ${leftMs} ms`);
     }
-    if (finishedMs !== undefined && finishedMs < askedMs) {
+    if (finishedMs !== undefined && finishedMs < requestedMs) {
       report('finished-record-delivered', `${name} for ${memberId}, finished at ${finishedMs} ms`);
     }
     job.deliveries += 1;
     const isForgotten =
       counted !== undefined &&
-      counted.atMs < askedMs &&
+      counted.atMs < requestedMs &&
       count <= counted.deliveryCount &&
       !released.has(count);
     if (isForgotten || count > deliveryLimit) {
@@ -235,8 +235,8 @@ export class QueueHistory implements RequestObserver {
   }
 
   /** The record is no suspect, so no earlier delivery with this count was lost. */
-  #checkFirst({ name, sentMs, released }: Job, count: number, askedMs: number): void {
-    if ((sentMs[count] ?? Infinity) >= askedMs || released.has(count)) return;
+  #checkFirst({ name, sentMs, released }: Job, count: number, requestedMs: number): void {
+    if ((sentMs[count] ?? Infinity) >= requestedMs || released.has(count)) return;
     this.#options.report(
       'delivery-not-counted',
       `${name} is no suspect, although the lock of delivery ${count} was lost`,
@@ -272,7 +272,7 @@ export class QueueHistory implements RequestObserver {
     this.#options.report('key-order', `${overtaken.by} was delivered before ${name}, which has the same key`);
   }
 
-  #asked({ memberId, partitions, leaving }: ShareAcknowledgeRequestOutput): void {
+  #onAcknowledgeRequest({ memberId, partitions, leaving }: ShareAcknowledgeRequestOutput): void {
     this.#each(partitions, (job, type, deliveryCount) => {
       if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW') return;
       if (type !== 'SHARE_ACKNOWLEDGE_TYPE_START' && holds(job.lock, memberId, deliveryCount))
@@ -288,9 +288,9 @@ export class QueueHistory implements RequestObserver {
     }
   }
 
-  #answered(
+  #onResponse(
     { memberId, partitions }: ShareAcknowledgeRequestOutput,
-    askedMs: number,
+    requestedMs: number,
     { error, results, lockDurationMs }: ShareAcknowledgeResponseOutput,
   ): void {
     for (const [at, partition] of partitions.entries()) {
@@ -298,12 +298,12 @@ export class QueueHistory implements RequestObserver {
       this.#each([partition], (job, type, deliveryCount) => {
         const isAccepted = type === 'SHARE_ACKNOWLEDGE_TYPE_ACCEPT';
         if (failed) {
-          if (isAccepted && REFUSED.has(failed.name)) job.acceptances -= 1;
+          if (isAccepted && REJECTED.has(failed.name)) job.acceptances -= 1;
           return;
         }
-        this.#checkOrder(job, askedMs);
+        this.#checkOrder(job, requestedMs);
         if (type === 'SHARE_ACKNOWLEDGE_TYPE_RENEW' && holds(job.lock, memberId, deliveryCount)) {
-          job.lock.untilMs = askedMs + lockDurationMs * FAST;
+          job.lock.untilMs = requestedMs + lockDurationMs * FAST;
         }
         if (ATTEMPTS.has(type) && deliveryCount > (job.counted?.deliveryCount ?? 0)) {
           job.counted = { deliveryCount, atMs: this.#options.nowMs() };

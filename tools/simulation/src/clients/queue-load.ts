@@ -70,7 +70,7 @@ export class QueueLoad {
   readonly #jobIds: JobIdLoad | undefined;
   #stuckJob: StuckJobGroup | undefined;
   #starts = 0;
-  #isCalm = false;
+  #faultsStopped = false;
   #isLimited = false;
 
   constructor(world: SimWorld, network: ClientNetwork, options: QueueLoadOptions, prng: SimPrng) {
@@ -118,9 +118,9 @@ export class QueueLoad {
     if (this.#options.hasRetention === true) this.#checkRetention();
   }
 
-  calm(): void {
-    this.#isCalm = true;
-    this.#jobIds?.calm();
+  stopFaults(): void {
+    this.#faultsStopped = true;
+    this.#jobIds?.stopFaults();
     void this.#topics.settle(false);
     this.#writer.finish(Array.from({ length: this.#options.partitions }, (_, partition) => partition));
   }
@@ -155,14 +155,14 @@ export class QueueLoad {
         admin,
         topic: JOBS,
         jobs: this.#history.positions,
-        isCalm: () => this.#isCalm,
-        isComplete: () => this.#isCalm && this.#writer.isDone,
+        faultsStopped: () => this.#faultsStopped,
+        isComplete: () => this.#faultsStopped && this.#writer.isDone,
       });
     }
     if (this.#options.largeOneIn !== undefined) void this.#limitDeadLetters(process, alter);
     void this.#audit();
     for (let at = 0; at < this.#options.workers; at++) this.#startWorker();
-    if (!this.#isCalm) this.#writer.start(this.#options.pauseMs);
+    if (!this.#faultsStopped) this.#writer.start(this.#options.pauseMs);
     this.#change();
   }
 
@@ -214,7 +214,7 @@ export class QueueLoad {
       groupId: GROUP,
       topic: JOBS,
       hasShortJobs,
-      isCalm: () => this.#isCalm,
+      faultsStopped: () => this.#faultsStopped,
     };
     const worker = new QueueWorker(this.#world, this.#network, options, this.#prng.fork(`start ${start}`));
     this.#workers.push(worker);
@@ -224,7 +224,7 @@ export class QueueLoad {
   #change(): void {
     const prng = this.#prng;
     this.#world.clock.after((prng.below(2_000) * this.#options.changePauseMs) / 1_000, () => {
-      if (this.#isCalm) return;
+      if (this.#faultsStopped) return;
       if (prng.chance(5)) void this.#topics.extend(() => Promise.resolve());
       else {
         const [worker] = this.#workers.splice(prng.below(this.#workers.length), 1);

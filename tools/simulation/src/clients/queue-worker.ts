@@ -12,7 +12,7 @@ export interface QueueWorkerOptions {
   readonly topic: string;
   readonly hasShortJobs: boolean;
   /** All further jobs succeed. */
-  readonly isCalm: () => boolean;
+  readonly faultsStopped: () => boolean;
 }
 
 const AFTER_ERROR_MS = 50;
@@ -83,10 +83,10 @@ export class QueueWorker {
   async #work(job: Job<Uint8Array, string>): Promise<void> {
     const prng = this.#prng;
     // Long jobs end with the other faults. Otherwise, a single worker might not finish its backlog within the recovery time.
-    const isLong = prng.chance(20) && !this.#options.isCalm();
+    const isLong = prng.chance(20) && !this.#options.faultsStopped();
     const usualMs = this.#options.hasShortJobs ? 3 : 30;
     await this.#process.pause(prng.below(isLong ? LONG_JOB_MS : usualMs));
-    if (this.#options.isCalm()) return;
+    if (this.#options.faultsStopped()) return;
     switch (prng.below(16)) {
       case 0:
       case 1:

@@ -26,10 +26,10 @@ export class RecurringLoad {
     topic: string,
     process: ClientProcess,
     prng: SimPrng,
-    isOver: () => boolean,
+    isDone: () => boolean,
   ): Promise<void> {
     let version = 0;
-    while (!isOver()) {
+    while (!isDone()) {
       if (prng.chance(4)) version += 1;
       const record = {
         topic,

@@ -1,7 +1,7 @@
 // Records that are delivered later: a producer mixes them with others, also in transactions, and cancels and moves some. An auditor reads the topic.
 
 import { Admin, Consumer, Producer, stringDeserializer, stringSerializer } from '@tidemark/client';
-import { LATER_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
+import { SCHEDULE_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientNetwork } from './client-network.ts';
@@ -27,7 +27,7 @@ export interface ScheduleLoadOptions {
   readonly hasRecurring?: boolean | undefined;
 }
 
-const TOPIC = `${LATER_TOPIC_PREFIX}all`;
+const TOPIC = `${SCHEDULE_TOPIC_PREFIX}all`;
 const WRITER = 'later-writer';
 const AUDITOR = 'later-auditor';
 const AFTER_ERROR_MS = 50;
@@ -54,7 +54,7 @@ export class ScheduleLoad {
   #written = 0;
   #underWay = 0;
   #isTransacting = false;
-  #isCalm = false;
+  #faultsStopped = false;
   #isLastAcknowledged = false;
 
   constructor(world: SimWorld, network: ClientNetwork, options: ScheduleLoadOptions, prng: SimPrng) {
@@ -95,12 +95,12 @@ export class ScheduleLoad {
       TOPIC,
       this.#process,
       this.#prng.fork('recurring'),
-      () => this.#isCalm,
+      () => this.#faultsStopped,
     );
   }
 
-  calm(): void {
-    this.#isCalm = true;
+  stopFaults(): void {
+    this.#faultsStopped = true;
     void this.#topics.settle(false);
     void this.#finish();
   }
@@ -134,7 +134,7 @@ export class ScheduleLoad {
   #next(): void {
     const prng = this.#prng;
     this.#process.clock.after((prng.below(2_000) * this.#options.pauseMs) / 1_000, () => {
-      if (this.#isCalm) return;
+      if (this.#faultsStopped) return;
       const { transactionOneIn } = this.#options;
       if (transactionOneIn > 0 && prng.chance(transactionOneIn)) void this.#transact(prng.chance(2));
       else void this.#write();
@@ -200,8 +200,8 @@ export class ScheduleLoad {
     }
   }
 
-  async #cancel(value: string, place: { partition: number; offset: number }): Promise<void> {
-    const { partition, offset } = place;
+  async #cancel(value: string, partitionState: { partition: number; offset: number }): Promise<void> {
+    const { partition, offset } = partitionState;
     try {
       const outcome = await this.#admin.schedules.cancel({ topic: TOPIC, partition, offset });
       this.#history.cancel(value, outcome);
@@ -211,8 +211,8 @@ export class ScheduleLoad {
     }
   }
 
-  async #move(value: string, place: { partition: number; offset: number }): Promise<void> {
-    const { partition, offset } = place;
+  async #move(value: string, partitionState: { partition: number; offset: number }): Promise<void> {
+    const { partition, offset } = partitionState;
     const deliverAtMs = this.#world.clock.wallMs() + this.#prng.below(this.#options.maxDelayMs);
     this.#history.move(value);
     try {

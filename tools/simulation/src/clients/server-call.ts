@@ -19,16 +19,16 @@ export interface ServerCallOptions {
   /** `host:port` of the client. */
   readonly peer: string;
   readonly decode: (bytes: Buffer) => unknown;
-  readonly encode: (answer: unknown) => Gathered;
+  readonly encode: (response: unknown) => Gathered;
   /** Calls `taken` when the client has received the message. */
   readonly send: (bytes: Buffer, taken: () => void) => void;
   /** Nothing follows. */
   readonly finish: (status: CallStatus) => void;
 }
 
-export const OK: CallStatus = { code: status.OK, details: '' };
+export const OK_STATUS: CallStatus = { code: status.OK, details: '' };
 
-export function bytesOf(message: Gathered): Buffer {
+export function messageBytes(message: Gathered): Buffer {
   const bytes = Buffer.alloc(message.byteLength);
   message.copy(bytes, 0);
   return bytes;
@@ -45,21 +45,21 @@ export class ServerCall extends EventEmitter {
   readonly _readableState = { highWaterMark: 0 };
   /** Used by `resetCall`. */
   readonly call = {
-    stream: { close: () => this.#over({ code: status.RESOURCE_EXHAUSTED, details: 'the call was reset' }) },
+    stream: { close: () => this.#finish({ code: status.RESOURCE_EXHAUSTED, details: 'the call was reset' }) },
   };
   readonly #options: ServerCallOptions;
   readonly #received: unknown[] = [];
   #hasEnded = false;
   #isPaused = false;
   #isFlowing = false;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(options: ServerCallOptions) {
     super();
     this.setMaxListeners(0);
     this.#options = options;
     this.on('error', (cause: Partial<CallStatus>) => {
-      this.#over({ code: cause.code ?? status.UNKNOWN, details: cause.details ?? 'unknown error' });
+      this.#finish({ code: cause.code ?? status.UNKNOWN, details: cause.details ?? 'unknown error' });
     });
   }
 
@@ -70,7 +70,7 @@ export class ServerCall extends EventEmitter {
   // --- from the client ---
 
   receive(bytes: Buffer): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.#received.push(this.#options.decode(bytes));
     this.#flow();
   }
@@ -83,24 +83,24 @@ export class ServerCall extends EventEmitter {
 
   /** The client cancelled the call, or its connection broke. */
   cancel(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#left();
   }
 
   // --- grpc-js interface ---
 
-  write(answer: unknown, taken: () => void = () => undefined): boolean {
-    if (this.#isOver) return false;
+  write(response: unknown, taken: () => void = () => undefined): boolean {
+    if (this.#isClosed) return false;
     this.writableLength++;
-    this.#options.send(bytesOf(this.#options.encode(answer)), () => {
+    this.#options.send(messageBytes(this.#options.encode(response)), () => {
       this.writableLength--;
-      if (!this.#isOver) taken();
+      if (!this.#isClosed) taken();
     });
     return true;
   }
 
   end(): void {
-    this.#over(OK);
+    this.#finish(OK_STATUS);
   }
 
   pause(): void {
@@ -120,19 +120,19 @@ export class ServerCall extends EventEmitter {
   #flow(): void {
     if (this.#isFlowing) return;
     this.#isFlowing = true;
-    while (!this.#isPaused && !this.#isOver && this.#received.length > 0) {
+    while (!this.#isPaused && !this.#isClosed && this.#received.length > 0) {
       this.emit('data', this.#received.shift());
     }
     this.#isFlowing = false;
-    if (!this.#hasEnded || this.#isPaused || this.#isOver || this.#received.length > 0) return;
+    if (!this.#hasEnded || this.#isPaused || this.#isClosed || this.#received.length > 0) return;
     this.#hasEnded = false;
     this.emit('end');
   }
 
-  #over(told: CallStatus): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#options.finish(told);
+  #finish(callStatus: CallStatus): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#options.finish(callStatus);
     queueMicrotask(() => this.#left());
   }
 

@@ -10,7 +10,7 @@ import {
   Tracing,
 } from '@tidemark/broker';
 import { HealthRegistry, type ServiceRegistration } from '@tidemark/grpc';
-import type { ClientServer } from '@tidemark/node';
+import type { ClientFacingServer } from '@tidemark/node';
 import type { ServingBroker } from '../cluster/nodes/simulated-node.ts';
 import type { NodeSimClock } from '../ports/node-sim-clock.ts';
 import { ServerCall, type ServerCallOptions } from './server-call.ts';
@@ -23,18 +23,18 @@ const LISTENER = { name: 'PEER', kind: 'CLIENT', host: '0.0.0.0', port: 0 } as c
 const log = createLogger('silent', {});
 
 type Method = MethodDefinition<unknown, unknown>;
-type Handler = (call: ServerCall, answered?: Parameters<handleUnaryCall<unknown, unknown>>[1]) => void;
+type Handler = (call: ServerCall, onResponse?: Parameters<handleUnaryCall<unknown, unknown>>[1]) => void;
 
 /** Sees the requests that reach brokers, and their responses when they are sent. */
 export interface RequestObserver {
   /** Returns a function for the response, or undefined if it is not needed. Not called for the messages of most streams. */
-  arrived(broker: ServingBroker, path: string, request: unknown): ((answer: unknown) => void) | undefined;
+  arrived(broker: ServingBroker, path: string, request: unknown): ((response: unknown) => void) | undefined;
 }
 
 /** Where to send the frames of a call. */
 export type AcceptedCall = Omit<ServerCallOptions, 'decode' | 'encode'>;
 
-export class SimListener implements ClientServer {
+export class SimListener implements ClientFacingServer {
   readonly clock: NodeSimClock;
   readonly #methods = new Map<string, { readonly method: Method; readonly handler: Handler }>();
   readonly #server: RequestServer;
@@ -92,19 +92,19 @@ export class SimListener implements ClientServer {
     const found = this.#methods.get(path);
     if (found === undefined) throw new RangeError(`no broker serves ${path}`);
     const { method, handler } = found;
-    let onAnswer: readonly ((answer: unknown) => void)[] = [];
-    const arrived = (at: string, request: unknown): readonly ((answer: unknown) => void)[] =>
+    let onResponse: readonly ((response: unknown) => void)[] = [];
+    const arrived = (at: string, request: unknown): readonly ((response: unknown) => void)[] =>
       this.#observers.flatMap((each) => each.arrived(this.#broker, at, request) ?? []);
     const streamed = StreamedRequests.of(path, arrived);
-    if (streamed !== undefined) onAnswer = [(answer) => streamed.sent(answer)];
+    if (streamed !== undefined) onResponse = [(response) => streamed.sent(response)];
     const call = new ServerCall({
       ...accepted,
       send: (bytes, taken) => {
-        for (const observe of onAnswer) observe(method.responseDeserialize(bytes));
+        for (const observe of onResponse) observe(method.responseDeserialize(bytes));
         accepted.send(bytes, taken);
       },
       decode: (bytes) => method.requestDeserialize(bytes),
-      encode: (answer) => method.responseSerialize(answer),
+      encode: (response) => method.responseSerialize(response),
     });
     this.#calls.add(call);
     call.once('close', () => {
@@ -119,13 +119,13 @@ export class SimListener implements ClientServer {
     call.once('data', (request: unknown) => {
       call.request = request;
       if (!method.responseStream) {
-        onAnswer = arrived(path, request);
+        onResponse = arrived(path, request);
       }
       if (method.responseStream) handler(call);
       else {
-        handler(call, (error, answer) => {
+        handler(call, (error, response) => {
           if (error === null) {
-            call.write(answer);
+            call.write(response);
             call.end();
           } else call.emit('error', { code: error.code ?? status.UNKNOWN, details: error.details ?? '' });
         });

@@ -3,12 +3,12 @@
 import type { ShareStreamRequestOutput, ShareStreamResponseOutput } from '@tidemark/messages';
 
 /** See `RequestObserver`. */
-type Arrived = (path: string, request: unknown) => readonly ((answer: unknown) => void)[];
+type Arrived = (path: string, request: unknown) => readonly ((response: unknown) => void)[];
 
 export class StreamedRequests {
   readonly #path: string;
   readonly #arrived: Arrived;
-  readonly #onAnswer = new Map<number, readonly ((answer: unknown) => void)[]>();
+  readonly #onResponse = new Map<number, readonly ((response: unknown) => void)[]>();
 
   /** `path` is that of the stream. Undefined if its messages are no requests. */
   static of(path: string, arrived: Arrived): StreamedRequests | undefined {
@@ -23,12 +23,12 @@ export class StreamedRequests {
   received(message: unknown): void {
     const { correlationId, fetch, acknowledge } = message as ShareStreamRequestOutput;
     const path = this.#path.replace(/ShareStream$/, fetch === null ? 'ShareAcknowledge' : 'ShareFetch');
-    this.#onAnswer.set(correlationId, this.#arrived(path, fetch ?? acknowledge));
+    this.#onResponse.set(correlationId, this.#arrived(path, fetch ?? acknowledge));
   }
 
   sent(message: unknown): void {
     const { correlationId, fetch, acknowledge } = message as ShareStreamResponseOutput;
-    for (const observe of this.#onAnswer.get(correlationId) ?? []) observe(fetch ?? acknowledge);
-    this.#onAnswer.delete(correlationId);
+    for (const observe of this.#onResponse.get(correlationId) ?? []) observe(fetch ?? acknowledge);
+    this.#onResponse.delete(correlationId);
   }
 }

@@ -11,7 +11,7 @@ export interface StuckJobGroupOptions {
   readonly topic: string;
   /** The jobs that the producer has stored, as `partition:offset`. */
   readonly jobs: ReadonlySet<string>;
-  readonly isCalm: () => boolean;
+  readonly faultsStopped: () => boolean;
   /** No more jobs are added. */
   readonly isComplete: () => boolean;
 }
@@ -69,20 +69,20 @@ export class StuckJobGroup {
   }
 
   async #handle(job: Job<Uint8Array, Uint8Array>): Promise<void> {
-    const { isCalm, isComplete } = this.#options;
+    const { faultsStopped, isComplete } = this.#options;
     const { partition, offset } = job.record;
     const isResent = partition === 0 && this.#resent.has(offset);
     const isStuck = partition === 0 && offset === 0;
     this.#seen.add(`${partition}:${offset}`);
     if (isResent) this.#resent.set(offset, true);
-    if ((isResent && !isCalm()) || (isStuck && !(isComplete() && this.missing === undefined))) {
+    if ((isResent && !faultsStopped()) || (isStuck && !(isComplete() && this.missing === undefined))) {
       await job.fail({ delayMs: RETRY_MS });
     } else if ((await job.accept()) && partition === 0 && offset % 2 === 0) this.#accepted.push(offset);
   }
 
   async #resend(): Promise<void> {
-    const { process, admin, topic, isCalm } = this.#options;
-    while (!isCalm()) {
+    const { process, admin, topic, faultsStopped } = this.#options;
+    while (!faultsStopped()) {
       const offset = this.#accepted.shift();
       if (offset !== undefined) {
         this.#resent.set(offset, false);
@@ -98,7 +98,7 @@ export class StuckJobGroup {
   #confirm(offset: number): void {
     const count = this.#confirmed.push(offset);
     const { maxStoredBatches } = STUCK_JOB_LIMITS;
-    if (this.#options.isCalm() || 2 * count <= maxStoredBatches) return;
+    if (this.#options.faultsStopped() || 2 * count <= maxStoredBatches) return;
     const text = `${count} separate jobs were resent and are unfinished, but the state may have ${maxStoredBatches} batches`;
     this.#world.violations.report('share-state-too-large', text);
   }

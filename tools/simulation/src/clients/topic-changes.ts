@@ -160,7 +160,7 @@ export class TopicChanges {
   }
 
   async #create(name: string): Promise<string> {
-    const askedMs = this.#world.clock.monotonicMs();
+    const requestedMs = this.#world.clock.monotonicMs();
     await this.#persist(
       () =>
         this.#admin.createTopic({
@@ -173,7 +173,7 @@ export class TopicChanges {
     );
     while (this.#idOf(name) === undefined) await this.#process.pause(RETRY_MS);
     const id = this.#idOf(name)!;
-    if (!this.#created.has(id)) this.#created.set(id, askedMs);
+    if (!this.#created.has(id)) this.#created.set(id, requestedMs);
     if (name === this.#forbidden) this.#wereForbidden.add(id);
     return id;
   }

@@ -7,11 +7,11 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { STRICT_VARIABLE } from '../clients/expectations.ts';
-import { clientJobs, type ClientShare } from './loads/loads.ts';
 import { type Profile, profileNamed, profileOf } from './loads/profiles.ts';
+import { clientWorkloadKinds, type ClientWorkloadSelection } from './loads/workloads.ts';
 import type { Regression } from './regression.ts';
+import { addRunStats, formatRunStats, emptyRunStats } from './run-stats.ts';
 import { DEFAULT_LIMIT_MS, runSeeds, type SeedJob, type SeedReport } from './seed-runner.ts';
-import { addWork, describeWork, noWork } from './work-done.ts';
 
 const SHOWN_EVENTS = 60;
 const MAX_SHOWN_VIOLATIONS = 5;
@@ -77,11 +77,11 @@ function options() {
   return values;
 }
 
-function clientsOf({ clients, job }: ReturnType<typeof options>): ClientShare {
+function clientsOf({ clients, job }: ReturnType<typeof options>): ClientWorkloadSelection {
   if (job === undefined) return clients ? 'always' : 'never';
-  const known = clientJobs.find((name) => name === job);
+  const known = clientWorkloadKinds.find((name) => name === job);
   if (known !== undefined) return known;
-  throw new RangeError(`--job must be one of ${clientJobs.join(', ')}, but is "${job}"`);
+  throw new RangeError(`--job must be one of ${clientWorkloadKinds.join(', ')}, but is "${job}"`);
 }
 
 function chosenProfile({ profile, clients, job }: ReturnType<typeof options>): Profile | undefined {
@@ -126,7 +126,7 @@ async function main(): Promise<void> {
   const values = options();
   const jobs = jobsOf(values);
   const totals: Totals = { seeds: 0, events: 0, violations: 0, processorMs: 0 };
-  const work = noWork();
+  const work = emptyRunStats();
   const started = performance.now();
   let lastProgress = 0;
   const interrupt = new AbortController();
@@ -135,7 +135,7 @@ async function main(): Promise<void> {
     totals.seeds++;
     totals.events += report.events;
     totals.processorMs += report.processorMs;
-    addWork(work, report.work);
+    addRunStats(work, report.work);
     const isUnsteady = report.secondDigest !== undefined && report.secondDigest !== report.digest;
     if (isUnsteady)
       say(`seed ${report.seed}: the second run differs: ${report.digest} and ${report.secondDigest}`);
@@ -170,7 +170,7 @@ async function main(): Promise<void> {
   if (process.stderr.isTTY) process.stderr.write('\n');
   const seconds = totals.processorMs / 1_000;
   say(`${seconds.toFixed(1)} s of CPU time: ${work.records} records, ${work.faults} faults`);
-  say(describeWork(work, totals.processorMs));
+  say(formatRunStats(work, totals.processorMs));
   if (interrupt.signal.aborted) say(`interrupted after ${totals.seeds} of ${jobs.length} seeds`);
   say(`${totals.seeds} seeds, ${totals.events} events, ${totals.violations} violations`);
   process.exitCode = totals.violations > 0 ? 1 : interrupt.signal.aborted ? INTERRUPTED : 0;

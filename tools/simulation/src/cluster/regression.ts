@@ -1,8 +1,8 @@
 // A saved run that once failed: its seed, workloads and shrunk schedule. The tests replay all of them.
 
-import { type Schedule } from './faults/faults.ts';
-import { type Loads } from './loads/loads.ts';
-import { type CheckerName } from './checkers/violations.ts';
+import type { CheckerName } from './checkers/violations.ts';
+import type { FaultSchedule } from './faults/faults.ts';
+import type { Workloads } from './loads/workloads.ts';
 
 export interface Regression {
   /** The checker that reported it. */
@@ -10,6 +10,6 @@ export interface Regression {
   /** A description of the bug for readers. */
   readonly note: string;
   readonly seed: number;
-  readonly schedule: Schedule;
-  readonly loads: Loads;
+  readonly schedule: FaultSchedule;
+  readonly loads: Workloads;
 }

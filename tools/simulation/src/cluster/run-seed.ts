@@ -1,37 +1,41 @@
 // One run of a simulated cluster. In the safety phase, clients work while a nemesis injects faults. In the healing phase, all faults end
 // and the cluster must recover. The seed determines the whole run: the same seed gives the same trace.
 
+import type { ClientLoad, ClientLoadOptions } from '../clients/client-load.ts';
+import type { KafkaLoad, KafkaLoadOptions } from '../kafka/kafka-load.ts';
 import { SimPrng } from '../ports/sim-prng.ts';
-import { type ClientLoad, type ClientLoadOptions } from '../clients/client-load.ts';
-import { type KafkaLoad, type KafkaLoadOptions } from '../kafka/kafka-load.ts';
-import { runBacklogTrial } from './faults/backlog-trial.ts';
 import { ClientHistory } from './checkers/client-history.ts';
-import { type Schedule } from './faults/faults.ts';
-import { HangingDiskTrial } from './faults/hanging-disk-trial.ts';
 import { GroupHistory } from './checkers/group-history.ts';
-import { GroupLoad } from './loads/group-load.ts';
-import { type ClientShare, drawLoads, type Loads } from './loads/loads.ts';
-import { OutageLoad } from './loads/outage-load.ts';
-import { drawProfileSchedule, type Profile, withProfile } from './loads/profiles.ts';
-import { LevelUpgrade } from './faults/level-upgrade.ts';
-import { Nemesis } from './faults/nemesis.ts';
-import { ReachabilityTrial, troubles, type Trouble } from './faults/reachability-trial.ts';
 import { RecordHistory } from './checkers/record-history.ts';
-import { RecordLoad } from './loads/record-load.ts';
 import { ReplicaChecks } from './checkers/replica-checks.ts';
-import { type NodeFactory, type SimulatedNode } from './nodes/simulated-node.ts';
+import type { Violation } from './checkers/violations.ts';
+import { runBacklogTrial } from './faults/backlog-trial.ts';
+import type { FaultSchedule } from './faults/faults.ts';
+import { HangingDiskTrial } from './faults/hanging-disk-trial.ts';
+import { MetadataVersionUpgrade } from './faults/metadata-version-upgrade.ts';
+import { Nemesis } from './faults/nemesis.ts';
+import {
+  ReachabilityTrial,
+  reachabilityFaults,
+  type ReachabilityFault,
+} from './faults/reachability-trial.ts';
+import { CleanupLoad } from './loads/cleanup-load.ts';
+import { GroupLoad } from './loads/group-load.ts';
+import { MetadataLoad } from './loads/metadata-load.ts';
+import { OutageLoad } from './loads/outage-load.ts';
+import { randomProfileSchedule, type Profile, withProfile } from './loads/profiles.ts';
+import { RecordLoad } from './loads/record-load.ts';
+import { type ClientWorkloadSelection, randomWorkloads, type Workloads } from './loads/workloads.ts';
 import { SimWorld } from './nodes/sim-world.ts';
-import { UpkeepLoad } from './loads/upkeep-load.ts';
-import { type Violation } from './checkers/violations.ts';
-import { type WorkDone } from './work-done.ts';
-import { Workload } from './loads/workload.ts';
+import type { NodeFactory, SimulatedNode } from './nodes/simulated-node.ts';
+import type { RunStats } from './run-stats.ts';
 
 /** Injected, so that code that only needs a cluster does not load clients, gRPC and a server. */
 export type ClientLoadFactory = (
   world: SimWorld,
   options: ClientLoadOptions,
   prng: SimPrng,
-) => Pick<ClientLoad, 'start' | 'calm' | 'missing' | 'check' | 'deliveries'>;
+) => Pick<ClientLoad, 'start' | 'stopFaults' | 'missing' | 'check' | 'deliveries'>;
 
 /** Injected for the same reason. */
 export type KafkaLoadFactory = (
@@ -41,7 +45,7 @@ export type KafkaLoadFactory = (
   prng: SimPrng,
 ) => KafkaLoad;
 
-type Trial = Trouble | 'hanging-disk';
+type Trial = ReachabilityFault | 'hanging-disk';
 
 export interface SeedOptions {
   readonly seed: number;
@@ -49,8 +53,8 @@ export interface SeedOptions {
   /** Default: 3 for even seeds, 5 for odd ones. */
   readonly voters?: number;
   /** Replaces the schedule derived from the seed. */
-  readonly schedule?: Schedule;
-  readonly loads?: Loads;
+  readonly schedule?: FaultSchedule;
+  readonly loads?: Workloads;
   /** Creates the workload of production clients. Without it there is none. */
   readonly clients?: ClientLoadFactory | undefined;
   /** Creates the workload of Kafka clients. Without it there is none. */
@@ -84,9 +88,9 @@ export interface SeedResult {
   readonly generations: number;
   /** Records that production clients received. */
   readonly deliveries: number;
-  readonly work: Readonly<WorkDone>;
-  readonly schedule: Schedule;
-  readonly loads: Loads;
+  readonly work: Readonly<RunStats>;
+  readonly schedule: FaultSchedule;
+  readonly loads: Workloads;
   readonly violation: Violation | undefined;
 }
 
@@ -112,8 +116,8 @@ class SeedRun {
   readonly #history: ClientHistory;
   readonly #records: RecordHistory;
   readonly #groups: GroupHistory;
-  readonly #schedule: Schedule;
-  readonly #loads: Loads;
+  readonly #schedule: FaultSchedule;
+  readonly #loads: Workloads;
   readonly #voters: number;
   #deliveries = 0;
 
@@ -127,7 +131,7 @@ class SeedRun {
     this.#history = new ClientHistory(this.#world.violations.report);
     this.#records = new RecordHistory(this.#world.violations.report);
     this.#groups = new GroupHistory(this.#world.violations.report);
-    const drawn = drawnBy(seed);
+    const drawn = scenarioForSeed(seed);
     this.#schedule = options.schedule ?? drawn.schedule;
     this.#loads = options.loads ?? drawn.loads;
   }
@@ -175,7 +179,7 @@ class SeedRun {
     const nemesis = new Nemesis(this.#world);
     const replicas = new ReplicaChecks(this.#world, this.#records);
     const loads = this.#loads;
-    const workload = new Workload(this.#world, this.#history, loads.commands);
+    const workload = new MetadataLoad(this.#world, this.#history, loads.commands);
     const records = new RecordLoad(this.#world, this.#records, loads.records, streams.records);
     const kafka =
       loads.kafka && this.#options.kafka?.(this.#world, this.#records, loads.kafka, prng.fork('kafka'));
@@ -186,10 +190,10 @@ class SeedRun {
       streams.groups,
       kafka?.groupRequests,
     );
-    const upkeep =
+    const cleanup =
       loads.upkeep === undefined
         ? undefined
-        : new UpkeepLoad(this.#world, loads.upkeep, new SimPrng(this.#options.seed).fork('upkeep clients'));
+        : new CleanupLoad(this.#world, loads.upkeep, new SimPrng(this.#options.seed).fork('upkeep clients'));
     const outages =
       loads.outages === undefined
         ? undefined
@@ -198,7 +202,7 @@ class SeedRun {
     workload.start(streams.commands);
     records.start();
     groups.start();
-    upkeep?.start();
+    cleanup?.start();
     outages?.start();
     // Created last, so that its random numbers do not affect runs without it.
     const clients =
@@ -211,32 +215,32 @@ class SeedRun {
     const upgrade =
       loads.upgradeAtMs === undefined
         ? undefined
-        : new LevelUpgrade(
+        : new MetadataVersionUpgrade(
             this.#world,
             loads.upgradeAtMs,
             new SimPrng(this.#options.seed).fork('upgrade client'),
           );
-    const isOver = (): boolean =>
+    const isDone = (): boolean =>
       this.#hasFailed ||
       clock.monotonicMs() > MAX_SAFETY_MS ||
       (clock.monotonicMs() >= this.#schedule.durationMs && clock.events >= minEvents);
-    while (!isOver()) {
+    while (!isDone()) {
       await clock.advance(SLICE_MS);
       replicas.observe();
     }
     if (this.#hasFailed) return;
     workload.stop();
     records.stop();
-    groups.calm();
-    upkeep?.stop();
+    groups.stopFaults();
+    cleanup?.stop();
     outages?.stop();
     nemesis.heal();
-    clients?.calm();
-    kafka?.calm();
+    clients?.stopFaults();
+    kafka?.stopFaults();
     clock.trace.note('healing');
     await this.#converge(
       nemesis,
-      { records, groups, replicas, upkeep, outages, clients, kafka, upgrade },
+      { records, groups, replicas, upkeep: cleanup, outages, clients, kafka, upgrade },
       prng.fork('healing'),
     );
     groups.stop();
@@ -267,7 +271,7 @@ class SeedRun {
       await clock.advance(SLICE_MS);
       replicas.observe();
       if (this.#hasFailed) return;
-      probe.ask();
+      probe.send();
       const others = nemesis.areDisksReplaced
         ? probe.isAcknowledged
           ? (this.#unequal() ??
@@ -331,7 +335,8 @@ class SeedRun {
 }
 
 function trialOf(seed: number): Trial | undefined {
-  if (seed % TRIAL_ONE_IN === 1) return troubles[Math.floor(seed / TRIAL_ONE_IN) % troubles.length];
+  if (seed % TRIAL_ONE_IN === 1)
+    return reachabilityFaults[Math.floor(seed / TRIAL_ONE_IN) % reachabilityFaults.length];
   return seed % TRIAL_ONE_IN === 0 ? undefined : 'hanging-disk';
 }
 
@@ -349,11 +354,11 @@ interface Parts {
   readonly records: RecordLoad;
   readonly groups: GroupLoad;
   readonly replicas: ReplicaChecks;
-  readonly upkeep: UpkeepLoad | undefined;
+  readonly upkeep: CleanupLoad | undefined;
   readonly outages: OutageLoad | undefined;
   readonly clients: ReturnType<ClientLoadFactory> | undefined;
   readonly kafka: KafkaLoad | undefined;
-  readonly upgrade: LevelUpgrade | undefined;
+  readonly upgrade: MetadataVersionUpgrade | undefined;
 }
 
 const PROBE_TIMEOUT_MS = 1_000;
@@ -363,7 +368,7 @@ class Probe {
   readonly #world: SimWorld;
   readonly #history: ClientHistory;
   readonly #prng: SimPrng;
-  #asked = 0;
+  #requested = 0;
   #isWaiting = false;
   isAcknowledged = false;
 
@@ -373,24 +378,24 @@ class Probe {
     this.#prng = prng;
   }
 
-  ask(): void {
+  send(): void {
     if (this.#isWaiting || this.isAcknowledged) return;
     const { hosts } = this.#world;
     const { node } = hosts[this.#prng.below(hosts.length)]!;
     if (node === undefined) return;
     this.#isWaiting = true;
     // A node that ends does not answer.
-    const giveUp = this.#world.clock.after(2 * PROBE_TIMEOUT_MS, () => {
+    const deadlineTimer = this.#world.clock.after(2 * PROBE_TIMEOUT_MS, () => {
       this.#isWaiting = false;
     });
-    const name = `healed-${++this.#asked}`;
+    const name = `healed-${++this.#requested}`;
     this.#history.creating(name);
-    void node.createTopic(name, 1, 0, PROBE_TIMEOUT_MS).then((answer) => {
-      giveUp.cancel();
+    void node.createTopic(name, 1, 0, PROBE_TIMEOUT_MS).then((response) => {
+      deadlineTimer.cancel();
       this.#isWaiting = false;
-      if (!answer.ok) return;
+      if (!response.ok) return;
       this.isAcknowledged = true;
-      this.#history.created(name, { known: 'acknowledged', why: '' }, answer.id);
+      this.#history.created(name, { known: 'acknowledged', why: '' }, response.id);
     });
   }
 }
@@ -399,14 +404,14 @@ class Probe {
  * The default schedule and workloads of a seed. They use a separate random stream, so that a run with the same explicit values is
  * identical.
  */
-export function drawnBy(
+export function scenarioForSeed(
   seed: number,
-  clients: ClientShare = 'never',
+  clients: ClientWorkloadSelection = 'never',
   profile: Profile = 'metadata',
-): { readonly schedule: Schedule; readonly loads: Loads } {
+): { readonly schedule: FaultSchedule; readonly loads: Workloads } {
   const own = new SimPrng(seed);
-  const schedule = drawProfileSchedule(own.fork('schedule'), profile);
-  const loads = drawLoads(
+  const schedule = randomProfileSchedule(own.fork('schedule'), profile);
+  const loads = randomWorkloads(
     own.fork('loads'),
     profile === 'clients' && clients === 'never' ? 'always' : clients,
   );

@@ -3,12 +3,12 @@
 
 import { fork, type ChildProcess } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import { type Schedule } from './faults/faults.ts';
-import { type ClientShare, type Loads } from './loads/loads.ts';
-import { type Profile } from './loads/profiles.ts';
+import type { FaultSchedule } from './faults/faults.ts';
+import type { Profile } from './loads/profiles.ts';
+import type { ClientWorkloadSelection, Workloads } from './loads/workloads.ts';
+import { scenarioForSeed, type SeedResult } from './run-seed.ts';
+import { emptyRunStats } from './run-stats.ts';
 import { WATCHDOG_SIGNAL } from './seed-watchdog.ts';
-import { drawnBy, type SeedResult } from './run-seed.ts';
-import { noWork } from './work-done.ts';
 
 /** A request to a child process. */
 export interface SeedJob {
@@ -16,10 +16,10 @@ export interface SeedJob {
   readonly twice: boolean;
   readonly shrink: boolean;
   readonly minEvents: number | undefined;
-  readonly schedule: Schedule | undefined;
-  readonly loads: Loads | undefined;
+  readonly schedule: FaultSchedule | undefined;
+  readonly loads: Workloads | undefined;
   /** Ignored if `loads` is set. */
-  readonly clients: ClientShare;
+  readonly clients: ClientWorkloadSelection;
   /** Ignored if `schedule` and `loads` are set. */
   readonly profile: Profile;
   /** Processor time in milliseconds after which a run is considered hung. */
@@ -35,7 +35,7 @@ export interface SeedReport extends SeedResult {
   /** The watchdog ended the run because it used too much processor time. */
   readonly isHung: boolean;
   /** A smaller schedule that fails in the same way. */
-  readonly shrunk: Schedule | undefined;
+  readonly shrunk: FaultSchedule | undefined;
 }
 
 export interface SeedRunnerOptions {
@@ -78,7 +78,7 @@ class Worker {
         const next = this.#jobs.next();
         if (next.done === true) return;
         child ??= this.#fork();
-        const report = await this.#ask(child, next.value);
+        const report = await this.#send(child, next.value);
         if (report === undefined) {
           child.kill('SIGKILL');
           child = undefined;
@@ -100,7 +100,7 @@ class Worker {
   }
 
   /** Returns undefined if the run hung. Rejects if it failed. */
-  #ask(child: ChildProcess, job: SeedJob): Promise<SeedReport | undefined> {
+  #send(child: ChildProcess, job: SeedJob): Promise<SeedReport | undefined> {
     return new Promise((resolve, reject) => {
       child.once('message', (report: SeedReport | { readonly failed: string }) => {
         child.removeAllListeners();
@@ -118,7 +118,7 @@ class Worker {
 }
 
 function hung({ seed, limitMs, ...given }: SeedJob): SeedReport {
-  const drawn = drawnBy(seed, given.clients, given.profile);
+  const drawn = scenarioForSeed(seed, given.clients, given.profile);
   return {
     seed,
     voters: 0,
@@ -135,7 +135,7 @@ function hung({ seed, limitMs, ...given }: SeedJob): SeedReport {
     commits: 0,
     generations: 0,
     deliveries: 0,
-    work: noWork(),
+    work: emptyRunStats(),
     schedule: given.schedule ?? drawn.schedule,
     loads: given.loads ?? drawn.loads,
     violation: {

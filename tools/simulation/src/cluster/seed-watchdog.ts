@@ -5,7 +5,7 @@ import { isMainThread, Worker, workerData } from 'node:worker_threads';
 
 /** The signal that ends the process, as for an exceeded processor time limit. */
 export const WATCHDOG_SIGNAL = 'SIGVTALRM';
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 /** Shared by both threads: the total processor time of the process at which the run must have ended, in milliseconds. 0: no run. */
 type Deadline = Float64Array<SharedArrayBuffer>;
@@ -19,7 +19,7 @@ export class SeedWatchdog {
 
   /** Runs `work`. Ends the process with `WATCHDOG_SIGNAL` if it uses more than `limitMs` of processor time. */
   async watch<T>(limitMs: number, work: () => Promise<T>): Promise<T> {
-    this.#deadline[0] = processorMs() + limitMs;
+    this.#deadline[0] = cpuTimeMs() + limitMs;
     try {
       return await work();
     } finally {
@@ -29,7 +29,7 @@ export class SeedWatchdog {
 }
 
 /** Processor time of all threads of this process, in milliseconds. */
-export function processorMs(): number {
+export function cpuTimeMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;
 }
@@ -38,6 +38,6 @@ if (!isMainThread) {
   const deadline = workerData as Deadline;
   setInterval(() => {
     const [atMs = 0] = deadline;
-    if (atMs > 0 && processorMs() > atMs) process.kill(process.pid, WATCHDOG_SIGNAL);
-  }, LOOK_EVERY_MS);
+    if (atMs > 0 && cpuTimeMs() > atMs) process.kill(process.pid, WATCHDOG_SIGNAL);
+  }, POLL_INTERVAL_MS);
 }

@@ -1,20 +1,20 @@
 // A child process that runs the seeds it receives. See seed-runner.ts.
 
 import { type ProductionRun, runProduction } from './production-run.ts';
-import { drawnBy, type SeedResult } from './run-seed.ts';
+import { scenarioForSeed, type SeedResult } from './run-seed.ts';
 import { type SeedJob, type SeedReport } from './seed-runner.ts';
-import { processorMs, SeedWatchdog } from './seed-watchdog.ts';
-import { shrink } from './shrink.ts';
+import { cpuTimeMs, SeedWatchdog } from './seed-watchdog.ts';
+import { shrinkSchedule } from './shrink.ts';
 
 const watchdog = new SeedWatchdog();
 // A terminal sends SIGINT to all processes. The parent decides when this one ends.
 process.on('SIGINT', () => undefined);
 
-async function answer(job: SeedJob): Promise<SeedReport> {
+async function respond(job: SeedJob): Promise<SeedReport> {
   const { seed, twice, minEvents, shrink: isShrunk, limitMs, clients, profile } = job;
-  const drawn = drawnBy(seed, clients, profile);
+  const drawn = scenarioForSeed(seed, clients, profile);
   const { schedule = drawn.schedule, loads = drawn.loads } = job;
-  const startedMs = processorMs();
+  const startedMs = cpuTimeMs();
   const run = (more: Partial<ProductionRun>): Promise<SeedResult> =>
     watchdog.watch(limitMs, () =>
       runProduction({
@@ -30,13 +30,13 @@ async function answer(job: SeedJob): Promise<SeedReport> {
   const { violation } = result;
   const smaller =
     violation !== undefined && isShrunk
-      ? await shrink(result.schedule, violation.checker, async (candidate) => {
+      ? await shrinkSchedule(result.schedule, violation.checker, async (candidate) => {
           // Limit trials to the number of events of the original run, because the failure may occur later with a smaller schedule.
           const trial = await run({ schedule: candidate });
           return trial.violation?.checker;
         })
       : undefined;
-  const used = processorMs() - startedMs;
+  const used = cpuTimeMs() - startedMs;
   return {
     ...result,
     processorMs: used,
@@ -50,7 +50,7 @@ async function answer(job: SeedJob): Promise<SeedReport> {
 process.on('unhandledRejection', () => undefined);
 
 process.on('message', (job: SeedJob) => {
-  answer(job).then(
+  respond(job).then(
     (report) => process.send?.(report),
     (cause: unknown) =>
       process.send?.({ failed: cause instanceof Error ? (cause.stack ?? '') : String(cause) }),

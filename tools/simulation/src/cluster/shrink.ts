@@ -1,26 +1,26 @@
 // Shrinks the schedule of a failed run: fewer faults, then shorter ones, as long as the same checker reports a violation. `maxRuns` limits
 // the number of attempts and thus how small the result gets.
 
-import { type Fault, type Schedule } from './faults/faults.ts';
+import { type Fault, type FaultSchedule } from './faults/faults.ts';
 import { type CheckerName } from './checkers/violations.ts';
 
 /** Runs a schedule. Returns the checker that reported a violation, or undefined. */
-export type Trial = (schedule: Schedule) => Promise<CheckerName | undefined>;
+export type ShrinkAttempt = (schedule: FaultSchedule) => Promise<CheckerName | undefined>;
 
-export interface Shrunk {
-  readonly schedule: Schedule;
+export interface ShrinkResult {
+  readonly schedule: FaultSchedule;
   readonly runs: number;
 }
 
-export async function shrink(
-  schedule: Schedule,
+export async function shrinkSchedule(
+  schedule: FaultSchedule,
   checker: CheckerName,
-  trial: Trial,
+  trial: ShrinkAttempt,
   maxRuns = 60,
-): Promise<Shrunk> {
+): Promise<ShrinkResult> {
   let best = schedule;
   let runs = 0;
-  const attempt = async (candidate: Schedule): Promise<boolean> => {
+  const attempt = async (candidate: FaultSchedule): Promise<boolean> => {
     if (runs >= maxRuns) return false;
     runs++;
     if ((await trial(candidate)) !== checker) return false;
@@ -44,11 +44,11 @@ export async function shrink(
   return { schedule: best, runs };
 }
 
-function without(schedule: Schedule, at: number, size: number): Schedule {
+function without(schedule: FaultSchedule, at: number, size: number): FaultSchedule {
   return { ...schedule, faults: schedule.faults.filter((_, index) => index < at || index >= at + size) };
 }
 
-function shortened(schedule: Schedule, at: number): Schedule {
+function shortened(schedule: FaultSchedule, at: number): FaultSchedule {
   const faults = schedule.faults.map((fault, index): Fault =>
     index === at ? { ...fault, forMs: Math.ceil(fault.forMs / 4) } : fault,
   );

@@ -15,20 +15,20 @@ export interface ConformanceCase<T> {
 }
 
 /** Bytes that depend on position and `salt`, so that misplaced bytes are detected. */
-export function patterned(length: number, salt = 0): Uint8Array {
+export function testPatternBytes(length: number, salt = 0): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let at = 0; at < length; at++) bytes[at] = (at * 31 + (at >> 8) * 17 + salt * 101 + 7) & 0xff;
   return bytes;
 }
 
-export function sameBytes(actual: Uint8Array, expected: Uint8Array, what: string): void {
+export function assertSameBytes(actual: Uint8Array, expected: Uint8Array, what: string): void {
   assert.equal(actual.length, expected.length, `${what}: length`);
   const at = actual.findIndex((byte, index) => byte !== expected[index]);
   assert.equal(at, -1, `${what}: byte ${at} differs`);
 }
 
 /** Asserts that `work` rejects with a DiskError with one of these codes. */
-export async function failsWith(
+export async function assertDiskError(
   work: Promise<unknown>,
   codes: readonly DiskErrorCode[],
   what: string,
@@ -51,8 +51,11 @@ export async function writeAll(
   let at = position;
   while (rest.length > 0) {
     const written = await file.write(rest, at);
-    const asked = rest.reduce((sum, part) => sum + part.length, 0);
-    assert(Number.isInteger(written) && written > 0 && written <= asked, `wrote ${written} of ${asked}`);
+    const requested = rest.reduce((sum, part) => sum + part.length, 0);
+    assert(
+      Number.isInteger(written) && written > 0 && written <= requested,
+      `wrote ${written} of ${requested}`,
+    );
     at += written;
     let skip = written;
     rest = rest.flatMap((part) => {

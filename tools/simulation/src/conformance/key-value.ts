@@ -9,7 +9,7 @@ import {
   type KeyValueStore,
   type KeyValueWrite,
 } from '@tidemark/core';
-import { failsWith, patterned, sameBytes, type ConformanceCase } from './case.ts';
+import { assertDiskError, testPatternBytes, assertSameBytes, type ConformanceCase } from './case.ts';
 
 export interface KeyValueStoreUnderTest {
   readonly store: KeyValueStore;
@@ -18,7 +18,7 @@ export interface KeyValueStoreUnderTest {
   /** Makes one of the writes within the next 16 MiB fail. */
   readonly breakWrites: () => void | Promise<void>;
   /** Removes the cause of the failures. Only the store itself still knows that a write has failed. */
-  readonly mendWorld: () => void | Promise<void>;
+  readonly clearFaults: () => void | Promise<void>;
 }
 
 export interface CrashableKeyValueStore {
@@ -27,7 +27,7 @@ export interface CrashableKeyValueStore {
   readonly survivor: (seed: number) => KeyValueStore;
 }
 
-export const EVERYTHING: KeyValueRange = {
+export const FULL_KEY_RANGE: KeyValueRange = {
   from: Uint8Array.of(),
   to: new Uint8Array(64).fill(0xff),
 };
@@ -54,7 +54,7 @@ async function rest(iterator: KeyValueIterator, maxBytes = 1_000_000): Promise<K
 
 const inHex = (entries: readonly KeyValueEntry[]): string[] =>
   entries.map(({ key, value }) => `${hex(key)}=${hex(value)}`);
-const dump = async (store: KeyValueStore, range = EVERYTHING): Promise<string[]> =>
+const dump = async (store: KeyValueStore, range = FULL_KEY_RANGE): Promise<string[]> =>
   inHex(await rest(store.iterate(range)));
 
 /** A case that needs only a store. */
@@ -74,8 +74,8 @@ function onStore(
 
 const reading: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
   onStore('reads written values, and distinguishes an empty value from a missing key', async (store) => {
-    await store.write([put(keyOf(1), patterned(100)), put(keyOf(2), bytesOf())], { sync: true });
-    sameBytes((await store.get(keyOf(1)))!, patterned(100), 'value');
+    await store.write([put(keyOf(1), testPatternBytes(100)), put(keyOf(2), bytesOf())], { sync: true });
+    assertSameBytes((await store.get(keyOf(1)))!, testPatternBytes(100), 'value');
     assert.equal(hex(await store.get(keyOf(2))), '');
     for (const absent of [keyOf(3), keyOf(1).subarray(0, 2), bytesOf(...keyOf(1), 0)]) {
       assert.equal(await store.get(absent), undefined, `nothing under ${hex(absent)}`);
@@ -130,7 +130,7 @@ const reading: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
       await dump(store),
       keys.map((key) => `${hex(key)}=${hex(key)}`),
     );
-    for (const key of keys) sameBytes((await store.get(key))!, key, `the value of ${hex(key)}`);
+    for (const key of keys) assertSameBytes((await store.get(key))!, key, `the value of ${hex(key)}`);
   }),
   onStore('includes the lower bound of a range and excludes the upper bound', async (store) => {
     await store.write(
@@ -149,11 +149,11 @@ const reading: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
   }),
   onStore('returns chunks of at most maxBytes, but at least one entry', async (store) => {
     const entries = Array.from({ length: 3_000 }, (_, at) =>
-      put(keyOf(at), patterned(at % 97 === 0 ? 5_000 : at % 50, at)),
+      put(keyOf(at), testPatternBytes(at % 97 === 0 ? 5_000 : at % 50, at)),
     );
     await store.write(entries, { sync: false });
     for (const maxBytes of [1, 100, 5_000, 100_000, 10_000_000]) {
-      const iterator = store.iterate(EVERYTHING);
+      const iterator = store.iterate(FULL_KEY_RANGE);
       let at = 0;
       for (;;) {
         const chunk = await iterator.next(maxBytes);
@@ -165,7 +165,7 @@ const reading: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
         );
         for (const { key, value } of chunk) {
           assert.equal(hex(key), hex(keyOf(at)), `entry ${at}`);
-          sameBytes(value, entries[at]!.value!, `value ${at}`);
+          assertSameBytes(value, entries[at]!.value!, `value ${at}`);
           at++;
         }
       }
@@ -175,26 +175,28 @@ const reading: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     }
   }),
   onStore('stores large values', async (store) => {
-    await store.write([put(keyOf(1), patterned(3_000_000)), put(keyOf(2), patterned(10))], { sync: true });
-    sameBytes((await store.get(keyOf(1)))!, patterned(3_000_000), 'value');
-    const [first, second] = await rest(store.iterate(EVERYTHING), 1);
-    sameBytes(first!.value, patterned(3_000_000), 'iterated');
-    sameBytes(second!.value, patterned(10), 'the next value');
+    await store.write([put(keyOf(1), testPatternBytes(3_000_000)), put(keyOf(2), testPatternBytes(10))], {
+      sync: true,
+    });
+    assertSameBytes((await store.get(keyOf(1)))!, testPatternBytes(3_000_000), 'value');
+    const [first, second] = await rest(store.iterate(FULL_KEY_RANGE), 1);
+    assertSameBytes(first!.value, testPatternBytes(3_000_000), 'iterated');
+    assertSameBytes(second!.value, testPatternBytes(10), 'the next value');
   }),
   onStore('does not share memory with its callers after a call has finished', async (store) => {
     const key = keyOf(1);
-    const value = patterned(100);
+    const value = testPatternBytes(100);
     await store.write([put(key, value)], { sync: false });
     key.fill(0);
     value.fill(0);
     (await store.get(keyOf(1)))!.fill(1);
-    for (const entry of await rest(store.iterate(EVERYTHING))) {
+    for (const entry of await rest(store.iterate(FULL_KEY_RANGE))) {
       entry.key.fill(2);
       entry.value.fill(2);
     }
-    const [entry] = await rest(store.iterate(EVERYTHING));
-    sameBytes(entry!.key, keyOf(1), 'key');
-    sameBytes(entry!.value, patterned(100), 'value');
+    const [entry] = await rest(store.iterate(FULL_KEY_RANGE));
+    assertSameBytes(entry!.key, keyOf(1), 'key');
+    assertSameBytes(entry!.value, testPatternBytes(100), 'value');
   }),
 ];
 
@@ -203,8 +205,8 @@ const ordering: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     const entries = Array.from({ length: 100 }, (_, at) => put(keyOf(at), bytesOf(at)));
     await store.write(entries, { sync: false });
     const before = await dump(store);
-    const iterator = store.iterate(EVERYTHING);
-    const late = store.iterate(EVERYTHING);
+    const iterator = store.iterate(FULL_KEY_RANGE);
+    const late = store.iterate(FULL_KEY_RANGE);
     await store.write(
       [
         put(keyOf(0), bytesOf(200)),
@@ -233,7 +235,7 @@ const ordering: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     };
     for (let version = 0; version < 40; version++) {
       if (version > 0) work.push(store.write(batch(version), { sync: version % 3 === 0 }));
-      work.push(check(store.iterate(EVERYTHING), version));
+      work.push(check(store.iterate(FULL_KEY_RANGE), version));
       work.push(
         store.get(keyOf(49)).then((value) => {
           assert.equal(hex(value), version === 0 ? 'absent' : hex(bytesOf(version)));
@@ -246,7 +248,7 @@ const ordering: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     const work: Promise<void>[] = [];
     for (let at = 0; at < 200; at++) {
       // Mix long and short, synced and unsynced writes, because a short write would be the one to overtake others.
-      const value = bytesOf(at, ...patterned(at % 5 === 0 ? 20_000 : 1));
+      const value = bytesOf(at, ...testPatternBytes(at % 5 === 0 ? 20_000 : 1));
       work.push(store.write([put(keyOf(1), value), put(keyOf(at + 2), bytesOf(1))], { sync: at % 7 === 0 }));
     }
     await Promise.all(work);
@@ -255,8 +257,12 @@ const ordering: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
   }),
   onStore('rejects a batch with an empty key, and accepts later writes', async (store) => {
     const batch = [put(keyOf(1), bytesOf(1)), put(bytesOf(), bytesOf(1))];
-    await failsWith(store.write(batch, { sync: false }), ['EINVAL'], 'a batch with an empty key');
-    await failsWith(store.write([removal(bytesOf())], { sync: true }), ['EINVAL'], 'removing the empty key');
+    await assertDiskError(store.write(batch, { sync: false }), ['EINVAL'], 'a batch with an empty key');
+    await assertDiskError(
+      store.write([removal(bytesOf())], { sync: true }),
+      ['EINVAL'],
+      'removing the empty key',
+    );
     await store.write([put(keyOf(2), bytesOf(2))], { sync: true });
     assert.deepEqual(await dump(store), ['6b0002=02']);
     assert.equal(await store.get(bytesOf()), undefined);
@@ -274,7 +280,7 @@ const ending: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     run: async (make) => {
       const world = await make();
       const { store } = world;
-      await store.write([put(keyOf(1), patterned(100)), put(keyOf(2), bytesOf(1))], { sync: false });
+      await store.write([put(keyOf(1), testPatternBytes(100)), put(keyOf(2), bytesOf(1))], { sync: false });
       let done = 0;
       const work = Array.from({ length: 20 }, async (_, at) => {
         await store.write([put(keyOf(10 + at), bytesOf(at))], { sync: at === 0 });
@@ -286,7 +292,7 @@ const ending: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
       await Promise.all([...work, closing]);
       await store.close();
       const again = await world.reopened();
-      sameBytes((await again.get(keyOf(1)))!, patterned(100), 'a value');
+      assertSameBytes((await again.get(keyOf(1)))!, testPatternBytes(100), 'a value');
       assert.equal((await dump(again)).length, 22);
       await again.write([removal(keyOf(2))], { sync: true });
       assert.equal((await dump(again)).length, 21);
@@ -298,31 +304,31 @@ const ending: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     run: async (make) => {
       const { store } = await make();
       await store.write([put(keyOf(1), bytesOf(1))], { sync: false });
-      const iterator = store.iterate(EVERYTHING);
+      const iterator = store.iterate(FULL_KEY_RANGE);
       await store.close();
-      await failsWith(iterator.next(100), ['EINVAL'], 'next');
+      await assertDiskError(iterator.next(100), ['EINVAL'], 'next');
       await iterator.close();
-      await failsWith(store.write([put(keyOf(1), bytesOf(1))], { sync: false }), ['EINVAL'], 'write');
-      await failsWith(store.get(keyOf(1)), ['EINVAL'], 'get');
-      await failsWith(store.iterate(EVERYTHING).next(100), ['EINVAL'], 'iterate');
+      await assertDiskError(store.write([put(keyOf(1), bytesOf(1))], { sync: false }), ['EINVAL'], 'write');
+      await assertDiskError(store.get(keyOf(1)), ['EINVAL'], 'get');
+      await assertDiskError(store.iterate(FULL_KEY_RANGE).next(100), ['EINVAL'], 'iterate');
     },
   },
   onStore('can close an iterator twice, and then rejects reads from it', async (store) => {
     await store.write([put(keyOf(1), bytesOf(1)), put(keyOf(2), bytesOf(1))], { sync: false });
-    const iterator = store.iterate(EVERYTHING);
+    const iterator = store.iterate(FULL_KEY_RANGE);
     assert.equal((await iterator.next(1)).length, 1);
     await iterator.close();
     await iterator.close();
-    await failsWith(iterator.next(1), ['EINVAL'], 'next');
-    await store.iterate(EVERYTHING).close();
+    await assertDiskError(iterator.next(1), ['EINVAL'], 'next');
+    await store.iterate(FULL_KEY_RANGE).close();
     assert.equal((await dump(store)).length, 2);
   }),
   onStore('rejects all writes after one has failed', async (store, world) => {
     await store.write([put(keyOf(0), bytesOf(1))], { sync: true });
     await world.breakWrites();
-    const value = patterned(256 * 1024);
+    const value = testPatternBytes(256 * 1024);
     const fails = async (work: Promise<void>, what: string): Promise<void> =>
-      failsWith(work, ['EIO', 'ENOSPC', 'ENOENT', 'EACCES', 'EROFS', 'EMFILE'], what);
+      assertDiskError(work, ['EIO', 'ENOSPC', 'ENOENT', 'EACCES', 'EROFS', 'EMFILE'], what);
     let broken = false;
     for (let at = 1; at <= 64 && !broken; at++) {
       const write = store.write([put(keyOf(at), value)], { sync: at % 2 === 0 });
@@ -335,7 +341,7 @@ const ending: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
     const behind = [store.write([put(keyOf(100), bytesOf(1))], { sync: false })];
     behind.push(store.write([put(keyOf(101), bytesOf(1))], { sync: true }));
     for (const work of behind) await fails(work, 'a write after the failed one');
-    await world.mendWorld();
+    await world.clearFaults();
     await fails(
       store.write([put(keyOf(102), bytesOf(1))], { sync: false }),
       'a write after the cause of the failure was removed',
@@ -345,7 +351,7 @@ const ending: readonly ConformanceCase<KeyValueStoreUnderTest>[] = [
   }),
   onStore('rejects the writes that are queued behind a failed one', async (store, world) => {
     await world.breakWrites();
-    const value = patterned(256 * 1024);
+    const value = testPatternBytes(256 * 1024);
     const outcomes: boolean[] = [];
     await Promise.all(
       Array.from({ length: 70 }, async (_, at) => {
@@ -368,18 +374,18 @@ export const keyValueConformance: readonly ConformanceCase<KeyValueStoreUnderTes
 ];
 
 /** Batch `at` of the crash cases. Every batch changes one key, adds one and removes one. */
-const storyBatch = (at: number): KeyValueWrite[] => [
+const scenarioBatch = (at: number): KeyValueWrite[] => [
   put(keyOf(0), bytesOf(at)),
   put(keyOf(at + 10), bytesOf(at)),
   removal(keyOf(at + 5)),
 ];
 
 /** The expected state after each number of batches, from none to all. */
-function storyStates(count: number): string[] {
+function scenarioStates(count: number): string[] {
   const entries = new Map<string, string>();
   const states = [''];
   for (let at = 0; at < count; at++) {
-    for (const { key, value } of storyBatch(at)) {
+    for (const { key, value } of scenarioBatch(at)) {
       if (value === undefined) entries.delete(hex(key));
       else entries.set(hex(key), hex(value));
     }
@@ -416,11 +422,11 @@ export const keyValueCrashConformance: readonly ConformanceCase<CrashableKeyValu
     name: 'has all synced batches after a crash, and no batch without all earlier ones',
     run: async (make) => {
       const world = await make();
-      const states = storyStates(24);
+      const states = scenarioStates(24);
       let durable = 0;
       for (let at = 0; at < 24; at++) {
         const sync = at % 6 === 3;
-        await world.store.write(storyBatch(at), { sync });
+        await world.store.write(scenarioBatch(at), { sync });
         if (sync) durable = at + 1;
         await survivesWithin(world, states, durable, at + 1);
       }
@@ -430,20 +436,20 @@ export const keyValueCrashConformance: readonly ConformanceCase<CrashableKeyValu
     name: 'makes all earlier batches durable when an empty batch is synced',
     run: async (make) => {
       const world = await make();
-      await world.store.write(storyBatch(0), { sync: false });
+      await world.store.write(scenarioBatch(0), { sync: false });
       await world.store.write([], { sync: true });
-      await survivesWithin(world, storyStates(1), 1, 1);
+      await survivesWithin(world, scenarioStates(1), 1, 1);
     },
   },
   {
     name: 'keeps the order of concurrent batches, and finishes a synced write only when it is durable',
     run: async (make) => {
       const world = await make();
-      const states = storyStates(24);
+      const states = scenarioStates(24);
       let durable = 0;
       const work = Array.from({ length: 24 }, async (_, at) => {
         const sync = at % 5 === 2;
-        await world.store.write(storyBatch(at), { sync });
+        await world.store.write(scenarioBatch(at), { sync });
         if (!sync) return;
         durable = Math.max(durable, at + 1);
         await survivesWithin(world, states, durable, 24);

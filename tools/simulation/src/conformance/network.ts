@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { type Network, type NetworkMessage, type NodeId, unpoolBytes } from '@tidemark/core';
-import { patterned, sameBytes, type ConformanceCase } from './case.ts';
+import { testPatternBytes, assertSameBytes, type ConformanceCase } from './case.ts';
 
 /** Three connected nodes. `limitBytes` is the limit for queued messages to one peer, at most 64 MiB. */
 export interface NetworkUnderTest {
@@ -41,11 +41,11 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
           resolve(message);
         }),
       );
-      assert.equal(a.send(b.self, patterned(100_000)), true);
+      assert.equal(a.send(b.self, testPatternBytes(100_000)), true);
       sending = false;
       const message = await arrived;
       assert.equal(message.from, a.self);
-      sameBytes(message.payload, patterned(100_000), 'payload');
+      assertSameBytes(message.payload, testPatternBytes(100_000), 'payload');
       await closed(network);
     },
   },
@@ -54,7 +54,7 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
     run: async (make) => {
       const network = await make();
       const [a, b] = network.nodes;
-      const whole = patterned(100_000);
+      const whole = testPatternBytes(100_000);
       const ends = [3, 3, 50_000, 50_010, 100_000];
       const arrived = received(b, 1);
       assert.equal(
@@ -64,7 +64,7 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
         ),
         true,
       );
-      sameBytes((await arrived)[0]!.payload, whole, 'payload');
+      assertSameBytes((await arrived)[0]!.payload, whole, 'payload');
       await closed(network);
     },
   },
@@ -75,17 +75,17 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
       const [a, b, c] = network.nodes;
       const arrived = received(b, 400);
       for (let at = 0; at < 200; at++) {
-        assert.equal(a.send(b.self, at === 7 ? new Uint8Array(0) : patterned(at * 10 + 1, at)), true);
-        assert.equal(c.send(b.self, patterned(1, at)), true);
+        assert.equal(a.send(b.self, at === 7 ? new Uint8Array(0) : testPatternBytes(at * 10 + 1, at)), true);
+        assert.equal(c.send(b.self, testPatternBytes(1, at)), true);
       }
       const messages = await arrived;
       const fromA = messages.filter((message) => message.from === a.self);
       const fromC = messages.filter((message) => message.from === c.self);
       assert.equal(fromA.length, 200);
       for (let at = 0; at < 200; at++) {
-        const expected = at === 7 ? new Uint8Array(0) : patterned(at * 10 + 1, at);
-        sameBytes(fromA[at]!.payload, expected, `message ${at} of a`);
-        sameBytes(fromC[at]!.payload, patterned(1, at), `message ${at} of c`);
+        const expected = at === 7 ? new Uint8Array(0) : testPatternBytes(at * 10 + 1, at);
+        assertSameBytes(fromA[at]!.payload, expected, `message ${at} of a`);
+        assertSameBytes(fromC[at]!.payload, testPatternBytes(1, at), `message ${at} of c`);
       }
       await closed(network);
     },
@@ -96,11 +96,11 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
       const network = await make();
       const [a, b] = network.nodes;
       const arrived = received(b, 2);
-      const buffer = patterned(5_000);
+      const buffer = testPatternBytes(5_000);
       a.send(b.self, buffer);
       buffer.fill(0);
       a.send(b.self, buffer);
-      sameBytes((await arrived)[0]!.payload, patterned(5_000), 'the first message');
+      assertSameBytes((await arrived)[0]!.payload, testPatternBytes(5_000), 'the first message');
       await closed(network);
     },
   },
@@ -111,7 +111,7 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
       const [a, b] = network.nodes;
       b.onMessage((message) => void b.send(message.from, message.payload));
       const echoed = received(a, 1);
-      a.send(b.self, patterned(10));
+      a.send(b.self, testPatternBytes(10));
       const [message] = await echoed;
       assert.equal(message!.from, b.self);
       await closed(network);
@@ -121,7 +121,7 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
     name: 'drops messages to an unknown peer immediately, without throwing',
     run: async (make) => {
       const network = await make();
-      assert.equal(network.nodes[0].send(2_000_000_000 as NodeId, patterned(10)), false);
+      assert.equal(network.nodes[0].send(2_000_000_000 as NodeId, testPatternBytes(10)), false);
       await closed(network);
     },
   },
@@ -131,7 +131,7 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
       const network = await make();
       const [a, b, c] = network.nodes;
       assert.equal(a.send(b.self, new Uint8Array(network.limitBytes + 1)), false);
-      const message = patterned(Math.max(1, Math.floor(network.limitBytes / 8)));
+      const message = testPatternBytes(Math.max(1, Math.floor(network.limitBytes / 8)));
       let taken = 0;
       while (a.send(b.self, message)) {
         taken++;
@@ -154,11 +154,11 @@ export const networkConformance: readonly ConformanceCase<NetworkUnderTest>[] = 
       b.onMessage(() => late++);
       await b.close();
       await b.close();
-      assert.equal(b.send(a.self, patterned(3)), false);
-      a.send(b.self, patterned(3));
+      assert.equal(b.send(a.self, testPatternBytes(3)), false);
+      a.send(b.self, testPatternBytes(3));
       // The closed node must not affect the others. Once this message has arrived, the one to the closed node would have arrived, too.
       const arrived = received(c, 1);
-      a.send(c.self, patterned(3));
+      a.send(c.self, testPatternBytes(3));
       await arrived;
       assert.equal(late, 0);
       await closed(network);

@@ -23,7 +23,7 @@ export const anomalyNames = [
 export type AnomalyName = (typeof anomalyNames)[number];
 
 /** Acknowledged records of a partition that are missing at the end. */
-export interface Loss {
+export interface LostRecords {
   readonly tp: string;
   /** The fault during or before which they were acknowledged, such as `kill-leader #3`. Empty: after all faults. */
   readonly fault: string;
@@ -39,7 +39,7 @@ export interface HistoryReport {
   readonly failed: number;
   /** Sends with an unknown outcome. */
   readonly unknown: number;
-  readonly losses: readonly Loss[];
+  readonly losses: readonly LostRecords[];
   readonly counts: ReadonlyMap<AnomalyName, number>;
   /** The first few of each kind. */
   readonly examples: readonly string[];

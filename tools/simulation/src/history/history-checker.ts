@@ -1,7 +1,7 @@
 // History checker: receives the events of clients while they run, and at the end the content of every partition and replica. It reports all
 // anomalies. Each producer must send unique, increasing values to a partition. Memory use is about 40 bytes per record, plus eight for each
 // consumer that reads it. It does not depend on time. Offsets must be dense, so it does not support compacted topics or transactions.
-import { Anomalies, type HistoryReport, type Loss } from './anomaly.ts';
+import { Anomalies, type HistoryReport, type LostRecords } from './anomaly.ts';
 import { NumberList } from './number-list.ts';
 
 const INVOKED = 0;
@@ -145,10 +145,10 @@ export class HistoryChecker {
     let acknowledged = 0;
     let failed = 0;
     let unknown = 0;
-    const losses = new Map<string, Loss>();
+    const losses = new Map<string, LostRecords>();
     for (const [tp, partition] of this.#partitions) {
-      this.#judgeFinal(tp, partition);
-      this.#judgePolls(tp, partition);
+      this.#checkFinal(tp, partition);
+      this.#checkPolls(tp, partition);
       for (const sends of partition.sends.values()) {
         for (let index = 0; index < sends.values.length; index++) {
           const state = sends.states.at(index);
@@ -156,13 +156,13 @@ export class HistoryChecker {
           else if (state !== OK) unknown++;
           else {
             acknowledged++;
-            if (this.#judgeAcknowledged(tp, partition, sends, index)) this.#lost(losses, tp, sends, index);
+            if (this.#checkAcknowledged(tp, partition, sends, index)) this.#lost(losses, tp, sends, index);
           }
         }
       }
       if (new Set(partition.digests.values()).size > 1) {
-        const told = [...partition.digests].map(([node, digest]) => `${node}: ${digest}`).join(', ');
-        this.#anomalies.add('replica-mismatch', `${tp}: ${told}`);
+        const reported = [...partition.digests].map(([node, digest]) => `${node}: ${digest}`).join(', ');
+        this.#anomalies.add('replica-mismatch', `${tp}: ${reported}`);
       }
     }
     if (acknowledged < this.#rules.minAcknowledged) {
@@ -182,7 +182,7 @@ export class HistoryChecker {
     partition.highWatermarks.set(consumer, highWatermark);
   }
 
-  #judgeFinal(tp: string, partition: PartitionHistory): void {
+  #checkFinal(tp: string, partition: PartitionHistory): void {
     const last = new Map<number, number>();
     for (let offset = 0; offset < partition.final.length; offset++) {
       const value = partition.final.at(offset);
@@ -206,23 +206,23 @@ export class HistoryChecker {
     }
   }
 
-  #judgePolls(tp: string, partition: PartitionHistory): void {
+  #checkPolls(tp: string, partition: PartitionHistory): void {
     for (const [consumer, polls] of partition.polls) {
       for (let offset = 0; offset < polls.length; offset++) {
         const value = polls.at(offset);
         const held = partition.final.at(offset);
         if (Number.isNaN(value) || value === held) continue;
-        const told = Number.isNaN(held) ? 'nothing' : `${held}`;
+        const reported = Number.isNaN(held) ? 'nothing' : `${held}`;
         this.#anomalies.add(
           'precommitted-read',
-          `${consumer} got ${value} at ${tp}@${offset}, but the log has ${told}`,
+          `${consumer} got ${value} at ${tp}@${offset}, but the log has ${reported}`,
         );
       }
     }
   }
 
   /** Returns whether the record is lost. */
-  #judgeAcknowledged(tp: string, partition: PartitionHistory, sends: Sends, index: number): boolean {
+  #checkAcknowledged(tp: string, partition: PartitionHistory, sends: Sends, index: number): boolean {
     const offset = sends.offsets.at(index);
     const found = sends.found.at(index);
     const what = `${sends.values.at(index)}, acknowledged at ${tp}@${offset}`;
@@ -236,7 +236,7 @@ export class HistoryChecker {
     return isLost;
   }
 
-  #lost(losses: Map<string, Loss>, tp: string, sends: Sends, index: number): void {
+  #lost(losses: Map<string, LostRecords>, tp: string, sends: Sends, index: number): void {
     const healed = sends.healed.at(index);
     const name = this.#faults[healed];
     const fault = name === undefined ? '' : `${name} #${healed + 1}`;

@@ -27,14 +27,14 @@ export function historyLine(atMs: number, event: HistoryEvent): string {
 }
 
 export function parseHistoryLine(line: string): HistoryEvent {
-  const told: unknown = JSON.parse(line);
-  if (!Array.isArray(told) || !names.includes(told[1] as EventName)) {
+  const parsed: unknown = JSON.parse(line);
+  if (!Array.isArray(parsed) || !names.includes(parsed[1] as EventName)) {
     throw new Error(`not a valid line of a history: ${line.slice(0, 200)}`);
   }
-  return told.slice(1) as unknown as HistoryEvent;
+  return parsed.slice(1) as unknown as HistoryEvent;
 }
 
-export function tell(checker: HistoryChecker, event: HistoryEvent): void {
+export function applyHistoryEvent(checker: HistoryChecker, event: HistoryEvent): void {
   const [name, ...given] = event;
   (checker[name] as (...given: readonly unknown[]) => void)(...given);
 }

@@ -8,7 +8,7 @@ import { type CompressionType } from '@tidemark/record';
 import { batchOf } from '../cluster/loads/record-batch.ts';
 import {
   BACKOFF_MS,
-  type Decoded,
+  type DecodedResponse,
   errorOf,
   type KafkaClient,
   REQUEST_TIMEOUT_MS,
@@ -24,7 +24,7 @@ export interface SenderOptions {
   readonly compression: CompressionType;
 }
 
-type PartitionResponse = Decoded<
+type PartitionResponse = DecodedResponse<
   ResponseOf<typeof kafkaApis.produce>
 >['responses'][number]['partitionResponses'][number];
 

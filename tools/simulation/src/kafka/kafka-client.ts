@@ -9,16 +9,16 @@ import { KafkaConnection } from './kafka-connection.ts';
 import { type KafkaNetwork } from './kafka-network.ts';
 
 /** A request in which fields may be omitted. */
-export type Sparse<T> = T extends Uint8Array
+export type PartialRequest<T> = T extends Uint8Array
   ? T
   : T extends object
-    ? { readonly [K in keyof T]?: Sparse<T[K]> }
+    ? { readonly [K in keyof T]?: PartialRequest<T[K]> }
     : T;
 /** A response as it is read: it has every field. */
-export type Decoded<T> = T extends Uint8Array
+export type DecodedResponse<T> = T extends Uint8Array
   ? T
   : T extends object
-    ? { readonly [K in keyof T]-?: Decoded<Exclude<T[K], undefined>> }
+    ? { readonly [K in keyof T]-?: DecodedResponse<Exclude<T[K], undefined>> }
     : T;
 
 export interface TopicPartition {
@@ -73,9 +73,9 @@ export class KafkaClient {
     broker: number,
     api: Api<Request, Response>,
     version: number,
-    request: Sparse<NoInfer<Request>> & object,
+    request: PartialRequest<NoInfer<Request>> & object,
     timeoutMs = REQUEST_TIMEOUT_MS,
-  ): Promise<Decoded<Response> | undefined> {
+  ): Promise<DecodedResponse<Response> | undefined> {
     let connection = this.#connections.get(broker);
     if (connection?.isClosed !== false) {
       const stream = this.#network.connect(this.name, broker);
@@ -84,7 +84,7 @@ export class KafkaClient {
       this.#connections.set(broker, connection);
     }
     return connection.send(api as Api<unknown, unknown>, version, request, timeoutMs) as Promise<
-      Decoded<Response> | undefined
+      DecodedResponse<Response> | undefined
     >;
   }
 

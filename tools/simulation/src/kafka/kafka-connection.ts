@@ -2,7 +2,7 @@
 // closes the connection, which fails all requests in flight.
 
 import { type Timer } from '@tidemark/core';
-import { type Api, type ByteStream, decodeResponse, encodeRequest, Frames } from '@tidemark/kafka';
+import { type Api, type ByteStream, decodeResponse, encodeRequest, FrameDecoder } from '@tidemark/kafka';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 
 const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
@@ -19,7 +19,7 @@ export class KafkaConnection {
   readonly #world: SimWorld;
   readonly #clientId: string;
   readonly #stream: ByteStream;
-  readonly #frames = new Frames(MAX_RESPONSE_BYTES);
+  readonly #frames = new FrameDecoder(MAX_RESPONSE_BYTES);
   readonly #inFlight: InFlight[] = [];
   #nextCorrelationId = 0;
   #isClosed = false;

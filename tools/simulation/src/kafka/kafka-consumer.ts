@@ -4,11 +4,11 @@
 import { type ErrorName, partitionName } from '@tidemark/core';
 import { kafkaApis, type ResponseOf } from '@tidemark/kafka';
 import { AbortedFilter, RecordCursor } from '@tidemark/record';
-import { FetchFairness, type FetchTurn } from '../cluster/checkers/fetch-fairness.ts';
+import { FetchFairness, type PartitionFetchSample } from '../cluster/checkers/fetch-fairness.ts';
 import { simCodecs } from '../ports/sim-codecs.ts';
 import { ClientFetchSession, type FetchPosition } from './client-fetch-session.ts';
 import {
-  type Decoded,
+  type DecodedResponse,
   errorOf,
   type KafkaClient,
   REQUEST_TIMEOUT_MS,
@@ -29,7 +29,7 @@ export interface ConsumerOptions extends FetchOptions {
   readonly onRecord: (from: TopicPartition, offset: number, value: string) => void;
 }
 
-type PartitionResponse = Decoded<
+type PartitionResponse = DecodedResponse<
   ResponseOf<typeof kafkaApis.fetch>
 >['responses'][number]['partitions'][number];
 
@@ -77,7 +77,7 @@ export class KafkaConsumer {
   /** In the order of the next request. */
   readonly #assigned = new Map<string, Assigned>();
   readonly #sources = new Map<number, Source>();
-  #isCalm = false;
+  #faultsStopped = false;
   #isStopped = false;
   lastError = 'none';
 
@@ -99,8 +99,8 @@ export class KafkaConsumer {
   }
 
   /** Ends the pauses of the application. */
-  calm(): void {
-    this.#isCalm = true;
+  stopFaults(): void {
+    this.#faultsStopped = true;
   }
 
   stop(): void {
@@ -142,26 +142,26 @@ export class KafkaConsumer {
     if (response?.errorCode === 0) {
       source.session.succeeded(response.sessionId);
       const ends = positions.map(({ name }) => this.#assigned.get(name)!.end?.offset ?? 0);
-      const turns = positions.map((position) => {
+      const progressList = positions.map((position) => {
         const result = response.responses
           .filter(({ topic, topicId }) => topic === position.topic || topicId === position.leader.topicId)
           .flatMap(({ partitions }) => partitions)
           .find(({ partitionIndex }) => partitionIndex === position.partition);
         return this.#take(position, result);
       });
-      source.fairness.response(turns);
-      const hasLeftBacklog = turns.some(
+      source.fairness.response(progressList);
+      const hasLeftBacklog = progressList.some(
         ({ partition, hasBacklog, isServed }, at) =>
           hasBacklog && isServed && this.#assigned.get(partition)!.offset < ends[at]!,
       );
       const hasWaited = client.world.clock.monotonicMs() - sentAtMs >= MAX_WAIT_MS;
-      source.delays = this.#isCalm && hasLeftBacklog && hasWaited ? source.delays + 1 : 0;
+      source.delays = this.#faultsStopped && hasLeftBacklog && hasWaited ? source.delays + 1 : 0;
       if (source.delays > MAX_DELAYS) {
         const what = `${source.delays} fetches in a row waited ${MAX_WAIT_MS} ms despite a backlog`;
         client.world.violations.report('delayed-backlog', `${client.name} at broker ${broker}: ${what}`);
       }
       const { pauseMs } = this.#options;
-      if (!this.#isCalm && pauseMs > 0) await client.sleep(client.prng.below(2 * pauseMs));
+      if (!this.#faultsStopped && pauseMs > 0) await client.sleep(client.prng.below(2 * pauseMs));
     } else {
       this.lastError = errorOf(response?.errorCode ?? 0) ?? `no response from broker ${broker}`;
       source.session.failed();
@@ -197,7 +197,7 @@ export class KafkaConsumer {
   }
 
   /** `result` is undefined if the session has no news for the partition. */
-  #take({ name, leader }: FetchPosition, result: PartitionResponse | undefined): FetchTurn {
+  #take({ name, leader }: FetchPosition, result: PartitionResponse | undefined): PartitionFetchSample {
     const assigned = this.#assigned.get(name)!;
     const { offset, end } = assigned;
     const error = errorOf(result?.errorCode ?? 0);

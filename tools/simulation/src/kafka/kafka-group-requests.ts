@@ -1,17 +1,17 @@
 // The requests of a classic group member in Kafka's protocol. Errors after which Java's consumer would throw an exception are violations.
 
-import { type ErrorName, OFFSETS_TOPIC, partitionFor } from '@tidemark/core';
+import { type ErrorName, OFFSETS_TOPIC, coordinatorPartitionFor } from '@tidemark/core';
 import { kafkaApis } from '@tidemark/kafka';
 import { type GroupClientOptions } from '../cluster/loads/group-client.ts';
 import {
   type GroupRequests,
   type GroupResponse,
-  type Joined,
+  type JoinResult,
   type Member,
   PROTOCOL,
   PROTOCOL_TYPE,
-  REBALANCE_MS,
-  SESSION_MS,
+  REBALANCE_TIMEOUT_MS,
+  SESSION_TIMEOUT_MS,
 } from '../cluster/loads/group-requests.ts';
 import { backoffMs, coordinatorTypes, errorOf, type KafkaClient } from './kafka-client.ts';
 
@@ -56,20 +56,20 @@ export class KafkaGroupRequests implements GroupRequests {
     this.#coordinator = undefined;
   }
 
-  calm(): void {
+  stopFaults(): void {
     // The workload's network injects the faults.
   }
 
-  async join(memberId: string): Promise<GroupResponse<Joined>> {
+  async join(memberId: string): Promise<GroupResponse<JoinResult>> {
     const request = {
       ...this.#identity(memberId),
-      sessionTimeoutMs: SESSION_MS,
-      rebalanceTimeoutMs: REBALANCE_MS,
+      sessionTimeoutMs: SESSION_TIMEOUT_MS,
+      rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
       protocolType: PROTOCOL_TYPE,
       protocols: [PROTOCOL],
     };
     const joined = await this.#call((broker) =>
-      this.#client.send(broker, kafkaApis.joinGroup, versions.JoinGroup, request, 2 * REBALANCE_MS),
+      this.#client.send(broker, kafkaApis.joinGroup, versions.JoinGroup, request, 2 * REBALANCE_TIMEOUT_MS),
     );
     if (joined === undefined) return undefined;
     const failed = this.#errorOf('JoinGroup', joined.errorCode);
@@ -91,7 +91,7 @@ export class KafkaGroupRequests implements GroupRequests {
       assignments: [...assignments].map(([to, assignment]) => ({ memberId: to, assignment })),
     };
     const synced = await this.#call((broker) =>
-      this.#client.send(broker, kafkaApis.syncGroup, versions.SyncGroup, request, 2 * REBALANCE_MS),
+      this.#client.send(broker, kafkaApis.syncGroup, versions.SyncGroup, request, 2 * REBALANCE_TIMEOUT_MS),
     );
     return synced && (this.#errorOf('SyncGroup', synced.errorCode) ?? { assignment: synced.assignment });
   }
@@ -156,7 +156,7 @@ export class KafkaGroupRequests implements GroupRequests {
   async #findCoordinator(): Promise<number | undefined> {
     const client = this.#client;
     const { group, coordinators } = this.#options;
-    const partition = { topic: OFFSETS_TOPIC, partition: partitionFor(group, coordinators) };
+    const partition = { topic: OFFSETS_TOPIC, partition: coordinatorPartitionFor(group, coordinators) };
     await client.sleep(backoffMs(this.#lookups++));
     const found = await client.findCoordinator(coordinatorTypes.group, group);
     if (found !== undefined && client.leaderOf(partition)?.broker !== found) await client.refresh();

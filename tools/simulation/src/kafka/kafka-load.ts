@@ -1,19 +1,19 @@
 // A workload of clients that use the Kafka protocol against the production listener. Producers write to the record topic and to further
-// topics as soon as these are created. Consumers read all of them, and transactional producers write to two more topics. After `calm`,
+// topics as soon as these are created. Consumers read all of them, and transactional producers write to two more topics. After `stopFaults`,
 // `missing` returns what has not finished yet.
 
 import { partitionName } from '@tidemark/core';
 import { kafkaApis } from '@tidemark/kafka';
-import { COPIES, CopyHistory } from '../clients/copy-history.ts';
+import { COPY_TARGET_TOPICS, CopyHistory } from '../clients/copy-history.ts';
 import { CLIENT_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
-import { type RecordHistory } from '../cluster/checkers/record-history.ts';
-import { openReplicas, placesOf, RECORD_TOPIC } from '../cluster/checkers/replica-checks.ts';
+import type { RecordHistory } from '../cluster/checkers/record-history.ts';
+import { openReplicas, partitionStatesOf, RECORD_TOPIC } from '../cluster/checkers/replica-checks.ts';
 import { BACKLOG_TRIAL_MS } from '../cluster/faults/backlog-trial.ts';
-import { type GroupClientOptions } from '../cluster/loads/group-client.ts';
-import { type GroupRequests } from '../cluster/loads/group-requests.ts';
-import { REPLICAS } from '../cluster/loads/topic-attempt.ts';
-import { type SimWorld } from '../cluster/nodes/sim-world.ts';
-import { type SimPrng } from '../ports/sim-prng.ts';
+import type { GroupClientOptions } from '../cluster/loads/group-client.ts';
+import type { GroupRequests } from '../cluster/loads/group-requests.ts';
+import { REPLICATION_FACTOR } from '../cluster/loads/try-create-topic.ts';
+import type { SimWorld } from '../cluster/nodes/sim-world.ts';
+import type { SimPrng } from '../ports/sim-prng.ts';
 import {
   BACKOFF_MS,
   backoffMs,
@@ -26,7 +26,7 @@ import { type FetchOptions, KafkaConsumer } from './kafka-consumer.ts';
 import { KafkaGroupRequests } from './kafka-group-requests.ts';
 import { KafkaNetwork } from './kafka-network.ts';
 import { KafkaProducer } from './kafka-producer.ts';
-import { KafkaTransactor } from './kafka-transactor.ts';
+import { KafkaTransactionalProducer } from './kafka-transactional-producer.ts';
 
 export interface KafkaLoadOptions {
   readonly producers: number;
@@ -61,13 +61,13 @@ export class KafkaLoad {
   readonly #admin: KafkaClient;
   readonly #producers: readonly KafkaProducer[];
   readonly #consumers: readonly KafkaConsumer[];
-  readonly #transactors: KafkaTransactor[] = [];
+  readonly #transactors: KafkaTransactionalProducer[] = [];
   #auditor: KafkaConsumer | undefined;
   /** What the producers write to. */
   readonly #partitions: TopicPartition[] = [];
   /** The values that consumers have read, by partition and offset. */
   readonly #read = new Map<string, string[]>();
-  #isCalm = false;
+  #faultsStopped = false;
 
   constructor(world: SimWorld, history: RecordHistory, options: KafkaLoadOptions, prng: SimPrng) {
     this.#world = world;
@@ -105,11 +105,11 @@ export class KafkaLoad {
   }
 
   /** Ends faults and new writes. */
-  calm(): void {
-    this.#isCalm = true;
+  stopFaults(): void {
+    this.#faultsStopped = true;
     this.#network.heal();
-    for (const each of [...this.#consumers, ...this.#transactors]) each.calm();
-    this.#auditor?.calm();
+    for (const each of [...this.#consumers, ...this.#transactors]) each.stopFaults();
+    this.#auditor?.stopFaults();
   }
 
   get missing(): string | undefined {
@@ -123,7 +123,7 @@ export class KafkaLoad {
     return (
       this.#behind(
         this.#auditor,
-        COPIES.map((topic) => ({ topic, partition: 0 })),
+        COPY_TARGET_TOPICS.map((topic) => ({ topic, partition: 0 })),
       ) ?? this.#copies.missing
     );
   }
@@ -159,8 +159,10 @@ export class KafkaLoad {
   #behind(consumer: KafkaConsumer, partitions: readonly TopicPartition[]): string | undefined {
     for (const each of partitions) {
       const name = partitionName(each.topic, each.partition);
-      const place = placesOf(this.#world, each.topic)[each.partition];
-      const leader = place && openReplicas(this.#world, place).find(({ id }) => id === place.leader);
+      const partitionState = partitionStatesOf(this.#world, each.topic)[each.partition];
+      const leader =
+        partitionState &&
+        openReplicas(this.#world, partitionState).find(({ id }) => id === partitionState.leader);
       if (leader === undefined) return `a leader of ${name}`;
       const [position, end] = [consumer.position(each), leader.log.logEndOffset];
       if (position < end)
@@ -190,8 +192,8 @@ export class KafkaLoad {
   }
 
   async #addTopics(): Promise<void> {
-    while (placesOf(this.#world, RECORD_TOPIC).length === 0) await this.#admin.sleep(BACKOFF_MS);
-    this.#use(RECORD_TOPIC, placesOf(this.#world, RECORD_TOPIC).length);
+    while (partitionStatesOf(this.#world, RECORD_TOPIC).length === 0) await this.#admin.sleep(BACKOFF_MS);
+    this.#use(RECORD_TOPIC, partitionStatesOf(this.#world, RECORD_TOPIC).length);
     for (let number = 1; number <= this.#options.newTopics; number++) {
       await this.#admin.sleep(this.#prng.below(2 * NEW_TOPIC_PAUSE_MS));
       const topic = `${CLIENT_TOPIC_PREFIX}${number}`;
@@ -200,7 +202,7 @@ export class KafkaLoad {
   }
 
   #use(topic: string, count: number): void {
-    if (this.#isCalm) return;
+    if (this.#faultsStopped) return;
     const partitions = Array.from({ length: count }, (_, partition) => ({ topic, partition }));
     this.#partitions.push(...partitions);
     for (const producer of this.#producers) {
@@ -211,16 +213,16 @@ export class KafkaLoad {
   }
 
   async #startTransactions(): Promise<void> {
-    if (!(await this.#create(COPIES, 1))) return;
+    if (!(await this.#create(COPY_TARGET_TOPICS, 1))) return;
     const auditor = new KafkaConsumer(this.#client('auditor'), {
       ...this.#options.consumers[0]!,
       isCommittedOnly: true,
       onRecord: ({ topic, partition }, offset, value) => this.#copies.read(topic, partition, offset, value),
     });
     this.#auditor = auditor;
-    for (const topic of COPIES) auditor.assign({ topic, partition: 0 });
+    for (const topic of COPY_TARGET_TOPICS) auditor.assign({ topic, partition: 0 });
     for (let number = 1; number <= this.#options.transactors; number++) {
-      const transactor = new KafkaTransactor(this.#client(`t${number}`), this.#copies);
+      const transactor = new KafkaTransactionalProducer(this.#client(`t${number}`), this.#copies);
       this.#transactors.push(transactor);
       void transactor.run(TRANSACTION_PAUSE_MS);
     }
@@ -229,9 +231,9 @@ export class KafkaLoad {
   /** Retries until the topics exist. Returns false if the faults end before. */
   async #create(names: readonly string[], numPartitions: number): Promise<boolean> {
     const admin = this.#admin;
-    const topics = names.map((name) => ({ name, numPartitions, replicationFactor: REPLICAS }));
+    const topics = names.map((name) => ({ name, numPartitions, replicationFactor: REPLICATION_FACTOR }));
     const exists = (code: number): boolean => code === 0 || errorOf(code) === 'TOPIC_ALREADY_EXISTS';
-    for (let failures = 0; !this.#isCalm; failures++) {
+    for (let failures = 0; !this.#faultsStopped; failures++) {
       const request = { topics, timeoutMs: REQUEST_TIMEOUT_MS };
       const response = await admin.send(
         admin.anyBroker(),
@@ -242,12 +244,12 @@ export class KafkaLoad {
       if (response?.topics.every(({ errorCode }) => exists(errorCode)) === true) break;
       await admin.sleep(backoffMs(failures));
     }
-    return !this.#isCalm;
+    return !this.#faultsStopped;
   }
 
   #every(pauseMs: number, work: () => void): void {
     this.#world.clock.after((this.#prng.below(2_000) * pauseMs) / 1_000, () => {
-      if (this.#isCalm) return;
+      if (this.#faultsStopped) return;
       work();
       this.#every(pauseMs, work);
     });

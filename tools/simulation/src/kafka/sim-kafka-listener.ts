@@ -4,8 +4,8 @@ import { createLogger, type RequestMetrics, RequestServer, Tracing } from '@tide
 import { HealthRegistry } from '@tidemark/grpc';
 import { type ByteStream, FetchSessionCache, KafkaServer } from '@tidemark/kafka';
 import { ReceiveMemory } from '@tidemark/net';
-import type { ClientServer } from '@tidemark/node';
-import type { Report } from '../cluster/checkers/violations.ts';
+import type { ClientFacingServer } from '@tidemark/node';
+import type { ReportViolation } from '../cluster/checkers/violations.ts';
 import { kafkaListenerAt, type ServingBroker } from '../cluster/nodes/simulated-node.ts';
 import type { NodeSimClock } from '../ports/node-sim-clock.ts';
 import type { SimPrng } from '../ports/sim-prng.ts';
@@ -18,12 +18,12 @@ const limits = { maxRequestBytes: 1024 * 1024, maxIdleMs: 3_000 };
 const FETCH_SESSIONS = 3;
 const log = createLogger('silent', {});
 
-export class SimKafkaListener implements ClientServer {
+export class SimKafkaListener implements ClientFacingServer {
   readonly #clock: NodeSimClock;
   readonly #requests: RequestServer;
   #server: KafkaServer | undefined;
 
-  constructor(broker: ServingBroker, metrics: RequestMetrics, report: Report, prng: SimPrng) {
+  constructor(broker: ServingBroker, metrics: RequestMetrics, report: ReportViolation, prng: SimPrng) {
     const { node, config, env } = broker;
     const { clock, onFatal } = env;
     this.#clock = clock;

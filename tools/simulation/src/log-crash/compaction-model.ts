@@ -32,7 +32,7 @@ export interface FoundRecord {
   readonly value: string | null;
 }
 
-export function compactionFaults(
+export function compactionViolations(
   found: readonly FoundRecord[],
   endOffset: number,
   expected: CompactionExpectation,
@@ -69,9 +69,9 @@ function lastRecordFaults(
   const faults: string[] = [];
   const last = new Map<string, ModelRecord>();
   for (const record of records) if (record.offset < endOffset) last.set(record.key, record);
-  const there = new Map(found.map((record) => [record.key, record]));
+  const existing = new Map(found.map((record) => [record.key, record]));
   for (const record of last.values()) {
-    const newest = there.get(record.key);
+    const newest = existing.get(record.key);
     if (newest?.offset === record.offset) continue;
     const mayBeGone =
       record.value === null && expected.nowMs >= record.appendedMs + expected.deleteRetentionMs;

@@ -4,20 +4,20 @@
 import { DiskError, TidemarkError, type Disk, type DiskErrorCode, type Offset } from '@tidemark/core';
 import type { LogConfig, PartitionLog } from '@tidemark/log';
 import { crc32c } from '@tidemark/record';
-import { crashModes } from '../ports/crash-survivors.ts';
 import { crashPointOperations } from '../ports/disk-step.ts';
 import { SimClock } from '../ports/sim-clock.ts';
 import { SimDisk } from '../ports/sim-disk.ts';
 import { SimPrng } from '../ports/sim-prng.ts';
-import { compactionFaults, type CompactionExpectation } from './compaction-model.ts';
-import { timestampFaults } from './log-checks.ts';
+import { crashModes } from '../ports/state-after-crash.ts';
+import { compactionViolations, type CompactionExpectation } from './compaction-model.ts';
 import {
-  committedRecordsOf,
-  compactedStoryConfig,
-  CompactionStory,
-  openCompacted,
-  recordsOf,
-} from './compaction-story.ts';
+  readCommittedRecords,
+  compactedScenarioConfig,
+  CompactionScenario,
+  openCompactedLog,
+  readAllRecords,
+} from './compaction-scenario.ts';
+import { timestampViolations } from './log-checks.ts';
 
 export interface CompactionPointOptions {
   readonly seed: number;
@@ -34,7 +34,7 @@ export interface CompactionPointReport {
   readonly states: number;
   readonly distinct: number;
   readonly cleanedBytes: number;
-  readonly told: ReadonlyMap<string, number>;
+  readonly stepCounts: ReadonlyMap<string, number>;
   readonly faults: readonly string[];
 }
 
@@ -50,11 +50,11 @@ export async function exploreCompactionPoints(
   options: CompactionPointOptions,
 ): Promise<CompactionPointReport> {
   const { seed, steps, disguise = honest, maxFaults = 3 } = options;
-  const config = { ...compactedStoryConfig, ...options.config };
+  const config = { ...compactedScenarioConfig, ...options.config };
   const prng = new SimPrng(seed);
   const clock = new SimClock();
   const disk = new SimDisk({ clock, prng: prng.fork('disk'), shortWriteOneIn: 8 });
-  const story = new CompactionStory(disguise(disk), clock, prng.fork('story'), config);
+  const scenario = new CompactionScenario(disguise(disk), clock, prng.fork('story'), config);
   const crashes = prng.fork('crashes');
   const faults: string[] = [];
   let [boundaries, states, distinct] = [0, 0, 0];
@@ -63,7 +63,7 @@ export async function exploreCompactionPoints(
   disk.observe((step, phase) => {
     if (phase !== 'before' || !crashPointOperations.has(step.operation)) return;
     boundaries++;
-    const expected = story.expectation();
+    const expected = scenario.expectation();
     for (const mode of crashModes) {
       states++;
       const fork = disk.fork(mode, crashes);
@@ -87,11 +87,11 @@ export async function exploreCompactionPoints(
     }
   };
   try {
-    await clock.settle(story.open());
+    await clock.settle(scenario.open());
     for (let step = 0; step < steps && faults.length < maxFaults; step++) {
-      await story.step();
-      const { found, endOffset } = await clock.settle(recordsOf(story.log));
-      const wrong = compactionFaults(found, endOffset, story.expectation());
+      await scenario.step();
+      const { found, endOffset } = await clock.settle(readAllRecords(scenario.log));
+      const wrong = compactionViolations(found, endOffset, scenario.expectation());
       faults.push(...wrong.map((fault) => `seed ${seed}, after step ${step}: ${fault}`));
       await check();
     }
@@ -99,7 +99,14 @@ export async function exploreCompactionPoints(
     faults.push(`seed ${seed}, the story itself failed: ${describe(error)}`);
   }
   await check();
-  return { boundaries, states, distinct, cleanedBytes: story.cleaned, told: story.told, faults };
+  return {
+    boundaries,
+    states,
+    distinct,
+    cleanedBytes: scenario.cleaned,
+    stepCounts: scenario.stepCounts,
+    faults,
+  };
 }
 
 /** Runs the story repeatedly. Each time another disk operation fails, followed by a crash. */
@@ -116,17 +123,17 @@ export async function exploreCompactionFaults(
     const prng = new SimPrng(seed);
     const clock = new SimClock();
     const disk = new SimDisk({ clock, prng: prng.fork('disk') });
-    const story = new CompactionStory(disk, clock, prng.fork('story'), compactedStoryConfig);
+    const scenario = new CompactionScenario(disk, clock, prng.fork('story'), compactedScenarioConfig);
     let [matching, struck] = [0, ''];
     disk.observe((step, phase) => {
       if (phase !== 'before' || !crashPointOperations.has(step.operation)) return;
       if (matching++ === skip) struck = `${step.operation} ${step.path}`;
-      story.expectation();
+      scenario.expectation();
     });
     disk.inject({ error, skip, times: 1 });
     try {
-      await clock.settle(story.open());
-      for (let step = 0; step < steps; step++) await story.step();
+      await clock.settle(scenario.open());
+      for (let step = 0; step < steps; step++) await scenario.step();
     } catch (failed) {
       const isStorage =
         failed instanceof DiskError ||
@@ -135,12 +142,12 @@ export async function exploreCompactionFaults(
     }
     if (struck === '') break;
     runs++;
-    if (story.offlineCause !== undefined) offline++;
-    const expected = story.expectation();
+    if (scenario.offlineCause !== undefined) offline++;
+    const expected = scenario.expectation();
     for (const mode of ['nothing', 'all', 'reordered'] as const) {
       const where = `seed ${seed}, ${error} at ${struck} (number ${skip}), then ${mode}`;
       const state = { disk: disk.fork(mode, prng), expected, where };
-      faults.push(...(await stateFaults(state, compactedStoryConfig, honest, prng)));
+      faults.push(...(await stateFaults(state, compactedScenarioConfig, honest, prng)));
     }
   }
   return { runs, offline, faults };
@@ -155,28 +162,28 @@ async function stateFaults(
   const faults: string[] = [];
   try {
     const clock = (): SimClock => new SimClock({ wallMs: expected.nowMs });
-    const first = await openCompacted(disguise(disk), clock(), config);
-    const view = await recordsOf(first.log);
-    faults.push(...compactionFaults(view.found, view.endOffset, expected));
+    const first = await openCompactedLog(disguise(disk), clock(), config);
+    const view = await readAllRecords(first.log);
+    faults.push(...compactionViolations(view.found, view.endOffset, expected));
     faults.push(...(await committedFaults(first.log, view.endOffset, expected)));
     // Another recovery must produce the same log, whatever a second crash discards.
     const again = disk.fork(prng.chance(2) ? 'nothing' : 'all', prng);
-    const second = await recordsOf((await openCompacted(disguise(again), clock(), config)).log);
+    const second = await readAllRecords((await openCompactedLog(disguise(again), clock(), config)).log);
     if (second.endOffset !== view.endOffset || Buffer.compare(second.bytes, view.bytes) !== 0) {
       faults.push(`recovering twice: ${view.endOffset} became ${second.endOffset}, or the bytes changed`);
     }
-    faults.push(...(await timestampFaults(first.log, view.bytes)));
+    faults.push(...(await timestampViolations(first.log, view.bytes)));
     // The recovered log can still be compacted without losses.
-    await first.folder.checkpoint();
+    await first.logManager.checkpoint();
     for (let rounds = 20; rounds > 0; rounds--) {
       const highWatermark = Math.min(expected.durableEnd, view.endOffset) as Offset;
-      const report = await first.folder.cleanNext(expected.nowMs, () => highWatermark);
+      const report = await first.logManager.cleanNext(expected.nowMs, () => highWatermark);
       if (report === undefined) break;
       if (report.type !== 'cleaned') faults.push(`cleaning after the recovery: ${JSON.stringify(report)}`);
     }
-    const cleaned = await recordsOf(first.log);
+    const cleaned = await readAllRecords(first.log);
     const left = [
-      ...compactionFaults(cleaned.found, cleaned.endOffset, expected),
+      ...compactionViolations(cleaned.found, cleaned.endOffset, expected),
       ...(await committedFaults(first.log, cleaned.endOffset, expected)),
     ];
     faults.push(...left.map((fault) => `cleaned: ${fault}`));
@@ -192,9 +199,9 @@ async function committedFaults(
   highWatermark: number,
   expected: CompactionExpectation,
 ): Promise<string[]> {
-  const { found, endOffset } = await committedRecordsOf(log, highWatermark);
+  const { found, endOffset } = await readCommittedRecords(log, highWatermark);
   const rules = { ...expected, aborted: [], durableEnd: 0 };
-  return compactionFaults(found, endOffset, rules).map((fault) => `committed data: ${fault}`);
+  return compactionViolations(found, endOffset, rules).map((fault) => `committed data: ${fault}`);
 }
 
 function digestOf(disk: SimDisk): string {

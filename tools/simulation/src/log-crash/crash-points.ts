@@ -2,19 +2,19 @@
 // directory sync. Each crash is a fork of the disk, so the story runs only once. Every state is recovered and checked, and some recoveries
 // are crashed as well.
 
-import { type Disk, type LeaderEpoch } from '@tidemark/core';
+import type { Disk, LeaderEpoch } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
-import { crashModes, type CrashMode } from '../ports/crash-survivors.ts';
 import { crashPointOperations, type DiskStep } from '../ports/disk-step.ts';
 import { SimClock } from '../ports/sim-clock.ts';
 import { SimDisk } from '../ports/sim-disk.ts';
 import { SimPrng } from '../ports/sim-prng.ts';
-import { foundBatches, logFaults, timestampFaults, type LogView } from './log-checks.ts';
-import { type Expectation, type ModelBatch } from './log-model.ts';
-import { LogStory } from './log-story.ts';
-import { asRequest, StoryBatches } from './story-batches.ts';
-import { StoryLog, viewOf, type FlushPolicy } from './story-log.ts';
-import { transactionFaults } from './transaction-checks.ts';
+import { crashModes, type CrashMode } from '../ports/state-after-crash.ts';
+import { parseBatches, logViolations, timestampViolations, type LogView } from './log-checks.ts';
+import type { DurabilityExpectation, ModelBatch } from './log-model.ts';
+import { LogScenario } from './log-scenario.ts';
+import { toAppendRequest, ScenarioBatches } from './scenario-batches.ts';
+import { ScenarioLog, readLogView, type FlushPolicy } from './scenario-log.ts';
+import { transactionViolations } from './transaction-checks.ts';
 
 export interface CrashPointOptions {
   readonly seed: number;
@@ -41,7 +41,7 @@ export interface CrashPointReport {
   readonly distinct: number;
   readonly duringRecovery: number;
   readonly batches: number;
-  readonly told: ReadonlyMap<string, number>;
+  readonly stepCounts: ReadonlyMap<string, number>;
   readonly digest: string;
   /** Descriptions of the faults and where they occurred. */
   readonly faults: readonly string[];
@@ -51,7 +51,7 @@ const honest = (disk: Disk): Disk => disk;
 
 interface CrashState {
   readonly disk: SimDisk;
-  readonly expected: Expectation;
+  readonly expected: DurabilityExpectation;
   readonly where: string;
   readonly wallMs: number;
   readonly epoch: number;
@@ -66,9 +66,9 @@ class Exploration {
   readonly #prng: SimPrng;
   readonly #clock = new SimClock();
   readonly #disk: SimDisk;
-  readonly #story: LogStory;
-  readonly #log: StoryLog;
-  readonly #checked = new Map<Expectation, Set<string>>();
+  readonly #scenario: LogScenario;
+  readonly #log: ScenarioLog;
+  readonly #checked = new Map<DurabilityExpectation, Set<string>>();
   readonly #faults: string[] = [];
   #queue: CrashState[] = [];
   #boundaries = 0;
@@ -83,8 +83,8 @@ class Exploration {
     this.#prng = new SimPrng(seed);
     const disk = { clock: this.#clock, prng: this.#prng.fork('disk'), shortWriteOneIn };
     this.#disk = new SimDisk(disk);
-    this.#log = new StoryLog(disguise(this.#disk), this.#clock, flushPolicy);
-    this.#story = new LogStory(this.#log, this.#clock, this.#prng.fork('story'));
+    this.#log = new ScenarioLog(disguise(this.#disk), this.#clock, flushPolicy);
+    this.#scenario = new LogScenario(this.#log, this.#clock, this.#prng.fork('story'));
   }
 
   async run(): Promise<CrashPointReport> {
@@ -96,10 +96,10 @@ class Exploration {
     try {
       await this.#clock.settle(this.#log.open());
       for (let step = 0; step < steps && this.#faults.length < maxFaults; step++) {
-        await this.#story.step();
+        await this.#scenario.step();
         await this.#checkQueue();
       }
-      await this.#story.quiet();
+      await this.#scenario.quiet();
       this.#crashBefore(undefined, modesPrng);
     } catch (error) {
       this.#faults.push(`the story itself failed: ${describe(error)}`);
@@ -110,17 +110,17 @@ class Exploration {
       states: this.#states,
       distinct: this.#distinct,
       duringRecovery: this.#duringRecovery,
-      batches: this.#story.model.batches.length,
-      told: this.#story.told,
+      batches: this.#scenario.model.batches.length,
+      stepCounts: this.#scenario.stepCounts,
       digest: this.#clock.trace.digest,
       faults: this.#faults,
     };
   }
 
   #crashBefore(step: DiskStep | undefined, prng: SimPrng): void {
-    this.#story.listen();
+    this.#scenario.listen();
     this.#boundaries++;
-    const expected = this.#story.model.expectation();
+    const expected = this.#scenario.model.expectation();
     const at =
       step === undefined ? 'at the end' : `before ${step.operation} ${step.path} (step ${step.number})`;
     for (const mode of this.#options.modes ?? crashModes) {
@@ -129,7 +129,7 @@ class Exploration {
         expected,
         where: `seed ${this.#options.seed}, ${mode} ${at}`,
         wallMs: this.#clock.wallMs(),
-        epoch: this.#story.epoch,
+        epoch: this.#scenario.epoch,
       });
     }
   }
@@ -165,9 +165,9 @@ class Exploration {
     const { disk, expected, wallMs } = state;
     if (crashesAgain) await this.#crashRecovery(state);
     const first = await this.#recover(disk, wallMs);
-    const view = await viewOf(first.log!);
-    const faults = logFaults(view, expected);
-    if (faults.length === 0) faults.push(...(await transactionFaults(first.log!, view, expected)));
+    const view = await readLogView(first.log!);
+    const faults = logViolations(view, expected);
+    if (faults.length === 0) faults.push(...(await transactionViolations(first.log!, view, expected)));
     const prng = this.#prng.fork('again');
     // Each of these checks costs as much as the recovery, so take turns. With thousands of states, each kind of state gets every check.
     const kind = this.#checks++ % 3;
@@ -175,7 +175,7 @@ class Exploration {
       // Another recovery must produce the same log, whatever a second crash discards.
       const mode = prng.chance(2) ? 'nothing' : 'reordered';
       const again = await this.#recover(disk.fork(mode, prng), wallMs);
-      faults.push(...differences(view, await viewOf(again.log!), `recovered again after ${mode}`));
+      faults.push(...differences(view, await readLogView(again.log!), `recovered again after ${mode}`));
     } else if (kind === 1) {
       // Without any loss, the files must be the same, too.
       const untouched = disk.fork('all', prng);
@@ -183,13 +183,13 @@ class Exploration {
       faults.push(...fileDifferences(disk.contents(), untouched.contents()));
     } else faults.push(...(await this.#goesOn(state, first, view)));
     // Last, because the lookup can write missing index files.
-    faults.push(...(await timestampFaults(first.log!, (await viewOf(first.log!)).bytes)));
+    faults.push(...(await timestampViolations(first.log!, (await readLogView(first.log!)).bytes)));
     return faults;
   }
 
-  async #recover(disk: SimDisk, wallMs: number): Promise<StoryLog> {
+  async #recover(disk: SimDisk, wallMs: number): Promise<ScenarioLog> {
     const { disguise = honest, flushPolicy } = this.#options;
-    const log = new StoryLog(disguise(disk), new SimClock({ wallMs }), flushPolicy);
+    const log = new ScenarioLog(disguise(disk), new SimClock({ wallMs }), flushPolicy);
     await log.open();
     return log;
   }
@@ -213,12 +213,12 @@ class Exploration {
   }
 
   /** The recovered log must continue to work: it recognizes retries, accepts new batches, and keeps them over the next crash. */
-  async #goesOn(state: CrashState, recovered: StoryLog, view: LogView): Promise<string[]> {
+  async #goesOn(state: CrashState, recovered: ScenarioLog, view: LogView): Promise<string[]> {
     const log = recovered.log!;
     const faults: string[] = [];
     const options = { leaderEpoch: (state.epoch + 1) as LeaderEpoch, origin: 'leader' } as const;
-    const found = new Map(foundBatches(view.bytes).map((batch) => [batch.baseOffset, batch.bytes]));
-    const isThere = (batch: ModelBatch): boolean => {
+    const found = new Map(parseBatches(view.bytes).map((batch) => [batch.baseOffset, batch.bytes]));
+    const isPresent = (batch: ModelBatch): boolean => {
       const bytes = found.get(batch.baseOffset);
       return bytes !== undefined && Buffer.compare(bytes, batch.stored) === 0;
     };
@@ -228,11 +228,11 @@ class Exploration {
     for (const producerId of new Set(sequenced.map((batch) => batch.producerId))) {
       const history = sequenced.filter((batch) => batch.producerId === producerId);
       // A marker fences the batches before it.
-      const ended = history.findLastIndex((batch) => batch.marker !== undefined && isThere(batch));
+      const ended = history.findLastIndex((batch) => batch.marker !== undefined && isPresent(batch));
       const all = history.slice(ended + 1).filter((batch) => batch.marker === undefined);
-      const present = all.filter(isThere);
+      const present = all.filter(isPresent);
       for (const batch of present.slice(-5)) {
-        const request = asRequest([batch]);
+        const request = toAppendRequest([batch]);
         const result = log.append(request.bytes, request.batches, options);
         if (!result.ok || !result.duplicate || (result.baseOffset as number) !== batch.baseOffset) {
           const log = `${view.startOffset}..${view.endOffset}`;
@@ -242,21 +242,21 @@ class Exploration {
       }
       const lost = all.find((batch) => batch.baseOffset >= view.endOffset);
       if (present.length === 0 || lost === undefined) continue;
-      const request = asRequest([lost]);
+      const request = toAppendRequest([lost]);
       const end = log.nextOffset;
       const result = log.append(request.bytes, request.batches, options);
       if (!result.ok || result.duplicate || result.baseOffset !== end) {
         faults.push(`a retry of the lost ${lost.baseOffset} is not appended: ${JSON.stringify(result)}`);
       }
     }
-    const batches = new StoryBatches(this.#prng.fork('more'));
-    const more = asRequest([batches.make(state.wallMs), batches.make(state.wallMs)]);
+    const batches = new ScenarioBatches(this.#prng.fork('more'));
+    const more = toAppendRequest([batches.make(state.wallMs), batches.make(state.wallMs)]);
     const result = log.append(more.bytes, more.batches, options);
     if (!result.ok) return [...faults, `rejects an append: ${result.message}`];
     await log.flush();
-    const after = await viewOf(log);
+    const after = await readLogView(log);
     const again = await this.#recover(state.disk.fork('nothing', this.#prng), state.wallMs);
-    faults.push(...differences(after, await viewOf(again.log!), 'after more appends and a crash'));
+    faults.push(...differences(after, await readLogView(again.log!), 'after more appends and a crash'));
     if (Buffer.compare(after.bytes.subarray(0, view.bytes.length), view.bytes) !== 0) {
       faults.push('appending after the recovery changed existing data');
     }

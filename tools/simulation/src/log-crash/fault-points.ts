@@ -7,10 +7,10 @@ import { crashPointOperations } from '../ports/disk-step.ts';
 import { SimClock } from '../ports/sim-clock.ts';
 import { SimDisk } from '../ports/sim-disk.ts';
 import { SimPrng } from '../ports/sim-prng.ts';
-import { logFaults } from './log-checks.ts';
-import { LogStory } from './log-story.ts';
-import { StoryLog, viewOf, type FlushPolicy } from './story-log.ts';
-import { transactionFaults } from './transaction-checks.ts';
+import { logViolations } from './log-checks.ts';
+import { LogScenario } from './log-scenario.ts';
+import { ScenarioLog, readLogView, type FlushPolicy } from './scenario-log.ts';
+import { transactionViolations } from './transaction-checks.ts';
 
 export interface FaultPointOptions {
   readonly seed: number;
@@ -34,7 +34,7 @@ export interface FaultPointReport {
 }
 
 interface Outcome {
-  readonly isOver: boolean;
+  readonly isDone: boolean;
   readonly isOffline: boolean;
   readonly wentOn: boolean;
   readonly faults: readonly string[];
@@ -46,7 +46,7 @@ export async function exploreFaultPoints(options: FaultPointOptions): Promise<Fa
   for (let skip = 0; faults.length < 5; skip += options.stride ?? 1) {
     const outcome = await runWithFault(options, skip);
     faults.push(...outcome.faults);
-    if (outcome.isOver) break;
+    if (outcome.isDone) break;
     runs++;
     if (outcome.isOffline) offline++;
     if (outcome.wentOn) wentOn++;
@@ -63,12 +63,12 @@ async function runWithFault(options: FaultPointOptions, skip: number): Promise<O
   const prng = new SimPrng(seed);
   const clock = new SimClock();
   const disk = new SimDisk({ clock, prng: prng.fork('disk') });
-  const log = new StoryLog(disk, clock, flushPolicy);
-  const story = new LogStory(log, clock, prng.fork('story'));
+  const log = new ScenarioLog(disk, clock, flushPolicy);
+  const scenario = new LogScenario(log, clock, prng.fork('story'));
   let [matching, struck] = [0, ''];
   disk.observe((step, phase) => {
     if (phase !== 'before' || !crashPointOperations.has(step.operation)) return;
-    story.listen();
+    scenario.listen();
     if (matching++ === skip) struck = `${step.operation} ${step.path}`;
   });
   disk.inject({ error, skip, times });
@@ -77,38 +77,38 @@ async function runWithFault(options: FaultPointOptions, skip: number): Promise<O
   let endAfter = '';
   try {
     await clock.settle(log.open());
-    for (let told = 0; told < steps; told++) {
-      const end = story.model.batches.length;
+    for (let stepsRun = 0; stepsRun < steps; stepsRun++) {
+      const end = scenario.model.batches.length;
       try {
-        await story.step();
-        if (struck !== '' && story.model.batches.length > end) endAfter = 'appended';
+        await scenario.step();
+        if (struck !== '' && scenario.model.batches.length > end) endAfter = 'appended';
       } catch (failure) {
         if (!isStorageFailure(failure)) throw failure;
         // Rejected appends are not in the log. A failed truncation or restart ends the story.
-        if (log.offlineCause !== undefined || story.isInterrupted) break;
+        if (log.offlineCause !== undefined || scenario.isInterrupted) break;
       }
     }
-    await story.quiet();
+    await scenario.quiet();
   } catch (failure) {
     if (!isStorageFailure(failure)) faults.push(String(failure));
   }
-  story.listen();
-  const expected = story.model.expectation();
+  scenario.listen();
+  const expected = scenario.model.expectation();
   for (const mode of ['nothing', 'all', 'reordered'] as const) {
     const survivor = disk.fork(mode, prng);
-    const recovered = new StoryLog(survivor, new SimClock({ wallMs: clock.wallMs() }), flushPolicy);
+    const recovered = new ScenarioLog(survivor, new SimClock({ wallMs: clock.wallMs() }), flushPolicy);
     try {
       await recovered.open();
-      const view = await viewOf(recovered.log!);
-      const found = logFaults(view, expected);
-      if (found.length === 0) found.push(...(await transactionFaults(recovered.log!, view, expected)));
+      const view = await readLogView(recovered.log!);
+      const found = logViolations(view, expected);
+      if (found.length === 0) found.push(...(await transactionViolations(recovered.log!, view, expected)));
       faults.push(...found.map((fault) => `${mode}: ${fault}`));
     } catch (failure) {
       faults.push(`${mode}: the recovery fails: ${failure instanceof Error ? (failure.stack ?? '') : ''}`);
     }
   }
   return {
-    isOver: struck === '',
+    isDone: struck === '',
     isOffline: log.offlineCause !== undefined,
     wentOn: endAfter !== '',
     faults: faults.map((fault) => `seed ${seed}, ${error} at ${struck} (number ${skip}): ${fault}`),

@@ -16,7 +16,7 @@ import {
   batchRecordCount,
   batchSizeBytes,
 } from '@tidemark/record';
-import { type Expectation, type ModelBatch } from './log-model.ts';
+import { type DurabilityExpectation, type ModelBatch } from './log-model.ts';
 
 /** The content of a log, as read by a consumer. */
 export interface LogView {
@@ -32,7 +32,7 @@ export interface FoundBatch {
   readonly bytes: Uint8Array;
 }
 
-export function foundBatches(bytes: Uint8Array): FoundBatch[] {
+export function parseBatches(bytes: Uint8Array): FoundBatch[] {
   const found: FoundBatch[] = [];
   for (let at = 0; at < bytes.length;) {
     const end = at + batchSizeBytes(bytes, at);
@@ -44,10 +44,10 @@ export function foundBatches(bytes: Uint8Array): FoundBatch[] {
 }
 
 /** Describes all violations. Empty if the log is correct. */
-export function logFaults(view: LogView, expected: Expectation): string[] {
+export function logViolations(view: LogView, expected: DurabilityExpectation): string[] {
   const faults: string[] = [];
   const { startOffset, endOffset } = view;
-  const found = foundBatches(view.bytes);
+  const found = parseBatches(view.bytes);
   if (startOffset < expected.startAtLeast || startOffset > expected.startAtMost) {
     faults.push(`the log starts at ${startOffset}, not in ${expected.startAtLeast}..${expected.startAtMost}`);
   }
@@ -74,10 +74,10 @@ export function logFaults(view: LogView, expected: Expectation): string[] {
   const present = new Map(found.map((batch) => [batch.baseOffset, batch]));
   for (const batch of expected.batches) {
     if (batch.lastOffset < startOffset || batch.baseOffset >= expected.durableEnd) continue;
-    const there = present.get(batch.baseOffset);
-    if (there === undefined)
+    const existing = present.get(batch.baseOffset);
+    if (existing === undefined)
       faults.push(`P1 lost-write: ${batch.baseOffset}..${batch.lastOffset} is missing`);
-    else if (Buffer.compare(there.bytes, batch.stored) !== 0) {
+    else if (Buffer.compare(existing.bytes, batch.stored) !== 0) {
       faults.push(`P2: ${batch.baseOffset}..${batch.lastOffset} has different bytes`);
     }
   }
@@ -85,8 +85,8 @@ export function logFaults(view: LogView, expected: Expectation): string[] {
 }
 
 /** Looks up the largest timestamp of every batch. Each lookup must find the first batch that is not older. Markers have no records. */
-export async function timestampFaults(log: PartitionLog, bytes: Uint8Array): Promise<string[]> {
-  const batches = foundBatches(bytes).filter(
+export async function timestampViolations(log: PartitionLog, bytes: Uint8Array): Promise<string[]> {
+  const batches = parseBatches(bytes).filter(
     (batch) => batchRecordCount(batch.bytes) > 0 && !batchIsControl(batch.bytes),
   );
   const faults: string[] = [];

@@ -1,9 +1,9 @@
 // The expected content of a partition's log: what was appended at which offset, what the log promised to be durable, and what may be
 // present but need not be. `log-checks.ts` contains the rules (P1 ...).
 
-import { type StoryBatch } from './story-batches.ts';
+import type { ScenarioBatch } from './scenario-batches.ts';
 
-export interface ModelBatch extends StoryBatch {
+export interface ModelBatch extends ScenarioBatch {
   readonly baseOffset: number;
   readonly lastOffset: number;
   /** The bytes in the log, with base offset and leader epoch. */
@@ -11,7 +11,7 @@ export interface ModelBatch extends StoryBatch {
 }
 
 /** What a disk must contain at one moment, whatever happens to it afterwards. Immutable. */
-export interface Expectation {
+export interface DurabilityExpectation {
   /** The current history, in ascending order. Batches after `durableEnd` may be missing from some offset on. */
   readonly batches: readonly ModelBatch[];
   /** Batches that are being truncated. They may be present until the truncation has finished. */
@@ -28,19 +28,19 @@ export class LogModel {
   #batches: ModelBatch[] = [];
   #leaving: ModelBatch[] = [];
   /** Batches rejected after they were queued. They may have been written but were never acknowledged. */
-  #refused: ModelBatch[] = [];
+  #rejected: ModelBatch[] = [];
   #durableEnd = 0;
   #claimLimit = Infinity;
   #startAtLeast = 0;
   #startAtMost = 0;
   #highestEnd = 0;
-  #taken: Expectation | undefined;
+  #taken: DurabilityExpectation | undefined;
 
   get batches(): readonly ModelBatch[] {
     return this.#batches;
   }
 
-  appended(batch: StoryBatch, baseOffset: number, stored: Uint8Array): void {
+  appended(batch: ScenarioBatch, baseOffset: number, stored: Uint8Array): void {
     const lastOffset = baseOffset + batch.recordCount - 1;
     // Copy the array, because an expectation may refer to the old one.
     this.#batches = [...this.#batches, { ...batch, baseOffset, lastOffset, stored }];
@@ -50,14 +50,14 @@ export class LogModel {
 
   /** The log rolled back the queued batches from `offset` on. */
   rolledBack(offset: number): void {
-    this.#refused.push(...this.#batches.filter((batch) => batch.baseOffset >= offset));
+    this.#rejected.push(...this.#batches.filter((batch) => batch.baseOffset >= offset));
     this.#batches = this.#batches.filter((batch) => batch.baseOffset < offset);
     this.#taken = undefined;
   }
 
   /** Whether the log has rolled back batches. After that it only needs to know the last batch of each affected producer. */
   get hasRolledBack(): boolean {
-    return this.#refused.length > 0;
+    return this.#rejected.length > 0;
   }
 
   /** The log promises that everything below `endOffset` is durable. */
@@ -120,10 +120,10 @@ export class LogModel {
     return this.#batches.filter((batch) => batch.producerId === producerId).slice(-count);
   }
 
-  expectation(): Expectation {
+  expectation(): DurabilityExpectation {
     this.#taken ??= {
       batches: this.#batches,
-      leaving: [...this.#refused, ...this.#leaving],
+      leaving: [...this.#rejected, ...this.#leaving],
       durableEnd: this.#durableEnd,
       highestEnd: this.#highestEnd,
       startAtLeast: this.#startAtLeast,

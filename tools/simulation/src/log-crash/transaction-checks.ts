@@ -8,8 +8,8 @@
 import type { Offset } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
 import { AbortedFilter, batchIsControl } from '@tidemark/record';
-import { foundBatches, type LogView } from './log-checks.ts';
-import type { Expectation, ModelBatch } from './log-model.ts';
+import { parseBatches, type LogView } from './log-checks.ts';
+import type { DurabilityExpectation, ModelBatch } from './log-model.ts';
 
 const READ_BYTES = 8 * 1024;
 
@@ -19,10 +19,10 @@ interface Transaction {
   end: ModelBatch | undefined;
 }
 
-export async function transactionFaults(
+export async function transactionViolations(
   log: PartitionLog,
   view: LogView,
-  expected: Expectation,
+  expected: DurabilityExpectation,
 ): Promise<string[]> {
   const faults: string[] = [];
   const { startOffset, endOffset } = view;
@@ -57,7 +57,7 @@ export async function transactionFaults(
     faults.push(`T2: ${JSON.stringify(phantom)} was not aborted, or is listed twice`);
 
   const hidden = new Set(aborted.flatMap(({ batches }) => batches.map(({ baseOffset }) => baseOffset)));
-  const wanted = foundBatches(view.bytes)
+  const wanted = parseBatches(view.bytes)
     .filter(({ bytes, baseOffset, lastOffset }) => {
       return !batchIsControl(bytes) && !hidden.has(baseOffset) && lastOffset < found;
     })
@@ -69,8 +69,8 @@ export async function transactionFaults(
 }
 
 /** Batches that were removed from the start of the log, followed by those that are still in it. */
-function historyOf(view: LogView, expected: Expectation): ModelBatch[] {
-  const found = foundBatches(view.bytes);
+function historyOf(view: LogView, expected: DurabilityExpectation): ModelBatch[] {
+  const found = parseBatches(view.bytes);
   const first = found[0]?.baseOffset ?? view.endOffset;
   // While the log restarts at another offset, all batches are leaving.
   const history = expected.batches.length > 0 ? expected.batches : expected.leaving;
@@ -114,7 +114,7 @@ async function committedBatches(log: PartitionLog, from: number, upTo: number): 
     if (result.sizeBytes === 0) break;
     const filter = new AbortedFilter(result.aborted);
     for (const part of result.parts) {
-      for (const { bytes, baseOffset } of foundBatches(part)) {
+      for (const { bytes, baseOffset } of parseBatches(part)) {
         if (!filter.isAborted(bytes) && !batchIsControl(bytes)) offsets.push(baseOffset);
       }
     }

@@ -1,13 +1,13 @@
 // Mistakes in the client library, which the production client workload must find. Mutants with `needs` only run if that expectation is
 // checked: see `clients/expectations.ts`. `find` refers to the compiled files.
 
-import { type Expectation, keptExpectations } from '../clients/expectations.ts';
+import { type Expectation, defaultExpectations } from '../clients/expectations.ts';
 import type { Mutant } from './mutant.ts';
 
 const mutants: readonly (Mutant & { readonly needs?: Expectation })[] = [
   {
     name: 'assignAll does not detect new partitions',
-    file: 'client/dist/consumer/whole-topics.js',
+    file: 'client/dist/consumer/all-partitions-assigner.js',
     find: 'if (partitions.length <= from)',
     replace: 'if (from > 0 || partitions.length === 0)',
     expected: ['liveness'],
@@ -32,7 +32,7 @@ const mutants: readonly (Mutant & { readonly needs?: Expectation })[] = [
   },
   {
     name: 'the producer rejects partitions that are not in its metadata yet',
-    file: 'client/dist/producer/unplaced-records.js',
+    file: 'client/dist/producer/records-awaiting-metadata.js',
     find: 'while (line.length > 0) {',
     replace: `if (partition !== TOPIC)
             onFailed(line.takeAll(), new TidemarkError('INVALID_PARTITIONS', 'planted'));
@@ -67,8 +67,8 @@ const mutants: readonly (Mutant & { readonly needs?: Expectation })[] = [
   {
     name: 'a group does not read a recreated topic from its start',
     file: 'client/dist/group/group-partitions.js',
-    find: "anew.wanted = 'start';",
-    replace: "anew.wanted = 'end';",
+    find: "recreated.wanted = 'start';",
+    replace: "recreated.wanted = 'end';",
     expected: ['liveness'],
     clients: 'always',
     needs: 'recreated-topic-from-start',
@@ -76,5 +76,5 @@ const mutants: readonly (Mutant & { readonly needs?: Expectation })[] = [
 ];
 
 export const clientMutants: readonly Mutant[] = mutants.filter(
-  ({ needs }) => needs === undefined || keptExpectations.includes(needs),
+  ({ needs }) => needs === undefined || defaultExpectations.includes(needs),
 );

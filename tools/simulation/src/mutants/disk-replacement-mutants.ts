@@ -20,14 +20,14 @@ export const diskReplacementMutants: readonly Mutant[] = [
   },
   {
     name: 'a new disk is ready without its vote',
-    file: 'node/dist/catch-up.js',
+    file: 'node/dist/catch-up-tracker.js',
     find: 'if (missingVote !== undefined) {',
     replace: 'if (false) {',
     expected: ['ready-too-early'],
   },
   {
     name: 'a new disk is ready before its replicas are in sync',
-    file: 'node/dist/catch-up.js',
+    file: 'node/dist/catch-up-tracker.js',
     find: 'if (lagging.length === 0)',
     replace: 'if (true)',
     expected: ['ready-too-early'],

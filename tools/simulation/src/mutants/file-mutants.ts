@@ -1,11 +1,11 @@
 // Mistakes that trust a missing or damaged file, or lose data with a file descriptor. `find` refers to the compiled files.
 
-import { type Mutant } from './mutant.ts';
+import type { Mutant } from './mutant.ts';
 
 export const fileMutants: readonly Mutant[] = [
   {
     name: 'a lost index of aborted transactions counts as empty',
-    file: 'log/dist/transaction/aborted-search.js',
+    file: 'log/dist/transaction/aborted-transaction-search.js',
     find: 'aborted.reset(found);',
     replace: 'aborted.reset([]);',
     expected: ['aborted-record-visible'],
@@ -23,7 +23,7 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: 'the manifest still lists segments that a truncation removes',
     file: 'log/dist/recovery/manifest.js',
-    find: 'await removeIfThere(disk, this.#path);',
+    find: 'await removeIfExists(disk, this.#path);',
     replace: 'this.save = () => Promise.resolve();',
     // The log is not opened again, because it seems to have lost records.
     expected: ['liveness'],

@@ -10,15 +10,15 @@ export const groupMutants: readonly Mutant[] = [
   {
     name: 'commits of former members are accepted',
     file: 'group/dist/handlers/offsets.js',
-    find: 'const refused = group.checkMember(memberId, instanceId) ?? checkGeneration(group, generation);',
-    replace: 'const refused = undefined;',
+    find: 'const error = group.checkMember(memberId, instanceId) ?? checkGeneration(group, generation);',
+    replace: 'const error = undefined;',
     expected: AMNESIA,
   },
   {
     name: 'a commit is acknowledged before it is replicated',
-    file: 'coordinators/dist/coordinator/coordinator-turns.js',
+    file: 'coordinators/dist/coordinator/coordinator-event-loop.js',
     find: 'const baseOffset = this.#writes.gather(',
-    replace: `this.#parked.answer(output.replies);
+    replace: `this.#parked.respond(output.replies);
         const baseOffset = this.#writes.gather(`,
     expected: AMNESIA,
   },
@@ -34,8 +34,8 @@ export const groupMutants: readonly Mutant[] = [
   {
     name: 'a coordinator accepts requests before it has loaded its partition',
     file: 'coordinators/dist/coordinator/partition-loader.js',
-    find: 'while (offset < endOffset && !isOver()) {',
-    replace: 'while (offset < 0 && !isOver()) {',
+    find: 'while (offset < endOffset && !shouldStop()) {',
+    replace: 'while (offset < 0 && !shouldStop()) {',
     expected: AMNESIA,
   },
   {

@@ -1,7 +1,7 @@
 // Mistakes in the Kafka adapter, and in what only Kafka's clients rely on. `find` refers to the compiled files.
 
 import type { Mutant } from './mutant.ts';
-import { LOSS } from './record-mutants.ts';
+import { DATA_LOSS_CHECKERS } from './record-mutants.ts';
 
 const mutants: readonly Mutant[] = [
   {
@@ -16,11 +16,11 @@ const mutants: readonly Mutant[] = [
     file: 'kafka/dist/requests/produce.js',
     find: "[-1, 'ACKS_ALL'],",
     replace: "[-1, 'ACKS_LEADER'],",
-    expected: LOSS,
+    expected: DATA_LOSS_CHECKERS,
   },
   {
     name: 'Kafka: a new producer may start with any sequence',
-    file: 'replica/dist/produce/first-sequences.js',
+    file: 'replica/dist/produce/first-sequence-validator.js',
     find: 'isForgotten ? this.#awaited(address, batch) : 0',
     replace: 'undefined',
     expected: ['lost-write', 'reordered'],
@@ -28,7 +28,7 @@ const mutants: readonly Mutant[] = [
   {
     name: 'Kafka: Fetch does not list aborted transactions',
     file: 'kafka/dist/requests/fetch.js',
-    find: 'isCommitted ? abortedAnswer(result) : null',
+    find: 'isCommitted ? abortedResponse(result) : null',
     replace: 'isCommitted ? [] : null',
     expected: ['aborted-record-visible'],
   },

@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util';
 import type { CheckerName } from '../cluster/checkers/violations.ts';
 import { type Profile, profileNamed } from '../cluster/loads/profiles.ts';
 import { runSeeds, type SeedJob, type SeedReport } from '../cluster/seed-runner.ts';
-import { DEFAULT_SEEDS, MUTANT_VARIABLE, planted, type Mutant } from './mutant.ts';
+import { DEFAULT_SEEDS, MUTANT_VARIABLE, applyMutant, type Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
 
 const PACKAGES = new URL('../../../../packages/', import.meta.url);
@@ -42,7 +42,7 @@ interface Verdict {
   readonly others: ReadonlyMap<CheckerName, number>;
 }
 
-async function judge(
+async function evaluate(
   mutant: Mutant,
   { from, seeds = mutant.seeds ?? DEFAULT_SEEDS, profile = mutant.profile ?? 'metadata', workers }: Bounds,
 ): Promise<Verdict> {
@@ -114,7 +114,7 @@ async function main(): Promise<void> {
     },
   });
   const chosen = mutants.filter(({ name }) => name.includes(values.only));
-  for (const mutant of chosen) planted(mutant, readFileSync(new URL(mutant.file, PACKAGES), 'utf8'));
+  for (const mutant of chosen) applyMutant(mutant, readFileSync(new URL(mutant.file, PACKAGES), 'utf8'));
   row('mutant', 'seed', 'checker', 'seeds', 'seconds');
   const bounds = {
     from: Number(values.from),
@@ -125,7 +125,7 @@ async function main(): Promise<void> {
   let count = 0;
   let endless = 0;
   for (const mutant of chosen) {
-    const { caught, hung, seeds, seconds, others } = await judge(mutant, bounds);
+    const { caught, hung, seeds, seconds, others } = await evaluate(mutant, bounds);
     if (caught !== undefined) count++;
     else if (hung > 0) endless++;
     const checker = caught?.checker ?? (hung > 0 ? 'does not finish' : 'none');

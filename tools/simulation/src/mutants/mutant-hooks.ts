@@ -1,7 +1,7 @@
 // Module hooks that apply the mutant from the environment to its file. See plant.ts.
 
 import { type LoadHook } from 'node:module';
-import { MUTANT_VARIABLE, planted, type Mutant } from './mutant.ts';
+import { MUTANT_VARIABLE, applyMutant, type Mutant } from './mutant.ts';
 
 export const load: LoadHook = async (url, context, nextLoad) => {
   const loaded = await nextLoad(url, context);
@@ -9,7 +9,7 @@ export const load: LoadHook = async (url, context, nextLoad) => {
   if (text === undefined) return loaded;
   const mutant = JSON.parse(text) as Mutant;
   if (!url.endsWith(`/packages/${mutant.file}`)) return loaded;
-  return { ...loaded, source: planted(mutant, sourceText(loaded.source)) };
+  return { ...loaded, source: applyMutant(mutant, sourceText(loaded.source)) };
 };
 
 function sourceText(source: string | ArrayBuffer | NodeJS.TypedArray | undefined): string {

@@ -1,9 +1,9 @@
 // A mutant: a mistake planted into compiled production code while it is loaded. Files on disk do not change. `find` must occur exactly once
 // in the file. Otherwise the mutant is stale, which is reported as an error instead of a result.
 
-import { type CheckerName } from '../cluster/checkers/violations.ts';
-import { type ClientShare } from '../cluster/loads/loads.ts';
-import { type Profile } from '../cluster/loads/profiles.ts';
+import type { CheckerName } from '../cluster/checkers/violations.ts';
+import type { Profile } from '../cluster/loads/profiles.ts';
+import type { ClientWorkloadSelection } from '../cluster/loads/workloads.ts';
 
 export interface Mutant {
   readonly name: string;
@@ -18,7 +18,7 @@ export interface Mutant {
   /** Number of seeds, from 1, that find the mutant reliably: about three times the first seed that finds it. Default: `DEFAULT_SEEDS`. */
   readonly seeds?: number;
   /** Which runs have production clients, and what these do. Default: none. */
-  readonly clients?: ClientShare;
+  readonly clients?: ClientWorkloadSelection;
   /** The profile of all runs. Default: `metadata`, whose runs are short and have a little of everything. */
   readonly profile?: Profile;
 }
@@ -30,7 +30,7 @@ export const DEFAULT_SEEDS = 100;
 export const MUTANT_VARIABLE = 'TIDEMARK_MUTANT';
 
 /** Returns the source with the mistake. Throws RangeError for a stale mutant. */
-export function planted({ name, file, find, replace, also = [] }: Mutant, source: string): string {
+export function applyMutant({ name, file, find, replace, also = [] }: Mutant, source: string): string {
   return [{ find, replace }, ...also].reduce((text, change) => {
     const parts = text.split(change.find);
     if (parts.length !== 2) {

@@ -2,6 +2,7 @@
 // `find` refers to the compiled files. Lost metadata also causes lost records.
 
 import { bufferMutants } from './buffer-mutants.ts';
+import { cleanupMutants } from './cleanup-mutants.ts';
 import { clientMutants } from './client-mutants.ts';
 import { diskReplacementMutants } from './disk-replacement-mutants.ts';
 import { fileMutants } from './file-mutants.ts';
@@ -13,10 +14,9 @@ import { outageMutants } from './outage-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 import { reachabilityMutants } from './reachability-mutants.ts';
 import { readMutants } from './read-mutants.ts';
-import { LOSS, recordMutants } from './record-mutants.ts';
+import { DATA_LOSS_CHECKERS, recordMutants } from './record-mutants.ts';
 import { scheduleMutants } from './schedule-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
-import { upkeepMutants } from './upkeep-mutants.ts';
 
 const raftMutants: readonly Mutant[] = [
   {
@@ -38,7 +38,7 @@ const raftMutants: readonly Mutant[] = [
     file: 'raft/dist/leadership.js',
     find: 'majority <= log.commitOffset || log.termAt(majority) !== term)',
     replace: 'majority <= log.commitOffset)',
-    expected: ['leader-commit', 'leader-completeness', 'state-machine-safety', ...LOSS],
+    expected: ['leader-commit', 'leader-completeness', 'state-machine-safety', ...DATA_LOSS_CHECKERS],
   },
   {
     name: 'a follower truncates its log without a conflict',
@@ -51,7 +51,7 @@ const raftMutants: readonly Mutant[] = [
       'state-machine-safety',
       'acknowledged-command-lost',
       'node-failed',
-      ...LOSS,
+      ...DATA_LOSS_CHECKERS,
     ],
   },
   {
@@ -74,7 +74,7 @@ const raftMutants: readonly Mutant[] = [
       'state-machine-safety',
       'acknowledged-command-lost',
       'linearizable-read',
-      ...LOSS,
+      ...DATA_LOSS_CHECKERS,
     ],
   },
   {
@@ -88,13 +88,13 @@ const raftMutants: readonly Mutant[] = [
       'leader-completeness',
       'acknowledged-command-lost',
       'node-failed',
-      ...LOSS,
+      ...DATA_LOSS_CHECKERS,
     ],
   },
   {
     name: 'a leader serves reads without confirmation by a majority',
     file: 'raft/dist/leadership.js',
-    find: 'this.#reads.ask(id);',
+    find: 'this.#reads.request(id);',
     replace: 'this.#context.outbox.confirmedReads.push({ id, offset: this.#context.log.commitOffset });',
     expected: ['linearizable-read'],
   },
@@ -103,14 +103,19 @@ const raftMutants: readonly Mutant[] = [
     file: 'quorum/dist/raft/raft-quorum.js',
     find: 'await Promise.all([...entries.map((entry) => appendEntry(log, entry)), log.flush()]);',
     replace: 'await Promise.all(entries.map((entry) => appendEntry(log, entry)));',
-    expected: ['leader-completeness', 'state-machine-safety', 'acknowledged-command-lost', ...LOSS],
+    expected: [
+      'leader-completeness',
+      'state-machine-safety',
+      'acknowledged-command-lost',
+      ...DATA_LOSS_CHECKERS,
+    ],
     // Several voters must lose power soon after an acknowledgement, which takes many faults.
     profile: 'records',
   },
   {
     name: 'a full disk for metadata stops the node',
-    file: 'quorum/dist/raft/metadata-room.js',
-    find: 'if (!saysDiskFull(cause))',
+    file: 'quorum/dist/raft/disk-space-guard.js',
+    find: 'if (!isCausedByFullDisk(cause))',
     replace: 'if (cause !== undefined)',
     expected: ['node-failed'],
   },
@@ -126,7 +131,7 @@ export const mutants: readonly Mutant[] = [
   ...groupMutants,
   ...reachabilityMutants,
   ...hangingDiskMutants,
-  ...upkeepMutants,
+  ...cleanupMutants,
   ...outageMutants,
   ...fileMutants,
   ...clientMutants,

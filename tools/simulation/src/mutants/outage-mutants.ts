@@ -28,7 +28,7 @@ export const outageMutants: readonly Mutant[] = [
     ...STALE_REPLICA,
     name: 'a restart forgets what was purged',
     file: 'log/dist/partition-log.js',
-    find: 'new Purges(endOffset)',
-    replace: 'new Purges(0)',
+    find: 'new PurgeTracker(endOffset)',
+    replace: 'new PurgeTracker(0)',
   },
 ];

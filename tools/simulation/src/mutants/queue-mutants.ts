@@ -27,20 +27,20 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'a crash uses up an attempt of records that were only prefetched',
     file: 'queue/dist/share-partition.js',
-    find: 'isLost && (run.marks & UNSTARTED) !== 0 ?',
+    find: 'isLost && (run.marks & UNSTARTED_MARK) !== 0 ?',
     replace: 'false ?',
     expected: ['attempt-not-started'],
   },
   {
     name: 'a crash does not count for a record that was started',
     file: 'queue/dist/share-partition.js',
-    find: 'isLost && (run.marks & UNSTARTED) !== 0 ?',
+    find: 'isLost && (run.marks & UNSTARTED_MARK) !== 0 ?',
     replace: 'isLost ?',
     expected: ['delivery-not-counted'],
   },
   {
     name: 'finished records stay in an index if an earlier one is unfinished',
-    file: 'queue/dist/inspection.js',
+    file: 'queue/dist/record-inspection.js',
     find: 'this.#expirations?.finished(first, last);',
     replace: 'if (first === this.#states.start) this.#expirations?.finished(first, last);',
     expected: ['liveness'],
@@ -61,7 +61,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'the lock of a record does not expire',
-    file: 'queue/dist/holds.js',
+    file: 'queue/dist/acquisition-locks.js',
     find: 'this.#open(member, deadlineMs)',
     replace: 'this.#open(member, Infinity)',
     expected: ['liveness'],
@@ -124,7 +124,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'a new leader does not read the job IDs in its log',
-    file: 'coordinators/dist/job-ids/partition-jobs.js',
+    file: 'coordinators/dist/job-ids/partition-job-ids.js',
     find: 'let next = this.#state.startOffset;',
     replace: 'let next = endOffset;',
     expected: ['job-id-taken-twice'],

@@ -4,7 +4,7 @@ import { type CheckerName } from '../cluster/checkers/violations.ts';
 import { type Mutant } from './mutant.ts';
 
 /** What a client may observe when a record was committed by too few replicas or not at all. */
-export const LOSS: readonly CheckerName[] = [
+export const DATA_LOSS_CHECKERS: readonly CheckerName[] = [
   'lost-write',
   'precommitted-read',
   'in-sync-behind',
@@ -19,7 +19,7 @@ export const recordMutants: readonly Mutant[] = [
     file: 'replication/dist/partition-leader.js',
     find: 'if (isInSync || this.#isWaitedFor(follower, nowMs))',
     replace: 'if (isInSync && false)',
-    expected: LOSS,
+    expected: DATA_LOSS_CHECKERS,
   },
   {
     name: 'a follower truncates to its high watermark instead of using leader epochs',
@@ -28,7 +28,7 @@ export const recordMutants: readonly Mutant[] = [
     replace: `const { nextOffset, latestEpoch } = log;
         if (nextOffset > this.#highWatermark)
             return this.#truncate(this.#highWatermark);`,
-    expected: LOSS,
+    expected: DATA_LOSS_CHECKERS,
   },
   {
     name: 'a lagging follower joins the in-sync replicas',
@@ -36,7 +36,7 @@ export const recordMutants: readonly Mutant[] = [
     find: `acknowledgedOffset >= this.#highWatermark &&
             acknowledgedOffset >= this.epochStartOffset &&`,
     replace: 'acknowledgedOffset >= 0 &&',
-    expected: LOSS,
+    expected: DATA_LOSS_CHECKERS,
   },
   {
     name: 'a deletion is acknowledged before the followers have applied it',
@@ -67,14 +67,14 @@ export const recordMutants: readonly Mutant[] = [
     file: 'replication/dist/partition-leader.js',
     find: 'this.#highWatermark = Math.min(highWatermark, acknowledgeableEndOffset);',
     replace: 'this.#highWatermark = acknowledgeableEndOffset;',
-    expected: LOSS,
+    expected: DATA_LOSS_CHECKERS,
   },
   {
     name: 'a new leader starts with a high watermark of 0',
     file: 'replication/dist/partition-leader.js',
     find: 'this.#highWatermark = Math.min(highWatermark, acknowledgeableEndOffset);',
     replace: 'this.#highWatermark = 0;',
-    expected: ['high-watermark-regressed', ...LOSS],
+    expected: ['high-watermark-regressed', ...DATA_LOSS_CHECKERS],
   },
   {
     name: 'the producer state is lost on a restart',
@@ -98,7 +98,7 @@ export const recordMutants: readonly Mutant[] = [
     find: 'while (written < total) {',
     replace: 'while (written < 0) {',
     expected: [
-      ...LOSS,
+      ...DATA_LOSS_CHECKERS,
       'node-failed',
       'liveness',
       'log-matching',
@@ -112,7 +112,7 @@ export const recordMutants: readonly Mutant[] = [
     find: 'await file.sync();',
     replace: 'await file.sync().catch(() => file.sync());',
     expected: [
-      ...LOSS,
+      ...DATA_LOSS_CHECKERS,
       'sync-after-failure',
       'node-failed',
       'leader-completeness',
@@ -126,7 +126,7 @@ export const recordMutants: readonly Mutant[] = [
     find: 'return this.isActive && this.brokerEpoch === this.registeredEpoch;',
     replace: 'return this.isActive;',
     // Deleted records may return as well.
-    expected: [...LOSS, 'deleted-record-back'],
+    expected: [...DATA_LOSS_CHECKERS, 'deleted-record-back'],
     profile: 'records',
   },
   {
@@ -134,13 +134,13 @@ export const recordMutants: readonly Mutant[] = [
     file: 'replication/dist/fetch-decision.js',
     find: 'if (epoch < lastFetchedEpoch || endOffset < fetchOffset)',
     replace: 'if (epoch < lastFetchedEpoch)',
-    expected: [...LOSS, 'liveness', 'node-failed'],
+    expected: [...DATA_LOSS_CHECKERS, 'liveness', 'node-failed'],
   },
   {
     name: 'min.insync.replicas is ignored',
     file: 'replication/dist/partition-leader.js',
     find: 'return this.#isr.committed.length >= this.#settings.minInsyncReplicas;',
     replace: 'return true;',
-    expected: LOSS,
+    expected: DATA_LOSS_CHECKERS,
   },
 ];

@@ -16,20 +16,20 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'a new leader sends scheduled records again',
     file: 'schedule/dist/schedule-decision.js',
-    find: 'if (!isAfter(source, accepted))\n            continue;',
+    find: 'if (!isPositionAfter(source, accepted))\n            continue;',
     replace: '',
     expected: ['scheduled-twice'],
   },
   {
     name: 'a new leader forgets the scheduled records of its predecessor',
-    file: 'coordinators/dist/schedule/forwarded-partition.js',
+    file: 'coordinators/dist/schedule/partition-schedule-forwarder.js',
     find: 'this.#from ??= await this.#accepted();',
     replace: 'this.#from ??= partition.leaderEpoch > 0 ? partition.highWatermark : await this.#accepted();',
     expected: ['liveness'],
   },
   {
     name: 'records of aborted transactions are delivered',
-    file: 'coordinators/dist/schedule/forwarded-partition.js',
+    file: 'coordinators/dist/schedule/partition-schedule-forwarder.js',
     find: 'if (isAborted)',
     replace: 'if (false)',
     expected: ['scheduled-twice'],
@@ -43,7 +43,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'a delivery has no sequence',
-    file: 'schedule/dist/hidden-records.js',
+    file: 'schedule/dist/staged-records.js',
     find: 'return builder.build({ producerId, producerEpoch, baseSequence });',
     replace: 'return builder.build();',
     expected: ['scheduled-twice'],

@@ -13,7 +13,7 @@ export const fileDamages = [
 export type FileDamage = (typeof fileDamages)[number];
 
 /** The content after the damage; undefined if the file is gone. */
-export function damaged(bytes: Uint8Array, damage: FileDamage): Uint8Array | undefined {
+export function applyFileDamage(bytes: Uint8Array, damage: FileDamage): Uint8Array | undefined {
   switch (damage) {
     case 'missing':
       return undefined;

@@ -3,7 +3,7 @@
 // callback runs. Everything a node waits for uses this clock, including its disk.
 
 import { type Timer } from '@tidemark/core';
-import { NEVER, type SimClock, type SimTime } from './sim-clock.ts';
+import { NEVER_FIRING_TIMER, type SimClock, type SimTime } from './sim-clock.ts';
 import { type Trace } from './trace.ts';
 
 export interface NodeSimClockOptions {
@@ -128,7 +128,7 @@ export class NodeSimClock implements SimTime {
 
   setTimer(delayMs: number, callback: () => void): Timer {
     if (!(delayMs >= 0)) throw new RangeError(`the delay must be at least 0 ms, but is ${delayMs}`);
-    return delayMs === Infinity ? NEVER : this.after(delayMs, callback);
+    return delayMs === Infinity ? NEVER_FIRING_TIMER : this.after(delayMs, callback);
   }
 
   after(delayMs: number, callback: () => void): Timer {

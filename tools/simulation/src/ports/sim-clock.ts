@@ -11,7 +11,7 @@ const DEFAULT_MAX_EVENTS = 1_000_000;
 const EVENTS_PER_TURN = 512;
 
 /** A timer that never fires. */
-export const NEVER: Timer = { cancel: () => undefined };
+export const NEVER_FIRING_TIMER: Timer = { cancel: () => undefined };
 const settled: Promise<void> = Promise.resolve();
 
 export interface SimClockOptions {
@@ -49,7 +49,7 @@ export class SimClock implements SimTime {
 
   setTimer(delayMs: number, callback: () => void): Timer {
     if (!(delayMs >= 0)) throw new RangeError(`the delay must be at least 0 ms, but is ${delayMs}`);
-    return delayMs === Infinity ? NEVER : this.after(delayMs, callback);
+    return delayMs === Infinity ? NEVER_FIRING_TIMER : this.after(delayMs, callback);
   }
 
   /** Schedules a simulated event. `delayMs` may have a fractional part. */
@@ -144,10 +144,10 @@ export class SimClock implements SimTime {
           reject(error instanceof Error ? error : new Error(String(error)));
         }
       };
-      const askForTick = (): void => process.nextTick(take);
+      const requestTick = (): void => process.nextTick(take);
       const rest = (): void => {
         if (++turns % EVENTS_PER_TURN === 0) setImmediate(take);
-        else void settled.then(askForTick);
+        else void settled.then(requestTick);
       };
       rest();
     });

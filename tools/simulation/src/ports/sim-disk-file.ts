@@ -5,7 +5,7 @@ import { DiskError, type DiskFile } from '@tidemark/core';
 import { type ByteSlab } from './byte-slab.ts';
 import { type DiskOperation } from './disk-step.ts';
 import { PAGE_BYTES } from './paged-bytes.ts';
-import { applyChange, type DataChange, type FileNode } from './sim-inode.ts';
+import { applyDataChange, type DataChange, type FileNode } from './sim-inode.ts';
 
 /** The disk's interface for open files. */
 export interface DiskSteps {
@@ -56,10 +56,10 @@ export class SimDiskFile implements DiskFile {
   }
 
   write(parts: readonly Uint8Array[], position: number): Promise<number> {
-    let asked = 0;
-    for (const part of parts) asked += part.length;
-    return this.#step('write', position, asked, () => {
-      const bytes = this.#fitting(joined(parts, this.#disk.shortened(asked), this.#disk.slab), position);
+    let requested = 0;
+    for (const part of parts) requested += part.length;
+    return this.#step('write', position, requested, () => {
+      const bytes = this.#fitting(joined(parts, this.#disk.shortened(requested), this.#disk.slab), position);
       this.#apply({ order: this.#disk.nextOrder(), kind: 'write', position, bytes });
       return bytes.length;
     });
@@ -145,7 +145,7 @@ export class SimDiskFile implements DiskFile {
     const { written, unsynced } = this.#node;
     unsynced.push(change);
     const before = written.allocatedBytes;
-    applyChange(written, change);
+    applyDataChange(written, change);
     this.#node.modifiedMs = this.#disk.wallMs();
     this.#disk.used(written.allocatedBytes - before);
   }

@@ -11,8 +11,7 @@ import {
   type FileStat,
 } from '@tidemark/core';
 import { ByteSlab } from './byte-slab.ts';
-import { survivors, type CrashMode } from './crash-survivors.ts';
-import { type DiskHang } from './disk-hang.ts';
+import type { DiskHang } from './disk-hang.ts';
 import {
   FaultPlan,
   type DiskOperation,
@@ -20,13 +19,14 @@ import {
   type InjectedFault,
   type StepObserver,
 } from './disk-step.ts';
-import { damaged, type FileDamage } from './file-damage.ts';
+import { applyFileDamage, type FileDamage } from './file-damage.ts';
 import { PAGE_BYTES } from './paged-bytes.ts';
 import { DEFAULT_WALL_MS, type SimTime } from './sim-clock.ts';
 import { SimDiskFile, type DiskSteps } from './sim-disk-file.ts';
-import { applyNames, DirectoryNode, FileNode, type NameChange, type Node } from './sim-inode.ts';
+import { applyNameChange, DirectoryNode, FileNode, type NameChange, type Inode } from './sim-inode.ts';
 import { SimPrng } from './sim-prng.ts';
-import { type Trace } from './trace.ts';
+import { stateAfterCrash, type CrashMode } from './state-after-crash.ts';
+import type { Trace } from './trace.ts';
 
 export interface SimDiskOptions {
   /** Without a clock, operations take effect in a microtask. For tests that do not depend on time. */
@@ -114,7 +114,7 @@ export class SimDisk implements Disk {
   /** Returns a disk with what a power failure at this moment would leave. This disk continues to work. */
   fork(mode: CrashMode, prng: SimPrng, options: SimDiskOptions = {}): SimDisk {
     const disk = new SimDisk(options);
-    disk.#root = survivors(this.#root, this.#names, mode, prng);
+    disk.#root = stateAfterCrash(this.#root, this.#names, mode, prng);
     for (const node of nodesUnder(disk.#root)) {
       if (node.kind === 'file') disk.#usedBytes += node.written.allocatedBytes;
     }
@@ -164,10 +164,10 @@ export class SimDisk implements Disk {
 
   /** Durably replaces the content of a file, or removes it, as a defect or an operator could while no process uses the disk. */
   damage(path: string, damage: FileDamage): void {
-    const { parent, name } = this.#place(path, 'damage');
+    const { parent, name } = this.#partitionState(path, 'damage');
     const old = parent.written.get(name);
     if (old?.kind !== 'file') throw absent(path);
-    const bytes = damaged(old.written.toBytes(), damage);
+    const bytes = applyFileDamage(old.written.toBytes(), damage);
     const node = bytes === undefined ? undefined : FileNode.with(bytes, old.modifiedMs);
     this.#change([{ directory: parent, name, node }]);
     this.#commitNames(parent, this.#order);
@@ -177,7 +177,7 @@ export class SimDisk implements Disk {
 
   async open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile> {
     return this.#step('open', path, 0, () => {
-      const { parent, name } = this.#place(path, 'open');
+      const { parent, name } = this.#partitionState(path, 'open');
       let node = parent.written.get(name);
       if (node === undefined) {
         if (mode !== 'create') throw absent(path);
@@ -215,8 +215,8 @@ export class SimDisk implements Disk {
 
   async rename(from: string, to: string): Promise<void> {
     return this.#step('rename', `${from} -> ${to}`, 0, () => {
-      const source = this.#place(from, 'rename');
-      const target = this.#place(to, 'rename');
+      const source = this.#partitionState(from, 'rename');
+      const target = this.#partitionState(to, 'rename');
       const node = source.parent.written.get(source.name);
       const replaced = target.parent.written.get(target.name);
       if (node === undefined) throw new DiskError('ENOENT', from, 'rename');
@@ -235,7 +235,7 @@ export class SimDisk implements Disk {
 
   async removeFile(path: string): Promise<void> {
     return this.#step('remove', path, 0, () => {
-      const { parent, name } = this.#place(path, 'removeFile');
+      const { parent, name } = this.#partitionState(path, 'removeFile');
       const node = parent.written.get(name);
       if (node === undefined) throw new DiskError('ENOENT', path, 'removeFile');
       if (node.kind === 'directory') throw new DiskError('EINVAL', path, 'removeFile');
@@ -254,7 +254,7 @@ export class SimDisk implements Disk {
       for (const name of [...node.written.keys()].sort()) await this.removeTree(`${path}/${name}`);
     }
     await this.#step('remove', path, 0, () => {
-      const { parent, name } = this.#place(path, 'removeTree');
+      const { parent, name } = this.#partitionState(path, 'removeTree');
       const found = parent.written.get(name);
       if (found === undefined) return;
       this.#change([{ directory: parent, name, node: undefined }]);
@@ -395,7 +395,7 @@ export class SimDisk implements Disk {
 
   #change(entries: NameChange['entries']): void {
     const change = { order: this.#order++, entries };
-    applyNames(change, 'written');
+    applyNameChange(change, 'written');
     this.#names.push(change);
   }
 
@@ -404,7 +404,7 @@ export class SimDisk implements Disk {
     if (this.#names.length === 0) return;
     this.#names = this.#names.filter((change) => {
       const durable = change.order < order && change.entries.some((entry) => entry.directory === directory);
-      if (durable) applyNames(change, 'durable');
+      if (durable) applyNameChange(change, 'durable');
       return !durable;
     });
   }
@@ -414,7 +414,7 @@ export class SimDisk implements Disk {
     if (node.handles === 0) this.#usedBytes -= node.written.allocatedBytes;
   }
 
-  #checkReplaceable(node: Node, replaced: Node, path: string): void {
+  #checkReplaceable(node: Inode, replaced: Inode, path: string): void {
     if (node.kind !== replaced.kind) throw new DiskError('EINVAL', path, 'rename');
     if (replaced.kind === 'directory' && replaced.written.size > 0) {
       throw new DiskError('EEXIST', path, 'rename');
@@ -422,8 +422,8 @@ export class SimDisk implements Disk {
   }
 
   /** The node at the first `depth` segments of the path. */
-  #lookup(segments: readonly string[], depth = segments.length): Node | undefined {
-    let node: Node | undefined = this.#root;
+  #lookup(segments: readonly string[], depth = segments.length): Inode | undefined {
+    let node: Inode | undefined = this.#root;
     for (let at = 0; at < depth; at++) {
       node = node?.kind === 'directory' ? node.written.get(segments[at]!) : undefined;
     }
@@ -445,7 +445,7 @@ export class SimDisk implements Disk {
     return node;
   }
 
-  #place(path: string, operation: string): { parent: DirectoryNode; name: string } {
+  #partitionState(path: string, operation: string): { parent: DirectoryNode; name: string } {
     const segments = this.#segmentsOf(path, operation);
     const name = segments.at(-1);
     if (name === undefined) throw new DiskError('EINVAL', path, operation);
@@ -478,7 +478,7 @@ function segmentsOf(path: string, operation: string): string[] {
   return segments;
 }
 
-function* nodesUnder(directory: DirectoryNode): Generator<Node> {
+function* nodesUnder(directory: DirectoryNode): Generator<Inode> {
   for (const node of directory.written.values()) {
     yield node;
     if (node.kind === 'directory') yield* nodesUnder(node);

@@ -1,5 +1,5 @@
 // The two layers of a simulated disk: written content, which readers see, and durable content, which survives a power failure. The unsynced
-// changes between them are kept in order. `crash-survivors.ts` decides which of them survive.
+// changes between them are kept in order. `state-after-crash.ts` decides which of them survive.
 
 import { PagedBytes } from './paged-bytes.ts';
 
@@ -33,7 +33,7 @@ export class FileNode {
     const { unsynced } = this;
     let done = 0;
     while (done < unsynced.length && unsynced[done]!.order < order)
-      applyChange(this.durable, unsynced[done++]!);
+      applyDataChange(this.durable, unsynced[done++]!);
     if (done > 0) unsynced.splice(0, done);
   }
 
@@ -45,18 +45,18 @@ export class FileNode {
     this.unsynced = this.unsynced.filter((change) => change.order >= order);
     const { sizeBytes } = this.written;
     this.written = this.durable.clone();
-    for (const change of this.unsynced) applyChange(this.written, change);
+    for (const change of this.unsynced) applyDataChange(this.written, change);
     this.written.resize(sizeBytes);
   }
 }
 
 export class DirectoryNode {
   readonly kind = 'directory';
-  written = new Map<string, Node>();
-  durable = new Map<string, Node>();
+  written = new Map<string, Inode>();
+  durable = new Map<string, Inode>();
 }
 
-export type Node = FileNode | DirectoryNode;
+export type Inode = FileNode | DirectoryNode;
 
 /** An unsynced change of names. All entries take effect together. An undefined `node` removes the name. */
 export interface NameChange {
@@ -64,16 +64,16 @@ export interface NameChange {
   readonly entries: readonly {
     readonly directory: DirectoryNode;
     readonly name: string;
-    readonly node: Node | undefined;
+    readonly node: Inode | undefined;
   }[];
 }
 
-export function applyChange(content: PagedBytes, change: DataChange): void {
+export function applyDataChange(content: PagedBytes, change: DataChange): void {
   if (change.kind === 'write') content.write(change.bytes, change.position);
   else content.resize(change.sizeBytes);
 }
 
-export function applyNames(change: NameChange, layer: 'written' | 'durable'): void {
+export function applyNameChange(change: NameChange, layer: 'written' | 'durable'): void {
   for (const { directory, name, node } of change.entries) {
     if (node === undefined) directory[layer].delete(name);
     else directory[layer].set(name, node);

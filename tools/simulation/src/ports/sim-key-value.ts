@@ -11,9 +11,8 @@ import {
   type KeyValueStore,
   type KeyValueWrite,
 } from '@tidemark/core';
-import { type DiskHang } from './disk-hang.ts';
 import { ByteSlab } from './byte-slab.ts';
-import { type CrashMode } from './crash-survivors.ts';
+import type { DiskHang } from './disk-hang.ts';
 import {
   FaultPlan,
   type DiskOperation,
@@ -21,9 +20,10 @@ import {
   type InjectedFault,
   type StepObserver,
 } from './disk-step.ts';
-import { type SimTime } from './sim-clock.ts';
+import type { SimTime } from './sim-clock.ts';
 import { SimPrng } from './sim-prng.ts';
-import { type Trace } from './trace.ts';
+import type { CrashMode } from './state-after-crash.ts';
+import type { Trace } from './trace.ts';
 
 export interface SimKeyValueStoreOptions {
   /** Without a clock, calls take effect in a microtask. For tests that do not depend on time. */
@@ -56,7 +56,7 @@ interface Job {
   readonly changes: readonly Change[] | undefined;
   readonly takeEffect: () => void;
   readonly succeed: () => void;
-  readonly refuse: (error: unknown) => void;
+  readonly reject: (error: unknown) => void;
 }
 
 export class SimKeyValueStore implements KeyValueStore {
@@ -76,7 +76,7 @@ export class SimKeyValueStore implements KeyValueStore {
   #struck: readonly Change[] | undefined;
   #failure: DiskError | undefined;
   /** Number of writes that failed with ENOSPC. Each one invalidates the existing iterators. */
-  #refusals = 0;
+  #rejections = 0;
   #lastDueMs = 0;
   #last: Promise<unknown> = Promise.resolve();
   #stepCount = 0;
@@ -184,10 +184,10 @@ export class SimKeyValueStore implements KeyValueStore {
     const entries = this.#call('read', 0, undefined, () => sorted(this.#entries, from, to));
     // `next` reports the failure.
     entries.catch(() => undefined);
-    const refusals = this.#refusals;
+    const rejections = this.#rejections;
     return new SimIterator(entries, this.name, () => {
       this.#check('iterate');
-      if (this.#refusals > refusals) throw new DiskError('ENOSPC', this.name, 'next');
+      if (this.#rejections > rejections) throw new DiskError('ENOSPC', this.name, 'next');
     });
   }
 
@@ -217,7 +217,7 @@ export class SimKeyValueStore implements KeyValueStore {
         changes,
         takeEffect,
         succeed: () => resolve(result),
-        refuse: reject,
+        reject,
       });
       this.#schedule(operation, bytes);
     });
@@ -249,7 +249,7 @@ export class SimKeyValueStore implements KeyValueStore {
     } catch (error) {
       if (this.#jobs[0] === job) this.#jobs.shift();
       if (!(error instanceof DiskError)) throw error;
-      job.refuse(error);
+      job.reject(error);
     }
   }
 
@@ -270,7 +270,7 @@ export class SimKeyValueStore implements KeyValueStore {
       const error = new DiskError(fault, this.name, changes === undefined ? operation : 'write');
       if (changes !== undefined) {
         this.#struck = changes;
-        if (fault === 'ENOSPC') this.#refusals += 1;
+        if (fault === 'ENOSPC') this.#rejections += 1;
         else this.#failure = error;
       }
       throw error;

@@ -5,8 +5,8 @@
 
 import {
   joinBytes,
-  sizeOfParts,
-  type Lane,
+  totalByteLength,
+  type NetworkLane,
   type Network,
   type NetworkMessage,
   type NodeId,
@@ -63,7 +63,7 @@ interface Link {
   readonly to: NodeId;
   queuedBytes: number;
   /** By lane: arrival time of the latest message. The next one arrives no earlier, which keeps the order. */
-  readonly lastArrivalMs: Record<Lane, number>;
+  readonly lastArrivalMs: Record<NetworkLane, number>;
   /** When the latest message has left the sender. */
   busyUntilMs: number;
   isBlocked: boolean;
@@ -152,7 +152,7 @@ export class SimNetwork {
     this.#options.clock.trace.note('heal');
   }
 
-  readonly #send = (from: NodeId, to: NodeId, payload: Uint8Array, lane: Lane): boolean => {
+  readonly #send = (from: NodeId, to: NodeId, payload: Uint8Array, lane: NetworkLane): boolean => {
     const { clock, prng } = this.#options;
     const link = this.#link(from, to);
     if (!this.#nodes.has(to)) {
@@ -209,7 +209,7 @@ export class SimNetwork {
     if (this.#refusalPrng.chance(REFUSAL_MISSED_ONE_IN)) return;
     clock.after(1 + this.#refusalPrng.below(REFUSAL_HEARD_WITHIN_MS), () => {
       clock.trace.note('net refused', link.from, link.to);
-      sender.refused(link.to);
+      sender.onConnectionRefused(link.to);
     });
   }
 
@@ -249,14 +249,14 @@ class SimNode implements Network {
   closed = false;
   /** Messages held back while the node is paused. */
   held: { readonly link: Link; readonly payload: Uint8Array }[] | undefined;
-  readonly #send: (from: NodeId, to: NodeId, payload: Uint8Array, lane: Lane) => boolean;
+  readonly #send: (from: NodeId, to: NodeId, payload: Uint8Array, lane: NetworkLane) => boolean;
   readonly #leave: () => void;
   refusalListener: ((peer: NodeId) => void) | undefined;
   #receiver: ((message: NetworkMessage) => void) | undefined;
 
   constructor(
     self: NodeId,
-    send: (from: NodeId, to: NodeId, payload: Uint8Array, lane: Lane) => boolean,
+    send: (from: NodeId, to: NodeId, payload: Uint8Array, lane: NetworkLane) => boolean,
     leave: () => void,
   ) {
     this.self = self;
@@ -269,7 +269,7 @@ class SimNode implements Network {
   }
 
   sendBulk(to: NodeId, parts: readonly Uint8Array[]): boolean {
-    return !this.closed && this.#send(this.self, to, joinBytes(parts, sizeOfParts(parts)), 'bulk');
+    return !this.closed && this.#send(this.self, to, joinBytes(parts, totalByteLength(parts)), 'bulk');
   }
 
   onMessage(receiver: (message: NetworkMessage) => void): void {
@@ -280,7 +280,7 @@ class SimNode implements Network {
     this.refusalListener = listener;
   }
 
-  refused(peer: NodeId): void {
+  onConnectionRefused(peer: NodeId): void {
     // Skip paused nodes: the information would be outdated when they resume.
     if (!this.closed && this.held === undefined) this.refusalListener?.(peer);
   }

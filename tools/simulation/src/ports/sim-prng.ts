@@ -2,7 +2,7 @@
 // same numbers on every machine. `fork` creates an independent stream, so that one consumer's additional draws do not affect other
 // consumers.
 
-import { drawBelow, type Prng } from '@tidemark/core';
+import { randomBelow, type Prng } from '@tidemark/core';
 
 function splitmix32(seed: number): () => number {
   let state = seed >>> 0;
@@ -44,7 +44,7 @@ export class SimPrng implements Prng {
   }
 
   below(bound: number): number {
-    return drawBelow(bound, this.#uint32);
+    return randomBelow(bound, this.#uint32);
   }
 
   bytes(length: number): Uint8Array {

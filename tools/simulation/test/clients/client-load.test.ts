@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { drawnBy, productionNodes, runSeed } from '@tidemark/simulation';
+import { scenarioForSeed, productionNodes, runSeed } from '@tidemark/simulation';
 import { ClientLoad } from '../../src/clients/client-load.ts';
 
 describe('production clients in a simulated cluster', function () {
@@ -11,7 +11,7 @@ describe('production clients in a simulated cluster', function () {
       runSeed({
         seed,
         factory: productionNodes(seed),
-        loads: drawnBy(seed, 'always').loads,
+        loads: scenarioForSeed(seed, 'always').loads,
         minEvents: 3_000,
         clients: (world, options, prng) => new ClientLoad(world, options, prng),
       });

@@ -1,9 +1,9 @@
 // The workers of `connect()` with handlers that hang or crash, missing brokers, deleted topics and wrong clocks.
+import { expect } from 'chai';
 import { connect, Producer, type ErrorListener, type Tidemark } from '@tidemark/client';
 import type { Clock, Timer } from '@tidemark/core';
-import { expect } from 'chai';
 import type { ClientProcess } from '../../src/clients/client-process.ts';
-import { ClientScene, failureOf } from './client-scene.ts';
+import { ClientFixture, failureOf } from './client-fixture.ts';
 
 function connected(
   { options: { brokers, clock, random, transport } }: ClientProcess,
@@ -12,8 +12,8 @@ function connected(
   return connect(brokers, { clock, random, transport, onError });
 }
 
-const story = (body: (scene: ClientScene, tidemark: Tidemark) => Promise<void>) => (): Promise<void> =>
-  ClientScene.run((scene) => body(scene, connected(scene.process('application'))));
+const scenario = (body: (fixture: ClientFixture, tidemark: Tidemark) => Promise<void>) => (): Promise<void> =>
+  ClientFixture.run((fixture) => body(fixture, connected(fixture.process('application'))));
 
 const never = (): Promise<never> => new Promise(() => undefined);
 
@@ -51,9 +51,9 @@ class LeapingClock implements Clock {
 }
 
 /** The value and the error of each dead letter, as soon as there are `count`. */
-async function deadLetters(scene: ClientScene, topic: string, count = 1): Promise<readonly string[]> {
-  await scene.until(async () => (await scene.values(topic)).length >= count);
-  return (await scene.records(topic)).map(
+async function deadLetters(fixture: ClientFixture, topic: string, count = 1): Promise<readonly string[]> {
+  await fixture.until(async () => (await fixture.values(topic)).length >= count);
+  return (await fixture.records(topic)).map(
     (record) => `${record.value} ${Buffer.from(record.header('__dlq.errors.message') ?? []).toString()}`,
   );
 }
@@ -61,7 +61,7 @@ async function deadLetters(scene: ClientScene, topic: string, count = 1): Promis
 describe('a handler that does not return', () => {
   it(
     'fails its job or request after maxProcessingTime, and the worker continues',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { attempts: 2, backoff: 0 });
       await queue.add('hangs');
       const signals: AbortSignal[] = [];
@@ -70,15 +70,15 @@ describe('a handler that does not return', () => {
       });
       expect(await failureOf(queue.request('hangs', { timeout: '10s' }))).to.contain('longer than 1000 ms');
       expect(await queue.request('good', { timeout: '10s' })).to.equal('good');
-      expect((await deadLetters(scene, 'jobs-dead')).join()).to.match(/^"hangs" .*maxProcessingTime\)$/);
+      expect((await deadLetters(fixture, 'jobs-dead')).join()).to.match(/^"hangs" .*maxProcessingTime\)$/);
       expect(signals.map(({ aborted }) => aborted)).to.deep.equal([true, true, true]);
     }),
   );
 
   it(
     'fails its record after maxProcessingTime, but keeps its partition until then',
-    story(async (scene) => {
-      const { options, clock } = scene.process('worker');
+    scenario(async (fixture) => {
+      const { options, clock } = fixture.process('worker');
       const { brokers, random, transport } = options;
       const leaping = new LeapingClock(clock);
       const orders = connect(brokers, {
@@ -98,13 +98,13 @@ describe('a handler that does not return', () => {
         },
         { attempts: 1, maxProcessingTime: '10m' },
       );
-      await scene.until(() => seen.length > 0);
+      await fixture.until(() => seen.length > 0);
       leaping.leap(6 * 60_000);
-      await scene.pause(500);
+      await fixture.pause(500);
       expect(seen).to.deep.equal(['hangs']);
       leaping.leap(4 * 60_000);
-      expect((await deadLetters(scene, 'billing-dead')).join()).to.contain('longer than 600000 ms');
-      await scene.until(() => seen.includes('next'));
+      expect((await deadLetters(fixture, 'billing-dead')).join()).to.contain('longer than 600000 ms');
+      await fixture.until(() => seen.includes('next'));
       expect(seen).to.deep.equal(['hangs', 'aborted', 'next']);
     }),
   );
@@ -113,12 +113,12 @@ describe('a handler that does not return', () => {
 describe('the attempts at a record of a topic', () => {
   it(
     'include crashes of the process, and the other records are written once',
-    story(async (scene, tidemark) => {
-      await scene.admin.createTopic({ name: 'invoices' });
+    scenario(async (fixture, tidemark) => {
+      await fixture.admin.createTopic({ name: 'invoices' });
       for (const order of ['a', 'crashes', 'b']) await tidemark.topic('orders').send(order);
       const seen: string[] = [];
       for (let starts = 1; !seen.includes('b 1') && starts < 6; starts++) {
-        const process = scene.process(`worker-${starts}`);
+        const process = fixture.process(`worker-${starts}`);
         const client = connected(process);
         let hasCrashed = false;
         client.topic<string>('orders').process(
@@ -132,31 +132,31 @@ describe('the attempts at a record of a topic', () => {
           },
           { attempts: 2 },
         );
-        await scene.until(() => hasCrashed || seen.includes('b 1'));
+        await fixture.until(() => hasCrashed || seen.includes('b 1'));
       }
       expect(seen).to.deep.equal(['a 1', 'crashes 1', 'a 1', 'crashes 1', 'crashes 2', 'b 1']);
-      expect((await deadLetters(scene, 'billing-dead')).join()).to.match(
+      expect((await deadLetters(fixture, 'billing-dead')).join()).to.match(
         /^"crashes" attempt 2 has not ended/,
       );
-      expect(await scene.values('invoices')).to.deep.equal(['"a"', '"b"']);
+      expect(await fixture.values('invoices')).to.deep.equal(['"a"', '"b"']);
     }),
   );
 
   it(
     'continue in the next worker, after the backoff',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const orders = tidemark.topic('orders');
       await orders.send('bad');
       const starts: (readonly [attempt: number, ms: number])[] = [];
       const handler = ({ attempt }: { attempt: number }): never => {
-        starts.push([attempt, scene.nowMs]);
+        starts.push([attempt, fixture.nowMs]);
         throw new Error('no luck');
       };
       const first = orders.process('billing', handler, { backoff: '4s' });
-      await scene.until(() => starts.length === 1);
+      await fixture.until(() => starts.length === 1);
       await first.close();
       orders.process('billing', handler, { backoff: '4s' });
-      await scene.until(() => starts.length === 2);
+      await fixture.until(() => starts.length === 2);
       expect(starts.map(([attempt]) => attempt)).to.deep.equal([1, 2]);
       expect(starts[1]![1] - starts[0]![1]).to.be.within(4_000, 5_000);
     }),
@@ -166,23 +166,23 @@ describe('the attempts at a record of a topic', () => {
 describe('close() of connect()', () => {
   it(
     'ends soon after its timeout if no broker responds',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       queue.process(() => 1);
       await queue.request(1);
-      scene.isolate('application');
+      fixture.isolate('application');
       const failures = [queue.request(2), queue.add(3)].map(failureOf);
-      await scene.pause(100);
-      const startMs = scene.nowMs;
+      await fixture.pause(100);
+      const startMs = fixture.nowMs;
       await tidemark.close({ timeout: '1s' });
-      expect(scene.nowMs - startMs).to.be.below(5_000);
+      expect(fixture.nowMs - startMs).to.be.below(5_000);
       expect(await Promise.all(failures)).not.to.include('no error');
     }),
   );
 
   it(
     'can be shortened by a second call, and then still leaves the groups',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       await tidemark.queue('jobs').add(1);
       await tidemark.topic('orders').send(1);
       const signals: AbortSignal[] = [];
@@ -192,13 +192,13 @@ describe('close() of connect()', () => {
       );
       tidemark.queue('jobs').process(handler);
       tidemark.topic('orders').process('billing', handler);
-      await scene.until(() => signals.length === 2);
-      const startMs = scene.nowMs;
+      await fixture.until(() => signals.length === 2);
+      const startMs = fixture.nowMs;
       await Promise.all([tidemark.close(), tidemark.close({ timeout: 0 })]);
-      expect(scene.nowMs - startMs).to.be.below(1_000);
+      expect(fixture.nowMs - startMs).to.be.below(1_000);
       expect(signals.map(({ aborted }) => aborted)).to.deep.equal([true, true]);
       for (const group of ['jobs', 'billing'])
-        expect((await scene.admin.describeGroup(group)).members, group).to.deep.equal([]);
+        expect((await fixture.admin.describeGroup(group)).members, group).to.deep.equal([]);
     }),
   );
 });
@@ -206,29 +206,29 @@ describe('close() of connect()', () => {
 describe('the setup of a queue', () => {
   it(
     'is repeated by a call that looks for jobs in a deleted topic',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       await queue.add(1);
-      await scene.admin.deleteTopic('jobs');
-      await scene.pause(500);
+      await fixture.admin.deleteTopic('jobs');
+      await fixture.pause(500);
       expect(await queue.counts()).to.include({ waiting: 0 });
-      await scene.admin.deleteTopic('jobs');
-      await scene.pause(500);
+      await fixture.admin.deleteTopic('jobs');
+      await fixture.pause(500);
       expect(await queue.cancel('x')).to.equal('not-found');
     }),
   );
 
   it(
     'is repeated by a transaction if another client has recreated the topic',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       const add = (): Promise<unknown> =>
         tidemark.transaction((transaction) => queue.add(1, { transaction }));
       await add();
-      await scene.admin.deleteTopic('jobs');
-      await scene.admin.createTopic({ name: 'jobs' });
+      await fixture.admin.deleteTopic('jobs');
+      await fixture.admin.createTopic({ name: 'jobs' });
       await add();
-      const [described] = await scene.admin.describeConfigs([{ type: 'topic', name: 'jobs' }]);
+      const [described] = await fixture.admin.describeConfigs([{ type: 'topic', name: 'jobs' }]);
       expect(described!.entries.find(({ name }) => name === 'share.retention.groups')!.value).to.equal(
         'jobs',
       );
@@ -237,23 +237,23 @@ describe('the setup of a queue', () => {
 
   it(
     'does not leave jobs waiting for partitions that a recreated topic lacks',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<number>('jobs', { partitions: 8 });
       const addAll = (): Promise<string[]> =>
         Promise.all([undefined, 'a', 'b', 'c'].map((key) => failureOf(queue.add(1, { key }))));
       await addAll();
-      await scene.admin.deleteTopic('jobs');
-      await scene.admin.createTopic({ name: 'jobs', partitions: 1 });
-      const startMs = scene.nowMs;
+      await fixture.admin.deleteTopic('jobs');
+      await fixture.admin.createTopic({ name: 'jobs', partitions: 1 });
+      const startMs = fixture.nowMs;
       expect((await addAll()).join()).to.include('does not exist: topic "jobs" has 1 partition');
-      expect(scene.nowMs - startMs).to.be.below(5_000);
+      expect(fixture.nowMs - startMs).to.be.below(5_000);
       expect(new Set(await addAll())).to.deep.equal(new Set(['no error']));
     }),
   );
 
   it(
     'is repeated for topics that were deleted',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { attempts: 2, backoff: 0, partitions: 2 });
       const done: string[] = [];
       queue.process(({ data }) => {
@@ -265,15 +265,15 @@ describe('the setup of a queue', () => {
         () => tidemark.transaction((transaction) => queue.add('in a transaction', { transaction })),
       ];
       for (const [at, add] of [...adds, ...adds].entries()) {
-        if (at >= adds.length) await scene.admin.deleteTopic('jobs');
+        if (at >= adds.length) await fixture.admin.deleteTopic('jobs');
         await add();
-        await scene.until(() => done.length > at);
+        await fixture.until(() => done.length > at);
       }
-      expect((await scene.admin.describeTopic('jobs')).partitions).to.have.length(2);
-      await scene.admin.deleteTopic('jobs-dead');
+      expect((await fixture.admin.describeTopic('jobs')).partitions).to.have.length(2);
+      await fixture.admin.deleteTopic('jobs-dead');
       await queue.add('bad');
-      await scene.pause(1_000);
-      expect(await deadLetters(scene, 'jobs-dead')).to.deep.equal([
+      await fixture.pause(1_000);
+      expect(await deadLetters(fixture, 'jobs-dead')).to.deep.equal([
         '"bad" The record was delivered 2 times without success: no luck',
       ]);
     }),
@@ -281,20 +281,20 @@ describe('the setup of a queue', () => {
 
   it(
     'keeps the options of a producer that starts together with a worker',
-    story(async (scene, tidemark) => {
-      await scene.admin.createTopic({ name: 'failed' });
+    scenario(async (fixture, tidemark) => {
+      await fixture.admin.createTopic({ name: 'failed' });
       for (const [name, backoff] of [
         ['first', '1s'],
         ['second', ['1s']],
       ] as const) {
-        await scene.admin.createTopic({ name });
+        await fixture.admin.createTopic({ name });
         let isDone = false;
-        connected(scene.process(name))
+        connected(fixture.process(name))
           .queue(name)
           .process(() => (isDone = true));
         await tidemark.queue(name, { backoff, deadLetterTopic: 'failed' }).add(1);
-        await scene.until(() => isDone);
-        const [described] = await scene.admin.describeConfigs([{ type: 'group', name }]);
+        await fixture.until(() => isDone);
+        const [described] = await fixture.admin.describeConfigs([{ type: 'group', name }]);
         expect(Object.fromEntries(described!.entries.map((each) => [each.name, each.value]))).to.include({
           'errors.deadletterqueue.topic.name': 'failed',
           ...(backoff === '1s' ? { 'share.retry.backoff.ms': '1000' } : { 'share.retry.delays': '1000ms' }),
@@ -307,7 +307,7 @@ describe('the setup of a queue', () => {
 describe('a worker of a queue', () => {
   it(
     'rejects a handler with the done callback of Bull',
-    story(async (_scene, tidemark) => {
+    scenario(async (_fixture, tidemark) => {
       const handler = (_job: unknown, done?: () => void): void => done?.();
       expect(() => tidemark.queue('jobs').process(handler)).to.throw('no done callback');
       expect(() => tidemark.topic('orders').process('billing', handler)).to.throw('no done callback');
@@ -320,33 +320,33 @@ describe('a worker of a queue', () => {
 
   it(
     'retries a resent request, and keeps it if it fails again',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs', { attempts: 2, backoff: 0 });
       expect(await failureOf(queue.request(1, { timeout: '2s' }))).to.include('REQUEST_TIMED_OUT');
       let attempts = 0;
       queue.process(() => Promise.reject(new Error(`attempt ${++attempts}`)));
-      await scene.until(async () => (await queue.resendAll()) === 1);
-      await scene.pause(1_000);
+      await fixture.until(async () => (await queue.resendAll()) === 1);
+      await fixture.pause(1_000);
       expect((await queue.list('dead')).map(({ lastError }) => lastError)).to.deep.equal(['attempt 2']);
     }),
   );
 
   it(
     'keeps the causes of errors, and continues if onError throws',
-    story(async (scene) => {
+    scenario(async (fixture) => {
       const warnings: string[] = [];
       // oxlint-disable-next-line typescript/unbound-method -- restored below
       const { emitWarning } = process;
       process.emitWarning = (warning) => void warnings.push(String(warning));
       try {
-        const queue = connected(scene.process('worker'), () => {
+        const queue = connected(fixture.process('worker'), () => {
           throw new Error('no logger');
         }).queue('jobs', { attempts: 2, backoff: 0 });
         await queue.add(1);
         queue.process(() => {
           throw new Error('no mail', { cause: new AggregateError([new Error('refused'), 'timed out']) });
         });
-        expect(await deadLetters(scene, 'jobs-dead')).to.deep.equal([
+        expect(await deadLetters(fixture, 'jobs-dead')).to.deep.equal([
           '1 The record was delivered 2 times without success: no mail: refused: timed out',
         ]);
       } finally {
@@ -359,8 +359,8 @@ describe('a worker of a queue', () => {
 
   it(
     'replies although its clock is ahead',
-    story(async (scene, tidemark) => {
-      const worker = scene.process('worker');
+    scenario(async (fixture, tidemark) => {
+      const worker = fixture.process('worker');
       worker.clock.jumpWall(60_000);
       connected(worker)
         .queue('jobs')
@@ -372,14 +372,14 @@ describe('a worker of a queue', () => {
 
 describe('a transaction of connect()', () => {
   it('is committed although the transactional ID has expired since the last one', () =>
-    ClientScene.run(
-      async (scene) => {
-        const tidemark = connected(scene.process('application'));
+    ClientFixture.run(
+      async (fixture) => {
+        const tidemark = connected(fixture.process('application'));
         const orders = tidemark.topic('orders');
         await tidemark.transaction((transaction) => orders.send(1, { transaction }));
-        await scene.until(async () => (await scene.admin.listTransactions()).transactions.length === 0);
+        await fixture.until(async () => (await fixture.admin.listTransactions()).transactions.length === 0);
         await tidemark.transaction((transaction) => orders.send(2, { transaction }));
-        expect(await scene.values('orders')).to.deep.equal(['1', '2']);
+        expect(await fixture.values('orders')).to.deep.equal(['1', '2']);
       },
       { hasOutages: true },
     ));
@@ -388,7 +388,7 @@ describe('a transaction of connect()', () => {
 describe('a new job', () => {
   it(
     'can recur on named weekdays with the six fields of BullMQ',
-    story(async (_scene, tidemark) => {
+    scenario(async (_fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       const next = await queue.cron('report', '0 0 5 * * TUE-wed,FRI', 1);
       expect(next).to.deep.equal(await queue.cron('report', '0 5 * * 2-3,5', 1));
@@ -398,7 +398,7 @@ describe('a new job', () => {
 
   it(
     'is rejected if JSON would lose its data',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       expect(await failureOf(queue.add(Promise.resolve(1)))).to.include('the data is a Promise; await it');
       expect(await failureOf(queue.add({ user: Promise.resolve(1) }))).to.include('"user" is a Promise');
@@ -406,13 +406,13 @@ describe('a new job', () => {
       expect(await failureOf(queue.add(new Map([[1, 2]])))).to.include('the data is a Map');
       expect(await failureOf(queue.add(() => 1))).to.include('a function has no JSON form');
       await queue.add({ empty: {}, to: Object.assign(new Set([1]), { toJSON: () => [1] }) });
-      expect(await scene.values('jobs')).to.deep.equal(['{"empty":{},"to":[1]}']);
+      expect(await fixture.values('jobs')).to.deep.equal(['{"empty":{},"to":[1]}']);
     }),
   );
 
   it(
     'does not inherit the ID or the caller of a job whose headers it gets',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string, string>('jobs');
       const tenants: string[] = [];
       queue.process(
@@ -420,7 +420,7 @@ describe('a new job', () => {
           if (data === 'child') tenants.push(new TextDecoder().decode(record.header('tenant')));
           else {
             await queue.add('child', { headers: record.headers });
-            await scene.pause(500);
+            await fixture.pause(500);
           }
           return data;
         },
@@ -436,18 +436,18 @@ describe('a new job', () => {
 describe('a record for a partition that the metadata lacks', () => {
   it(
     'is delivered if the metadata is from a broker that lags',
-    story(async (scene, tidemark) => {
-      const { admin, network, hosts } = scene;
+    scenario(async (fixture, tidemark) => {
+      const { admin, network, hosts } = fixture;
       const [lagging, ...others] = network.addresses;
       await admin.createTopic({ name: 'jobs', partitions: 1 });
-      await scene.pause(500);
-      scene.isolateBroker(hosts[0]!);
+      await fixture.pause(500);
+      fixture.isolateBroker(hosts[0]!);
       for (const name of ['main', 'application']) network.cut(name, lagging!);
-      await scene.pause(10_000);
+      await fixture.pause(10_000);
       await admin.describeTopic('jobs');
       await admin.deleteTopic('jobs');
       await admin.createTopic({ name: 'jobs', partitions: 8, replicationFactor: 2 });
-      const producer = new Producer(scene.process('application').options);
+      const producer = new Producer(fixture.process('application').options);
       const queue = tidemark.queue('jobs');
       const send = (): Promise<string[]> =>
         Promise.all([producer.send({ topic: 'jobs', key: 'a' }), queue.add(1, { key: 'a' })].map(failureOf));
@@ -455,7 +455,7 @@ describe('a record for a partition that the metadata lacks', () => {
       network.heal();
       for (const address of others) network.cut('application', address);
       const sent = send();
-      await scene.pause(20_000);
+      await fixture.pause(20_000);
       network.heal();
       expect(await sent).to.deep.equal(['no error', 'no error']);
     }),
@@ -463,16 +463,16 @@ describe('a record for a partition that the metadata lacks', () => {
 
   it(
     'waits in a plain Producer until the partition is added',
-    story(async (scene) => {
-      const producer = new Producer(scene.main.options);
-      await scene.admin.createTopic({ name: 'orders', partitions: 2 });
+    scenario(async (fixture) => {
+      const producer = new Producer(fixture.main.options);
+      await fixture.admin.createTopic({ name: 'orders', partitions: 2 });
       await producer.send({ topic: 'orders', partition: 1 });
-      await scene.admin.deleteTopic('orders');
-      await scene.admin.createTopic({ name: 'orders', partitions: 1 });
+      await fixture.admin.deleteTopic('orders');
+      await fixture.admin.createTopic({ name: 'orders', partitions: 1 });
       const sent = failureOf(producer.send({ topic: 'orders', partition: 1 }));
-      await scene.pause(5_000);
-      await scene.admin.deleteTopic('orders');
-      await scene.admin.createTopic({ name: 'orders', partitions: 2 });
+      await fixture.pause(5_000);
+      await fixture.admin.deleteTopic('orders');
+      await fixture.admin.createTopic({ name: 'orders', partitions: 2 });
       expect(await sent).to.equal('no error');
     }),
   );

@@ -1,8 +1,8 @@
 // Queues, topics and transactions of `connect()`, without any setup by the test.
-import { connect, HandlerError, Producer, UnrecoverableError, type Tidemark } from '@tidemark/client';
 import { expect } from 'chai';
+import { connect, HandlerError, Producer, UnrecoverableError, type Tidemark } from '@tidemark/client';
 import type { ClientProcess } from '../../src/clients/client-process.ts';
-import { ClientScene, failureOf } from './client-scene.ts';
+import { ClientFixture, failureOf } from './client-fixture.ts';
 
 function connected(
   { options: { brokers, clock, random, transport } }: ClientProcess,
@@ -11,18 +11,23 @@ function connected(
   return connect(brokers, { clock, random, transport, onError: (error) => errors.push(String(error)) });
 }
 
-const story =
-  (body: (scene: ClientScene, tidemark: Tidemark, errors: string[]) => Promise<void>) => (): Promise<void> =>
-    ClientScene.run(async (scene) => {
+const scenario =
+  (body: (fixture: ClientFixture, tidemark: Tidemark, errors: string[]) => Promise<void>) =>
+  (): Promise<void> =>
+    ClientFixture.run(async (fixture) => {
       const errors: string[] = [];
-      const tidemark = connected(scene.process('application'), errors);
-      await body(scene, tidemark, errors);
+      const tidemark = connected(fixture.process('application'), errors);
+      await body(fixture, tidemark, errors);
       await tidemark.close();
     });
 
 /** The value and a header of each dead letter. */
-async function deadLetters(scene: ClientScene, topic: string, header: string): Promise<readonly string[]> {
-  return (await scene.records(topic)).map(
+async function deadLetters(
+  fixture: ClientFixture,
+  topic: string,
+  header: string,
+): Promise<readonly string[]> {
+  return (await fixture.records(topic)).map(
     (record) => `${record.value} ${Buffer.from(record.header(`__dlq.errors.${header}`)!).toString()}`,
   );
 }
@@ -30,42 +35,42 @@ async function deadLetters(scene: ClientScene, topic: string, header: string): P
 describe('a queue', () => {
   it(
     'runs jobs that were added before the first worker, by priority, and delayed ones later',
-    story(async (scene, tidemark, errors) => {
+    scenario(async (fixture, tidemark, errors) => {
       const queue = tidemark.queue<{ name: string }>('jobs');
       await queue.add({ name: 'later' }, { delay: '5s' });
       await Promise.all([queue.add({ name: 'usual' }), queue.add({ name: 'urgent' }, { priority: 9 })]);
       const done: string[] = [];
       queue.process(({ data }) => done.push(data.name));
-      await scene.pause(3_000);
+      await fixture.pause(3_000);
       expect(done).to.deep.equal(['urgent', 'usual']);
-      await scene.until(() => done.includes('later'));
+      await fixture.until(() => done.includes('later'));
       expect(errors).to.deep.equal([]);
     }),
   );
 
   it(
     'backs off, keeps the order of a key, and keeps failed jobs as dead letters',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { attempts: 3, backoff: '1s' });
       await queue.add('bad', { key: 'ann' });
       await queue.add('behind', { key: 'ann' });
       await queue.add('hopeless');
-      await new Producer(scene.main.options).send({ topic: 'jobs', value: '{' });
+      await new Producer(fixture.main.options).send({ topic: 'jobs', value: '{' });
       const starts: number[] = [];
       const done: string[] = [];
       queue.process(
         ({ data, attempt }) => {
           if (data === 'hopeless') throw new UnrecoverableError('no address');
           if (data !== 'bad') return done.push(`${data} after ${starts.length}`);
-          starts.push(scene.nowMs);
+          starts.push(fixture.nowMs);
           throw new Error(`attempt ${attempt}`);
         },
         { concurrency: 4 },
       );
-      await scene.until(() => done.length > 0);
+      await fixture.until(() => done.length > 0);
       expect(done).to.deep.equal(['behind after 3']);
       expect(starts.map((ms) => Math.round((ms - starts[0]!) / 1_000))).to.deep.equal([0, 1, 3]);
-      expect(await deadLetters(scene, 'jobs-dead', 'delivery.count')).to.have.members([
+      expect(await deadLetters(fixture, 'jobs-dead', 'delivery.count')).to.have.members([
         '"hopeless" 1',
         '{ 1',
         '"bad" 3',
@@ -75,13 +80,13 @@ describe('a queue', () => {
 
   it(
     'does not replace the options of another process or an operator with its defaults',
-    story(async (scene, tidemark) => {
-      await scene.configureGroup('jobs', { 'share.order': 'none', 'share.retry.backoff.ms': '5' });
+    scenario(async (fixture, tidemark) => {
+      await fixture.configureGroup('jobs', { 'share.order': 'none', 'share.retry.backoff.ms': '5' });
       await tidemark.queue('jobs', { attempts: 7, backoff: ['1s', '1m'], deadLetterTopic: 'failed' }).add(1);
       let isDone = false;
       tidemark.queue('jobs').process(() => (isDone = true));
-      await scene.until(() => isDone);
-      const [described] = await scene.admin.describeConfigs([{ type: 'group', name: 'jobs' }]);
+      await fixture.until(() => isDone);
+      const [described] = await fixture.admin.describeConfigs([{ type: 'group', name: 'jobs' }]);
       expect(Object.fromEntries(described!.entries.map(({ name, value }) => [name, value]))).to.include({
         'share.order': 'none',
         'share.delivery.count.limit': '7',
@@ -93,27 +98,27 @@ describe('a queue', () => {
 
   it(
     'spreads a batch of jobs evenly over its workers',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const counts = [0, 0, 0];
       for (const at of counts.keys()) {
-        connected(scene.process(`worker-${at}`))
+        connected(fixture.process(`worker-${at}`))
           .queue('jobs')
           .process(async () => {
-            await scene.pause(500);
+            await fixture.pause(500);
             counts[at]!++;
           });
       }
-      await scene.pause(2_000);
+      await fixture.pause(2_000);
       const queue = tidemark.queue('jobs');
       await Promise.all(Array.from({ length: 12 }, (_, at) => queue.add(at)));
-      await scene.until(() => counts.reduce((sum, count) => sum + count) === 12);
+      await fixture.until(() => counts.reduce((sum, count) => sum + count) === 12);
       expect(counts).to.deep.equal([4, 4, 4]);
     }),
   );
 
   it(
     'gets the jobs of committed transactions only',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       const done: unknown[] = [];
       queue.process(({ data }) => done.push(data));
@@ -127,7 +132,7 @@ describe('a queue', () => {
         void queue.add(1n, { transaction });
       });
       expect(await failureOf(invalid)).to.contain('cannot be serialized');
-      const producer = new Producer({ ...scene.main.options, config: { 'transactional.id': 'other' } });
+      const producer = new Producer({ ...fixture.main.options, config: { 'transactional.id': 'other' } });
       await queue.add('plain');
       await producer.beginTransaction();
       await producer.send({ topic: 'jobs', value: '"aborted"' });
@@ -139,28 +144,28 @@ describe('a queue', () => {
       expect(await failureOf(queue.add('late', { transaction: ended }))).to.contain(
         'the transaction has ended',
       );
-      await scene.until(() => done.includes('committed'));
+      await fixture.until(() => done.includes('committed'));
       expect(done).to.deep.equal(['plain', 'committed']);
     }),
   );
 
   it(
     'adds jobs at regular times until the schedule is removed',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs');
       const done: string[] = [];
       queue.process(({ data }) => done.push(data));
       await queue.cron('often', '*/2 * * * * *', 'tick');
-      await scene.until(() => done.length === 2);
+      await fixture.until(() => done.length === 2);
       expect([await queue.removeCron('often'), await queue.removeCron('often')]).to.deep.equal([true, false]);
-      await scene.pause(3_000);
+      await fixture.pause(3_000);
       expect(done).to.deep.equal(['tick', 'tick']);
     }),
   );
 
   it(
     'returns the result or the error of a request, and does not start one that has timed out',
-    story(async (_scene, tidemark) => {
+    scenario(async (_fixture, tidemark) => {
       const queue = tidemark.queue<number, { half: number } | undefined>('jobs', { backoff: 0 });
       expect(await failureOf(queue.request(8, { timeout: '1s' }))).to.contain('REQUEST_TIMED_OUT');
       const seen: number[] = [];
@@ -180,43 +185,43 @@ describe('a queue', () => {
 
   it(
     'lets a running handler finish and add a job when it is closed',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs');
       await queue.add('first');
       let hasStarted = false;
       queue.process(async () => {
         hasStarted = true;
-        await scene.pause(2_000);
+        await fixture.pause(2_000);
         await queue.add('second');
       });
-      await scene.until(() => hasStarted);
+      await fixture.until(() => hasStarted);
       await tidemark.close();
       expect(await failureOf(queue.add('third'))).to.contain('the client is closed');
       const done: string[] = [];
-      connected(scene.process('next'))
+      connected(fixture.process('next'))
         .queue<string>('jobs')
         .process(({ data, attempt }) => done.push(`${data} ${attempt}`));
-      await scene.pause(2_000);
+      await fixture.pause(2_000);
       expect(done).to.deep.equal(['second 1']);
     }),
   );
 
   it(
     'has a worker that waits for a broker',
-    story(async (scene, tidemark, errors) => {
-      await connected(scene.main).queue('jobs').add(1);
-      scene.isolate('application');
+    scenario(async (fixture, tidemark, errors) => {
+      await connected(fixture.main).queue('jobs').add(1);
+      fixture.isolate('application');
       let isDone = false;
       tidemark.queue('jobs').process(() => (isDone = true));
-      await scene.until(() => errors.length > 0);
-      scene.network.heal();
-      await scene.until(() => isDone);
+      await fixture.until(() => errors.length > 0);
+      fixture.network.heal();
+      await fixture.until(() => isDone);
     }),
   );
 
   it(
     'is not created by calls that only look for jobs',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       expect(await queue.counts()).to.include({ waiting: 0, dead: 0 });
       const results = [
@@ -228,9 +233,9 @@ describe('a queue', () => {
       ];
       expect(await Promise.all(results)).to.deep.equal([[], undefined, 'not-found', 0, false]);
       expect(await failureOf(queue.list('failed' as never))).to.contain('use one of');
-      await connected(scene.main).queue('jobs', { partitions: 3 }).add(1, { id: 'a' });
+      await connected(fixture.main).queue('jobs', { partitions: 3 }).add(1, { id: 'a' });
       expect(await queue.find('a')).to.include({ data: 1 });
-      expect((await scene.admin.describeTopic('jobs')).partitions).to.have.length(3);
+      expect((await fixture.admin.describeTopic('jobs')).partitions).to.have.length(3);
       const job = await new Promise((resolve) => queue.process(resolve));
       expect(Object.keys(job as object)).to.include('id');
     }),
@@ -238,7 +243,7 @@ describe('a queue', () => {
 
   it(
     "names the next step for calls in BullMQ's style",
-    story(async (_scene, tidemark) => {
+    scenario(async (_fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       const add = queue.add.bind(queue) as (...args: unknown[]) => Promise<unknown>;
       expect(await failureOf(add('send', { id: 'user-1' }, { delay: 5 }))).to.contain('jobs have no names');
@@ -251,7 +256,7 @@ describe('a queue', () => {
 
   it(
     'rejects options that would have no effect',
-    story(async (_scene, tidemark) => {
+    scenario(async (_fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       expect(() => tidemark.queue('jobs', { limiter: 5 } as never)).to.throw('use rateLimit');
       expect(() => tidemark.queue('jobs', { rateLimit: 5 } as never)).to.throw("{ max: 100, per: '1s' }");
@@ -270,25 +275,25 @@ describe('a queue', () => {
 describe('the processor of a topic', () => {
   it(
     'drops the writes of failed attempts, and continues behind dead letters',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const [orders, invoices] = [tidemark.topic<string>('orders'), tidemark.topic<string>('invoices')];
-      await scene.admin.createTopic({ name: 'invoices', configs: { 'max.message.bytes': '400' } });
+      await fixture.admin.createTopic({ name: 'invoices', configs: { 'max.message.bytes': '400' } });
       for (const order of ['a', 'flaky', 'bad', 'b', 'large', 'c']) await orders.send(order);
-      await new Producer(scene.main.options).send({ topic: 'orders', value: '{' });
+      await new Producer(fixture.main.options).send({ topic: 'orders', value: '{' });
       await orders.send('last');
       const starts: number[] = [];
       orders.process(
         'billing',
         async ({ data, attempt, transaction }) => {
           await invoices.send(data === 'large' ? 'x'.repeat(500) : data, { transaction });
-          if (data === 'bad') starts.push(scene.nowMs);
+          if (data === 'bad') starts.push(fixture.nowMs);
           if (data === 'bad' || (data === 'flaky' && attempt === 1)) throw new Error('no luck');
         },
         { attempts: 3, backoff: '1s' },
       );
-      await scene.until(async () => (await scene.values('invoices')).includes('"last"'));
-      expect((await scene.values('invoices')).join()).to.equal('"a","flaky","b","c","last"');
-      expect(await deadLetters(scene, 'billing-dead', 'reason')).to.deep.equal([
+      await fixture.until(async () => (await fixture.values('invoices')).includes('"last"'));
+      expect((await fixture.values('invoices')).join()).to.equal('"a","flaky","b","c","last"');
+      expect(await deadLetters(fixture, 'billing-dead', 'reason')).to.deep.equal([
         '"bad" deliveries exhausted',
         '"large" rejected',
         '{ rejected',
@@ -299,9 +304,9 @@ describe('the processor of a topic', () => {
 
   it(
     'continues with other partitions while a record waits',
-    story(async (scene, tidemark) => {
-      await scene.admin.createTopic({ name: 'orders', partitions: 2 });
-      const producer = new Producer(scene.main.options);
+    scenario(async (fixture, tidemark) => {
+      await fixture.admin.createTopic({ name: 'orders', partitions: 2 });
+      const producer = new Producer(fixture.main.options);
       for (const value of ['0', '1']) await producer.send({ topic: 'orders', partition: 0, value });
       const seen: number[] = [];
       tidemark.topic<number>('orders').process(
@@ -312,23 +317,23 @@ describe('the processor of a topic', () => {
         },
         { backoff: '1h' },
       );
-      await scene.until(() => seen.length > 0);
+      await fixture.until(() => seen.length > 0);
       await producer.send({ topic: 'orders', partition: 1, value: '2' });
-      await scene.pause(2_000);
+      await fixture.pause(2_000);
       expect(seen).to.deep.equal([0, 2]);
     }),
   );
 
   it(
     'writes each result once while workers are killed, cut off and closed',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const orders = tidemark.topic<number>('orders', { partitions: 3 });
       const all = Array.from({ length: 120 }, (_, at) => at);
       for (const at of all) await orders.send(at, { key: `${at}` });
-      await scene.admin.createTopic({ name: 'invoices' });
+      await fixture.admin.createTopic({ name: 'invoices' });
       let handled = 0;
       for (const [at, how] of ['kill', 'cut', 'close', 'kill', 'cut', 'stay'].entries()) {
-        const process = scene.process(`worker-${at}`);
+        const process = fixture.process(`worker-${at}`);
         const client = connected(process);
         const invoices = client.topic<number>('invoices');
         const goal = handled + 15;
@@ -338,17 +343,17 @@ describe('the processor of a topic', () => {
           handled++;
         });
         if (how === 'stay') break;
-        await scene.until(() => handled >= goal);
+        await fixture.until(() => handled >= goal);
         if (how === 'kill') process.kill();
         else if (how === 'close') await client.close();
         else {
-          scene.isolate(process.name);
-          void scene.pause(5_000).then(() => scene.network.heal());
+          fixture.isolate(process.name);
+          void fixture.pause(5_000).then(() => fixture.network.heal());
         }
       }
-      await scene.until(async () => (await scene.values('invoices')).length >= all.length);
-      await scene.pause(6_000);
-      expect((await scene.values('invoices')).map(Number).sort((one, other) => one - other)).to.deep.equal(
+      await fixture.until(async () => (await fixture.values('invoices')).length >= all.length);
+      await fixture.pause(6_000);
+      expect((await fixture.values('invoices')).map(Number).sort((one, other) => one - other)).to.deep.equal(
         all,
       );
       expect(handled).to.be.above(all.length);

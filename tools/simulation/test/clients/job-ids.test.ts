@@ -1,14 +1,14 @@
 // Job IDs of `Queue`. `JobIdLoad` tests them with random faults, and `packages/broker/test/job-ids.test.ts` with ACLs and limits.
-import { connect, Producer, UnrecoverableError, type Queue, type Tidemark } from '@tidemark/client';
 import { expect } from 'chai';
+import { connect, Producer, UnrecoverableError, type Queue, type Tidemark } from '@tidemark/client';
 import type { ClientProcess } from '../../src/clients/client-process.ts';
-import { ClientScene, failureOf } from './client-scene.ts';
+import { ClientFixture, failureOf } from './client-fixture.ts';
 
 const connected = ({ options: { brokers, clock, random, transport } }: ClientProcess): Tidemark =>
   connect(brokers, { clock, random, transport, onError: () => undefined });
 
-const story = (body: (scene: ClientScene, tidemark: Tidemark) => Promise<void>) => (): Promise<void> =>
-  ClientScene.run((scene) => body(scene, connected(scene.process('application'))));
+const scenario = (body: (fixture: ClientFixture, tidemark: Tidemark) => Promise<void>) => (): Promise<void> =>
+  ClientFixture.run((fixture) => body(fixture, connected(fixture.process('application'))));
 
 /** Starts a worker, and returns the data of the jobs that it has run. */
 function work(queue: Queue<string>): string[] {
@@ -23,10 +23,10 @@ const isDuplicate = async (queue: Queue<string>, id: string): Promise<boolean | 
 describe('job IDs', () => {
   it(
     'let one of many concurrent adds through, whatever their partition, and keep the order of a key',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { partitions: 3 });
       await queue.add('first', { key: 'ann' });
-      const others = [1, 2, 3, 4, 5].map((at) => connected(scene.process(`p${at}`)).queue<string>('jobs'));
+      const others = [1, 2, 3, 4, 5].map((at) => connected(fixture.process(`p${at}`)).queue<string>('jobs'));
       const adds = Array.from({ length: 50 }, (_, at) =>
         others[at % 5]!.add('once', {
           id: 'x',
@@ -46,19 +46,19 @@ describe('job IDs', () => {
         true,
         false,
       ]);
-      await scene.admin.createPartitions([{ name: 'jobs', totalCount: 4 }]);
-      const producer = new Producer(scene.main.options);
+      await fixture.admin.createPartitions([{ name: 'jobs', totalCount: 4 }]);
+      const producer = new Producer(fixture.main.options);
       const record = { topic: 'jobs', partition: 3, value: '"raw"', headers: { 'tidemark.job.id': 'x' } };
       expect(await producer.send(record)).to.include({ isDuplicateJob: true });
       expect(await isDuplicate(tidemark.queue('others'), 'x')).to.equal(false);
       const done: string[] = [];
       queue.process(({ data, id }) => done.push(`${data} ${id ?? '-'}`));
-      await scene.pause(2_000);
+      await fixture.pause(2_000);
       expect(done.filter((each) => each !== 'once x')).to.deep.equal(['first -', '0 a', '1 -', '3 b', '5 -']);
       expect(done).to.have.length(6);
-      await scene.admin.deleteTopic('jobs');
-      await scene.admin.createTopics([{ name: 'jobs' }]);
-      expect(await isDuplicate(connected(scene.process('later')).queue('jobs'), 'x')).to.equal(false);
+      await fixture.admin.deleteTopic('jobs');
+      await fixture.admin.createTopics([{ name: 'jobs' }]);
+      expect(await isDuplicate(connected(fixture.process('later')).queue('jobs'), 'x')).to.equal(false);
       expect(await failureOf(queue.add('', { id: 'ä'.repeat(129) }))).to.include(
         '258 bytes, above the maximum of 256',
       );
@@ -67,12 +67,12 @@ describe('job IDs', () => {
 
   it(
     'stay taken within the window and while the job is unfinished, also after a restart',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { deduplicationWindow: '3s', backoff: '1h' });
       await queue.add('delayed', { id: 'delayed', delay: '1h' });
       await queue.add('done', { id: 'done' });
       await queue.add('failing', { id: 'failing' });
-      await scene.pause(3_500);
+      await fixture.pause(3_500);
       expect(await isDuplicate(queue, 'done')).to.equal(true);
       let started = 0;
       queue.process(({ data }) => {
@@ -80,15 +80,15 @@ describe('job IDs', () => {
         if (data === 'failing') throw new Error('try later');
       });
       await queue.add('recent', { id: 'recent' });
-      await scene.until(() => started === 3);
-      await scene.pause(200);
+      await fixture.until(() => started === 3);
+      await fixture.pause(200);
       expect([await isDuplicate(queue, 'done'), await isDuplicate(queue, 'recent')]).to.deep.equal([
         false,
         true,
       ]);
       expect(await queue.cancel('recent')).to.equal('finished');
-      await scene.pause(7_000);
-      await scene.restartBrokers();
+      await fixture.pause(7_000);
+      await fixture.restartBrokers();
       const ids = ['delayed', 'failing', 'recent'];
       const found = await Promise.all(ids.map((id) => queue.find(id)));
       expect(found.map((job) => job && `${job.data} ${job.state}`)).to.deep.equal([
@@ -110,7 +110,7 @@ describe('job IDs', () => {
 
   it(
     'are free after a cancellation, which holds without a worker and after a restart',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs');
       // So many separate ranges do not fit into one page of the stored state.
       const ids = Array.from({ length: 300 }, (_, at) => `${at}`);
@@ -124,12 +124,12 @@ describe('job IDs', () => {
       expect((await queue.list('waiting', { limit: 2 })).map(({ id }) => id)).to.deep.equal(['1', '3']);
       expect(await queue.find('0')).to.equal(undefined);
       expect(await isDuplicate(queue, '0')).to.equal(false);
-      await scene.restartBrokers();
+      await fixture.restartBrokers();
       const again = await Promise.all(['0', '1', '2', 'delayed'].map((id) => isDuplicate(queue, id)));
       expect(again).to.deep.equal([true, true, false, false]);
       const done = work(queue);
-      await scene.until(() => done.length >= 153);
-      await scene.pause(2_000);
+      await fixture.until(() => done.length >= 153);
+      await fixture.pause(2_000);
       expect(done).to.have.members([
         ...ids.filter((_, at) => at % 2 === 1),
         '0 again',
@@ -141,44 +141,44 @@ describe('job IDs', () => {
 
   it(
     'do not cancel an active job, and release the key of a cancelled one',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { backoff: '1h' });
       await Promise.all(['slow', 'blocked', 'last'].map((id) => queue.add(id, { id, key: 'ann' })));
       const started: string[] = [];
       queue.process(async ({ data }) => {
         started.push(data);
-        await scene.pause(500);
+        await fixture.pause(500);
         throw new Error('try later');
       });
-      await scene.until(() => started.length > 0);
+      await fixture.until(() => started.length > 0);
       expect([await queue.cancel('slow'), await queue.cancel('blocked')]).to.deep.equal([
         'active',
         'cancelled',
       ]);
-      await scene.pause(1_000);
+      await fixture.pause(1_000);
       const outcomes = await Promise.all([queue.cancel('slow'), queue.cancel('slow')]);
       expect(outcomes).to.have.members(['cancelled', 'not-found']);
-      await scene.until(() => started.length > 1);
+      await fixture.until(() => started.length > 1);
       expect(started).to.deep.equal(['slow', 'last']);
       await queue.add('delayed', { id: 'delayed', delay: '1h' });
-      await scene.admin.schedules.cancel((await scene.admin.jobIds.locate('jobs', 'delayed'))!);
+      await fixture.admin.schedules.cancel((await fixture.admin.jobIds.locate('jobs', 'delayed'))!);
       expect(await isDuplicate(queue, 'delayed')).to.equal(false);
     }),
   );
 
   it(
     'find a dead job, and its copy after a resend',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { deduplicationWindow: 0 });
       const id = "ann's";
       await queue.add('bad', { id });
       const worker = queue.process(() => Promise.reject(new UnrecoverableError('no address')));
-      await scene.until(async () => (await queue.counts()).dead === 1);
+      await fixture.until(async () => (await queue.counts()).dead === 1);
       await worker.close();
       const dead = await queue.find(id);
       expect(dead).to.include({ id, data: 'bad', state: 'dead' });
       await queue.resend(dead!);
-      await scene.until(async () => (await queue.find(id))?.state === 'waiting');
+      await fixture.until(async () => (await queue.find(id))?.state === 'waiting');
       expect([await isDuplicate(queue, id), await queue.cancel(id)]).to.deep.equal([true, 'cancelled']);
       expect(await queue.counts()).to.deep.equal({ waiting: 0, delayed: 0, active: 0, retrying: 0, dead: 0 });
     }),
@@ -186,17 +186,17 @@ describe('job IDs', () => {
 
   it(
     'give the same result if the response to an add is lost',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs');
       await queue.add('old', { id: 'old' });
       await queue.add('', { delay: '1h' });
       let restarted: Promise<void> | undefined;
-      scene.onCommitted((topic) => {
+      fixture.onCommitted((topic) => {
         if (topic !== 'jobs' || restarted !== undefined) return;
-        scene.isolate('application');
-        restarted = scene.pause(1).then(async () => {
-          await scene.restartBrokers();
-          scene.network.heal();
+        fixture.isolate('application');
+        restarted = fixture.pause(1).then(async () => {
+          await fixture.restartBrokers();
+          fixture.network.heal();
         });
       });
       const adds = [
@@ -211,28 +211,28 @@ describe('job IDs', () => {
       ]);
       expect(restarted).to.not.equal(undefined);
       const done = work(queue);
-      await scene.until(() => done.length >= 3);
+      await fixture.until(() => done.length >= 3);
       expect(done).to.have.members(['old', 'new', 'later']);
     }),
   );
 
   it(
     'count only in transactions that commit, and do not fail them',
-    story(async (scene, tidemark) => {
+    scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { partitions: 2 });
       await queue.add('old', { id: 'old' });
-      const crashing = scene.process('crashing');
+      const crashing = fixture.process('crashing');
       const config = { 'transactional.id': 'crashing', 'transaction.timeout.ms': 2_000 };
       void new Producer({ ...crashing.options, config }).transaction(async (transaction) => {
         await transaction.send({ topic: 'jobs', value: '"lost"', headers: { 'tidemark.job.id': 'x' } });
         crashing.kill();
         await new Promise(() => undefined);
       });
-      await scene.pause(1_000);
+      await fixture.pause(1_000);
       expect(await isDuplicate(queue, 'x')).to.equal(false);
       // Each transaction takes one ID first, and then waits for the other one.
       const commits = [0, 1, 2, 3].map((at) => {
-        const other = connected(scene.process(`p${at}`));
+        const other = connected(fixture.process(`p${at}`));
         const jobs = other.queue<string>('jobs');
         return other.transaction(async (transaction) => {
           for (const [index, id] of ['a', 'b', 'c', 'd', 'old', 'a'].entries())
@@ -242,7 +242,7 @@ describe('job IDs', () => {
       });
       await Promise.all(commits);
       const done = work(queue);
-      await scene.pause(2_000);
+      await fixture.pause(2_000);
       expect(done).to.have.members([
         'old',
         'x again',

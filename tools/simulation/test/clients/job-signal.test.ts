@@ -1,29 +1,29 @@
 // A job's signal is aborted before another worker gets the job, and a handler can throw anything.
-import { Producer, QueueConsumer, type Job, type QueueConsumerOptions } from '@tidemark/client';
 import { expect } from 'chai';
-import { ClientScene } from './client-scene.ts';
+import { Producer, QueueConsumer, type Job, type QueueConsumerOptions } from '@tidemark/client';
+import { ClientFixture } from './client-fixture.ts';
 
 const LOCK_MS = 8_000;
 type AnyJob = Job<Uint8Array, Uint8Array>;
 
-async function prepare(scene: ClientScene, count = 1): Promise<void> {
-  await scene.admin.createTopic({ name: 'jobs', partitions: 1 });
-  await scene.configureGroup('workers', {
+async function prepare(fixture: ClientFixture, count = 1): Promise<void> {
+  await fixture.admin.createTopic({ name: 'jobs', partitions: 1 });
+  await fixture.configureGroup('workers', {
     'share.auto.offset.reset': 'earliest',
     'share.record.lock.duration.ms': `${LOCK_MS}`,
   });
-  const producer = new Producer(scene.main.options);
+  const producer = new Producer(fixture.main.options);
   for (let at = 0; at < count; at++) await producer.send({ topic: 'jobs', value: `${at}` });
 }
 
 function worker(
-  scene: ClientScene,
+  fixture: ClientFixture,
   name: string,
   options: Partial<QueueConsumerOptions> = {},
 ): QueueConsumer {
   const ignore = (): void => undefined;
   return new QueueConsumer({
-    ...scene.process(name).options,
+    ...fixture.process(name).options,
     groupId: 'workers',
     topics: ['jobs'],
     onError: ignore,
@@ -46,58 +46,58 @@ function abortsOf({ signal }: AnyJob): readonly string[] {
 
 describe('the signal of a job', () => {
   it('is not aborted while the lock is renewed, or by accept', () =>
-    ClientScene.run(async (scene) => {
-      await prepare(scene);
-      const job = await take(worker(scene, 'first'));
-      await scene.pause(2 * LOCK_MS);
+    ClientFixture.run(async (fixture) => {
+      await prepare(fixture);
+      const job = await take(worker(fixture, 'first'));
+      await fixture.pause(2 * LOCK_MS);
       expect(await job.accept()).to.equal(true);
-      await scene.pause(LOCK_MS);
+      await fixture.pause(LOCK_MS);
       expect(job.signal.aborted).to.equal(false);
     }));
 
   it('is aborted when close stops waiting, and the handler that then returns has not completed the job', () =>
-    ClientScene.run(async (scene) => {
-      await prepare(scene);
-      const first = worker(scene, 'first');
+    ClientFixture.run(async (fixture) => {
+      await prepare(fixture);
+      const first = worker(fixture, 'first');
       let reasons: readonly string[] | undefined;
       const running = first.run((job) => {
         reasons = abortsOf(job);
         return new Promise<unknown>((resolve) => job.signal.addEventListener('abort', resolve));
       });
-      await scene.until(() => reasons);
+      await fixture.until(() => reasons);
       await first.close({ timeoutMs: 1_000 });
       await running;
       expect(reasons!.join()).to.contain('the consumer was closed');
-      expect((await take(worker(scene, 'second'))).deliveryCount).to.equal(2);
+      expect((await take(worker(fixture, 'second'))).deliveryCount).to.equal(2);
     }));
 
   it('is aborted before the lock expires if the worker has no contact', () =>
-    ClientScene.run(async (scene) => {
-      await prepare(scene);
-      const reasons = abortsOf(await take(worker(scene, 'first')));
-      scene.isolate('first');
-      await take(worker(scene, 'second'));
+    ClientFixture.run(async (fixture) => {
+      await prepare(fixture);
+      const reasons = abortsOf(await take(worker(fixture, 'first')));
+      fixture.isolate('first');
+      await take(worker(fixture, 'second'));
       expect(reasons.join()).to.contain('could not be renewed in time');
     }));
 
   it('is aborted when the worker hears that the group has removed it', () =>
-    ClientScene.run(async (scene) => {
-      await prepare(scene);
-      await scene.configureGroup('workers', { 'share.record.lock.duration.ms': '60000' });
-      const reasons = abortsOf(await take(worker(scene, 'first')));
-      scene.isolate('first');
-      await scene.pause(5_000);
-      scene.network.heal();
-      await scene.pause(5_000);
+    ClientFixture.run(async (fixture) => {
+      await prepare(fixture);
+      await fixture.configureGroup('workers', { 'share.record.lock.duration.ms': '60000' });
+      const reasons = abortsOf(await take(worker(fixture, 'first')));
+      fixture.isolate('first');
+      await fixture.pause(5_000);
+      fixture.network.heal();
+      await fixture.pause(5_000);
       expect(reasons.join()).to.contain('the group has removed this consumer');
     }));
 
   it('is up to date after the event loop was blocked', () =>
-    ClientScene.run(async (scene) => {
-      await prepare(scene, 2);
-      const { clock } = scene.process('clock');
+    ClientFixture.run(async (fixture) => {
+      await prepare(fixture, 2);
+      const { clock } = fixture.process('clock');
       let blockedMs = 0;
-      const first = worker(scene, 'first', {
+      const first = worker(fixture, 'first', {
         clock: {
           wallMs: () => clock.wallMs(),
           monotonicMs: () => clock.monotonicMs() + blockedMs,
@@ -113,25 +113,25 @@ describe('the signal of a job', () => {
 
 describe('the reason of a failed job', () => {
   it('can be any value', () =>
-    ClientScene.run(async (scene) => {
+    ClientFixture.run(async (fixture) => {
       const odd: readonly unknown[] = [
         Object.assign(new Error(), { message: { email: 'is missing' } }),
         Object.create(null),
         Symbol('odd'),
         Object.defineProperty(new Error(), 'message', { get: (): never => expect.fail() }),
       ];
-      await prepare(scene, odd.length);
-      await scene.admin.createTopic({ name: 'dead' });
-      await scene.configureGroup('workers', { 'errors.deadletterqueue.topic.name': 'dead' });
-      void worker(scene, 'first').run((job) => {
+      await prepare(fixture, odd.length);
+      await fixture.admin.createTopic({ name: 'dead' });
+      await fixture.configureGroup('workers', { 'errors.deadletterqueue.topic.name': 'dead' });
+      void worker(fixture, 'first').run((job) => {
         const thrown = odd[job.record.offset];
         if (job.deliveryCount === 1) throw thrown;
         return job.deliveryCount === 2
           ? job.fail({ reason: thrown as string })
           : job.reject({ reason: thrown as string });
       });
-      await scene.pause(2_000);
-      const messages = (await scene.records('dead')).map((record) =>
+      await fixture.pause(2_000);
+      const messages = (await fixture.records('dead')).map((record) =>
         Buffer.from(record.header('__dlq.errors.message')!).toString(),
       );
       expect(messages).to.have.length(odd.length);

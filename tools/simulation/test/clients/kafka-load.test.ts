@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { drawnBy } from '@tidemark/simulation';
+import { scenarioForSeed } from '@tidemark/simulation';
 import { runProduction } from '../../src/cluster/production-run.ts';
 
 describe('Kafka clients in a simulated cluster', function () {
@@ -7,7 +7,7 @@ describe('Kafka clients in a simulated cluster', function () {
 
   it('write, read and commit through faults, and behave identically with the same seed', async () => {
     const seed = 1;
-    const drawn = drawnBy(seed, 'never', 'kafka').loads;
+    const drawn = scenarioForSeed(seed, 'never', 'kafka').loads;
     const loads = {
       ...drawn,
       groups: { ...drawn.groups, groups: 1 },

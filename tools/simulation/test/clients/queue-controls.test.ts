@@ -1,5 +1,6 @@
 // Pausing, rate limits, a single attempt, retention and the owner of dead letters, for the queues of `connect()`.
 import process from 'node:process';
+import { expect } from 'chai';
 import {
   connect,
   Producer,
@@ -8,20 +9,19 @@ import {
   type QueueOptions,
   type Tidemark,
 } from '@tidemark/client';
-import { expect } from 'chai';
 import type { ClientProcess } from '../../src/clients/client-process.ts';
-import { ClientScene, failureOf } from './client-scene.ts';
+import { ClientFixture, failureOf } from './client-fixture.ts';
 
 const connected = ({ options: { brokers, clock, random, transport } }: ClientProcess): Tidemark =>
   connect(brokers, { clock, random, transport, onError: () => undefined });
 
 /** The queue in a process of its own. */
-const queueIn = (scene: ClientScene, name: string, options: QueueOptions<number> = {}): Queue<number> =>
-  connected(scene.process(name)).queue<number>('jobs', options);
+const queueIn = (fixture: ClientFixture, name: string, options: QueueOptions<number> = {}): Queue<number> =>
+  connected(fixture.process(name)).queue<number>('jobs', options);
 
 /** Adds `counts[partition]` jobs to each partition, whose data is the partition. */
-async function addTo(scene: ClientScene, counts: readonly number[]): Promise<void> {
-  const producer = new Producer(scene.main.options);
+async function addTo(fixture: ClientFixture, counts: readonly number[]): Promise<void> {
+  const producer = new Producer(fixture.main.options);
   await Promise.all(
     counts.flatMap((length, partition) =>
       Array.from({ length }, () => producer.send({ topic: 'jobs', partition, value: `${partition}` })),
@@ -30,18 +30,18 @@ async function addTo(scene: ClientScene, counts: readonly number[]): Promise<voi
   await producer.close();
 }
 
-async function restartAll(scene: ClientScene): Promise<void> {
-  for (const host of scene.hosts) host.end('kill');
-  for (const host of scene.hosts) host.start();
-  await scene.pause(3_000);
+async function restartAll(fixture: ClientFixture): Promise<void> {
+  for (const host of fixture.hosts) host.end('kill');
+  for (const host of fixture.hosts) host.start();
+  await fixture.pause(3_000);
 }
 
-async function settingsOf(scene: ClientScene, type: 'group' | 'topic', name: string) {
-  const [described] = await scene.admin.describeConfigs([{ type, name }]);
+async function settingsOf(fixture: ClientFixture, type: 'group' | 'topic', name: string) {
+  const [described] = await fixture.admin.describeConfigs([{ type, name }]);
   return Object.fromEntries(described!.entries.map((entry) => [entry.name, entry.value]));
 }
 
-async function deny(scene: ClientScene, operation: string, resourceType = 'topic'): Promise<void> {
+async function deny(fixture: ClientFixture, operation: string, resourceType = 'topic'): Promise<void> {
   const acl = {
     resourceType,
     resourceName: 'jobs',
@@ -49,11 +49,11 @@ async function deny(scene: ClientScene, operation: string, resourceType = 'topic
     principal: 'User:ANONYMOUS',
     host: '*',
   };
-  await scene.admin.security.createAcls([
+  await fixture.admin.security.createAcls([
     { ...acl, operation: 'all', permission: 'allow' },
     { ...acl, operation, permission: 'deny' },
   ]);
-  await scene.pause(200);
+  await fixture.pause(200);
 }
 
 /** The process warnings during `work`. */
@@ -71,58 +71,58 @@ const shortestMs = (startsMs: readonly number[], max: number): number =>
 
 describe('a paused queue', () => {
   it('hands out no job until it is resumed, also after a restart and a new deployment', () =>
-    ClientScene.run(async (scene) => {
-      const queue = queueIn(scene, 'first', { partitions: 3 });
+    ClientFixture.run(async (fixture) => {
+      const queue = queueIn(fixture, 'first', { partitions: 3 });
       const started: number[] = [];
       let isFinished = false;
-      await scene.configureGroup('jobs', { 'share.record.lock.duration.ms': '1000' });
+      await fixture.configureGroup('jobs', { 'share.record.lock.duration.ms': '1000' });
       const handler = async ({ data, signal }: { data: number; signal: AbortSignal }): Promise<void> => {
         started.push(data);
         if (data !== 9) return;
-        await scene.pause(2_000);
+        await fixture.pause(2_000);
         isFinished = !signal.aborted;
       };
       await queue.add(9);
       queue.process(handler, { concurrency: 5 });
-      await scene.until(() => started.length === 1);
+      await fixture.until(() => started.length === 1);
       await queue.pause();
-      await addTo(scene, [1, 1, 1]);
-      await scene.until(() => isFinished);
-      await scene.pause(200);
-      await restartAll(scene);
-      const redeployed = queueIn(scene, 'second', { attempts: 3 });
+      await addTo(fixture, [1, 1, 1]);
+      await fixture.until(() => isFinished);
+      await fixture.pause(200);
+      await restartAll(fixture);
+      const redeployed = queueIn(fixture, 'second', { attempts: 3 });
       redeployed.process(handler);
-      await scene.pause(2_000);
+      await fixture.pause(2_000);
       expect([started, await redeployed.isPaused()]).to.deep.equal([[9], true]);
       await redeployed.resume();
-      await scene.pause(100);
+      await fixture.pause(100);
       expect([started.length, await queue.isPaused()]).to.deep.equal([4, false]);
     }));
 
   it('names the command for an operator if the user may not alter the group', () =>
-    ClientScene.run(async (scene) => {
-      await deny(scene, 'alter-configs', 'group');
-      const failure = await failureOf(queueIn(scene, 'deployment').pause());
+    ClientFixture.run(async (fixture) => {
+      await deny(fixture, 'alter-configs', 'group');
+      const failure = await failureOf(queueIn(fixture, 'deployment').pause());
       expect(failure).to.contain('tidemark group alter jobs --set share.paused=true');
     }));
 
   it('is not confirmed while a broker can still hand out jobs', () =>
-    ClientScene.run(async (scene) => {
-      const queue = queueIn(scene, 'application');
+    ClientFixture.run(async (fixture) => {
+      const queue = queueIn(fixture, 'application');
       await queue.add(1);
-      const { leaderId } = await scene.admin.describeQuorum();
-      const slow = scene.hosts.findLast(({ id }) => id !== leaderId)!;
-      const address = scene.network.addresses[scene.hosts.indexOf(slow)]!;
-      scene.network.cut('operator', address);
-      const operator = queueIn(scene, 'operator');
+      const { leaderId } = await fixture.admin.describeQuorum();
+      const slow = fixture.hosts.findLast(({ id }) => id !== leaderId)!;
+      const address = fixture.network.addresses[fixture.hosts.indexOf(slow)]!;
+      fixture.network.cut('operator', address);
+      const operator = queueIn(fixture, 'operator');
       await operator.isPaused();
       slow.pause();
       let isConfirmed = false;
       void operator.pause().then(() => (isConfirmed = true));
-      await scene.pause(300);
+      await fixture.pause(300);
       expect(isConfirmed).to.equal(false);
       slow.resume();
-      await scene.until(() => isConfirmed);
+      await fixture.until(() => isConfirmed);
     }));
 });
 
@@ -132,60 +132,60 @@ describe('the rate limit of a queue', () => {
     [0, 40, 0],
   ]) {
     it(`is reached but not exceeded with ${counts.join(', ')} jobs in the partitions, and counts retries`, () =>
-      ClientScene.run(async (scene) => {
+      ClientFixture.run(async (fixture) => {
         const options = { partitions: 3, backoff: 0, attempts: 2, rateLimit: { max: 10, per: '1s' } };
         const startsMs: number[] = [];
         for (const name of ['first', 'second']) {
-          queueIn(scene, name, options).process(
+          queueIn(fixture, name, options).process(
             async ({ attempt, record }) => {
-              startsMs.push(scene.nowMs);
-              await scene.pause(150);
+              startsMs.push(fixture.nowMs);
+              await fixture.pause(150);
               if (attempt === 1 && record.offset < 3) throw new Error('no luck');
             },
             { concurrency: 5 },
           );
         }
-        await scene.pause(2_000);
-        await addTo(scene, counts);
+        await fixture.pause(2_000);
+        await addTo(fixture, counts);
         const attempts = 40 + 3 * counts.filter((count) => count > 0).length;
-        await scene.until(() => startsMs.length === attempts);
+        await fixture.until(() => startsMs.length === attempts);
         expect(shortestMs(startsMs, 10)).to.be.above(1_000);
         expect(startsMs[40]! - startsMs[0]!).to.be.below(4_300);
       }));
   }
 
   it('serves the partitions in turn, holds across a restart, and can be changed and removed', () =>
-    ClientScene.run(async (scene) => {
-      const queue = queueIn(scene, 'worker', { partitions: 3, rateLimit: { max: 1, per: '2s' } });
+    ClientFixture.run(async (fixture) => {
+      const queue = queueIn(fixture, 'worker', { partitions: 3, rateLimit: { max: 1, per: '2s' } });
       const startsMs: number[] = [];
       const partitions: number[] = [];
       queue.process(({ data }) => {
-        startsMs.push(scene.nowMs);
+        startsMs.push(fixture.nowMs);
         partitions.push(data);
       });
-      await scene.pause(1_000);
-      await addTo(scene, [4, 4, 4]);
-      await scene.until(() => startsMs.length === 3);
+      await fixture.pause(1_000);
+      await addTo(fixture, [4, 4, 4]);
+      await fixture.until(() => startsMs.length === 3);
       expect(partitions).to.have.members([0, 1, 2]);
       expect(startsMs[2]! - startsMs[0]!).to.be.within(4_000, 4_200);
       await queue.setRateLimit({ max: 1, per: '8s' });
-      await restartAll(scene);
-      await scene.until(() => startsMs.length === 4);
+      await restartAll(fixture);
+      await fixture.until(() => startsMs.length === 4);
       expect(startsMs[3]! - startsMs[2]!).to.be.within(8_000, 13_500);
       await queue.setRateLimit({ max: 3, per: '1h' });
-      await scene.pause(1_000);
+      await fixture.pause(1_000);
       expect(startsMs).to.have.length(6);
       await queue.setRateLimit(null);
-      await scene.pause(500);
+      await fixture.pause(500);
       expect(startsMs).to.have.length(12);
     }));
 });
 
 describe('a queue with one attempt', () => {
   it('repeats neither a failed nor a crashed job, but runs one that was only fetched', () =>
-    ClientScene.run(async (scene) => {
-      await scene.configureGroup('jobs', { 'share.record.lock.duration.ms': '1000' });
-      const crashing = scene.process('crashing');
+    ClientFixture.run(async (fixture) => {
+      await fixture.configureGroup('jobs', { 'share.record.lock.duration.ms': '1000' });
+      const crashing = fixture.process('crashing');
       const queue = connected(crashing).queue<number>('jobs', { attempts: 1 });
       for (const data of [1, 2]) await queue.add(data);
       const started: number[] = [];
@@ -196,16 +196,18 @@ describe('a queue with one attempt', () => {
         crashing.kill();
         await crashing.pause(1);
       });
-      await scene.until(async () => started.length === 2 && (await scene.values('jobs-dead')).length === 2);
-      await queueIn(scene, 'producer').add(3);
-      await addTo(scene, [1]);
-      const prefetching = scene.process('prefetching');
+      await fixture.until(
+        async () => started.length === 2 && (await fixture.values('jobs-dead')).length === 2,
+      );
+      await queueIn(fixture, 'producer').add(3);
+      await addTo(fixture, [1]);
+      const prefetching = fixture.process('prefetching');
       await new QueueConsumer({ ...prefetching.options, groupId: 'jobs', topics: ['jobs'] }).jobs().next();
-      await scene.pause(300);
+      await fixture.pause(300);
       prefetching.kill();
-      queueIn(scene, 'next').process(({ data }) => started.push(data));
-      await scene.until(() => started.length === 3);
-      expect([started, await scene.values('jobs-dead')]).to.deep.equal([
+      queueIn(fixture, 'next').process(({ data }) => started.push(data));
+      await fixture.until(() => started.length === 3);
+      expect([started, await fixture.values('jobs-dead')]).to.deep.equal([
         [1, 2, 0],
         ['1', '2', '3'],
       ]);
@@ -213,26 +215,26 @@ describe('a queue with one attempt', () => {
 });
 
 describe('retention of a queue', () => {
-  const startsOf = async (scene: ClientScene): Promise<readonly number[]> => {
-    await scene.pause(1_500);
-    return (await scene.admin.describeReplicas(['jobs'])).replicas.map(
+  const startsOf = async (fixture: ClientFixture): Promise<readonly number[]> => {
+    await fixture.pause(1_500);
+    return (await fixture.admin.describeReplicas(['jobs'])).replicas.map(
       ({ logStartOffset }) => logStartOffset,
     );
   };
-  const expireAll = (scene: ClientScene): Promise<unknown> =>
-    scene.admin.alterConfigs([
+  const expireAll = (fixture: ClientFixture): Promise<unknown> =>
+    fixture.admin.alterConfigs([
       { resource: { type: 'topic', name: 'jobs' }, changes: { 'retention.bytes': '0' } },
     ]);
 
   it('keeps jobs on all replicas until they are finished, also without a worker and after a restart', () =>
-    ClientScene.run(
-      async (scene) => {
-        const queue = queueIn(scene, 'application', { backoff: '3s' });
+    ClientFixture.run(
+      async (fixture) => {
+        const queue = queueIn(fixture, 'application', { backoff: '3s' });
         for (const data of [1, 2, 3]) await queue.add(data);
-        await expireAll(scene);
-        await restartAll(scene);
-        expect(await startsOf(scene)).to.deep.equal([0, 0, 0]);
-        const { replicas } = await scene.admin.describeReplicas(['jobs']);
+        await expireAll(fixture);
+        await restartAll(fixture);
+        expect(await startsOf(fixture)).to.deep.equal([0, 0, 0]);
+        const { replicas } = await fixture.admin.describeReplicas(['jobs']);
         const [hold] = replicas.find(({ isLeader }) => isLeader)!.retentionGroups;
         expect(hold).to.include({
           groupId: 'jobs',
@@ -244,31 +246,31 @@ describe('retention of a queue', () => {
           started.push(data);
           if (data === 1 && attempt === 1) throw new Error('no luck');
         });
-        await scene.until(() => started.length === 3);
-        expect(await startsOf(scene)).to.deep.equal([0, 0, 0]);
-        await scene.until(() => started.length === 4);
-        expect(await startsOf(scene)).to.deep.equal([3, 3, 3]);
-        expect(await settingsOf(scene, 'topic', 'jobs-dead')).to.include({ 'retention.ms': '-1' });
+        await fixture.until(() => started.length === 3);
+        expect(await startsOf(fixture)).to.deep.equal([0, 0, 0]);
+        await fixture.until(() => started.length === 4);
+        expect(await startsOf(fixture)).to.deep.equal([3, 3, 3]);
+        expect(await settingsOf(fixture, 'topic', 'jobs-dead')).to.include({ 'retention.ms': '-1' });
       },
-      { hasUpkeep: true },
+      { hasCleanup: true },
     ));
 
   it('covers an existing or recreated topic, and ends with DeleteRecords or the deletion of the group', () =>
-    ClientScene.run(
-      async (scene) => {
-        await scene.admin.createTopic({ name: 'jobs', configs: { 'retention.bytes': '0' } });
-        const queue = queueIn(scene, 'producer');
+    ClientFixture.run(
+      async (fixture) => {
+        await fixture.admin.createTopic({ name: 'jobs', configs: { 'retention.bytes': '0' } });
+        const queue = queueIn(fixture, 'producer');
         for (const data of [1, 2, 3]) await queue.add(data);
-        await scene.admin.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 1 }]);
-        expect(await startsOf(scene)).to.deep.equal([1, 1, 1]);
-        expect((await scene.admin.deleteGroups(['jobs']))[0]!.error).to.equal(undefined);
-        expect(await startsOf(scene)).to.deep.equal([3, 3, 3]);
-        await scene.admin.deleteTopic('jobs');
-        await scene.admin.createTopic({ name: 'jobs' });
+        await fixture.admin.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 1 }]);
+        expect(await startsOf(fixture)).to.deep.equal([1, 1, 1]);
+        expect((await fixture.admin.deleteGroups(['jobs']))[0]!.error).to.equal(undefined);
+        expect(await startsOf(fixture)).to.deep.equal([3, 3, 3]);
+        await fixture.admin.deleteTopic('jobs');
+        await fixture.admin.createTopic({ name: 'jobs' });
         await queue.add(4);
-        expect(await settingsOf(scene, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
+        expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
       },
-      { hasUpkeep: true },
+      { hasCleanup: true },
     ));
 
   const uses: Record<string, (queue: Queue<number>, tidemark: Tidemark) => unknown> = {
@@ -282,92 +284,92 @@ describe('retention of a queue', () => {
   };
   for (const [name, use] of Object.entries(uses)) {
     it(`is set up again by ${name} after the group was deleted`, () =>
-      ClientScene.run(async (scene) => {
-        const tidemark = connected(scene.process('application'));
+      ClientFixture.run(async (fixture) => {
+        const tidemark = connected(fixture.process('application'));
         const queue = tidemark.queue<number>('jobs');
         const worker = queue.process(() => undefined);
         await queue.add(1);
-        await scene.pause(1_500);
+        await fixture.pause(1_500);
         await worker.close();
-        expect((await scene.admin.deleteGroups(['jobs']))[0]!.error).to.equal(undefined);
+        expect((await fixture.admin.deleteGroups(['jobs']))[0]!.error).to.equal(undefined);
         await use(queue, tidemark);
-        await scene.pause(1_200);
-        expect(await settingsOf(scene, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
+        await fixture.pause(1_200);
+        expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
       }));
   }
 
   it('is set up again by cron for a topic that another client has recreated', () =>
-    ClientScene.run(async (scene) => {
-      const queue = queueIn(scene, 'application');
+    ClientFixture.run(async (fixture) => {
+      const queue = queueIn(fixture, 'application');
       await queue.cron('nightly', '0 3 * * *', 1);
-      await scene.admin.deleteTopic('jobs');
-      await scene.admin.createTopic({ name: 'jobs' });
+      await fixture.admin.deleteTopic('jobs');
+      await fixture.admin.createTopic({ name: 'jobs' });
       await queue.cron('nightly', '0 3 * * *', 1);
-      await scene.pause(1_200);
-      expect(await settingsOf(scene, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
+      await fixture.pause(1_200);
+      expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
     }));
 
   it('cannot be held back by a user who may not alter the topic, who gets a warning', () =>
-    ClientScene.run(async (scene) => {
-      await scene.admin.createTopic({ name: 'jobs' });
-      await deny(scene, 'alter-configs');
+    ClientFixture.run(async (fixture) => {
+      await fixture.admin.createTopic({ name: 'jobs' });
+      await deny(fixture, 'alter-configs');
       const warnings = await warningsOf(async () => {
-        await queueIn(scene, 'producer').add(1);
-        await scene.pause(200);
+        await queueIn(fixture, 'producer').add(1);
+        await fixture.pause(200);
       });
       expect(warnings).to.contain('tidemark topic alter jobs --set share.retention.groups=jobs');
-      expect(await settingsOf(scene, 'topic', 'jobs')).to.include({ 'share.retention.groups': '' });
+      expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': '' });
     }));
 });
 
 describe('the dead letters of a queue', () => {
   it('stay in their topic after a change of deadLetterTopic, until the dead jobs are closed', () =>
-    ClientScene.run(async (scene) => {
-      const first = queueIn(scene, 'first', { attempts: 1 });
+    ClientFixture.run(async (fixture) => {
+      const first = queueIn(fixture, 'first', { attempts: 1 });
       first.process(() => Promise.reject(new Error('no luck')));
       await first.add(1);
-      await scene.until(async () => (await first.list('dead'))[0]?.record.topic === 'jobs-dead');
+      await fixture.until(async () => (await first.list('dead'))[0]?.record.topic === 'jobs-dead');
       const options = { attempts: 3, deadLetterTopic: 'failed' };
-      const second = queueIn(scene, 'second', options);
+      const second = queueIn(fixture, 'second', options);
       const warnings = await warningsOf(async () => expect(await second.counts()).to.include({ dead: 1 }));
       expect(warnings).to.contain('keeps its dead-letter topic jobs-dead');
-      expect(await settingsOf(scene, 'group', 'jobs')).to.include({ 'share.delivery.count.limit': '3' });
+      expect(await settingsOf(fixture, 'group', 'jobs')).to.include({ 'share.delivery.count.limit': '3' });
       expect(await second.discardAll()).to.equal(1);
-      await queueIn(scene, 'third', options).counts();
-      expect(await settingsOf(scene, 'group', 'jobs')).to.include({
+      await queueIn(fixture, 'third', options).counts();
+      expect(await settingsOf(fixture, 'group', 'jobs')).to.include({
         'errors.deadletterqueue.topic.name': 'failed',
       });
     }));
 
   it('are not taken over by a producer that may not read the jobs', () =>
-    ClientScene.run(async (scene) => {
-      await queueIn(scene, 'first').add(1);
-      await deny(scene, 'read');
-      await queueIn(scene, 'second', { attempts: 2, deadLetterTopic: 'failed' }).add(2);
-      expect(await settingsOf(scene, 'group', 'jobs')).to.include({
+    ClientFixture.run(async (fixture) => {
+      await queueIn(fixture, 'first').add(1);
+      await deny(fixture, 'read');
+      await queueIn(fixture, 'second', { attempts: 2, deadLetterTopic: 'failed' }).add(2);
+      expect(await settingsOf(fixture, 'group', 'jobs')).to.include({
         'share.delivery.count.limit': '2',
         'errors.deadletterqueue.topic.name': '',
       });
     }));
 
   it('keep their owner when other processes share the declaration', () =>
-    ClientScene.run(async (scene) => {
+    ClientFixture.run(async (fixture) => {
       const options = { attempts: 1, deadLetterTopic: 'failed' };
       let writes = 0;
-      scene.network.observers.push({
+      fixture.network.observers.push({
         arrived: (_broker, path, request) => {
           if (path.endsWith('/AlterConfigs') && JSON.stringify(request).includes('failed')) writes++;
           return undefined;
         },
       });
       const deploy = async (name: string): Promise<void> => {
-        queueIn(scene, name, options).process(() => undefined);
-        await scene.pause(500);
+        queueIn(fixture, name, options).process(() => undefined);
+        await fixture.pause(500);
       };
       await deploy('first');
       await deploy('second');
-      await scene.admin.deleteTopic('failed');
-      await queueIn(scene, 'producer', options).add(1);
+      await fixture.admin.deleteTopic('failed');
+      await queueIn(fixture, 'producer', options).add(1);
       expect(writes).to.equal(1);
       // Only a worker creates the topic again, and has to choose it then.
       await deploy('third');
@@ -377,14 +379,14 @@ describe('the dead letters of a queue', () => {
 
 describe('a queue at metadata.version 1', () => {
   it('works with a warning about retention, and names the upgrade for the other features', () =>
-    ClientScene.run(
-      async (scene) => {
-        const queue = queueIn(scene, 'application');
+    ClientFixture.run(
+      async (fixture) => {
+        const queue = queueIn(fixture, 'application');
         expect(await warningsOf(() => queue.add(1))).to.contain('tidemark cluster upgrade');
         const calls = [
           () => queue.pause(),
           () => queue.setRateLimit({ max: 1, per: 1 }),
-          () => scene.configureGroup('jobs', { 'share.delivery.count.limit': '1' }),
+          () => fixture.configureGroup('jobs', { 'share.delivery.count.limit': '1' }),
         ];
         for (const call of calls) expect(await failureOf(call())).to.contain('tidemark cluster upgrade');
       },

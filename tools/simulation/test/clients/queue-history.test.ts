@@ -10,25 +10,25 @@ describe('QueueHistory with two records of the same key', () => {
   let nowMs = 0;
 
   /** Returns a function that sends the response. Each step takes longer than a lock. */
-  function ask(method: string, request: object, answer: object): () => void {
+  function send(method: string, request: object, response: object): () => void {
     nowMs += 2_000;
-    const answered = history.arrived({} as ServingBroker, `/${method}`, { memberId: 'a', ...request })!;
+    const onResponse = history.arrived({} as ServingBroker, `/${method}`, { memberId: 'a', ...request })!;
     return () => {
       nowMs += 2_000;
-      answered({ lockDurationMs: 1_000, waitedMs: 0, ...answer });
+      onResponse({ lockDurationMs: 1_000, waitedMs: 0, ...response });
     };
   }
 
   function fetch(offset: number, deliveryCount: number): () => void {
     const acquired = [{ firstOffset: offset, lastOffset: offset, deliveryCount }];
-    return ask('ShareFetch', {}, { results: [{ ...address, acquired }] });
+    return send('ShareFetch', {}, { results: [{ ...address, acquired }] });
   }
 
   function say(type: string, offset: number, deliveryCount: number, error?: string): void {
     const types = [`SHARE_ACKNOWLEDGE_TYPE_${type}`];
     const acknowledgements = [{ firstOffset: offset, lastOffset: offset, types, deliveryCount }];
     const results = [{ error: error === undefined ? null : { name: error } }];
-    ask('ShareAcknowledge', { partitions: [{ ...address, acknowledgements }] }, { results })();
+    send('ShareAcknowledge', { partitions: [{ ...address, acknowledgements }] }, { results })();
   }
 
   beforeEach(() => {

@@ -1,16 +1,16 @@
 // Requests whose reply topic is forbidden or deleted.
-import { Producer, QueueConsumer, Requester, stringDeserializer } from '@tidemark/client';
 import { expect } from 'chai';
-import { ClientScene, failureOf } from './client-scene.ts';
+import { Producer, QueueConsumer, Requester, stringDeserializer } from '@tidemark/client';
+import { ClientFixture, failureOf } from './client-fixture.ts';
 
 /** A topic with an ACL is closed for all other operations. */
 async function topicFor(
-  scene: ClientScene,
+  fixture: ClientFixture,
   name: string,
   operation: 'describe' | 'read' | 'write',
 ): Promise<void> {
-  await scene.admin.createTopic({ name });
-  await scene.admin.security.createAcls([
+  await fixture.admin.createTopic({ name });
+  await fixture.admin.security.createAcls([
     {
       principal: 'User:*',
       host: '*',
@@ -25,14 +25,14 @@ async function topicFor(
 
 describe('the reply topic of a request', () => {
   it('must be writable for the producer, or readable and meant for replies', () =>
-    ClientScene.run(async (scene) => {
-      await scene.admin.createTopic({ name: 'jobs' });
-      await topicFor(scene, 'payments', 'read');
-      await topicFor(scene, 'inbox', 'write');
-      await topicFor(scene, 'annReplies', 'read');
-      await topicFor(scene, 'bob-replies', 'describe');
-      for (const name of ['survey-responses', 'auto-reply-rules']) await topicFor(scene, name, 'read');
-      const producer = new Producer({ ...scene.main.options, config: { 'compression.type': 'gzip' } });
+    ClientFixture.run(async (fixture) => {
+      await fixture.admin.createTopic({ name: 'jobs' });
+      await topicFor(fixture, 'payments', 'read');
+      await topicFor(fixture, 'inbox', 'write');
+      await topicFor(fixture, 'annReplies', 'read');
+      await topicFor(fixture, 'bob-replies', 'describe');
+      for (const name of ['survey-responses', 'auto-reply-rules']) await topicFor(fixture, name, 'read');
+      const producer = new Producer({ ...fixture.main.options, config: { 'compression.type': 'gzip' } });
       const headersFor = (topics: readonly string[]) =>
         topics.map((value) => ({ key: 'kafka_replyTopic', value }));
       const send = (...topics: string[]): Promise<string> =>
@@ -45,7 +45,7 @@ describe('the reply topic of a request', () => {
       expect(await send('auto-reply-rules')).to.contain('may not write');
       await send('inbox');
       await send('annReplies');
-      expect(await scene.values('jobs')).to.deep.equal(['inbox', 'annReplies']);
+      expect(await fixture.values('jobs')).to.deep.equal(['inbox', 'annReplies']);
       const recurring = {
         topic: 'jobs',
         partition: 0,
@@ -53,62 +53,62 @@ describe('the reply topic of a request', () => {
         cron: '0 0 3 * * ?',
         headers: headersFor(['payments']),
       };
-      expect(await failureOf(scene.admin.schedules.putRecurring(recurring))).to.contain(
+      expect(await failureOf(fixture.admin.schedules.putRecurring(recurring))).to.contain(
         'may not write to topic payments',
       );
     }));
 
   it('of a recurring record must stay usable for its owner', () =>
-    ClientScene.run(async (scene) => {
-      await scene.admin.createTopic({ name: 'jobs' });
-      await scene.admin.createTopic({ name: 'inbox' });
+    ClientFixture.run(async (fixture) => {
+      await fixture.admin.createTopic({ name: 'jobs' });
+      await fixture.admin.createTopic({ name: 'inbox' });
       const at = { topic: 'jobs', partition: 0 };
       const headers = { kafka_replyTopic: 'inbox' };
-      await scene.admin.schedules.putRecurring({
+      await fixture.admin.schedules.putRecurring({
         ...at,
         name: 'ping',
         cron: '* * * * * ?',
         value: 'ping',
         headers,
       });
-      await scene.admin.deleteTopic('inbox');
-      await topicFor(scene, 'inbox', 'describe');
-      await scene.main.pause(2_000);
-      const { length } = await scene.values('jobs');
-      await scene.main.pause(3_000);
-      expect(await scene.values('jobs')).to.have.length(length);
-      const [record] = await scene.admin.schedules.listRecurring(at);
+      await fixture.admin.deleteTopic('inbox');
+      await topicFor(fixture, 'inbox', 'describe');
+      await fixture.main.pause(2_000);
+      const { length } = await fixture.values('jobs');
+      await fixture.main.pause(3_000);
+      expect(await fixture.values('jobs')).to.have.length(length);
+      const [record] = await fixture.admin.schedules.listRecurring(at);
       expect(record?.pauseReason).to.contain('may not write to topic inbox');
     }));
 
   it('must be readable before the request is sent', () =>
-    ClientScene.run(async (scene) => {
-      await scene.admin.createTopic({ name: 'jobs' });
-      await topicFor(scene, 'replies', 'write');
+    ClientFixture.run(async (fixture) => {
+      await fixture.admin.createTopic({ name: 'jobs' });
+      await topicFor(fixture, 'replies', 'write');
       const failure = await failureOf(
-        new Requester(scene.main.options).request({ topic: 'jobs', value: 'ping' }),
+        new Requester(fixture.main.options).request({ topic: 'jobs', value: 'ping' }),
       );
       expect(failure).to.match(/TOPIC_AUTHORIZATION_FAILED.*may not read topic replies/);
-      expect(await scene.values('jobs')).to.deep.equal([]);
+      expect(await fixture.values('jobs')).to.deep.equal([]);
     }));
 
   it('fails the waiting requests when it is deleted, and is created again for the next one', () =>
-    ClientScene.run(async (scene) => {
-      await scene.admin.createTopic({ name: 'jobs' });
-      await scene.configureGroup('workers', { 'share.auto.offset.reset': 'earliest' });
+    ClientFixture.run(async (fixture) => {
+      await fixture.admin.createTopic({ name: 'jobs' });
+      await fixture.configureGroup('workers', { 'share.auto.offset.reset': 'earliest' });
       const worker = new QueueConsumer({
-        ...scene.process('worker').options,
+        ...fixture.process('worker').options,
         groupId: 'workers',
         topics: ['jobs'],
       });
       let requests = 0;
       void worker.run((job) => (++requests === 2 ? undefined : worker.reply(job, 'pong')));
-      const requester = new Requester({ ...scene.main.options, replyDeserializer: stringDeserializer });
+      const requester = new Requester({ ...fixture.main.options, replyDeserializer: stringDeserializer });
       const request = async (): Promise<string | null> => (await requester.request({ topic: 'jobs' })).value;
       expect(await request()).to.equal('pong');
       const failure = failureOf(request());
-      await scene.until(() => requests === 2);
-      await scene.admin.deleteTopic('replies');
+      await fixture.until(() => requests === 2);
+      await fixture.admin.deleteTopic('replies');
       expect(await failure).to.match(/UNKNOWN_TOPIC_OR_PARTITION: the reply cannot be read/);
       expect(await request()).to.equal('pong');
     }));

@@ -7,8 +7,8 @@ import {
   ImageChecks,
   type CheckerName,
   type ImageView,
-  type Known,
-  type Outcome,
+  type KnownTopicState,
+  type CommandOutcome,
   type TopicView,
 } from '@tidemark/simulation';
 
@@ -54,11 +54,11 @@ function watched() {
   return { checks, replica, complaints };
 }
 
-type Told = ReturnType<typeof watched>;
+type Expected = ReturnType<typeof watched>;
 
 /** Replica 1 leads in term 1 and has committed `count` entries, which replica 2 has, too. */
-function led(told: Told, count: number) {
-  const [one, two] = [told.replica(1), told.replica(2)];
+function led(reported: Expected, count: number) {
+  const [one, two] = [reported.replica(1), reported.replica(2)];
   one.role('leader', 1);
   two.role('follower', 1);
   const entries = Array.from({ length: count }, (_, at) => entry(at, 1));
@@ -68,7 +68,7 @@ function led(told: Told, count: number) {
   return { one, two };
 }
 
-const stories: readonly [what: string, checker: CheckerName, told: (told: Told) => void][] = [
+const scenarios: readonly [what: string, checker: CheckerName, told: (reported: Expected) => void][] = [
   [
     'two leaders in one term',
     'election-safety',
@@ -88,8 +88,8 @@ const stories: readonly [what: string, checker: CheckerName, told: (told: Told) 
   [
     'a leader that truncates its log',
     'leader-append-only',
-    (told) => {
-      const { one } = led(told, 2);
+    (reported) => {
+      const { one } = led(reported, 2);
       one.append(entry(2, 1));
       one.truncate(2);
     },
@@ -97,8 +97,8 @@ const stories: readonly [what: string, checker: CheckerName, told: (told: Told) 
   [
     'a follower that truncates entries from the leader of the current term',
     'leader-append-only',
-    (told) => {
-      const { two } = led(told, 2);
+    (reported) => {
+      const { two } = led(reported, 2);
       two.append(entry(2, 1));
       two.truncate(2);
     },
@@ -106,13 +106,13 @@ const stories: readonly [what: string, checker: CheckerName, told: (told: Told) 
   [
     'a leader that appends an entry of another term',
     'leader-append-only',
-    (told) => led(told, 2).one.append(entry(2, 2)),
+    (reported) => led(reported, 2).one.append(entry(2, 2)),
   ],
   [
     'different content at the same term and offset',
     'log-matching',
-    (told) => {
-      const { one, two } = led(told, 2);
+    (reported) => {
+      const { one, two } = led(reported, 2);
       one.append(entry(2, 1, 'here'));
       two.append(entry(2, 1, 'there'));
     },
@@ -126,29 +126,29 @@ const stories: readonly [what: string, checker: CheckerName, told: (told: Told) 
       two.append(entry(0, 2), entry(1, 3));
     },
   ],
-  ['a gap in a log', 'log-matching', (told) => led(told, 2).two.append(entry(3, 1))],
+  ['a gap in a log', 'log-matching', (reported) => led(reported, 2).two.append(entry(3, 1))],
   [
     'a restart with an unknown log',
     'log-matching',
-    (told) => {
-      led(told, 2);
-      told.replica(3, { term: term(1), endOffset: offset(5) });
+    (reported) => {
+      led(reported, 2);
+      reported.replica(3, { term: term(1), endOffset: offset(5) });
     },
   ],
   [
     'a snapshot beyond the end of all logs',
     'log-matching',
-    (told) => {
-      led(told, 2);
-      told.replica(3).install(1, 7);
+    (reported) => {
+      led(reported, 2);
+      reported.replica(3).install(1, 7);
     },
   ],
   [
     'a leader without a committed entry',
     'leader-completeness',
-    (told) => {
-      led(told, 2);
-      const three = told.replica(3);
+    (reported) => {
+      led(reported, 2);
+      const three = reported.replica(3);
       three.append(entry(0, 1));
       three.role('leader', 2);
     },
@@ -156,8 +156,8 @@ const stories: readonly [what: string, checker: CheckerName, told: (told: Told) 
   [
     'a leader that directly commits an entry of an older term',
     'leader-commit',
-    (told) => {
-      const { two } = led(told, 2);
+    (reported) => {
+      const { two } = led(reported, 2);
       two.role('leader', 2);
       two.append(entry(2, 2, '', 'leaderChange'));
       two.commit(2);
@@ -166,9 +166,9 @@ const stories: readonly [what: string, checker: CheckerName, told: (told: Told) 
   [
     'two different committed entries at one offset',
     'state-machine-safety',
-    (told) => {
-      led(told, 1);
-      const three = told.replica(3);
+    (reported) => {
+      led(reported, 1);
+      const three = reported.replica(3);
       three.append(entry(0, 2));
       three.commit(1);
     },
@@ -176,21 +176,21 @@ const stories: readonly [what: string, checker: CheckerName, told: (told: Told) 
   [
     'a decreasing commit offset',
     'state-machine-safety',
-    (told) => {
-      const { one } = led(told, 2);
+    (reported) => {
+      const { one } = led(reported, 2);
       one.commit(1);
     },
   ],
   [
     'a commit offset within an entry or beyond the log end',
     'state-machine-safety',
-    (told) => led(told, 2).two.commit(4),
+    (reported) => led(reported, 2).two.commit(4),
   ],
   [
     'a truncation below the commit offset',
     'state-machine-safety',
-    (told) => {
-      const { two } = led(told, 3);
+    (reported) => {
+      const { two } = led(reported, 3);
       two.commit(2);
       two.truncate(1);
     },
@@ -198,26 +198,26 @@ const stories: readonly [what: string, checker: CheckerName, told: (told: Told) 
   [
     'a restart with different applied entries',
     'state-machine-safety',
-    (told) => {
-      led(told, 1);
-      told.replica(3).append(entry(0, 2));
-      told.replica(3, { term: term(2), endOffset: offset(1) }, 1);
+    (reported) => {
+      led(reported, 1);
+      reported.replica(3).append(entry(0, 2));
+      reported.replica(3, { term: term(2), endOffset: offset(1) }, 1);
     },
   ],
   [
     'a snapshot of uncommitted entries',
     'state-machine-safety',
-    (told) => {
-      led(told, 1);
-      told.replica(3).append(entry(0, 2));
-      told.replica(2).install(2, 1);
+    (reported) => {
+      led(reported, 1);
+      reported.replica(3).append(entry(0, 2));
+      reported.replica(2).install(2, 1);
     },
   ],
   [
     'a snapshot older than the committed one',
     'state-machine-safety',
-    (told) => {
-      const { two } = led(told, 3);
+    (reported) => {
+      const { two } = led(reported, 3);
       two.commit(3);
       two.install(1, 2);
     },
@@ -234,18 +234,19 @@ const stories: readonly [what: string, checker: CheckerName, told: (told: Told) 
   [
     'a change of two voters at once',
     'voter-change',
-    (told) => led(told, 1).one.append(votersEntry(1, 1, 1, 4)),
+    (reported) => led(reported, 1).one.append(votersEntry(1, 1, 1, 4)),
   ],
   [
     'a voter change before the previous one is committed',
     'voter-change',
-    (told) => led(told, 1).one.append(votersEntry(1, 1, 1, 2, 3, 4), votersEntry(2, 1, 1, 2, 3, 4, 5)),
+    (reported) =>
+      led(reported, 1).one.append(votersEntry(1, 1, 1, 2, 3, 4), votersEntry(2, 1, 1, 2, 3, 4, 5)),
   ],
   [
     'a voter change before the leader has committed an entry of its term',
     'voter-change',
-    (told) => {
-      const { two } = led(told, 1);
+    (reported) => {
+      const { two } = led(reported, 1);
       two.commit(1);
       two.role('leader', 2);
       two.append(entry(1, 2, '', 'leaderChange'), votersEntry(2, 2, 1, 2));
@@ -254,33 +255,33 @@ const stories: readonly [what: string, checker: CheckerName, told: (told: Told) 
   [
     'a read confirmed at an offset below the commit offset',
     'linearizable-read',
-    (told) => {
-      led(told, 3);
-      told.checks.readAnswered('1', offset(3), offset(2), 1);
+    (reported) => {
+      led(reported, 3);
+      reported.checks.readCompleted('1', offset(3), offset(2), 1);
     },
   ],
   [
     'a read from an outdated image',
     'linearizable-read',
-    (told) => {
-      led(told, 3);
-      told.checks.readAnswered('1', offset(3), offset(3), 1);
+    (reported) => {
+      led(reported, 3);
+      reported.checks.readCompleted('1', offset(3), offset(3), 1);
     },
   ],
 ];
 
 describe('log checkers', () => {
-  for (const [what, checker, tell] of stories) {
+  for (const [what, checker, notify] of scenarios) {
     it(`${checker} detects ${what}`, () => {
-      const told = watched();
-      tell(told);
-      expect(told.complaints[0]).to.equal(checker);
+      const reported = watched();
+      notify(reported);
+      expect(reported.complaints[0]).to.equal(checker);
     });
   }
 
   it('accept correct elections, conflicts, restarts, snapshots and voter changes', () => {
-    const told = watched();
-    const { one, two } = led(told, 3);
+    const reported = watched();
+    const { one, two } = led(reported, 3);
     two.commit(2);
     one.append(entry(3, 1, 'lost'), entry(4, 1, 'lost too'));
     two.role('leader', 2);
@@ -293,41 +294,41 @@ describe('log checkers', () => {
     two.append(votersEntry(4, 2, 1, 2, 3, 4));
     two.commit(5);
     two.append(votersEntry(5, 2, 1, 2, 4));
-    const three = told.replica(3);
+    const three = reported.replica(3);
     three.install(2, 5);
     three.append(votersEntry(5, 2, 1, 2, 4));
     three.commit(6);
-    const again = told.replica(1, { term: term(2), endOffset: offset(4) }, 2);
+    const again = reported.replica(1, { term: term(2), endOffset: offset(4) }, 2);
     again.role('follower', 2);
     again.append(votersEntry(4, 2, 1, 2, 3, 4));
-    told.checks.voteSent(voter(3), term(2), voter(2));
-    told.checks.voteSent(voter(3), term(2), voter(2));
-    told.checks.voteSent(voter(3), term(3), voter(1));
-    told.checks.readAnswered('2', offset(6), offset(6), 2);
-    expect(told.complaints).to.deep.equal([]);
-    expect(told.checks.committedOffset).to.equal(6);
-    expect(told.checks.committedVoters?.map(({ nodeId }) => nodeId)).to.deep.equal([1, 2, 4]);
+    reported.checks.voteSent(voter(3), term(2), voter(2));
+    reported.checks.voteSent(voter(3), term(2), voter(2));
+    reported.checks.voteSent(voter(3), term(3), voter(1));
+    reported.checks.readCompleted('2', offset(6), offset(6), 2);
+    expect(reported.complaints).to.deep.equal([]);
+    expect(reported.checks.committedOffset).to.equal(6);
+    expect(reported.checks.committedVoters?.map(({ nodeId }) => nodeId)).to.deep.equal([1, 2, 4]);
   });
 
   it('allow the first leader to append the first voters immediately', () => {
-    const told = watched();
-    const one = told.replica(1);
+    const reported = watched();
+    const one = reported.replica(1);
     one.role('leader', 1);
     one.append(entry(0, 1, '', 'leaderChange'), votersEntry(1, 1, 1, 2, 3));
     one.commit(2);
-    expect(told.complaints).to.deep.equal([]);
+    expect(reported.complaints).to.deep.equal([]);
   });
 
   it('allow a candidate to win late in an old term', () => {
-    const told = watched();
-    const { one } = led(told, 1);
+    const reported = watched();
+    const { one } = led(reported, 1);
     one.role('leader', 5);
     one.append(entry(1, 5));
     one.commit(2);
-    const three = told.replica(3);
+    const three = reported.replica(3);
     three.append(entry(0, 1));
     three.role('leader', 4);
-    expect(told.complaints).to.deep.equal([]);
+    expect(reported.complaints).to.deep.equal([]);
   });
 });
 
@@ -404,10 +405,10 @@ describe('client history', () => {
   const create = (clients: History, name: string, known: 'acknowledged' | 'refused' | 'unknown'): void => {
     clients.creating(name);
     if (known !== 'unknown')
-      clients.created(name, told(known), known === 'acknowledged' ? `id-${name}` : undefined);
+      clients.created(name, notify(known), known === 'acknowledged' ? `id-${name}` : undefined);
   };
-  const told = (known: Known): Outcome => ({ known, why: '' });
-  const there = (name: string, value?: string) => ({ [name]: { id: `id-${name}`, value } });
+  const notify = (known: KnownTopicState): CommandOutcome => ({ known, why: '' });
+  const existing = (name: string, value?: string) => ({ [name]: { id: `id-${name}`, value } });
 
   const endings: readonly [string, CheckerName | undefined, (clients: History) => ImageView][] = [
     [
@@ -431,18 +432,18 @@ describe('client history', () => {
       'applied-twice',
       (clients) => {
         create(clients, 'a', 'refused');
-        return new FakeImage(1, there('a'));
+        return new FakeImage(1, existing('a'));
       },
     ],
-    ['a topic that was never requested', 'applied-twice', () => new FakeImage(1, there('a'))],
+    ['a topic that was never requested', 'applied-twice', () => new FakeImage(1, existing('a'))],
     [
       'an acknowledged deletion without effect',
       'acknowledged-command-lost',
       (clients) => {
         create(clients, 'a', 'acknowledged');
         clients.deleting('a');
-        clients.deleted('a', told('acknowledged'));
-        return new FakeImage(1, there('a'));
+        clients.deleted('a', notify('acknowledged'));
+        return new FakeImage(1, existing('a'));
       },
     ],
     [
@@ -450,9 +451,9 @@ describe('client history', () => {
       'acknowledged-command-lost',
       (clients) => {
         create(clients, 'a', 'acknowledged');
-        clients.set(clients.setting('a', '1'), told('acknowledged'));
-        clients.set(clients.setting('a', '2'), told('acknowledged'));
-        return new FakeImage(1, there('a', '1'));
+        clients.set(clients.setting('a', '1'), notify('acknowledged'));
+        clients.set(clients.setting('a', '2'), notify('acknowledged'));
+        return new FakeImage(1, existing('a', '1'));
       },
     ],
     [
@@ -460,8 +461,8 @@ describe('client history', () => {
       'applied-twice',
       (clients) => {
         create(clients, 'a', 'acknowledged');
-        clients.set(clients.setting('a', '1'), told('refused'));
-        return new FakeImage(1, there('a', '1'));
+        clients.set(clients.setting('a', '1'), notify('refused'));
+        return new FakeImage(1, existing('a', '1'));
       },
     ],
     [
@@ -474,15 +475,15 @@ describe('client history', () => {
         clients.deleting('b');
         clients.deleting('c');
         clients.setting('a', '1');
-        clients.set(clients.setting('a', '2'), told('acknowledged'));
-        return new FakeImage(1, { ...there('a', '1'), ...there('b'), ...there('d') });
+        clients.set(clients.setting('a', '2'), notify('acknowledged'));
+        return new FakeImage(1, { ...existing('a', '1'), ...existing('b'), ...existing('d') });
       },
     ],
   ];
-  for (const [what, checker, tell] of endings) {
+  for (const [what, checker, notify] of endings) {
     it(`detects ${what}`, () => {
       const { complaints, history: clients } = history();
-      clients.check(tell(clients));
+      clients.check(notify(clients));
       expect(complaints).to.deep.equal(checker === undefined ? [] : [checker]);
     });
   }
@@ -490,10 +491,10 @@ describe('client history', () => {
   it('detects a read without a change that was acknowledged before it', () => {
     const { complaints, history: clients } = history();
     create(clients, 'a', 'acknowledged');
-    const askedWith = clients.newestAcknowledged;
-    clients.read('1', new FakeImage(1, there('a')), askedWith);
+    const requestedWith = clients.newestAcknowledged;
+    clients.read('1', new FakeImage(1, existing('a')), requestedWith);
     expect(complaints).to.deep.equal([]);
-    clients.read('1', new FakeImage(1), askedWith);
+    clients.read('1', new FakeImage(1), requestedWith);
     expect(complaints).to.deep.equal(['linearizable-read']);
   });
 });

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { runSeed, shrink, type Fault, type Schedule } from '@tidemark/simulation';
+import { runSeed, shrinkSchedule, type Fault, type FaultSchedule } from '@tidemark/simulation';
 import { raftNode, type RaftNodeFaults } from './raft-node.ts';
 
 /** The first violation that a node with `faults` causes, trying `seeds` seeds from 1. */
@@ -43,7 +43,7 @@ describe('a simulated cluster of minimal nodes', () => {
   }
 
   it('detects commands that are acknowledged before they are committed', async () => {
-    const found = await complaints({ answersEarly: true }, 50);
+    const found = await complaints({ respondsEarly: true }, 50);
     expect([...found]).to.satisfy(
       ([checker]: string[]) => checker === 'acknowledged-command-lost' || checker === 'linearizable-read',
     );
@@ -64,12 +64,15 @@ describe('a simulated cluster of minimal nodes', () => {
 
 describe('schedule shrinking', () => {
   const fault = (pick: number): Fault => ({ type: 'transfer', atMs: pick * 100, forMs: 80, pick });
-  const schedule: Schedule = { faults: Array.from({ length: 20 }, (_, at) => fault(at)), durationMs: 9_000 };
+  const schedule: FaultSchedule = {
+    faults: Array.from({ length: 20 }, (_, at) => fault(at)),
+    durationMs: 9_000,
+  };
 
   it('keeps only the necessary faults, and shortens the run', async () => {
-    const needs = ({ faults }: Schedule): boolean =>
+    const needs = ({ faults }: FaultSchedule): boolean =>
       [3, 17].every((pick) => faults.some((one) => one.pick === pick));
-    const { schedule: smaller, runs } = await shrink(schedule, 'liveness', (candidate) =>
+    const { schedule: smaller, runs } = await shrinkSchedule(schedule, 'liveness', (candidate) =>
       Promise.resolve(needs(candidate) ? 'liveness' : undefined),
     );
     expect(smaller.faults.map(({ pick }) => pick)).to.deep.equal([3, 17]);
@@ -78,7 +81,9 @@ describe('schedule shrinking', () => {
   });
 
   it('rejects a smaller schedule that causes another violation', async () => {
-    const { schedule: same } = await shrink(schedule, 'liveness', () => Promise.resolve('image-equality'));
+    const { schedule: same } = await shrinkSchedule(schedule, 'liveness', () =>
+      Promise.resolve('image-equality'),
+    );
     expect(same).to.equal(schedule);
   });
 });

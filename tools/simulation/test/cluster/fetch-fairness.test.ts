@@ -1,12 +1,12 @@
 import { expect } from 'chai';
-import { FetchFairness, type FetchTurn } from '../../src/cluster/checkers/fetch-fairness.ts';
+import { FetchFairness, type PartitionFetchSample } from '../../src/cluster/checkers/fetch-fairness.ts';
 
 /** One letter for each partition of a response: `s` is served, `w` waits with a backlog, and `-` has nothing to read. */
 function reportsOf(responses: readonly string[]): readonly string[] {
   const reports: string[] = [];
   const fairness = new FetchFairness((checker) => reports.push(checker), 'reader');
   for (const response of responses) {
-    const turnOf = (letter: string, at: number): FetchTurn => ({
+    const turnOf = (letter: string, at: number): PartitionFetchSample => ({
       partition: `t-${at}`,
       hasBacklog: letter !== '-',
       isServed: letter === 's',

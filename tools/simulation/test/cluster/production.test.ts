@@ -1,6 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { drawnBy, productionNodes, runSeed, type NodeFactory, type Regression } from '@tidemark/simulation';
+import {
+  scenarioForSeed,
+  productionNodes,
+  runSeed,
+  type NodeFactory,
+  type Regression,
+} from '@tidemark/simulation';
 import { runProduction } from '../../src/cluster/production-run.ts';
 
 /** `SEED` and `SEEDS` select other seeds or more of them. `make sim` is faster. */
@@ -28,14 +34,14 @@ describe('a simulated cluster of production nodes', function () {
 
   it('removes compacted and expired records from logs, memory and lookups', async () => {
     const seed = 13;
-    expect(drawnBy(seed).loads.upkeep).not.to.equal(undefined);
+    expect(scenarioForSeed(seed).loads.upkeep).not.to.equal(undefined);
     const { violation } = await runSeed({ seed, factory: productionNodes(seed), minEvents: 5_000 });
     expect(violation).to.equal(undefined);
   });
 
   it('raises metadata.version during a run', async () => {
     const seed = 2;
-    const loads = { ...drawnBy(seed).loads, upgradeAtMs: 1_000 };
+    const loads = { ...scenarioForSeed(seed).loads, upgradeAtMs: 1_000 };
     const schedule = { durationMs: 2_000, faults: [] };
     const open = productionNodes(seed, loads);
     const levels = new Set<number>();

@@ -18,7 +18,7 @@ import {
   defaultRaftLimits,
   encodeMessage,
   encodeVoters,
-  ORIGIN,
+  EMPTY_LOG_POSITION,
   Raft,
   type Entry,
   type HardState,
@@ -34,7 +34,7 @@ import {
   type ImageView,
   type NodeEnv,
   type NodeFactory,
-  type PartitionPlace,
+  type PartitionMetadata,
   type SimulatedNode,
 } from '@tidemark/simulation';
 
@@ -49,7 +49,7 @@ type Request =
   | { readonly type: 'voters'; readonly change: VoterChange | VoterUpdate }
   | { readonly type: 'transfer'; readonly to: NodeId | undefined };
 
-interface Answer {
+interface Response {
   readonly ok: boolean;
   readonly id?: string;
   readonly offset?: number;
@@ -136,7 +136,7 @@ const entryOf = (stored: StoredEntry): Entry => ({ ...stored, payload: bytesOf(s
 export interface RaftNodeFaults {
   readonly votesUnsynced?: boolean;
   readonly readsUnconfirmed?: boolean;
-  readonly answersEarly?: boolean;
+  readonly respondsEarly?: boolean;
   /** Applies a topic that was never requested. */
   readonly ghosts?: boolean;
   readonly imagesDiffer?: boolean;
@@ -168,19 +168,22 @@ class RaftNode implements SimulatedNode {
   #timer: { cancel(): void } | undefined;
   #timerMs = Infinity;
   #nextId = 1;
-  readonly #waiting = new Map<string, (answer: Answer) => void>();
+  readonly #waiting = new Map<string, (response: Response) => void>();
   /** Ids of requests that were received from other nodes. */
   readonly #served = new Set<string>();
-  readonly #reads = new Map<number, (answer: Answer) => void>();
-  #proposed: { readonly endOffset: number; readonly term: Term; readonly done: (answer: Answer) => void }[] =
-    [];
+  readonly #reads = new Map<number, (response: Response) => void>();
+  #proposed: {
+    readonly endOffset: number;
+    readonly term: Term;
+    readonly done: (response: Response) => void;
+  }[] = [];
 
   constructor(env: NodeEnv, faults: RaftNodeFaults) {
     this.#env = env;
     this.#faults = faults;
   }
 
-  partitionsOf(): readonly PartitionPlace[] {
+  partitionsOf(): readonly PartitionMetadata[] {
     return [];
   }
 
@@ -218,7 +221,7 @@ class RaftNode implements SimulatedNode {
       for (const { value } of batch) entries.push(entryOf(unpacked(value) as StoredEntry));
     }
     this.#stored = entries.map(({ baseOffset }) => baseOffset);
-    const base = this.#snapshot?.position ?? ORIGIN;
+    const base = this.#snapshot?.position ?? EMPTY_LOG_POSITION;
     this.#appliedEnd = base.endOffset;
     if (this.#snapshot !== undefined) {
       voters = votersOf(bytesOf(this.#snapshot.voters));
@@ -275,37 +278,37 @@ class RaftNode implements SimulatedNode {
     _replicas: number,
     timeoutMs: number,
   ): Promise<{ ok: true; id: string } | Failure> {
-    return this.#ask({ type: 'command', command: { type: 'create', name } }, timeoutMs) as never;
+    return this.#request({ type: 'command', command: { type: 'create', name } }, timeoutMs) as never;
   }
 
   setValue(name: string, value: string, timeoutMs: number): Promise<{ ok: true } | Failure> {
-    return this.#ask({ type: 'command', command: { type: 'set', name, value } }, timeoutMs) as never;
+    return this.#request({ type: 'command', command: { type: 'set', name, value } }, timeoutMs) as never;
   }
 
   deleteTopic(name: string, timeoutMs: number): Promise<{ ok: true } | Failure> {
-    return this.#ask({ type: 'command', command: { type: 'delete', name } }, timeoutMs) as never;
+    return this.#request({ type: 'command', command: { type: 'delete', name } }, timeoutMs) as never;
   }
 
   async readBarrier(timeoutMs: number): Promise<{ ok: true; offset: Offset } | Failure> {
-    const answer = await this.#ask({ type: 'read' }, timeoutMs);
-    if (!answer.ok) return answer as never;
+    const response = await this.#request({ type: 'read' }, timeoutMs);
+    if (!response.ok) return response as never;
     const endMs = this.#env.clock.monotonicMs() + timeoutMs;
     while (
-      this.#raft.commitOffset < answer.offset! ||
-      this.image.offset < this.#lastRecordBelow(answer.offset!)
+      this.#raft.commitOffset < response.offset! ||
+      this.image.offset < this.#lastRecordBelow(response.offset!)
     ) {
       if (this.#env.clock.monotonicMs() > endMs) return failure('REQUEST_TIMED_OUT', '');
       await new Promise<void>((resolve) => this.#env.clock.setTimer(5, resolve));
     }
-    return answer as never;
+    return response as never;
   }
 
   changeVoters(change: VoterChange | VoterUpdate, timeoutMs: number): Promise<{ ok: true } | Failure> {
-    return this.#ask({ type: 'voters', change }, timeoutMs) as never;
+    return this.#request({ type: 'voters', change }, timeoutMs) as never;
   }
 
   transferLeadership(to: NodeId | undefined, timeoutMs: number): Promise<{ ok: true } | Failure> {
-    return this.#ask({ type: 'transfer', to }, timeoutMs) as never;
+    return this.#request({ type: 'transfer', to }, timeoutMs) as never;
   }
 
   close(onStopping: () => void): Promise<void> {
@@ -321,7 +324,7 @@ class RaftNode implements SimulatedNode {
     return this.#appliedEnd >= offset ? -1 : Infinity;
   }
 
-  #ask(request: Request, timeoutMs: number): Promise<Answer | Failure> {
+  #request(request: Request, timeoutMs: number): Promise<Response | Failure> {
     return new Promise((resolve) => {
       const leader = this.#raft.leader;
       if (leader === undefined) {
@@ -329,7 +332,7 @@ class RaftNode implements SimulatedNode {
         return;
       }
       if (leader.nodeId === this.#env.self.nodeId) {
-        this.#serve(request, (answer) => resolve(answer));
+        this.#serve(request, (response) => resolve(response));
         return;
       }
       const id = this.#nextId++;
@@ -337,9 +340,9 @@ class RaftNode implements SimulatedNode {
         this.#waiting.delete(this.#nameOf(id));
         resolve(failure('REQUEST_TIMED_OUT', ''));
       });
-      this.#waiting.set(this.#nameOf(id), (answer) => {
+      this.#waiting.set(this.#nameOf(id), (response) => {
         timer.cancel();
-        resolve(answer);
+        resolve(response);
       });
       this.#send(leader.nodeId, 2, packed({ id: this.#nameOf(id), request }));
     });
@@ -349,10 +352,10 @@ class RaftNode implements SimulatedNode {
     return `${this.#env.self.nodeId}/${this.#env.incarnation}/${id}`;
   }
 
-  #serve(request: Request, done: (answer: Answer) => void): void {
+  #serve(request: Request, done: (response: Response) => void): void {
     const now = this.#env.clock.monotonicMs();
     const raft = this.#raft;
-    const refused = (cause: Failure): void => done(cause);
+    const rejected = (cause: Failure): void => done(cause);
     if (request.type === 'read') {
       if (this.#faults.readsUnconfirmed === true) {
         done({ ok: true, offset: raft.commitOffset });
@@ -368,8 +371,8 @@ class RaftNode implements SimulatedNode {
         request.type === 'voters'
           ? raft.proposeVoters(request.change, now)
           : raft.propose(packed(request.command), 1, now);
-      if (!proposed.ok) refused(proposed);
-      else if (this.#faults.answersEarly === true) done({ ok: true, id: `${proposed.baseOffset}` });
+      if (!proposed.ok) rejected(proposed);
+      else if (this.#faults.respondsEarly === true) done({ ok: true, id: `${proposed.baseOffset}` });
       else this.#proposed.push({ endOffset: proposed.baseOffset + 1, term: proposed.term, done });
     }
     this.#drive();
@@ -388,12 +391,12 @@ class RaftNode implements SimulatedNode {
       // The network may duplicate requests.
       if (this.#served.has(id)) return;
       this.#served.add(id);
-      this.#serve(request, (answer) => this.#send(from, 3, packed({ id, answer })));
+      this.#serve(request, (response) => this.#send(from, 3, packed({ id, response })));
     } else {
-      const { id, answer } = unpacked(body) as { id: string; answer: Answer };
+      const { id, response } = unpacked(body) as { id: string; response: Response };
       const waiting = this.#waiting.get(id);
       this.#waiting.delete(id);
-      waiting?.(answer);
+      waiting?.(response);
     }
   }
 
@@ -456,14 +459,14 @@ class RaftNode implements SimulatedNode {
     this.#raft.persisted(ready);
     this.#sendAll(ready.messagesAfterPersist);
     for (const entry of ready.committed) this.#apply(entry);
-    this.#answerReads(ready);
+    this.#completeReads(ready);
     await this.#takeSnapshot();
     for (const read of ready.reads) await this.#readEntries(read);
     for (const { to, snapshot, position, maxBytes } of ready.snapshotReads) {
       const newest = this.#snapshot!;
       const bytes = packed(newest);
       const isGone = snapshot !== undefined && snapshot.endOffset !== newest.position.endOffset;
-      const piece = isGone
+      const chunk = isGone
         ? undefined
         : {
             snapshot: newest.position,
@@ -472,7 +475,7 @@ class RaftNode implements SimulatedNode {
             bytes: bytes.slice(position, position + maxBytes),
             isLast: position + maxBytes >= bytes.length,
           };
-      this.#raft.snapshotPiece(to, piece, this.#env.clock.monotonicMs());
+      this.#raft.snapshotChunk(to, chunk, this.#env.clock.monotonicMs());
     }
   }
 
@@ -487,7 +490,7 @@ class RaftNode implements SimulatedNode {
   #logWrites({ install, truncateTo, entries }: Ready) {
     const writes: { key: Uint8Array; value: Uint8Array | undefined }[] = [];
     if (install !== undefined) {
-      const bytes = Buffer.concat(install.pieces);
+      const bytes = Buffer.concat(install.chunks);
       writes.push({ key: keyOf('s'), value: new Uint8Array(bytes) });
       for (const offset of this.#stored) writes.push({ key: keyOf('e', offset), value: undefined });
       this.#stored = [];
@@ -524,9 +527,9 @@ class RaftNode implements SimulatedNode {
     }
     const done = this.#proposed.filter(({ endOffset }) => endOffset <= entry.endOffset);
     this.#proposed = this.#proposed.filter(({ endOffset }) => endOffset > entry.endOffset);
-    for (const { term, done: answer } of done) {
-      if (term === entry.term) answer({ ok: true, ...this.#idIn(entry) });
-      else answer(failure('NETWORK_EXCEPTION', ''));
+    for (const { term, done: respond } of done) {
+      if (term === entry.term) respond({ ok: true, ...this.#idIn(entry) });
+      else respond(failure('NETWORK_EXCEPTION', ''));
     }
   }
 
@@ -546,7 +549,7 @@ class RaftNode implements SimulatedNode {
     return topic === undefined ? {} : { id: topic.id };
   }
 
-  #answerReads({ confirmedReads, failedReads }: Ready): void {
+  #completeReads({ confirmedReads, failedReads }: Ready): void {
     for (const { id, offset } of confirmedReads) {
       this.#reads.get(id)?.({ ok: true, offset });
       this.#reads.delete(id);

@@ -24,7 +24,7 @@ function watched() {
   const held = new Map<string, Replica>();
   let deletedBefore = 0;
   const image = { offset: 100 };
-  const places = [0, 1].map((partition) => {
+  const partitionStates = [0, 1].map((partition) => {
     return {
       topic: RECORD_TOPIC,
       topicId: 'id',
@@ -41,7 +41,11 @@ function watched() {
     return {
       id,
       key: { directoryId: `directory ${id}` },
-      node: { image, replicas, partitionsOf: (topic: string) => (topic === RECORD_TOPIC ? places : []) },
+      node: {
+        image,
+        replicas,
+        partitionsOf: (topic: string) => (topic === RECORD_TOPIC ? partitionStates : []),
+      },
     };
   });
   const world = {
@@ -67,7 +71,7 @@ function watched() {
     has,
     image,
     delete: (before: number): void => void (deletedBefore = before),
-    look: (): readonly string[] => {
+    check: (): readonly string[] => {
       checks.observe();
       return found.splice(0);
     },
@@ -76,31 +80,31 @@ function watched() {
 
 describe('replica checks', () => {
   it('detect two leaders in one epoch of a partition, even if not at the same time', () => {
-    const { has, look } = watched();
+    const { has, check } = watched();
     has(1, 0, { isLeader: true });
     has(2, 1, { isLeader: true });
-    expect(look()).to.deep.equal([]);
+    expect(check()).to.deep.equal([]);
     has(1, 0, {});
     has(2, 0, { isLeader: true, leaderEpoch: 4 });
-    expect(look()).to.deep.equal([]);
+    expect(check()).to.deep.equal([]);
     has(2, 0, { isLeader: true, leaderEpoch: 3 });
-    expect(look()).to.deep.equal(['two-leaders-in-epoch']);
+    expect(check()).to.deep.equal(['two-leaders-in-epoch']);
   });
 
   it('detect a possible leader with deleted records', () => {
-    const { has, look, delete: deleteBefore } = watched();
+    const { has, check, delete: deleteBefore } = watched();
     const log = { durableLogStartOffset: 5, flushedOffset: 10, isQuiet: true };
     has(1, 0, { log });
     has(2, 0, { log });
     has(1, 1, {});
     deleteBefore(5);
-    expect(look()).to.deep.equal([]);
+    expect(check()).to.deep.equal([]);
     has(2, 0, { log: { ...log, durableLogStartOffset: 4 } });
-    expect(look()).to.deep.equal(['deleted-record-back']);
+    expect(check()).to.deep.equal(['deleted-record-back']);
   });
 
   it('detect a replica that has forgotten a deletion, unless it is empty', () => {
-    const { has, look, delete: deleteBefore } = watched();
+    const { has, check, delete: deleteBefore } = watched();
     const log = {
       durableLogStartOffset: 5,
       logStartOffset: 5,
@@ -110,33 +114,33 @@ describe('replica checks', () => {
     };
     has(1, 0, { log });
     deleteBefore(5);
-    expect(look()).to.deep.equal([]);
+    expect(check()).to.deep.equal([]);
     has(1, 0, { log: { ...log, logStartOffset: 0, logEndOffset: 0 } });
-    expect(look()).to.deep.equal([]);
+    expect(check()).to.deep.equal([]);
     has(1, 0, { log: { ...log, logStartOffset: 0 } });
-    expect(look()).to.deep.equal(['deleted-record-back']);
+    expect(check()).to.deep.equal(['deleted-record-back']);
   });
 
   it('detect a possible leader without committed records, also after the leader is gone', () => {
-    const { has, look } = watched();
+    const { has, check } = watched();
     has(1, 0, { isLeader: true });
-    expect(look()).to.deep.equal([]);
+    expect(check()).to.deep.equal([]);
     has(1, 0, { highWatermark: 0 });
     has(2, 0, { highWatermark: 0, log: { flushedOffset: 9, isQuiet: true } });
     has(2, 1, { highWatermark: 0, log: { flushedOffset: 9, isQuiet: true } });
-    expect(look()).to.deep.equal(['in-sync-behind']);
+    expect(check()).to.deep.equal(['in-sync-behind']);
     has(2, 0, { highWatermark: 0, log: { flushedOffset: 9, isQuiet: false } });
-    expect(look()).to.deep.equal(['high-watermark-cut']);
+    expect(check()).to.deep.equal(['high-watermark-cut']);
   });
 
   it('wait while only nodes with older metadata are running', () => {
-    const { has, look, image } = watched();
+    const { has, check, image } = watched();
     has(1, 0, { isLeader: true });
-    expect(look()).to.deep.equal([]);
+    expect(check()).to.deep.equal([]);
     has(2, 0, { highWatermark: 0, log: { flushedOffset: 9, isQuiet: true } });
     image.offset = 99;
-    expect(look()).to.deep.equal([]);
+    expect(check()).to.deep.equal([]);
     image.offset = 100;
-    expect(look()).to.deep.equal(['in-sync-behind']);
+    expect(check()).to.deep.equal(['in-sync-behind']);
   });
 });

@@ -40,9 +40,9 @@ function replicas(digests: readonly string[], rules: Rules = {}): HistoryChecker
   return checker;
 }
 
-function told(rules: Rules, tell: (checker: HistoryChecker) => void): HistoryChecker {
+function notify(rules: Rules, report: (checker: HistoryChecker) => void): HistoryChecker {
   const checker = history({}, rules);
-  tell(checker);
+  report(checker);
   return checker;
 }
 
@@ -61,9 +61,9 @@ const planted: Readonly<Record<AnomalyName, (rules: Rules) => HistoryChecker>> =
   'replica-mismatch': (rules) => replicas(['a', 'a', 'b'], rules),
   'offset-gap': (rules) => history({ final: [[0, 1], [2, 3]] }, rules), // oxfmt-ignore
   'too-little-traffic': (rules) => history({}, { ...rules, minAcknowledged: 4 }),
-  'no-progress-during-fault': (rules) => told(rules, (checker) => checker.noProgressDuringFault('a kill')),
-  'no-progress-after-heal': (rules) => told(rules, (checker) => checker.noProgressAfterHeal(TP)),
-  'no-full-isr': (rules) => told(rules, (checker) => checker.noFullIsr(TP)),
+  'no-progress-during-fault': (rules) => notify(rules, (checker) => checker.noProgressDuringFault('a kill')),
+  'no-progress-after-heal': (rules) => notify(rules, (checker) => checker.noProgressAfterHeal(TP)),
+  'no-full-isr': (rules) => notify(rules, (checker) => checker.noFullIsr(TP)),
 };
 
 describe('HistoryChecker', () => {

@@ -10,12 +10,12 @@ import {
   type AlterConfigsResponse,
   type ConfigResourceOutput,
 } from '@tidemark/messages';
-import { awaitBrokers } from '@tidemark/quorum';
+import { waitForBrokersToApply } from '@tidemark/quorum';
 import { onConfigs } from '../../access/access-rule.ts';
-import { ownerOf } from '../../access/owner-policy.ts';
-import type { NodeContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { decided, inPlace } from '../decided.ts';
+import { callerAsOwner } from '../../access/owner-policy.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
 import { checkDeadLetterTopic } from './dead-letter-topic.ts';
 
 const OPERATIONS = {
@@ -53,7 +53,7 @@ export const alterConfigs = defineRequest({
   async handle(
     context: NodeContext,
     request: AlterConfigsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<AlterConfigsResponse> {
     const wanted = request.resources.map(({ resource, changes, replace, expectedAbsent }) => {
       const known = checked(resource);
@@ -62,9 +62,9 @@ export const alterConfigs = defineRequest({
       if (strange !== undefined) {
         return failure('INVALID_REQUEST', `operation ${strange.operation} on ${strange.name} is unknown`);
       }
-      const refused =
+      const error =
         known.type === 'group' ? checkDeadLetterTopic(context, call.caller, known.name, changes) : undefined;
-      if (refused !== undefined) return refused;
+      if (error !== undefined) return error;
       return {
         resource: known,
         replace,
@@ -85,7 +85,7 @@ export const alterConfigs = defineRequest({
       names.length > 0 && context.metadata.image.allows('expectedAbsentConfigs') ? [{ resource, names }] : [],
     );
     const owner = accepted.some(({ resource }) => resource.type === 'group')
-      ? ownerOf(context, call.caller, 'deadLetterOwners')
+      ? callerAsOwner(context, call.caller, 'deadLetterOwners')
       : undefined;
     const command = {
       type: 'alterConfigs',
@@ -97,12 +97,15 @@ export const alterConfigs = defineRequest({
       ...(owner && { owner }),
       ...(expectedAbsent.length > 0 && { expectedAbsent }),
     } as const;
-    const response = await decided(context, call, command, 0);
-    const results = inPlace(wanted, isFailure(response) ? response : { results: response.resources });
+    const response = await submitToController(context, call, command, 0);
+    const results = resultsInRequestOrder(
+      wanted,
+      isFailure(response) ? response : { results: response.resources },
+    );
     const awaited = request.resources.map(
       (each, at) => !request.validateOnly && !isFailure(results[at]) && restrictsDeliveries(each),
     );
-    const unconfirmed = awaited.includes(true) ? await awaitBrokers(context, call) : undefined;
+    const unconfirmed = awaited.includes(true) ? await waitForBrokersToApply(context, call) : undefined;
     return {
       results: request.resources.map(({ resource }, at) => {
         const result = (awaited[at]! ? unconfirmed : undefined) ?? results[at]!;

@@ -7,12 +7,12 @@ import {
   type CreatePartitionsRequestOutput,
   type CreatePartitionsResponse,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { decided, whenHosted } from '../decided.ts';
-import { withinTime } from '../within-time.ts';
 import { onTopics } from '../../access/access-rule.ts';
-import { sumOf } from '../../quotas/mutations.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
+import { withRequestTimeout } from '../request-timeout.ts';
 
 export const createPartitions = defineRequest({
   name: 'CreatePartitions',
@@ -23,7 +23,7 @@ export const createPartitions = defineRequest({
   ) =>
     validateOnly
       ? 0
-      : sumOf(
+      : countPartitionMutations(
           topics.map(
             ({ name, totalCount }) => totalCount - (image.topicByName(name)?.partitions.length ?? 0),
           ),
@@ -31,10 +31,10 @@ export const createPartitions = defineRequest({
   async handle(
     context: NodeContext,
     request: CreatePartitionsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<CreatePartitionsResponse> {
     const { topics, timeoutMs, validateOnly } = request;
-    const response = await withinTime(context.clock, timeoutMs, async () => {
+    const response = await withRequestTimeout(context.clock, timeoutMs, async () => {
       const command = {
         type: 'createPartitions' as const,
         topics: topics.map(({ name, totalCount, assignments }) => ({
@@ -44,9 +44,9 @@ export const createPartitions = defineRequest({
         })),
         validateOnly,
       };
-      const made = await decided(context, call, command, timeoutMs);
+      const made = await submitToController(context, call, command, timeoutMs);
       const known = topics.flatMap(({ name }) => context.metadata.image.topicByName(name)?.id ?? []);
-      await whenHosted(context, known);
+      await waitForLocalReplicas(context, known);
       return made;
     });
     if (response === 'late') {

@@ -1,6 +1,7 @@
 // AdminService.CreateTopics. Responds when this broker hosts its replicas of the new topics, so that the client can write to them with its
 // next request.
 
+import type { NewTopic } from '@tidemark/controller';
 import {
   isFailure,
   isInternalTopic,
@@ -9,7 +10,6 @@ import {
   SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
 } from '@tidemark/core';
-import type { NewTopic } from '@tidemark/controller';
 import {
   errorDetail,
   failureDetail,
@@ -18,13 +18,13 @@ import {
   type CreateTopicsResponse,
   type NewTopicOutput,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { decided, whenHosted } from '../decided.ts';
-import { withinTime } from '../within-time.ts';
 import { onTopics } from '../../access/access-rule.ts';
-import { sumOf } from '../../quotas/mutations.ts';
-import { type Call, defineRequest } from '../../request.ts';
-import { ownerOf } from '../../access/owner-policy.ts';
+import { callerAsOwner } from '../../access/owner-policy.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
+import { withRequestTimeout } from '../request-timeout.ts';
 
 function newTopic(wire: NewTopicOutput): NewTopic {
   return {
@@ -42,7 +42,7 @@ export const createTopics = defineRequest({
   mutations: ({ topics, validateOnly }: CreateTopicsRequestOutput, { config }: NodeContext) =>
     validateOnly
       ? 0
-      : sumOf(
+      : countPartitionMutations(
           topics.map(({ partitionCount, assignments }) =>
             assignments.length > 0 ? assignments.length : partitionCount || config.get('num.partitions'),
           ),
@@ -50,14 +50,14 @@ export const createTopics = defineRequest({
   async handle(
     context: NodeContext,
     request: CreateTopicsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<CreateTopicsResponse> {
     const topics = request.topics.filter(({ name }) => !isInternalTopic(name));
     const { results } = await create(context, { ...request, topics }, call);
     let next = 0;
     return {
       results: request.topics.map(({ name }) =>
-        isInternalTopic(name) ? refusal(context, name) : results![next++]!,
+        isInternalTopic(name) ? errorOf(context, name) : results![next++]!,
       ),
     };
   },
@@ -71,7 +71,7 @@ const createdWith: ReadonlyMap<string, readonly [string, string]> = new Map([
   [TRANSACTIONS_TOPIC, ['transactional producer', 'transaction.state.log']],
 ]);
 
-function refusal({ metadata }: NodeContext, name: string): CreateTopicResult {
+function errorOf({ metadata }: NodeContext, name: string): CreateTopicResult {
   // Clients that create the topic in advance accept this error.
   if (metadata.image.topicByName(name) !== undefined) {
     return { name, error: errorDetail('TOPIC_ALREADY_EXISTS', `Topic ${name} already exists.`) };
@@ -84,18 +84,18 @@ function refusal({ metadata }: NodeContext, name: string): CreateTopicResult {
 async function create(
   context: NodeContext,
   { validateOnly, timeoutMs, topics }: CreateTopicsRequestOutput,
-  call: Call,
+  call: ApiCall,
 ): Promise<CreateTopicsResponse> {
   if (topics.length === 0) return { results: [] };
-  const created = await withinTime(context.clock, timeoutMs, async () => {
-    const creator = ownerOf(context, call.caller, 'deadLetterOwners')?.principal;
+  const created = await withRequestTimeout(context.clock, timeoutMs, async () => {
+    const creator = callerAsOwner(context, call.caller, 'deadLetterOwners')?.principal;
     const command = { type: 'createTopics', topics: topics.map(newTopic), validateOnly, creator } as const;
-    const response = await decided(context, call, command, timeoutMs);
+    const response = await submitToController(context, call, command, timeoutMs);
     if (isFailure(response)) return response;
     const ids = response.topics.flatMap((topic) =>
       topic.ok && topic.topicId !== undefined ? [topic.topicId] : [],
     );
-    await whenHosted(context, ids);
+    await waitForLocalReplicas(context, ids);
     return response;
   });
   if (created === 'late') {

@@ -5,7 +5,7 @@ import { DEAD_LETTER_TOPIC_CONFIG as SETTING, topicConfigOf } from '@tidemark/co
 import { failure, isInternalTopic, type Failure } from '@tidemark/core';
 import type { Caller } from '../../access/caller.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import type { NodeContext } from '../../node.ts';
+import type { NodeContext } from '../../node-context.ts';
 import { retainingTopics } from '../groups/retention-groups.ts';
 
 /** Checks the changes of a group's configs. */

@@ -1,20 +1,20 @@
 // AdminService.DeleteTopics. The log directories are renamed immediately and deleted after file.delete.delay.ms.
 
-import { failure, type Failure, isFailure, type TopicId } from '@tidemark/core';
 import type { DeleteTopic } from '@tidemark/controller';
+import { failure, type Failure, isFailure, type TopicId } from '@tidemark/core';
 import {
   failureDetail,
   type DeleteTopicOutput,
   type DeleteTopicsRequestOutput,
   type DeleteTopicsResponse,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { decided, inPlace } from '../decided.ts';
-import { withinTime } from '../within-time.ts';
 import { onTopics } from '../../access/access-rule.ts';
-import { sumOf } from '../../quotas/mutations.ts';
-import { type Call, defineRequest } from '../../request.ts';
-import { checkTopicId } from '../partitions.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
+import { checkTopicId } from '../partition-validation.ts';
+import { withRequestTimeout } from '../request-timeout.ts';
 
 function checked(wire: DeleteTopicOutput): DeleteTopic | Failure {
   const topicId = wire.topicId === '' ? undefined : checkTopicId(wire.topicId);
@@ -26,7 +26,7 @@ export const deleteTopics = defineRequest({
   name: 'DeleteTopics',
   allow: onTopics('topics', 'delete'),
   mutations: ({ topics }: DeleteTopicsRequestOutput, { metadata: { image } }: NodeContext) =>
-    sumOf(
+    countPartitionMutations(
       topics.map(({ name, topicId }) => {
         const topic = topicId === '' ? image.topicByName(name) : image.topicById(topicId as TopicId);
         return topic?.partitions.length ?? 0;
@@ -35,14 +35,14 @@ export const deleteTopics = defineRequest({
   async handle(
     context: NodeContext,
     request: DeleteTopicsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<DeleteTopicsResponse> {
     const wanted = request.topics.map((topic) =>
       // The controller checks its own setting, too.
       context.config.get('delete.topic.enable') ? checked(topic) : failure('TOPIC_DELETION_DISABLED'),
     );
-    const response = await withinTime(context.clock, request.timeoutMs, () =>
-      decided(
+    const response = await withRequestTimeout(context.clock, request.timeoutMs, () =>
+      submitToController(
         context,
         call,
         { type: 'deleteTopics', topics: wanted.flatMap((each) => (isFailure(each) ? [] : [each])) },
@@ -56,7 +56,7 @@ export const deleteTopics = defineRequest({
           ? response
           : { results: response.topics };
     return {
-      results: inPlace(wanted, results).map((result, at) => {
+      results: resultsInRequestOrder(wanted, results).map((result, at) => {
         const { name, topicId } = isFailure(result) ? request.topics[at]! : result;
         return isFailure(result) ? { name, topicId, error: failureDetail(result) } : { name, topicId };
       }),

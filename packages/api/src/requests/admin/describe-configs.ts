@@ -20,10 +20,10 @@ import {
   type DescribeConfigsResponse,
 } from '@tidemark/messages';
 import { onConfigs } from '../../access/access-rule.ts';
-import type { NodeContext } from '../../node.ts';
+import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { whenCurrent } from '../linearizable.ts';
-import { checkTopicName } from '../partitions.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
+import { checkTopicName } from '../partition-validation.ts';
 import { configSynonyms } from './config-synonyms.ts';
 
 function sourceOf({ kind }: Entry['source']): ConfigSource {
@@ -45,27 +45,27 @@ function sourceOf({ kind }: Entry['source']): ConfigSource {
   }
 }
 
-const valueAnswer = ({ name, value, source, descriptor }: Entry) => ({
+const valueResponse = ({ name, value, source, descriptor }: Entry) => ({
   name,
   value: descriptor.sensitive ? '' : value,
   source: sourceOf(source),
   dynamicDefault: source.kind === 'dynamic-default',
 });
 
-function entryAnswer(entry: Entry, synonyms: readonly Entry[]): ConfigEntry {
+function entryResponse(entry: Entry, synonyms: readonly Entry[]): ConfigEntry {
   const { descriptor } = entry;
   return {
-    ...valueAnswer(entry),
+    ...valueResponse(entry),
     readOnly: !descriptor.dynamic,
     sensitive: descriptor.sensitive,
     type: descriptor.type,
     documentation: descriptor.doc,
-    synonyms: synonyms.map(valueAnswer),
+    synonyms: synonyms.map(valueResponse),
   };
 }
 
 /** This node's configuration including dynamic configs. */
-export function configInForce(context: NodeContext): BrokerConfig {
+export function effectiveBrokerConfig(context: NodeContext): BrokerConfig {
   const { image } = context.metadata;
   return brokerConfigWith(context.config, image.brokerConfigs(''), image.brokerConfigs(context.self));
 }
@@ -82,7 +82,7 @@ function withDefaults(
 }
 
 function brokerEntries(context: NodeContext): readonly Entry[] {
-  const config = configInForce(context);
+  const config = effectiveBrokerConfig(context);
   const factor = defaultReplicationFactor(config, hostCount(context.metadata.image.brokers()));
   return withDefaults(config.entries(), {
     'default.replication.factor': factor,
@@ -100,7 +100,7 @@ function entriesOf(context: NodeContext, resource: ConfigResourceOutput): readon
       if (topic === undefined) {
         return failure('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} does not exist`);
       }
-      const config = topicConfigOf(configInForce(context), image.topicConfigs(name));
+      const config = topicConfigOf(effectiveBrokerConfig(context), image.topicConfigs(name));
       const factor = topic.partitions.reduce(
         (least, { replicas }) => Math.min(least, replicas.length),
         Infinity,
@@ -123,7 +123,7 @@ function entriesOf(context: NodeContext, resource: ConfigResourceOutput): readon
     }
     case 'CONFIG_RESOURCE_TYPE_GROUP':
       if (resource.name === '') return failure('INVALID_REQUEST', 'the ID of the group is empty');
-      return groupConfigOf(configInForce(context), image.groupConfigs(resource.name)).entries();
+      return groupConfigOf(effectiveBrokerConfig(context), image.groupConfigs(resource.name)).entries();
     case 'CONFIG_RESOURCE_TYPE_UNSPECIFIED':
     default:
       return failure('INVALID_REQUEST', 'the type of a config resource must be TOPIC, BROKER or GROUP');
@@ -144,7 +144,7 @@ export const describeConfigs = defineRequest({
     context: NodeContext,
     request: DescribeConfigsRequestOutput,
   ): Promise<DescribeConfigsResponse> {
-    const stale = await whenCurrent(context, { allowStale: request.allowStale, timeoutMs: 0 });
+    const stale = await waitForReadBarrier(context, { allowStale: request.allowStale, timeoutMs: 0 });
     if (stale !== undefined)
       return { results: request.resources.map((resource) => ({ resource, error: stale })) };
     const keys = request.keys.length === 0 ? undefined : new Set(request.keys);
@@ -170,7 +170,7 @@ export const describeConfigs = defineRequest({
         resource,
         entries: entries
           .filter(({ name }) => keys?.has(name) ?? true)
-          .map((entry) => entryAnswer(entry, synonymsOf(entry, resource))),
+          .map((entry) => entryResponse(entry, synonymsOf(entry, resource))),
       };
     });
     return { results };

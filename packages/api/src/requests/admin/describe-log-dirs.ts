@@ -5,8 +5,8 @@ import {
   type DescribeLogDirsRequestOutput,
   type DescribeLogDirsResponse,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
 import { onCluster } from '../../access/access-rule.ts';
+import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
 export const describeLogDirs = defineRequest({

@@ -6,10 +6,10 @@ import {
   type DescribeProducersRequestOutput,
   type DescribeProducersResponse,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
 import { onTopics } from '../../access/access-rule.ts';
+import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { answerPartitions } from '../partitions.ts';
+import { handlePartitions } from '../partition-validation.ts';
 
 const NO_BROKER = failure('NOT_LEADER_OR_FOLLOWER', 'this node is only a controller and has no partitions');
 
@@ -20,7 +20,7 @@ export const describeProducers = defineRequest({
     { replicas }: NodeContext,
     { partitions }: DescribeProducersRequestOutput,
   ): Promise<DescribeProducersResponse> {
-    const results = await answerPartitions(
+    const results = await handlePartitions(
       partitions.map((partition) => ({ ...partition, topicId: '' })),
       (_wire, address) => ({ address }),
       (accepted) => accepted.map(({ address }) => replicas?.producers(address) ?? NO_BROKER),

@@ -10,7 +10,7 @@ import {
   type RetentionGroup,
 } from '@tidemark/messages';
 import type { FollowingDescription, ReplicaDescription as HostedReplica } from '@tidemark/replica';
-import { isBrokerContext, type NodeContext } from '../../node.ts';
+import { isBrokerContext, type NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
 const FOLLOWING_STATES = {
@@ -43,7 +43,7 @@ export const describeReplicas = defineRequest({
       leaderEpochs: each.leaderEpochs.map(({ epoch, startOffset }) => ({ leaderEpoch: epoch, startOffset })),
       damage: each.damage ?? '',
       retentionGroups: retentionOf(context, each),
-      ...standingOf(each),
+      ...roleStateOf(each),
     }));
     for (const unopened of context.replicas?.unopenedReplicas(wanted) ?? []) {
       const { topic, topicId, partition, failure } = unopened;
@@ -74,31 +74,31 @@ function retentionOf(context: NodeContext, { topic, partition: index }: HostedRe
   });
 }
 
-function standingOf({ standing }: HostedReplica): Pick<ReplicaDescription, 'leader' | 'follower'> {
-  switch (standing.role) {
+function roleStateOf({ roleState }: HostedReplica): Pick<ReplicaDescription, 'leader' | 'follower'> {
+  switch (roleState.role) {
     case 'changing':
       return {};
     case 'follower':
       return {
         follower: {
-          leaderId: standing.leader,
-          state: FOLLOWING_STATES[standing.state],
-          refusal: standing.refusal === undefined ? null : failureDetail(standing.refusal),
+          leaderId: roleState.leader,
+          state: FOLLOWING_STATES[roleState.state],
+          refusal: roleState.rejection === undefined ? null : failureDetail(roleState.rejection),
         },
       };
     case 'leader':
       return {
         leader: {
-          epochStartOffset: standing.epochStartOffset,
-          isolated: standing.isIsolated,
-          followers: standing.followers.map((follower) => ({
+          epochStartOffset: roleState.epochStartOffset,
+          isolated: roleState.isIsolated,
+          followers: roleState.followers.map((follower) => ({
             brokerId: follower.broker,
             logEndOffset: follower.logEndOffset,
             acknowledgedOffset: follower.acknowledgedOffset,
             inSync: follower.isInSync,
             lagMs: Number.isFinite(follower.lagMs) ? Math.round(follower.lagMs) : -1,
           })),
-          acksAllRefusal: standing.refusal === undefined ? null : failureDetail(standing.refusal),
+          acksAllRefusal: roleState.rejection === undefined ? null : failureDetail(roleState.rejection),
         },
       };
   }

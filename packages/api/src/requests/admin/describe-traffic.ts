@@ -6,11 +6,11 @@ import {
   type DescribeTrafficResponse,
   type TrafficEntry,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
+import { onCluster } from '../../access/access-rule.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { defineRequest } from '../../request.ts';
 import type { PartitionTraffic, TrafficMeter } from '../../traffic/traffic-meter.ts';
 import type { TrafficRates } from '../../traffic/traffic-window.ts';
-import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
 
 const DEFAULT_LIMIT = 1000;
 const MAX_LIMIT = 10_000;

@@ -2,11 +2,11 @@
 
 import { failure, isFailure } from '@tidemark/core';
 import { failureDetail, type ElectLeadersRequestOutput, type ElectLeadersResponse } from '@tidemark/messages';
-import type { QuorumContext } from '../quorum/quorum-context.ts';
-import { quorumError } from '../quorum/controller-hint.ts';
-import { timeoutOf } from '../within-time.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { quorumError } from '../quorum/controller-hint.ts';
+import type { QuorumContext } from '../quorum/quorum-context.ts';
+import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const electLeaders = defineRequest({
   name: 'ElectLeaders',
@@ -14,7 +14,7 @@ export const electLeaders = defineRequest({
   async handle(
     context: QuorumContext,
     request: ElectLeadersRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<ElectLeadersResponse> {
     const { type, partitions } = request;
     if (type !== 'ELECTION_TYPE_PREFERRED' && type !== 'ELECTION_TYPE_UNCLEAN') {
@@ -28,7 +28,7 @@ export const electLeaders = defineRequest({
         election: type === 'ELECTION_TYPE_PREFERRED' ? 'preferred' : 'unclean',
         partitions: partitions.length === 0 ? undefined : partitions,
       },
-      timeoutOf(request),
+      requestTimeoutOf(request),
       call,
     );
     if (isFailure(response)) return { error: quorumError(context, response) };

@@ -6,10 +6,10 @@ import type {
   ListPartitionReassignmentsResponse,
   OngoingReassignment,
 } from '@tidemark/messages';
-import type { QuorumContext } from '../quorum/quorum-context.ts';
-import { whenCurrent } from '../linearizable.ts';
 import { onCluster } from '../../access/access-rule.ts';
 import { defineRequest } from '../../request.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
+import type { QuorumContext } from '../quorum/quorum-context.ts';
 
 export const listPartitionReassignments = defineRequest({
   name: 'ListPartitionReassignments',
@@ -18,7 +18,7 @@ export const listPartitionReassignments = defineRequest({
     context: QuorumContext,
     request: ListPartitionReassignmentsRequestOutput,
   ): Promise<ListPartitionReassignmentsResponse> {
-    const error = await whenCurrent(context, request);
+    const error = await waitForReadBarrier(context, request);
     if (error !== undefined) return { error };
     const { image } = context.metadata;
     if (request.partitions.length === 0) {

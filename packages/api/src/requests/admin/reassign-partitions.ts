@@ -6,11 +6,11 @@ import {
   type ReassignPartitionsRequestOutput,
   type ReassignPartitionsResponse,
 } from '@tidemark/messages';
-import type { QuorumContext } from '../quorum/quorum-context.ts';
-import { quorumError } from '../quorum/controller-hint.ts';
-import { timeoutOf } from '../within-time.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { quorumError } from '../quorum/controller-hint.ts';
+import type { QuorumContext } from '../quorum/quorum-context.ts';
+import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const reassignPartitions = defineRequest({
   name: 'ReassignPartitions',
@@ -18,7 +18,7 @@ export const reassignPartitions = defineRequest({
   async handle(
     context: QuorumContext,
     request: ReassignPartitionsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<ReassignPartitionsResponse> {
     const response = await context.metadata.submit(
       {
@@ -30,7 +30,7 @@ export const reassignPartitions = defineRequest({
         })),
         allowReplicationFactorChange: !request.keepReplicationFactor,
       },
-      timeoutOf(request),
+      requestTimeoutOf(request),
       call,
     );
     if (isFailure(response)) return { error: quorumError(context, response) };

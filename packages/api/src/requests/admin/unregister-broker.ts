@@ -2,11 +2,11 @@
 
 import { isFailure, type BrokerId } from '@tidemark/core';
 import type { UnregisterBrokerRequestOutput, UnregisterBrokerResponse } from '@tidemark/messages';
-import type { QuorumContext } from '../quorum/quorum-context.ts';
-import { quorumError } from '../quorum/controller-hint.ts';
-import { timeoutOf } from '../within-time.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { quorumError } from '../quorum/controller-hint.ts';
+import type { QuorumContext } from '../quorum/quorum-context.ts';
+import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const unregisterBroker = defineRequest({
   name: 'UnregisterBroker',
@@ -14,14 +14,14 @@ export const unregisterBroker = defineRequest({
   async handle(
     context: QuorumContext,
     request: UnregisterBrokerRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<UnregisterBrokerResponse> {
     const brokerId = request.brokerId as BrokerId;
-    const answer = await context.metadata.submit(
+    const response = await context.metadata.submit(
       { type: 'unregisterBroker', brokerId },
-      timeoutOf(request),
+      requestTimeoutOf(request),
       call,
     );
-    return isFailure(answer) ? { error: quorumError(context, answer) } : {};
+    return isFailure(response) ? { error: quorumError(context, response) } : {};
   },
 });

@@ -4,10 +4,10 @@ import { isFailure, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import type { UpgradeMetadataVersionRequestOutput, UpgradeMetadataVersionResponse } from '@tidemark/messages';
 import { upgradeMetadata } from '@tidemark/quorum';
 import { onCluster } from '../../access/access-rule.ts';
-import type { NodeContext } from '../../node.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
 import { quorumError } from '../quorum/controller-hint.ts';
-import { timeoutOf } from '../within-time.ts';
+import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const upgradeMetadataVersion = defineRequest({
   name: 'UpgradeMetadataVersion',
@@ -15,10 +15,10 @@ export const upgradeMetadataVersion = defineRequest({
   async handle(
     context: NodeContext,
     request: UpgradeMetadataVersionRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<UpgradeMetadataVersionResponse> {
     const level = request.level === 0 ? METADATA_VERSION_LEVEL : request.level;
-    const upgrade = { level, validateOnly: request.validateOnly, timeoutMs: timeoutOf(request) };
+    const upgrade = { level, validateOnly: request.validateOnly, timeoutMs: requestTimeoutOf(request) };
     const outcome = await upgradeMetadata(context.metadata, context.clock, upgrade, call);
     if (isFailure(outcome)) return { error: quorumError(context, outcome) };
     return {

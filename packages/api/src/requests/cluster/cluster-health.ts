@@ -6,7 +6,7 @@ import type { MetadataImage, ReportedReplica } from '@tidemark/controller';
 import { hostLookup, partitionName, type BrokerId, type NodeId } from '@tidemark/core';
 import { isSameReplica, majorityOf, type ReplicaKey } from '@tidemark/raft';
 import type { QuorumStatus, ReplicaProgress } from '../quorum/quorum-context.ts';
-import { partitionHealth, type PartitionCount } from './partition-health.ts';
+import { partitionHealth, type UnhealthyPartitionCount } from './partition-health.ts';
 
 export type HealthProblem =
   | 'hanging-disks'
@@ -45,7 +45,7 @@ export interface HealthInputs {
 }
 
 /** An observer more than this many offsets behind the leader is reported as lagging. */
-export const FAR_BEHIND_OFFSETS = 10_000;
+export const MAX_OBSERVER_LAG = 10_000;
 const MAX_NAMED = 5;
 
 /** A stopped node usually causes the other problems. */
@@ -163,7 +163,7 @@ function laggingReasons(quorum: QuorumStatus, self: ReplicaKey, silentMs: number
     !isSameReplica(key, self) &&
     // A silent observer is a fenced broker or a removed node, not a lagging one.
     lastContactMsAgo <= silentMs &&
-    quorum.logEndOffset - matchOffset > FAR_BEHIND_OFFSETS;
+    quorum.logEndOffset - matchOffset > MAX_OBSERVER_LAG;
   const lagging = quorum.replicas.filter(behind);
   if (lagging.length === 0) return [];
   const furthest = Math.max(...lagging.map(({ matchOffset }) => quorum.logEndOffset - matchOffset));
@@ -191,7 +191,7 @@ function partitionReasons({ image, config, unopened = [], damaged = [] }: Health
     }),
   ];
   const add = (
-    found: PartitionCount,
+    found: UnhealthyPartitionCount,
     reason: Omit<HealthReason, 'detail' | 'command'>,
     verb: string,
   ): void => {
@@ -245,14 +245,14 @@ function reportedReasons(
   const firstOfBroker = replicas.filter(
     ({ brokerId }, at) => replicas.findIndex((each) => each.brokerId === brokerId) === at,
   );
-  const told = firstOfBroker
+  const reported = firstOfBroker
     .slice(0, MAX_NAMED)
     .map((each) => `${nameOf(each)} on broker ${each.brokerId} (${each.cause || 'see its log'})`);
   return [
     {
       severity: 'warning',
       ...reason,
-      detail: `${counted(replicas.length, 'replica')} ${problem}: ${named(told, replicas.length)}`,
+      detail: `${counted(replicas.length, 'replica')} ${problem}: ${named(reported, replicas.length)}`,
       command: `tidemark partition explain ${image.topicById(first.topicId)?.name ?? ''}:${first.partition}`,
     },
   ];
@@ -280,7 +280,7 @@ function remedyFor(
   image: HealthInputs['image'],
   fenced: readonly { readonly id: BrokerId }[],
 ): { readonly remedy: string; readonly command: string } {
-  const [idle] = fenced.filter(({ id }) => image.holdings(id).replicas === 0);
+  const [idle] = fenced.filter(({ id }) => image.replicaCounts(id).replicas === 0);
   if (idle === undefined) {
     return { remedy: 'restart them, or check their logs', command: 'tidemark cluster info' };
   }

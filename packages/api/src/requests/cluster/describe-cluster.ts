@@ -9,39 +9,39 @@ import type {
   FeatureLevel,
   NodeEndpoint,
 } from '@tidemark/messages';
-import type { QuorumContext } from '../quorum/quorum-context.ts';
-import { leads } from '../quorum/describe-quorum.ts';
-import { whenCurrent } from '../linearizable.ts';
-import { brokerAnswers } from './metadata-answers.ts';
-import { partitionHealth } from './partition-health.ts';
-import { anyone } from '../../access/access-rule.ts';
+import { allowAuthenticated } from '../../access/access-rule.ts';
 import { defineRequest } from '../../request.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
+import { isQuorumLeader } from '../quorum/describe-quorum.ts';
+import type { QuorumContext } from '../quorum/quorum-context.ts';
+import { describeBrokers } from './metadata-responses.ts';
+import { partitionHealth } from './partition-health.ts';
 
 export const describeCluster = defineRequest({
   name: 'DescribeCluster',
-  allow: anyone,
+  allow: allowAuthenticated,
   async handle(
     context: QuorumContext,
     request: DescribeClusterRequestOutput,
   ): Promise<DescribeClusterResponse> {
-    const error = await whenCurrent(context, request);
+    const error = await waitForReadBarrier(context, request);
     const { metadata, config, clusterId, version } = context;
     const { image, quorum } = metadata;
     const { offline, underMinIsr, underReplicated } = partitionHealth(
       image,
       config,
-      leads(context) ? metadata.sessions?.offlineReplicas(image) : undefined,
+      isQuorumLeader(context) ? metadata.sessions?.offlineReplicas(image) : undefined,
     );
     return {
       ...(error === undefined ? {} : { error }),
       clusterId,
       controllerId: quorum.leader?.nodeId ?? -1,
-      brokers: brokerAnswers(context, image),
+      brokers: describeBrokers(context, image),
       metadataOffset: image.offset,
       version,
       topicCount: image.topicCount,
       partitionCount: image.partitionCount,
-      nodes: nodeAnswers(context),
+      nodes: nodeResponses(context),
       features: featureLevels(image),
       offlinePartitionCount: offline.count,
       underReplicatedPartitionCount: offline.count + underMinIsr.count + underReplicated.count,
@@ -56,7 +56,7 @@ function featureLevels(image: MetadataImage): FeatureLevel[] {
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-function nodeAnswers({ metadata }: QuorumContext): ClusterNode[] {
+function nodeResponses({ metadata }: QuorumContext): ClusterNode[] {
   const { image, quorum, self } = metadata;
   const nodeIds = new Set<number>([
     self.nodeId,

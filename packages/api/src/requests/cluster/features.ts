@@ -4,7 +4,7 @@ import type { MetadataImage } from '@tidemark/controller';
 import { METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { errorDetail } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
-import type { NodeContext } from '../../node.ts';
+import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
 /** Kafka's tools translate the levels of `metadata.version` to releases of Kafka, so Tidemark's own levels have another name. */

@@ -1,16 +1,16 @@
 // ClusterService.GetMetadata: returns the brokers, and the partitions and leaders of the requested topics. If auto.create.topics.enable is
 // set (default: off), missing topics that are requested by name are created first, as in Kafka.
 
+import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { isFailure, isInternalTopic, isTopicName } from '@tidemark/core';
 import type { GetMetadataRequestOutput, GetMetadataResponse } from '@tidemark/messages';
-import { CLUSTER_RESOURCE } from '@tidemark/controller';
-import type { NodeContext } from '../../node.ts';
-import { topicPermission } from '../../access/topic-permission.ts';
-import { ownerOf } from '../../access/owner-policy.ts';
-import { decided, whenHosted } from '../decided.ts';
-import { metadataAnswer } from './metadata-answers.ts';
 import { checkedByHandler } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
+import { callerAsOwner } from '../../access/owner-policy.ts';
+import { topicPermission } from '../../access/topic-permission.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
+import { metadataResponse } from './metadata-responses.ts';
 
 export const getMetadata = defineRequest({
   name: 'GetMetadata',
@@ -18,12 +18,12 @@ export const getMetadata = defineRequest({
   async handle(
     context: NodeContext,
     request: GetMetadataRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<GetMetadataResponse> {
     if (context.config.get('auto.create.topics.enable') && !request.skipTopicCreation) {
       await createMissing(context, request, call);
     }
-    return metadataAnswer(context, request, topicPermission(context, call.caller, 'describe'));
+    return metadataResponse(context, request, topicPermission(context, call.caller, 'describe'));
   },
 });
 
@@ -31,7 +31,7 @@ export const getMetadata = defineRequest({
 async function createMissing(
   context: NodeContext,
   request: GetMetadataRequestOutput,
-  call: Call,
+  call: ApiCall,
 ): Promise<void> {
   const { caller } = call;
   const { image } = context.metadata;
@@ -58,8 +58,8 @@ async function createMissing(
     assignments: [],
     configs: new Map<string, string>(),
   }));
-  const creator = ownerOf(context, caller, 'deadLetterOwners')?.principal;
-  const created = await decided(
+  const creator = callerAsOwner(context, caller, 'deadLetterOwners')?.principal;
+  const created = await submitToController(
     context,
     call,
     { type: 'createTopics', topics, validateOnly: false, creator },
@@ -70,5 +70,5 @@ async function createMissing(
     return;
   }
   const ids = created.topics.flatMap((topic) => (topic.ok ? (topic.topicId ?? []) : []));
-  await whenHosted(context, ids);
+  await waitForLocalReplicas(context, ids);
 }

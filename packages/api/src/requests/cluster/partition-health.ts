@@ -16,7 +16,7 @@ import {
 import { partitionName } from '@tidemark/core';
 
 /** The number of partitions with a problem, and the names of the first few. */
-export interface PartitionCount {
+export interface UnhealthyPartitionCount {
   readonly count: number;
   /** Formatted as `topic-partition`. */
   readonly first: readonly string[];
@@ -24,16 +24,16 @@ export interface PartitionCount {
 
 export interface PartitionHealth {
   /** Without a leader, or with a leader that cannot open its replica. */
-  readonly offline: PartitionCount;
+  readonly offline: UnhealthyPartitionCount;
   /** With a leader, but with fewer in-sync replicas than min.insync.replicas: writes with acks=all are rejected. */
-  readonly underMinIsr: PartitionCount;
+  readonly underMinIsr: UnhealthyPartitionCount;
   /** With fewer in-sync replicas than replicas, but neither offline nor below min.insync.replicas. */
-  readonly underReplicated: PartitionCount;
+  readonly underReplicated: UnhealthyPartitionCount;
 }
 
 const MAX_NAMED = 5;
 
-class Counter implements PartitionCount {
+class Counter implements UnhealthyPartitionCount {
   count = 0;
   readonly first: string[] = [];
 

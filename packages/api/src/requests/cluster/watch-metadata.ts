@@ -8,8 +8,8 @@ import { TidemarkError } from '@tidemark/core';
 import type { WatchMetadataRequestOutput, WatchMetadataResponse } from '@tidemark/messages';
 import { topicPermission } from '../../access/topic-permission.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
-import type { NodeContext } from '../../node.ts';
-import { metadataAnswer } from './metadata-answers.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { metadataResponse } from './metadata-responses.ts';
 
 const controllerOf = ({ metadata }: NodeContext): number => metadata.leader?.nodeId ?? -1;
 
@@ -32,8 +32,8 @@ export const watchMetadata = defineStream({
     const show = async (): Promise<void> => {
       if (sending || request === undefined) return;
       sending = true;
-      while (!stream.isOver) {
-        const metadata = metadataAnswer(context, request, permission);
+      while (!stream.isClosed) {
+        const metadata = metadataResponse(context, request, permission);
         // Ignores the metadata offset, which increases with every change in the cluster.
         const seen = JSON.stringify({ ...metadata, metadataOffset: 0 });
         if (seen === shown) break;

@@ -14,9 +14,9 @@ import {
   type AlterShareGroupOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { checkDistinct, groupIdOf, partitionResult } from './group-requests.ts';
+import { checkDistinctPartitions, groupIdOf, partitionResult } from './group-requests.ts';
 
 type Start = AlterShareGroupOffsetsRequestOutput['partitions'][number];
 
@@ -27,16 +27,18 @@ export const alterShareGroupOffsets = defineRequest({
     context: BrokerContext,
     { groupId, partitions }: AlterShareGroupOffsetsRequestOutput,
   ): Promise<AlterShareGroupOffsetsResponse> {
-    const refused =
+    const error =
       groupId === ''
         ? failure('INVALID_GROUP_ID')
-        : checkDistinct(partitions.map(({ topic, partition }) => ({ topic, topicId: '', partition })));
-    if (refused !== undefined) return { error: failureDetail(refused) };
+        : checkDistinctPartitions(
+            partitions.map(({ topic, partition }) => ({ topic, topicId: '', partition })),
+          );
+    if (error !== undefined) return { error: failureDetail(error) };
     const wanted = partitions.map((start) => resetOf(context, start));
     const resets = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
-    const answer = await context.groups.resetShares(groupIdOf(groupId), resets);
-    if (!answer.ok) return { error: failureDetail(answer) };
-    const failures = new Map(resets.map((reset, at) => [reset, answer.failures[at]]));
+    const response = await context.groups.resetShares(groupIdOf(groupId), resets);
+    if (!response.ok) return { error: failureDetail(response) };
+    const failures = new Map(resets.map((reset, at) => [reset, response.failures[at]]));
     return {
       results: wanted.map((each, at) => {
         const failed = isFailure(each) ? each : failures.get(each);

@@ -9,9 +9,16 @@ import {
   type CommitOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { asked, groupIdOf, instanceIdOf, memberIdOf, partitionResult, topicIdOf } from './group-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import {
+  callGroupCoordinator,
+  groupIdOf,
+  instanceIdOf,
+  memberIdOf,
+  partitionResult,
+  topicIdOf,
+} from './group-requests.ts';
 
 interface Request extends CommitOffsetsRequestOutput {
   /** Rejects members with the new group protocol (KIP-848), because the client would not understand their errors. */
@@ -21,13 +28,13 @@ interface Request extends CommitOffsetsRequestOutput {
 export const commitOffsets = defineRequest({
   name: 'CommitOffsets',
   allow: allOf(onGroup('read'), onTopics('offsets', 'read')),
-  async handle(context: BrokerContext, request: Request, call: Call): Promise<CommitOffsetsResponse> {
+  async handle(context: BrokerContext, request: Request, call: ApiCall): Promise<CommitOffsetsResponse> {
     if (request.isClassicOnly === true && context.groups.hasEpoch(request.groupId, request.memberId)) {
       return {
         error: errorDetail('UNSUPPORTED_VERSION', 'members with the new group protocol need OffsetCommit 9'),
       };
     }
-    const response = await asked<'commitOffsets'>(context, call, {
+    const response = await callGroupCoordinator<'commitOffsets'>(context, call, {
       type: 'commitOffsets',
       groupId: groupIdOf(request.groupId),
       memberId: memberIdOf(request.memberId),

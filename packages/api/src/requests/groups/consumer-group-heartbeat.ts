@@ -1,16 +1,16 @@
 // GroupService.ConsumerGroupHeartbeat: the only request of members with the new group protocol (KIP-848).
 
 import { partitionKey, type PartitionKey, type PartitionSet } from '@tidemark/group';
-import {
-  type ConsumerGroupHeartbeatRequestOutput,
-  type ConsumerGroupHeartbeatResponse,
-  type GroupPartitionsOutput,
+import type {
+  ConsumerGroupHeartbeatRequestOutput,
+  ConsumerGroupHeartbeatResponse,
+  GroupPartitionsOutput,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
+import { onGroup } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
 import { groupIdOf, instanceIdOf, memberIdOf, topicIdOf } from './group-requests.ts';
 import { memberHeartbeat } from './member-heartbeat.ts';
-import { onGroup } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
 
 export const consumerGroupHeartbeat = defineRequest({
   name: 'ConsumerGroupHeartbeat',
@@ -18,7 +18,7 @@ export const consumerGroupHeartbeat = defineRequest({
   handle(
     context: BrokerContext,
     request: ConsumerGroupHeartbeatRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<ConsumerGroupHeartbeatResponse> {
     const { memberEpoch, clientId, rackId, rebalanceTimeoutMs, maxWaitMs, ownedPartitions } = request;
     return memberHeartbeat(context, call, {

@@ -6,11 +6,11 @@ import {
   type DeleteGroupsRequestOutput,
   type DeleteGroupsResponse,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
-import { asked, checkGroups, errorOf, groupIdOf } from './group-requests.ts';
-import { releaseRetention, retainingTopics } from './retention-groups.ts';
 import { onGroups } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callGroupCoordinator, checkGroupIds, outcomeError, groupIdOf } from './group-requests.ts';
+import { releaseRetention, retainingTopics } from './retention-groups.ts';
 
 /** Deletions of one request that wait for the coordinator at the same time. Its queue is limited, and members need it, too. */
 const MAX_IN_FLIGHT = 1_000;
@@ -29,16 +29,16 @@ export const deleteGroups = defineRequest({
   async handle(
     context: BrokerContext,
     { groupIds }: DeleteGroupsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<DeleteGroupsResponse> {
-    const refused = checkGroups(groupIds);
-    if (refused !== undefined) {
-      return { results: groupIds.map((groupId) => ({ groupId, error: failureDetail(refused) })) };
+    const error = checkGroupIds(groupIds);
+    if (error !== undefined) {
+      return { results: groupIds.map((groupId) => ({ groupId, error: failureDetail(error) })) };
     }
     const deleteGroup = async (groupId: string): Promise<DeleteGroupResult> => {
       const isRetained =
         retainingTopics(context.metadata.image, groupId).length > 0 && !isConsumerGroup(context, groupId);
-      const outcome = await asked<'deleteGroup'>(context, call, {
+      const outcome = await callGroupCoordinator<'deleteGroup'>(context, call, {
         type: 'deleteGroup',
         groupId: groupIdOf(groupId),
       });
@@ -46,7 +46,7 @@ export const deleteGroups = defineRequest({
       const isGone = outcome.ok || outcome.error === 'GROUP_ID_NOT_FOUND';
       const released =
         isRetained && isGone ? ((await releaseRetention(context, call, groupId)) ?? OK) : outcome;
-      return { groupId, error: errorOf(released) };
+      return { groupId, error: outcomeError(released) };
     };
     const results: DeleteGroupResult[] = [];
     for (let at = 0; at < groupIds.length; at += MAX_IN_FLIGHT) {

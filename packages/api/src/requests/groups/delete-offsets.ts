@@ -6,9 +6,9 @@ import {
   type DeleteOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { asked, groupIdOf, offsetPlace, partitionResult } from './group-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callGroupCoordinator, groupIdOf, toOffsetPartition, partitionResult } from './group-requests.ts';
 
 export const deleteOffsets = defineRequest({
   name: 'DeleteOffsets',
@@ -16,12 +16,12 @@ export const deleteOffsets = defineRequest({
   async handle(
     context: BrokerContext,
     request: DeleteOffsetsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<DeleteOffsetsResponse> {
-    const response = await asked<'deleteOffsets'>(context, call, {
+    const response = await callGroupCoordinator<'deleteOffsets'>(context, call, {
       type: 'deleteOffsets',
       groupId: groupIdOf(request.groupId),
-      partitions: request.partitions.map(offsetPlace),
+      partitions: request.partitions.map(toOffsetPartition),
     });
     if (!response.ok) return { error: failureDetail(response) };
     return { results: response.partitions.map((each) => partitionResult(each, each.outcome)) };

@@ -7,7 +7,7 @@ import {
   type DeleteShareGroupOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { groupIdOf } from './group-requests.ts';
 

@@ -3,9 +3,9 @@
 import type {
   DescribedConsumer as Consumer,
   GroupDescription as Described,
-  OffsetPlace,
+  OffsetPartition,
   RebalanceCause as Cause,
-  RememberedRebalance,
+  RebalanceHistoryEntry,
 } from '@tidemark/group';
 import {
   failureDetail,
@@ -17,10 +17,10 @@ import {
   type RebalanceCause,
   type RememberedRebalance as WireRebalance,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
-import { checkGroups, groupIdOf } from './group-requests.ts';
 import { onGroups } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
+import { checkGroupIds, groupIdOf } from './group-requests.ts';
 
 export const describeGroups = defineRequest({
   name: 'DescribeGroups',
@@ -29,19 +29,19 @@ export const describeGroups = defineRequest({
     { groups, clock }: BrokerContext,
     { groupIds }: DescribeGroupsRequestOutput,
   ): DescribeGroupsResponse {
-    const refused = checkGroups(groupIds);
+    const error = checkGroupIds(groupIds);
     return {
       groups: groupIds.map((groupId): GroupDescription => {
-        const described = refused ?? groups.describe(groupIdOf(groupId));
+        const described = error ?? groups.describe(groupIdOf(groupId));
         return described.ok
-          ? descriptionAnswer(described.group, clock.monotonicMs())
+          ? descriptionResponse(described.group, clock.monotonicMs())
           : { groupId, error: failureDetail(described) };
       }),
     };
   },
 });
 
-function descriptionAnswer(group: Described, nowMs: number): GroupDescription {
+function descriptionResponse(group: Described, nowMs: number): GroupDescription {
   const { groupId, type, state, stateTimestampMs, protocolType, protocol, generation, leader } = group;
   return {
     groupId,
@@ -60,24 +60,24 @@ function descriptionAnswer(group: Described, nowMs: number): GroupDescription {
           sessionDeadlineMs === undefined ? 0 : Math.max(1, Math.ceil(sessionDeadlineMs - nowMs)),
         groupInstanceId: instanceId ?? '',
         awaited: isAwaited,
-        consumer: consumer === undefined ? null : consumerAnswer(consumer),
+        consumer: consumer === undefined ? null : consumerResponse(consumer),
       }),
     ),
-    rebalances: group.rebalances.map(rebalanceAnswer),
+    rebalances: group.rebalances.map(rebalanceResponse),
   };
 }
 
-const consumerAnswer = (consumer: Consumer): DescribedConsumer => ({
+const consumerResponse = (consumer: Consumer): DescribedConsumer => ({
   memberEpoch: consumer.epoch,
   rackId: consumer.rack ?? '',
   subscribedTopics: [...consumer.topics],
   subscribedPattern: consumer.pattern ?? '',
-  assigned: consumer.assigned.map(placeAnswer),
-  target: consumer.target.map(placeAnswer),
+  assigned: consumer.assigned.map(partitionResponse),
+  target: consumer.target.map(partitionResponse),
   classic: consumer.isClassic,
 });
 
-const placeAnswer = ({ topic, topicId, partition }: OffsetPlace) => ({
+const partitionResponse = ({ topic, topicId, partition }: OffsetPartition) => ({
   topic,
   topicId: topicId ?? '',
   partition,
@@ -99,7 +99,7 @@ const causes: Readonly<Record<Cause['type'], RebalanceCause>> = {
   partitionsInitialized: 'REBALANCE_CAUSE_PARTITIONS_INITIALIZED',
 };
 
-function rebalanceAnswer({ timestampMs, generation, cause }: RememberedRebalance): WireRebalance {
+function rebalanceResponse({ timestampMs, generation, cause }: RebalanceHistoryEntry): WireRebalance {
   return {
     timestampMs,
     generationId: generation,

@@ -5,10 +5,10 @@ import {
   type DescribeShareGroupOffsetsRequestOutput,
   type DescribeShareGroupOffsetsResponse,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
-import { groupIdOf } from './group-requests.ts';
 import { onGroup } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { groupIdOf } from './group-requests.ts';
 
 export const describeShareGroupOffsets = defineRequest({
   name: 'DescribeShareGroupOffsets',
@@ -16,7 +16,7 @@ export const describeShareGroupOffsets = defineRequest({
   async handle(
     { groups, authorizer }: BrokerContext,
     { groupId }: DescribeShareGroupOffsetsRequestOutput,
-    { caller }: Call,
+    { caller }: ApiCall,
   ): Promise<DescribeShareGroupOffsetsResponse> {
     const described = await groups.shareOffsets(groupIdOf(groupId));
     if (!described.ok) return { error: failureDetail(described) };

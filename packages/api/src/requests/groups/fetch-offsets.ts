@@ -4,7 +4,7 @@
 // records again. In a group that uses transactions, that would break their promise, so the broker first makes sure that it is still the
 // coordinator.
 
-import type { ServedOffset } from '@tidemark/coordinators';
+import type { ResolvedOffset } from '@tidemark/coordinators';
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import {
   failureDetail,
@@ -13,9 +13,9 @@ import {
   type FetchOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onEveryTopic, onGroup } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { checkDistinct, groupIdOf, memberIdOf, offsetPlace } from './group-requests.ts';
+import { checkDistinctPartitions, groupIdOf, memberIdOf, toOffsetPartition } from './group-requests.ts';
 
 /** The election of a controller takes less. */
 const CURRENT_WITHIN_MS = 5_000;
@@ -38,7 +38,7 @@ export const fetchOffsets = defineRequest({
     { groups, metadata }: BrokerContext,
     { groupId, memberId, memberEpoch, partitions, allPartitions, requireStable }: FetchOffsetsRequestOutput,
   ): Promise<FetchOffsetsResponse> {
-    const repeated = checkDistinct(partitions);
+    const repeated = checkDistinctPartitions(partitions);
     if (repeated !== undefined) return { error: failureDetail(repeated) };
     if (requireStable && groups.usesTransactions(groupIdOf(groupId))) {
       const current = await metadata.readBarrier(CURRENT_WITHIN_MS);
@@ -51,20 +51,21 @@ export const fetchOffsets = defineRequest({
     if (fenced !== undefined) return { error: failureDetail(fenced) };
     const fetched = groups.fetchOffsets(
       groupIdOf(groupId),
-      allPartitions ? undefined : partitions.map(offsetPlace),
+      allPartitions ? undefined : partitions.map(toOffsetPartition),
     );
     if (!fetched.ok) return { error: failureDetail(fetched) };
-    const isUnstable = ({ isPending }: ServedOffset): boolean => requireStable && isPending;
+    const isUnstable = ({ isPending }: ResolvedOffset): boolean => requireStable && isPending;
     // A partition whose only offset is that of an open transaction has none without `requireStable`.
-    const isListed = (served: ServedOffset): boolean => served.committed !== undefined || isUnstable(served);
+    const isListed = (served: ResolvedOffset): boolean =>
+      served.committed !== undefined || isUnstable(served);
     const offsets = allPartitions ? fetched.offsets.filter(isListed) : fetched.offsets;
     return {
-      offsets: offsets.map((served) => (isUnstable(served) ? unstable(served) : offsetAnswer(served))),
+      offsets: offsets.map((served) => (isUnstable(served) ? unstable(served) : offsetResponse(served))),
     };
   },
 });
 
-const unstable = ({ topic, topicId, partition }: ServedOffset): CommittedOffset => ({
+const unstable = ({ topic, topicId, partition }: ResolvedOffset): CommittedOffset => ({
   topic,
   topicId: topicId ?? '',
   partition,
@@ -72,9 +73,10 @@ const unstable = ({ topic, topicId, partition }: ServedOffset): CommittedOffset 
   error: failureDetail(failure('UNSTABLE_OFFSET_COMMIT')),
 });
 
-function offsetAnswer(served: ServedOffset): CommittedOffset {
-  const { topic, topicId = '', partition, committed, startsAtBeginning, refused } = served;
-  if (refused !== undefined) return { topic, topicId, partition, offset: -1, error: failureDetail(refused) };
+function offsetResponse(served: ResolvedOffset): CommittedOffset {
+  const { topic, topicId = '', partition, committed, startsAtBeginning, rejection } = served;
+  if (rejection !== undefined)
+    return { topic, topicId, partition, offset: -1, error: failureDetail(rejection) };
   if (committed === undefined) return { topic, topicId, partition, offset: -1, startsAtBeginning };
   const { offset, leaderEpoch, metadata, commitTimestampMs } = committed;
   return leaderEpoch < 0

@@ -10,9 +10,9 @@ import {
   type FindCoordinatorResponse,
 } from '@tidemark/messages';
 import { onGroups } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { clientEndpoint } from '../cluster/metadata-answers.ts';
+import { clientEndpoint } from '../cluster/metadata-responses.ts';
 
 /** Time to wait for the creation of the topic, in ms. The client retries after that. */
 const CREATION_MS = 5_000;
@@ -25,21 +25,21 @@ export const findCoordinator = defineRequest({
     { groupIds }: FindCoordinatorRequestOutput,
   ): Promise<FindCoordinatorResponse> {
     const topic = await context.offsetsTopic.ensure(CREATION_MS);
-    return { coordinators: groupIds.map((groupId) => answerFor(context, topic, groupId)) };
+    return { coordinators: groupIds.map((groupId) => responseFor(context, topic, groupId)) };
   },
 });
 
-function answerFor(context: BrokerContext, topic: TopicImage | Failure, groupId: string): Coordinator {
-  const refuse = (refused: Failure): Coordinator => ({
+function responseFor(context: BrokerContext, topic: TopicImage | Failure, groupId: string): Coordinator {
+  const reject = (error: Failure): Coordinator => ({
     groupId,
-    error: failureDetail(refused),
+    error: failureDetail(error),
     nodeId: -1,
     host: '',
     port: -1,
   });
-  if (isFailure(topic)) return refuse(topic);
+  if (isFailure(topic)) return reject(topic);
   const broker = coordinatorOf(context.metadata.image, topic, groupId);
-  if (isFailure(broker)) return refuse(broker);
+  if (isFailure(broker)) return reject(broker);
   const endpoint = clientEndpoint(broker, context.listenerName);
   return { groupId, nodeId: broker.id, host: endpoint?.host ?? '', port: endpoint?.port ?? 0 };
 }

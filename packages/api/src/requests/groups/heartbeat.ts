@@ -2,10 +2,10 @@
 
 import type { Generation } from '@tidemark/group';
 import type { HeartbeatRequestOutput, HeartbeatResponse } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
-import { asked, errorOf, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 import { onGroup } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callGroupCoordinator, outcomeError, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 
 export const heartbeat = defineRequest({
   name: 'Heartbeat',
@@ -13,15 +13,15 @@ export const heartbeat = defineRequest({
   async handle(
     context: BrokerContext,
     request: HeartbeatRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<HeartbeatResponse> {
-    const response = await asked<'heartbeat'>(context, call, {
+    const response = await callGroupCoordinator<'heartbeat'>(context, call, {
       type: 'heartbeat',
       groupId: groupIdOf(request.groupId),
       memberId: memberIdOf(request.memberId),
       instanceId: instanceIdOf(request.groupInstanceId),
       generation: request.generationId as Generation,
     });
-    return { error: errorOf(response) };
+    return { error: outcomeError(response) };
   },
 });

@@ -6,10 +6,10 @@ import {
   type JoinGroupResponse,
   type JoinedMember,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
-import { asked, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 import { onGroup } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callGroupCoordinator, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 
 export const joinGroup = defineRequest({
   name: 'JoinGroup',
@@ -17,10 +17,10 @@ export const joinGroup = defineRequest({
   async handle(
     context: BrokerContext,
     request: JoinGroupRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<JoinGroupResponse> {
     const { clientId, groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs, protocolType, reason } = request;
-    const response = await asked<'join'>(context, call, {
+    const response = await callGroupCoordinator<'join'>(context, call, {
       type: 'join',
       groupId: groupIdOf(request.groupId),
       memberId: memberIdOf(request.memberId),

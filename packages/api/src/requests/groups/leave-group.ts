@@ -6,10 +6,10 @@ import {
   type LeaveGroupResponse,
   type LeftMember,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
-import { asked, errorOf, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 import { onGroup } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callGroupCoordinator, outcomeError, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 
 export const leaveGroup = defineRequest({
   name: 'LeaveGroup',
@@ -17,9 +17,9 @@ export const leaveGroup = defineRequest({
   async handle(
     context: BrokerContext,
     request: LeaveGroupRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<LeaveGroupResponse> {
-    const response = await asked<'leave'>(context, call, {
+    const response = await callGroupCoordinator<'leave'>(context, call, {
       type: 'leave',
       groupId: groupIdOf(request.groupId),
       members: request.members.map(({ memberId, groupInstanceId, reason }) => ({
@@ -33,7 +33,7 @@ export const leaveGroup = defineRequest({
       members: response.members.map(({ memberId, instanceId, outcome }): LeftMember => ({
         memberId,
         groupInstanceId: instanceId ?? '',
-        error: errorOf(outcome),
+        error: outcomeError(outcome),
       })),
     };
   },

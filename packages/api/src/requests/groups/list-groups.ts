@@ -3,7 +3,7 @@
 import { failure } from '@tidemark/core';
 import type { ConsumerGroupState, GroupState } from '@tidemark/group';
 import { failureDetail, type ListGroupsRequestOutput, type ListGroupsResponse } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
 const STATES: readonly (GroupState | ConsumerGroupState)[] = [

@@ -5,9 +5,9 @@ import { failure, type Failure, type PartitionIndex } from '@tidemark/core';
 import { parsePartitionKey, type ConsumerHeartbeatRequest, type PartitionSet } from '@tidemark/group';
 import { failureDetail, type ConsumerGroupHeartbeatResponse } from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
-import type { BrokerContext } from '../../node.ts';
-import { asked, groupIdOf, topicIdOf } from './group-requests.ts';
-import type { Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import type { ApiCall } from '../../request.ts';
+import { callGroupCoordinator, groupIdOf, topicIdOf } from './group-requests.ts';
 
 type Heartbeat = Omit<
   ConsumerHeartbeatRequest,
@@ -17,7 +17,7 @@ type Heartbeat = Omit<
 /** Members may only subscribe to topics that they may describe. The response waits until there is news or the client sends another request. */
 export async function memberHeartbeat(
   context: BrokerContext,
-  call: Call,
+  call: ApiCall,
   heartbeat: Heartbeat,
 ): Promise<ConsumerGroupHeartbeatResponse> {
   const { groupId, memberId, topics } = heartbeat;
@@ -26,15 +26,15 @@ export async function memberHeartbeat(
   // For members, the coordinator decides: they can repeat topics that they have subscribed to before.
   const denied = heartbeat.memberEpoch > 0 ? undefined : topics?.find((topic) => !mayDescribe(topic));
   if (denied !== undefined) return { error: failureDetail(deniedTopic(denied)), memberEpoch: 0 };
-  const answer = asked<'consumerHeartbeat'>(context, call, {
+  const result = callGroupCoordinator<'consumerHeartbeat'>(context, call, {
     ...heartbeat,
     type: 'consumerHeartbeat',
     clientHost: call.caller.host,
     principal: call.caller.principal,
     mayDescribe,
   });
-  call.onNextRequest?.(() => void context.groups.ask<'endWait'>({ type: 'endWait', groupId, memberId }));
-  const response = await answer;
+  call.onNextRequest?.(() => void context.groups.send<'endWait'>({ type: 'endWait', groupId, memberId }));
+  const response = await result;
   if (!response.ok) return { error: failureDetail(response), memberEpoch: 0 };
   const { memberEpoch, heartbeatIntervalMs, assignment } = response;
   return {

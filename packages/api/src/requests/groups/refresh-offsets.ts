@@ -6,9 +6,9 @@ import {
   type RefreshOffsetsResponse,
 } from '@tidemark/messages';
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { asked, groupIdOf, offsetPlace, partitionResult } from './group-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callGroupCoordinator, groupIdOf, toOffsetPartition, partitionResult } from './group-requests.ts';
 
 export const refreshOffsets = defineRequest({
   name: 'RefreshOffsets',
@@ -16,12 +16,12 @@ export const refreshOffsets = defineRequest({
   async handle(
     context: BrokerContext,
     request: RefreshOffsetsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<RefreshOffsetsResponse> {
-    const response = await asked<'refreshOffsets'>(context, call, {
+    const response = await callGroupCoordinator<'refreshOffsets'>(context, call, {
       type: 'refreshOffsets',
       groupId: groupIdOf(request.groupId),
-      partitions: request.partitions.map(offsetPlace),
+      partitions: request.partitions.map(toOffsetPartition),
     });
     if (!response.ok) return { error: failureDetail(response) };
     return {

@@ -3,9 +3,9 @@
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { failure, isFailure, type Failure } from '@tidemark/core';
-import type { NodeContext } from '../../node.ts';
-import type { Call } from '../../request.ts';
-import { decided } from '../decided.ts';
+import type { NodeContext } from '../../node-context.ts';
+import type { ApiCall } from '../../request.ts';
+import { submitToController } from '../controller-submit.ts';
 
 const groupsOf = ({ configs }: TopicImage): readonly string[] =>
   retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG));
@@ -30,7 +30,7 @@ export function retainingTopics(image: MetadataImage, groupId: string): readonly
 /** Removes a deleted group from all topics, which would otherwise keep their records until it starts again. */
 export async function releaseRetention(
   context: NodeContext,
-  call: Call,
+  call: ApiCall,
   groupId: string,
 ): Promise<Failure | undefined> {
   const name = RETENTION_GROUPS_CONFIG;
@@ -47,7 +47,7 @@ export async function releaseRetention(
     ),
     validateOnly: false,
   } as const;
-  const response = await decided(context, call, command, 0);
+  const response = await submitToController(context, call, command, 0);
   const failed = isFailure(response) ? response : response.resources.find(isFailure);
   if (!isFailure(failed)) return undefined;
   const message = `the group is deleted, but may still be in ${name} of its topics (${failed.message}): delete it again`;

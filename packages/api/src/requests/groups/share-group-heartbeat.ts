@@ -2,11 +2,11 @@
 
 import { NO_PARTITIONS } from '@tidemark/group';
 import type { ShareGroupHeartbeatRequestOutput, ShareGroupHeartbeatResponse } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
+import { onGroup } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
 import { groupIdOf, memberIdOf } from './group-requests.ts';
 import { memberHeartbeat } from './member-heartbeat.ts';
-import { onGroup } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
 
 export const shareGroupHeartbeat = defineRequest({
   name: 'ShareGroupHeartbeat',
@@ -14,7 +14,7 @@ export const shareGroupHeartbeat = defineRequest({
   handle(
     context: BrokerContext,
     { groupId, memberId, memberEpoch, clientId, rackId, ...request }: ShareGroupHeartbeatRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<ShareGroupHeartbeatResponse> {
     const topics = request.subscribedTopics?.names;
     return memberHeartbeat(context, call, {

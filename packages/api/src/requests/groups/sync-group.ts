@@ -2,10 +2,10 @@
 
 import type { Generation } from '@tidemark/group';
 import { failureDetail, type SyncGroupRequestOutput, type SyncGroupResponse } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
-import { asked, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 import { onGroup } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callGroupCoordinator, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 
 export const syncGroup = defineRequest({
   name: 'SyncGroup',
@@ -13,10 +13,10 @@ export const syncGroup = defineRequest({
   async handle(
     context: BrokerContext,
     request: SyncGroupRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<SyncGroupResponse> {
     const { protocolType, protocolName, assignments } = request;
-    const response = await asked<'sync'>(context, call, {
+    const response = await callGroupCoordinator<'sync'>(context, call, {
       type: 'sync',
       groupId: groupIdOf(request.groupId),
       memberId: memberIdOf(request.memberId),

@@ -3,9 +3,9 @@
 import { isFailure } from '@tidemark/core';
 import type { CancelJobsRequestOutput, CancelJobsResponse } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { checkOffset } from '../partitions.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkOffset } from '../partition-validation.ts';
 import { requesterOf } from '../schedule/schedule-requests.ts';
 import { forEachJob } from './job-id-requests.ts';
 
@@ -23,7 +23,7 @@ export const cancelJobs = defineRequest({
   async handle(
     context: BrokerContext,
     { jobs }: CancelJobsRequestOutput,
-    { caller }: Call,
+    { caller }: ApiCall,
   ): Promise<CancelJobsResponse> {
     const results = await forEachJob(context, jobs, async (wire, partition) => {
       const offset = checkOffset(wire.offset, 'offset');

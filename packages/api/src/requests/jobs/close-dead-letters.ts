@@ -9,10 +9,10 @@ import {
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import type { BrokerContext } from '../../node.ts';
-import { readyQuota } from '../../quotas/ready-quota.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { checkOffset, checkTopicName } from '../partitions.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkOffset, checkTopicName } from '../partition-validation.ts';
 import { checkCount, checkJobRequest, findDeadLetters } from './job-requests.ts';
 
 const MAX_REQUEST_ID_LENGTH = 64;
@@ -23,7 +23,7 @@ export const closeDeadLetters = defineRequest({
   async handle(
     context: BrokerContext,
     request: CloseDeadLettersRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<CloseDeadLettersResponse> {
     const result = await close(context, request, call);
     if (isFailure(result)) return { error: failureDetail(result) };
@@ -39,7 +39,7 @@ export const closeDeadLetters = defineRequest({
 async function close(
   context: BrokerContext,
   request: CloseDeadLettersRequestOutput,
-  call: Call,
+  call: ApiCall,
 ): Promise<ClosedDeadLetters | Failure> {
   const { groupId, sourceTopic: topic, resend, requestId } = request;
   const address = checkJobRequest(context, call, request, resend ? 'read' : 'delete');
@@ -47,7 +47,7 @@ async function close(
   const denied = resend ? topicPermission(context, call.caller, 'write')({ topic, topicId: '' }) : undefined;
   const error = checkFields(request) ?? denied;
   if (error !== undefined) return error;
-  if (resend) await readyQuota(context, call, 'producer_byte_rate');
+  if (resend) await waitForByteQuota(context, call, 'producer_byte_rate');
   const index = await findDeadLetters(context, groupId, address);
   if (isFailure(index)) return index;
   const offsets = request.offsets.toSorted((one, other) => one - other);

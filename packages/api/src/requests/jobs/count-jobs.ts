@@ -1,12 +1,12 @@
 // LogService.CountJobs: the number of jobs in each state, in one partition.
 
-import type { PartitionJobs } from '@tidemark/coordinators';
+import type { PartitionJobCounts } from '@tidemark/coordinators';
 import { isFailure, type Failure } from '@tidemark/core';
 import { failureDetail, type CountJobsRequestOutput, type CountJobsResponse } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { checkJobRequest, COUNT_MS } from './job-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkJobRequest, JOB_COUNT_TIMEOUT_MS } from './job-requests.ts';
 
 const ACCEPTED_MS = 1_000;
 
@@ -16,7 +16,7 @@ export const countJobs = defineRequest({
   async handle(
     context: BrokerContext,
     request: CountJobsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<CountJobsResponse> {
     const jobs = await count(context, request, call);
     if (isFailure(jobs)) return { error: failureDetail(jobs) };
@@ -29,8 +29,8 @@ export const countJobs = defineRequest({
 async function count(
   context: BrokerContext,
   request: CountJobsRequestOutput,
-  call: Call,
-): Promise<PartitionJobs | Failure> {
+  call: ApiCall,
+): Promise<PartitionJobCounts | Failure> {
   const { clock, replicas, scheduleForwarder, jobs } = context;
   const address = checkJobRequest(context, call, request, 'describe');
   if (isFailure(address)) return address;
@@ -38,5 +38,5 @@ async function count(
   if (isFailure(partition)) return partition;
   // Delayed jobs that were just added are counted, too.
   const late = await scheduleForwarder.accepted(partition, partition.lastStableOffset, ACCEPTED_MS);
-  return late ?? jobs.queries.count(request.groupId, address, clock.monotonicMs() + COUNT_MS);
+  return late ?? jobs.queries.count(request.groupId, address, clock.monotonicMs() + JOB_COUNT_TIMEOUT_MS);
 }

@@ -3,7 +3,7 @@
 import { isFailure } from '@tidemark/core';
 import type { FindJobsRequestOutput, FindJobsResponse } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { forEachJob } from './job-id-requests.ts';
 

@@ -3,8 +3,8 @@
 import { isFailure, type Failure } from '@tidemark/core';
 import { failureDetail, MalformedRequest, type ErrorDetail } from '@tidemark/messages';
 import type { Partition } from '@tidemark/replica';
-import type { BrokerContext } from '../../node.ts';
-import { checkAddress, type WirePartition } from '../partitions.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { checkPartitionAddress, type WirePartition } from '../partition-validation.ts';
 
 const MAX_JOBS = 1_000;
 
@@ -19,7 +19,7 @@ export function forEachJob<Wire extends WirePartition, Fields extends object>(
   }
   return Promise.all(
     jobs.map(async (wire) => {
-      const address = checkAddress(wire);
+      const address = checkPartitionAddress(wire);
       const found = isFailure(address) ? address : replicas.findPartition(address);
       const fields = isFailure(found) ? found : await handle(wire, found);
       const { topic, topicId } = isFailure(found) ? wire : found;

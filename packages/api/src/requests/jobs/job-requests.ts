@@ -1,40 +1,40 @@
 // What the requests about jobs and dead letters have in common. Each names a group and one partition, whose leader responds.
 
-import { isTooLong, MAX_STRING_BYTES } from '@tidemark/codec';
-import { levelTooLow } from '@tidemark/controller';
+import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
+import { metadataVersionTooLowMessage } from '@tidemark/controller';
 import type { DeadLetterIndex } from '@tidemark/coordinators';
 import { failure, isFailure, type AclOperation, type Failure } from '@tidemark/core';
 import type { PartitionAddress } from '@tidemark/replica';
 import { topicPermission } from '../../access/topic-permission.ts';
-import type { BrokerContext } from '../../node.ts';
-import type { Call } from '../../request.ts';
-import { giveBackWhenSent } from '../log/fetch.ts';
-import { checkAddress, type WirePartition } from '../partitions.ts';
-import { formerTopic } from '../share/share-redeliver.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import type { ApiCall } from '../../request.ts';
+import { releaseMemoryWhenSent } from '../log/fetch.ts';
+import { checkPartitionAddress, type WirePartition } from '../partition-validation.ts';
+import { checkTopicNotRecreated } from '../share/share-redeliver.ts';
 
 /** How long a request reads the log for a count. */
-export const COUNT_MS = 2_000;
+export const JOB_COUNT_TIMEOUT_MS = 2_000;
 const MAX_COUNT = 1_000;
 
 /** Checks the names in the request, the permission for its topic, and the level of the cluster. */
 export function checkJobRequest(
   context: BrokerContext,
-  { caller }: Call,
+  { caller }: ApiCall,
   request: WirePartition & { readonly groupId: string },
   operation: AclOperation,
 ): PartitionAddress | Failure {
-  const address = checkAddress(request);
+  const address = checkPartitionAddress(request);
   if (isFailure(address)) return address;
   const denied = topicPermission(context, caller, operation)(request);
   if (denied !== undefined) return denied;
-  if (request.groupId === '' || isTooLong(request.groupId)) {
+  if (request.groupId === '' || exceedsMaxStringBytes(request.groupId)) {
     return failure('INVALID_GROUP_ID', `a group ID has 1 to ${MAX_STRING_BYTES} bytes`);
   }
   const { image } = context.metadata;
-  if (image.allows('jobStates')) return formerTopic(context, address) ?? address;
+  if (image.allows('jobStates')) return checkTopicNotRecreated(context, address) ?? address;
   return failure(
     'UNSUPPORTED_VERSION',
-    levelTooLow('Working with the states of jobs', 'jobStates', image.metadataVersion),
+    metadataVersionTooLowMessage('Working with the states of jobs', 'jobStates', image.metadataVersion),
   );
 }
 
@@ -46,7 +46,7 @@ export async function findDeadLetters(
 ): Promise<DeadLetterIndex | Failure> {
   const index = jobs.deadLetters.find(groupId, address);
   if (!isFailure(index) || index.error !== 'INVALID_REQUEST') return index;
-  const barrier = await metadata.readBarrier(COUNT_MS);
+  const barrier = await metadata.readBarrier(JOB_COUNT_TIMEOUT_MS);
   return isFailure(barrier) ? barrier : jobs.deadLetters.find(groupId, address);
 }
 
@@ -56,16 +56,16 @@ export function checkCount(field: string, count: number, min: number): Failure |
 }
 
 /** Charges the records of a response to `consumer_byte_rate`, and to the memory for responses until it is sent. */
-export async function chargeResponse(
+export async function chargeResponseQuota(
   context: BrokerContext,
-  call: Call,
+  call: ApiCall,
   sizeBytes: number,
 ): Promise<Failure | undefined> {
   if (sizeBytes === 0) return undefined;
-  if (!(await context.replicas.responseBudget.take(sizeBytes))) {
+  if (!(await context.replicas.responseBudget.acquire(sizeBytes))) {
     return failure('THROTTLING_QUOTA_EXCEEDED', 'too many responses are waiting for memory: try again later');
   }
   context.quotas.of(call.caller).use('consumer_byte_rate', sizeBytes);
-  giveBackWhenSent(context, call, sizeBytes);
+  releaseMemoryWhenSent(context, call, sizeBytes);
   return undefined;
 }

@@ -7,12 +7,18 @@ import {
   type ListDeadLettersResponse,
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { readyQuota } from '../../quotas/ready-quota.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { wireRecord } from '../log/search-records.ts';
-import { checkOffset } from '../partitions.ts';
-import { chargeResponse, checkCount, checkJobRequest, COUNT_MS, findDeadLetters } from './job-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { toWireRecord } from '../log/search-records.ts';
+import { checkOffset } from '../partition-validation.ts';
+import {
+  chargeResponseQuota,
+  checkCount,
+  checkJobRequest,
+  JOB_COUNT_TIMEOUT_MS,
+  findDeadLetters,
+} from './job-requests.ts';
 
 export const listDeadLetters = defineRequest({
   name: 'ListDeadLetters',
@@ -20,7 +26,7 @@ export const listDeadLetters = defineRequest({
   async handle(
     context: BrokerContext,
     request: ListDeadLettersRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<ListDeadLettersResponse> {
     const response = await list(context, request, call);
     return isFailure(response) ? { error: failureDetail(response) } : response;
@@ -30,17 +36,17 @@ export const listDeadLetters = defineRequest({
 async function list(
   context: BrokerContext,
   request: ListDeadLettersRequestOutput,
-  call: Call,
+  call: ApiCall,
 ): Promise<ListDeadLettersResponse | Failure> {
   const { groupId, sourceTopic, maxCount, includeContent: withContent } = request;
   const address = checkJobRequest(context, call, request, withContent ? 'read' : 'describe');
   if (isFailure(address)) return address;
   const fromOffset = checkCount('max_count', maxCount, 0) ?? checkOffset(request.fromOffset, 'from_offset');
   if (isFailure(fromOffset)) return fromOffset;
-  if (withContent) await readyQuota(context, call, 'consumer_byte_rate');
+  if (withContent) await waitForByteQuota(context, call, 'consumer_byte_rate');
   const index = await findDeadLetters(context, groupId, address);
   if (isFailure(index)) return index;
-  const deadlineMs = context.clock.monotonicMs() + COUNT_MS;
+  const deadlineMs = context.clock.monotonicMs() + JOB_COUNT_TIMEOUT_MS;
   const page = await index.list({
     topic: sourceTopic || undefined,
     fromOffset,
@@ -50,13 +56,13 @@ async function list(
   });
   if (isFailure(page)) return page;
   return (
-    (await chargeResponse(context, call, page.sizeBytes)) ?? {
+    (await chargeResponseQuota(context, call, page.sizeBytes)) ?? {
       topicId: index.topicId,
       openCount: page.count,
       isUpperBound: page.isUpperBound,
       endOffset: page.endOffset,
       offsets: [...page.offsets],
-      records: page.records.map(wireRecord),
+      records: page.records.map(toWireRecord),
     }
   );
 }

@@ -11,12 +11,12 @@ import {
 } from '@tidemark/messages';
 import type { JobState } from '@tidemark/queue';
 import { onGroup } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { readyQuota } from '../../quotas/ready-quota.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { wireRecord } from '../log/search-records.ts';
-import { checkOffset } from '../partitions.ts';
-import { chargeResponse, checkCount, checkJobRequest } from './job-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { toWireRecord } from '../log/search-records.ts';
+import { checkOffset } from '../partition-validation.ts';
+import { chargeResponseQuota, checkCount, checkJobRequest } from './job-requests.ts';
 
 const STATES = {
   waiting: 'JOB_STATE_WAITING',
@@ -31,7 +31,7 @@ export const listJobs = defineRequest({
   async handle(
     context: BrokerContext,
     request: ListJobsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<ListJobsResponse> {
     const response = await list(context, request, call);
     return isFailure(response) ? { error: failureDetail(response) } : response;
@@ -41,20 +41,20 @@ export const listJobs = defineRequest({
 async function list(
   context: BrokerContext,
   request: ListJobsRequestOutput,
-  call: Call,
+  call: ApiCall,
 ): Promise<ListJobsResponse | Failure> {
   const { groupId, endOffset = Infinity, maxCount } = request;
   const address = checkJobRequest(context, call, request, 'read');
   if (isFailure(address)) return address;
   const fromOffset = checkCount('max_count', maxCount, 1) ?? checkOffset(request.fromOffset, 'from_offset');
   if (isFailure(fromOffset)) return fromOffset;
-  await readyQuota(context, call, 'consumer_byte_rate');
+  await waitForByteQuota(context, call, 'consumer_byte_rate');
   const state = (Object.keys(STATES) as JobState[]).find((each) => STATES[each] === request.state);
   const page = await context.jobs.queries.list(groupId, address, { state, fromOffset, endOffset, maxCount });
   if (isFailure(page)) return page;
   const { topicId, nextOffset, sizeBytes } = page;
   const jobs = page.jobs.map((job) => wireJob(job, context.clock.monotonicMs()));
-  const error = await chargeResponse(context, call, sizeBytes);
+  const error = await chargeResponseQuota(context, call, sizeBytes);
   return error ?? (nextOffset === undefined ? { topicId, jobs } : { topicId, jobs, nextOffset });
 }
 
@@ -63,7 +63,7 @@ function wireJob(
   nowMs: number,
 ): WireJob {
   return {
-    record: wireRecord(record),
+    record: toWireRecord(record),
     state: STATES[state],
     deliveryCount,
     memberId: member ?? '',

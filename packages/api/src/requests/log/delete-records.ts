@@ -6,24 +6,24 @@ import {
   type DeleteRecordsRequestOutput,
   type DeleteRecordsResponse,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
-import { timeoutOf } from '../within-time.ts';
 import { onTopics } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { answerPartitions, checkOffset } from '../partitions.ts';
+import { handlePartitions, checkOffset } from '../partition-validation.ts';
+import { requestTimeoutOf } from '../request-timeout.ts';
 
 export const deleteRecords = defineRequest({
   name: 'DeleteRecords',
   allow: onTopics('partitions', 'delete'),
   async handle(context: BrokerContext, request: DeleteRecordsRequestOutput): Promise<DeleteRecordsResponse> {
-    const results = await answerPartitions(
+    const results = await handlePartitions(
       request.partitions,
       (wire, address) => {
         if (wire.beforeOffset === -1) return { address, beforeOffset: undefined };
         const beforeOffset = checkOffset(wire.beforeOffset, 'before_offset');
         return isFailure(beforeOffset) ? beforeOffset : { address, beforeOffset };
       },
-      (accepted) => context.replicas.deleteRecords(accepted, timeoutOf(request)),
+      (accepted) => context.replicas.deleteRecords(accepted, requestTimeoutOf(request)),
       ({ topic, topicId, partition }, result) =>
         isFailure(result)
           ? { topic, topicId, partition, error: failureDetail(result), logStartOffset: -1 }

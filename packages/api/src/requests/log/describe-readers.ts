@@ -7,9 +7,9 @@ import {
   type DescribeReadersResponse,
 } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { answerPartitions } from '../partitions.ts';
+import { handlePartitions } from '../partition-validation.ts';
 
 const MAX_READERS = 1_000;
 
@@ -20,7 +20,7 @@ export const describeReaders = defineRequest({
     { replicas, fetchReaders }: BrokerContext,
     { partitions }: DescribeReadersRequestOutput,
   ): Promise<DescribeReadersResponse> {
-    const results = await answerPartitions(
+    const results = await handlePartitions(
       partitions,
       ({ readerIds }, address) => {
         if (readerIds.length <= MAX_READERS) return { address, readerIds };

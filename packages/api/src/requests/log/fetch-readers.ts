@@ -1,11 +1,11 @@
 // The readers that gave their fetch streams an ID, so that others can ask whether they are gone.
 //
-// Contract: a reader is gone if it has had no stream for `GONE_AFTER_MS`, because clients connect again after errors. For an unknown reader, such as
+// Contract: a reader is gone if it has had no stream for `READER_EXPIRY_MS`, because clients connect again after errors. For an unknown reader, such as
 // one of an earlier leader, the time begins with the first question. The oldest absent readers are forgotten above `MAX_ABSENT`.
 
 import type { Clock } from '@tidemark/core';
 
-export const GONE_AFTER_MS = 5_000;
+export const READER_EXPIRY_MS = 5_000;
 /** About 2 MB. */
 const MAX_ABSENT = 10_000;
 
@@ -38,7 +38,7 @@ export class FetchReaders {
   isGone(readerId: string): boolean {
     if (this.#streams.has(readerId)) return false;
     const sinceMs = this.#absentSinceMs.get(readerId) ?? this.#missed(readerId);
-    return this.#clock.monotonicMs() - sinceMs >= GONE_AFTER_MS;
+    return this.#clock.monotonicMs() - sinceMs >= READER_EXPIRY_MS;
   }
 
   #missed(readerId: string): number {

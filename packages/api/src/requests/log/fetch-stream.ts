@@ -4,25 +4,25 @@
 import { BufferLease, isFailure, type IsolationLevel } from '@tidemark/core';
 import {
   MalformedRequest,
-  type FetchAnswer,
+  type FetchPartitionResponse,
   type FetchPartitionOutput,
   type FetchStreamRequestOutput,
 } from '@tidemark/messages';
 import type { FetchSession, SessionPush } from '@tidemark/replica';
 import { topicPermission, type TopicPermission } from '../../access/topic-permission.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
-import type { BrokerContext } from '../../node.ts';
-import { checkAddress } from '../partitions.ts';
-import { fetchAnswerOf } from './fetch-answers.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { checkPartitionAddress } from '../partition-validation.ts';
+import { toFetchPartitionResponse } from './fetch-responses.ts';
 import { checkFetchPartition } from './fetch.ts';
 import { isolationLevelOf } from './isolation-level.ts';
-import { watchStall } from './stalled-reader.ts';
+import { watchStalledReader } from './stalled-reader.ts';
 
 const DEFAULT_PUSH_BYTES = 1024 * 1024;
 const MAX_READER_ID_LENGTH = 64;
 
 interface Push {
-  readonly results: readonly FetchAnswer[];
+  readonly results: readonly FetchPartitionResponse[];
 }
 type Stream = MessageStream<FetchStreamRequestOutput, Push>;
 
@@ -76,7 +76,7 @@ function instruct(
     ...(maxWaitMs > 0 ? { maxWaitMs } : {}),
   });
   for (const reference of message.remove) {
-    const address = checkAddress(reference);
+    const address = checkPartitionAddress(reference);
     if ('ok' in address) throw new MalformedRequest(address.message);
     session.remove(address);
   }
@@ -91,12 +91,12 @@ function add(
   permission: TopicPermission,
   isolationLevel: IsolationLevel,
 ): void {
-  const address = checkAddress(wire);
+  const address = checkPartitionAddress(wire);
   const checked = 'ok' in address ? address : (permission(wire) ?? checkFetchPartition(wire, address));
   if (isFailure(checked)) {
     // If the address is invalid, the error is returned under the names from the request.
     const { topic, topicId, partition } = wire;
-    session.refuse({ topic, topicId, partition }, checked, wire.positionId);
+    session.reject({ topic, topicId, partition }, checked, wire.positionId);
     return;
   }
   session.add({
@@ -120,7 +120,8 @@ async function push(
   const traffic = context.traffic.of(caller);
   // Waits for the quota before reading, because data that cannot be sent yet would hold memory that other readers need.
   const next = async () => {
-    if (quota.waitMs('consumer_byte_rate') > 0) await quota.ready('consumer_byte_rate', () => stream.isOver);
+    if (quota.waitMs('consumer_byte_rate') > 0)
+      await quota.ready('consumer_byte_rate', () => stream.isClosed);
     const lease = new BufferLease();
     return { lease, pushes: await session.next(lease) };
   };
@@ -133,20 +134,20 @@ async function push(
     quota.use('consumer_byte_rate', bytes);
     traffic.fetched(pushes);
     upcoming = next();
-    if (stream.isOver) {
+    if (stream.isClosed) {
       lease.release();
-      budget.giveBack(bytes);
+      budget.release(bytes);
       continue;
     }
     const startedMs = context.clock.monotonicMs();
     const span = context.tracing.fetch('push', traceParent);
-    const stalled = watchStall(context, stream);
+    const stalled = watchStalledReader(context, stream);
     try {
-      await stream.sent({ results: pushes.map((each) => answerOf(each, permission)) });
+      await stream.sent({ results: pushes.map((each) => responseOf(each, permission)) });
     } finally {
       stalled();
       lease.release();
-      budget.giveBack(bytes);
+      budget.release(bytes);
       metrics.responseBytes += bytes;
     }
     const failed = pushes.find((each) => each.failure !== undefined)?.failure;
@@ -156,8 +157,8 @@ async function push(
 }
 
 /** Checks the permission again, because it may have been revoked since the data was read. */
-function answerOf(each: SessionPush, permission: TopicPermission): FetchAnswer {
+function responseOf(each: SessionPush, permission: TopicPermission): FetchPartitionResponse {
   const { topic = '', topicId = '', partition } = each;
   const wire = { topic, topicId, partition };
-  return fetchAnswerOf(wire, each.positionId, permission(wire) ?? each);
+  return toFetchPartitionResponse(wire, each.positionId, permission(wire) ?? each);
 }

@@ -5,18 +5,23 @@ import {
   MalformedRequest,
   type FetchPartitionOutput,
   type FetchRequestOutput,
-  type FetchResponseAnswer,
+  type FetchResponseData,
 } from '@tidemark/messages';
-import { sizeOf, type FetchOutcome, type FetchPartition, type PartitionAddress } from '@tidemark/replica';
+import {
+  fetchSizeBytes,
+  type FetchOutcome,
+  type FetchPartition,
+  type PartitionAddress,
+} from '@tidemark/replica';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import type { RequestSpan } from '../../ports.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { answerPartitions, checkEpoch, checkOffset, checkPartitionCount } from '../partitions.ts';
-import { decodeAll, fetchAnswerOf, MAX_DECODED_BYTES } from './fetch-answers.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { handlePartitions, checkEpoch, checkOffset, checkPartitionCount } from '../partition-validation.ts';
+import { decodeFetchedRecords, toFetchPartitionResponse, MAX_DECODED_BYTES } from './fetch-responses.ts';
 import { isolationLevelOf } from './isolation-level.ts';
-import { watchStall } from './stalled-reader.ts';
+import { watchStalledReader } from './stalled-reader.ts';
 
 /** Used when `partition_max_bytes` is 0. Same as Kafka's default for max.partition.fetch.bytes. */
 export const DEFAULT_PARTITION_BYTES = 1024 * 1024;
@@ -41,7 +46,7 @@ export function checkFetchPartition(
 export const fetch = defineRequest({
   name: 'Fetch',
   allow: checkedByHandler,
-  handle(context: BrokerContext, request: FetchRequestOutput, call: Call): Promise<FetchResponseAnswer> {
+  handle(context: BrokerContext, request: FetchRequestOutput, call: ApiCall): Promise<FetchResponseData> {
     checkNotNegative('max_wait_ms', request.maxWaitMs);
     checkNotNegative('min_bytes', request.minBytes);
     checkNotNegative('max_bytes', request.maxBytes);
@@ -60,15 +65,15 @@ function checkNotNegative(name: string, value: number): void {
 async function traced(
   span: RequestSpan,
   request: FetchRequestOutput,
-  response: Promise<FetchResponseAnswer>,
-): Promise<FetchResponseAnswer> {
+  response: Promise<FetchResponseData>,
+): Promise<FetchResponseData> {
   const ended = { 'tidemark.partitions': request.partitions.length };
   try {
-    const answer = await response;
-    const bytes = answer.results.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    const failed = answer.results.find(({ error }) => error !== undefined)?.error?.name;
+    const result = await response;
+    const bytes = result.results.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    const failed = result.results.find(({ error }) => error !== undefined)?.error?.name;
     span.end({ ...ended, 'tidemark.bytes': bytes }, failed);
-    return answer;
+    return result;
   } catch (thrown) {
     span.end(ended, String(thrown));
     throw thrown;
@@ -78,20 +83,20 @@ async function traced(
 async function fetched(
   context: BrokerContext,
   request: FetchRequestOutput,
-  call: Call,
-): Promise<FetchResponseAnswer> {
+  call: ApiCall,
+): Promise<FetchResponseData> {
   const { caller } = call;
   const permission = topicPermission(context, caller, 'read');
   const quota = context.quotas.of(caller);
   if (quota.waitMs('consumer_byte_rate') > 0) {
-    await quota.ready('consumer_byte_rate', () => call.isOver);
+    await quota.ready('consumer_byte_rate', () => call.isClosed);
   }
   let throttleMs = 0;
   const isolationLevel = isolationLevelOf(request.isolationLevel);
   const serverMax = context.config.get('fetch.max.bytes');
   const wanted = request.maxBytes === 0 ? serverMax : Math.min(request.maxBytes, serverMax);
   const maxBytes = request.decodeRecords ? Math.min(wanted, MAX_DECODED_BYTES) : wanted;
-  const results = await answerPartitions(
+  const results = await handlePartitions(
     request.partitions,
     (wire, address) => permission(wire) ?? checkFetchPartition(wire, address),
     async (partitions): Promise<readonly (FetchOutcome | Failure)[]> => {
@@ -108,29 +113,32 @@ async function fetched(
         lease,
       });
       call.onEnd(() => fetching.cancel());
-      const answer = await fetching.answer;
+      const response = await fetching.response;
       call.onEnd(() => lease?.release());
-      if (isFailure(answer)) throw TidemarkError.from(answer);
-      throttleMs = Math.max(answer.throttleMs, quota.use('consumer_byte_rate', sizeOf(answer.outcomes)));
-      context.traffic.of(caller).fetched(answer.outcomes);
-      giveBackWhenSent(context, call, sizeOf(answer.outcomes));
-      return answer.outcomes.length === 0 ? partitions.map(() => cancelled) : answer.outcomes;
+      if (isFailure(response)) throw TidemarkError.from(response);
+      throttleMs = Math.max(
+        response.throttleMs,
+        quota.use('consumer_byte_rate', fetchSizeBytes(response.outcomes)),
+      );
+      context.traffic.of(caller).fetched(response.outcomes);
+      releaseMemoryWhenSent(context, call, fetchSizeBytes(response.outcomes));
+      return response.outcomes.length === 0 ? partitions.map(() => cancelled) : response.outcomes;
     },
-    (wire, result) => fetchAnswerOf(wire, wire.positionId, result),
+    (wire, result) => toFetchPartitionResponse(wire, wire.positionId, result),
   );
   if (!request.decodeRecords) return { results, throttleMs };
-  return { results: decodeAll(context, request.partitions, results, maxBytes), throttleMs };
+  return { results: decodeFetchedRecords(context, request.partitions, results, maxBytes), throttleMs };
 }
 
 const cancelled = failure('REQUEST_TIMED_OUT', 'the request was cancelled');
 
 /** Releases the memory of a response with records when it has been sent or the client has disconnected. */
-export function giveBackWhenSent(context: BrokerContext, call: Call, bytes: number): void {
+export function releaseMemoryWhenSent(context: BrokerContext, call: ApiCall, bytes: number): void {
   context.metrics.rpc('Fetch').responseBytes += bytes;
   if (bytes === 0) return;
-  const stalled = watchStall(context, call);
+  const stalled = watchStalledReader(context, call);
   call.onEnd(() => {
     stalled();
-    context.replicas.responseBudget.giveBack(bytes);
+    context.replicas.responseBudget.release(bytes);
   });
 }

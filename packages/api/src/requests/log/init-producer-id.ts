@@ -10,9 +10,9 @@ import {
 } from '@tidemark/messages';
 import type { TransactionalId } from '@tidemark/transaction';
 import { onTransactionalId } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { asked } from '../transactions/transaction-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callTransactionCoordinator } from '../transactions/transaction-requests.ts';
 
 interface Request extends InitProducerIdRequestOutput {
   /** How long to wait for a coordinator that is loading, in ms. Default: 0, for clients that retry quietly. */
@@ -27,14 +27,14 @@ export const initProducerId = defineRequest({
     ...onTransactionalId('write'),
     ifUnnamed: { kind: 'clusterOrTopic', operation: 'idempotent-write', onTopic: 'write', error: 'error' },
   },
-  async handle(context: BrokerContext, request: Request, call: Call): Promise<InitProducerIdResponse> {
+  async handle(context: BrokerContext, request: Request, call: ApiCall): Promise<InitProducerIdResponse> {
     const { transactionalId, transactionTimeoutMs, producerId = -1, producerEpoch = -1 } = request;
     const sleeper = new Sleeper(context.clock);
     const whileLoading: RetryPolicy = {
       firstMs: LOADING_BACKOFF_MS,
       maxMs: LOADING_BACKOFF_MS,
       timeoutMs: request.loadingWaitMs ?? 0,
-      isRetriable: ({ error }) => error === 'COORDINATOR_LOAD_IN_PROGRESS' && !call.isOver,
+      isRetriable: ({ error }) => error === 'COORDINATOR_LOAD_IN_PROGRESS' && !call.isClosed,
     };
     if (transactionalId === '') {
       const id = await retry(sleeper, whileLoading, () => context.producerIds.next());
@@ -43,8 +43,8 @@ export const initProducerId = defineRequest({
         : { producerId: id, producerEpoch: 0 };
     }
     const expected = { producerId: producerId as ProducerId, producerEpoch: producerEpoch as ProducerEpoch };
-    const answer = await retry(sleeper, whileLoading, () =>
-      asked<'initProducerId'>(context, call, {
+    const response = await retry(sleeper, whileLoading, () =>
+      callTransactionCoordinator<'initProducerId'>(context, call, {
         type: 'initProducerId',
         transactionalId: transactionalId as TransactionalId,
         timeoutMs: transactionTimeoutMs,
@@ -52,7 +52,7 @@ export const initProducerId = defineRequest({
         keepPrepared: request.keepPreparedTxn,
       }),
     );
-    if (!answer.ok) return { error: failureDetail(answer), producerId: -1, producerEpoch: -1 };
-    return { producerId: answer.producerId, producerEpoch: answer.producerEpoch };
+    if (!response.ok) return { error: failureDetail(response), producerId: -1, producerEpoch: -1 };
+    return { producerId: response.producerId, producerEpoch: response.producerEpoch };
   },
 });

@@ -4,9 +4,9 @@ import { failure, type Failure, isFailure } from '@tidemark/core';
 import { failureDetail, type ListOffsetsRequestOutput, type ListOffsetsResponse } from '@tidemark/messages';
 import type { OffsetQuery } from '@tidemark/replica';
 import { onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { answerPartitions, checkEpoch } from '../partitions.ts';
+import { handlePartitions, checkEpoch } from '../partition-validation.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 
 function query(timestampMs: number): OffsetQuery | Failure {
@@ -32,13 +32,15 @@ export const listOffsets = defineRequest({
   allow: onTopics('partitions', 'describe'),
   async handle(context: BrokerContext, request: ListOffsetsRequestOutput): Promise<ListOffsetsResponse> {
     const isolationLevel = isolationLevelOf(request.isolationLevel);
-    const results = await answerPartitions(
+    const results = await handlePartitions(
       request.partitions,
       (wire, address) => {
         const currentLeaderEpoch = checkEpoch(wire.currentLeaderEpoch, 'current_leader_epoch');
         if (isFailure(currentLeaderEpoch)) return currentLeaderEpoch;
-        const asked = query(wire.timestampMs);
-        return isFailure(asked) ? asked : { address, currentLeaderEpoch, query: asked, isolationLevel };
+        const requested = query(wire.timestampMs);
+        return isFailure(requested)
+          ? requested
+          : { address, currentLeaderEpoch, query: requested, isolationLevel };
       },
       (accepted) => context.replicas.listOffsets(accepted),
       ({ topic, topicId, partition }, result) =>

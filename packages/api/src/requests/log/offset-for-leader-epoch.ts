@@ -7,10 +7,10 @@ import {
   type OffsetForLeaderEpochRequestOutput,
   type OffsetForLeaderEpochResponse,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
 import { onTopics } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { answerPartitions, checkEpoch } from '../partitions.ts';
+import { handlePartitions, checkEpoch } from '../partition-validation.ts';
 
 export const offsetForLeaderEpoch = defineRequest({
   name: 'OffsetForLeaderEpoch',
@@ -19,7 +19,7 @@ export const offsetForLeaderEpoch = defineRequest({
     context: BrokerContext,
     request: OffsetForLeaderEpochRequestOutput,
   ): Promise<OffsetForLeaderEpochResponse> {
-    const results = await answerPartitions(
+    const results = await handlePartitions(
       request.partitions,
       (wire, address) => {
         const currentLeaderEpoch = checkEpoch(wire.currentLeaderEpoch, 'current_leader_epoch');

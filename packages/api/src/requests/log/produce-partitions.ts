@@ -5,10 +5,10 @@ import { BufferLease, encodeUtf8, failure, type Failure, isFailure, isSparseView
 import {
   failureDetail,
   MalformedRequest,
-  type ProduceAnswer,
+  type ProducePartitionResponse,
   type ProducePartitionOutput,
   type ProduceRequestOutput,
-  type ProduceResponseAnswer,
+  type ProduceResponseData,
 } from '@tidemark/messages';
 import {
   BatchBuilder,
@@ -18,19 +18,19 @@ import {
   DELIVER_AT_HEADER,
 } from '@tidemark/record';
 import type { AcksLevel, ProduceOutcome, ProducePartition, PartitionAddress } from '@tidemark/replica';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import type { RequestSpan } from '../../ports.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
-import { answerPartitions, checkEpoch } from '../partitions.ts';
+import { handlePartitions, checkEpoch } from '../partition-validation.ts';
 import type { ProducePermission } from './produce-permission.ts';
 
 /** Used when `timeout_ms` is 0. Same as the default of request.timeout.ms in Kafka's producer. */
 const DEFAULT_TIMEOUT_MS = 30_000;
 
-export interface StartedProduce {
+export interface InFlightProduce {
   readonly acks: AcksLevel;
-  readonly answer: Promise<ProduceResponseAnswer>;
+  readonly response: Promise<ProduceResponseData>;
   /** Resolves when the log no longer needs the request's bytes. */
   readonly released: Promise<void>;
 }
@@ -96,14 +96,14 @@ const errorFields = ({ invalidRecords, ...failed }: RejectedBatches) => ({
   ...(invalidRecords && { invalidRecords }),
 });
 
-export function produceAnswerOf(
+export function toProducePartitionResponse(
   wire: ProducePartitionOutput,
   result: ProduceOutcome | Failure,
-): ProduceAnswer {
+): ProducePartitionResponse {
   const outcome = isFailure(result) ? undefined : result;
   const failed = isFailure(result) ? result : outcome?.failure;
   const receipt = outcome?.receipt;
-  const answer = {
+  const response = {
     topic: outcome?.topic ?? wire.topic,
     topicId: outcome?.topicId ?? wire.topicId,
     partition: wire.partition,
@@ -116,9 +116,9 @@ export function produceAnswerOf(
     duplicate: receipt?.duplicate ?? false,
   };
   if (failed === undefined)
-    return receipt?.duplicateJobs ? { duplicateJobs: receipt.duplicateJobs, ...answer } : answer;
+    return receipt?.duplicateJobs ? { duplicateJobs: receipt.duplicateJobs, ...response } : response;
   const currentLeader = outcome?.leaderHint;
-  return Object.assign(answer, errorFields(failed), currentLeader && { currentLeader });
+  return Object.assign(response, errorFields(failed), currentLeader && { currentLeader });
 }
 
 /** Details of a request's arrival that are not part of the request itself. */
@@ -131,23 +131,23 @@ export interface ProduceArrival {
   readonly quota: CallerQuotas;
 }
 
-/** Validates and appends in call order. `answer` resolves when `acks` is satisfied. Throws `MalformedRequest`. */
+/** Validates and appends in call order. `response` resolves when `acks` is satisfied. Throws `MalformedRequest`. */
 export function startProduce(
   context: BrokerContext,
   request: ProduceRequestOutput,
   arrival: ProduceArrival,
   permission: ProducePermission,
-): StartedProduce {
+): InFlightProduce {
   if (request.timeoutMs < 0) throw new MalformedRequest(`timeout_ms ${request.timeoutMs} is negative`);
   const acks = acksLevel(request.acks);
   const nowMs = context.clock.wallMs();
   const trace = context.tracing.produce(arrival.traceParent, arrival.receivedMs);
   let released: Promise<void> = Promise.resolve();
   const { transactionalId, partitionsAdded } = request;
-  const refusal = isFailure(acks) ? acks : permission.transactionalId(transactionalId);
-  const results = answerPartitions(
+  const error = isFailure(acks) ? acks : permission.transactionalId(transactionalId);
+  const results = handlePartitions(
     request.partitions,
-    (wire, address) => refusal ?? permission.topic(wire) ?? checkPartition(wire, address, nowMs),
+    (wire, address) => error ?? permission.topic(wire) ?? checkPartition(wire, address, nowMs),
     (partitions) => {
       const production = context.replicas.produce({
         acks: isFailure(acks) ? 'all' : acks,
@@ -165,21 +165,25 @@ export function startProduce(
       released = production.released;
       return production.outcomes;
     },
-    produceAnswerOf,
+    toProducePartitionResponse,
   );
   if (trace !== undefined) endWith(trace, results, arrival.bytes);
   return {
     acks: isFailure(acks) ? 'all' : acks,
-    answer: results.then((answers) => ({ results: answers, throttleMs: 0 })),
+    response: results.then((responses) => ({ results: responses, throttleMs: 0 })),
     released,
   };
 }
 
-function endWith(trace: RequestSpan, results: Promise<readonly ProduceAnswer[]>, bytes: number): void {
+function endWith(
+  trace: RequestSpan,
+  results: Promise<readonly ProducePartitionResponse[]>,
+  bytes: number,
+): void {
   results.then(
-    (answers) => {
-      const failed = answers.find(({ error }) => error !== undefined)?.error?.name;
-      trace.end({ 'tidemark.partitions': answers.length, 'tidemark.bytes': bytes }, failed);
+    (responses) => {
+      const failed = responses.find(({ error }) => error !== undefined)?.error?.name;
+      trace.end({ 'tidemark.partitions': responses.length, 'tidemark.bytes': bytes }, failed);
     },
     (thrown: unknown) => trace.end({ 'tidemark.bytes': bytes }, String(thrown)),
   );

@@ -2,12 +2,12 @@
 
 import { failure, type Failure } from '@tidemark/core';
 import type { HeaderRule } from '@tidemark/record';
-import { openToAll } from '../../access/authorizer.ts';
+import { authorizationErrorMessage } from '../../access/authorization-messages.ts';
+import { allowAllAuthorizer } from '../../access/authorizer.ts';
 import type { Caller } from '../../access/caller.ts';
-import { refusalText } from '../../access/refusal-text.ts';
 import { replyPermission } from '../../access/reply-permission.ts';
 import { topicPermission, type TopicPermission } from '../../access/topic-permission.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 
 export interface ProducePermission {
   readonly principal: string;
@@ -24,10 +24,10 @@ export function producePermission(context: BrokerContext, caller: Caller): Produ
     topic: topicPermission(context, caller, 'write'),
     headerRule: replyPermission(context, caller),
     transactionalId: (id) => {
-      if (id === '' || authorizer === openToAll) return undefined;
+      if (id === '' || authorizer === allowAllAuthorizer) return undefined;
       if (authorizer.allows(caller, 'write', 'transactional-id', id)) return undefined;
-      metrics.security.refusedCall('denied');
-      const message = refusalText(caller, 'write', 'transactional-id', id);
+      metrics.security.rejectedCall('denied');
+      const message = authorizationErrorMessage(caller, 'write', 'transactional-id', id);
       return failure('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message);
     },
   };

@@ -6,16 +6,16 @@ import { type BufferLease, TidemarkError } from '@tidemark/core';
 import {
   MalformedRequest,
   THROTTLE_CORRELATION_ID,
-  type ProduceResponseAnswer,
-  type ProduceStreamAnswer,
+  type ProduceResponseData,
+  type ProduceStreamResponseData,
   type ProduceStreamRequestOutput,
 } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import { recordBytes, retainRecords, startProduce, type ProduceArrival } from './produce-partitions.ts';
 import { producePermission, type ProducePermission } from './produce-permission.ts';
-import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 
 /**
  * Maximum number and size of the requests in flight on one stream. High enough to keep a disk busy, and low enough to bound the memory for
@@ -24,13 +24,13 @@ import type { CallerQuotas } from '../../quotas/client-quotas.ts';
 const MAX_IN_FLIGHT = 256;
 const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024;
 /** Maximum number of responses that the client has not read. At the limit its requests are not read either. */
-const MAX_UNREAD_ANSWERS = 1024;
+const MAX_UNREAD_RESPONSES = 1024;
 /** Maximum number of partitions in unread responses. A partition takes 2 bytes in a request, but 300 in a response. */
 const MAX_UNREAD_RESULTS = 10_000;
 /** The client is only notified of an earlier end of its throttle time if the difference is at least this long, in ms. */
 const MIN_EARLIER_MS = 50;
 
-type Stream = MessageStream<ProduceStreamRequestOutput, ProduceStreamAnswer>;
+type Stream = MessageStream<ProduceStreamRequestOutput, ProduceStreamResponseData>;
 
 export const produceStream = defineStream({
   name: 'ProduceStream',
@@ -55,7 +55,7 @@ class ProduceStream implements StreamHandler {
   /** The client is over a quota. Nothing is read until the quota allows it. */
   #throttled = false;
   /** End of the throttle time that the client was last told, in ms on the monotonic clock. */
-  #toldUntilMs = -Infinity;
+  #reportedUntilMs = -Infinity;
   #onDrained: (() => void) | undefined;
 
   constructor(context: BrokerContext, stream: Stream) {
@@ -65,7 +65,7 @@ class ProduceStream implements StreamHandler {
     this.#permission = producePermission(context, caller);
     this.#quota = context.quotas.of(caller);
     this.#traffic = context.traffic.of(caller);
-    stream.onMessage((message) => this.#take(message));
+    stream.onMessage((message) => this.#onMessage(message));
     stream.onHalfClose(() => {
       this.#ended = true;
       this.#maybeEnd();
@@ -88,7 +88,7 @@ class ProduceStream implements StreamHandler {
     });
   }
 
-  #take(message: ProduceStreamRequestOutput): void {
+  #onMessage(message: ProduceStreamRequestOutput): void {
     if (this.#closed) return;
     const { request } = message;
     if (request === null) {
@@ -103,11 +103,11 @@ class ProduceStream implements StreamHandler {
     const budget = this.#context.replicas.requestBudget;
     this.#inFlight += 1;
     this.#inFlightBytes += bytes;
-    if (budget.tryTake(bytes)) {
+    if (budget.tryAcquire(bytes)) {
       this.#run(message.correlationId, request, arrival, lease);
     } else {
       this.#waiting = true;
-      void budget.take(bytes).then((taken) => {
+      void budget.acquire(bytes).then((taken) => {
         this.#waiting = false;
         if (taken) this.#run(message.correlationId, request, arrival, lease);
         else {
@@ -141,7 +141,7 @@ class ProduceStream implements StreamHandler {
     this.#quota.use('producer_byte_rate', bytes);
     const release = (): void => {
       lease.release();
-      replicas.requestBudget.giveBack(bytes);
+      replicas.requestBudget.release(bytes);
     };
     const done = (): void => {
       this.#inFlight -= 1;
@@ -150,14 +150,14 @@ class ProduceStream implements StreamHandler {
       this.#maybeEnd();
     };
     try {
-      const { acks, answer, released } = startProduce(this.#context, request, arrival, this.#permission);
+      const { acks, response, released } = startProduce(this.#context, request, arrival, this.#permission);
       void released.then(release);
-      answer.then(
+      response.then(
         (response) => {
-          const isRefused = response.results.some((each) => each.error !== undefined);
-          rpc.observe(clock.monotonicMs() - startedMs, isRefused);
-          if (acks !== 'none') this.#answer({ correlationId, response: this.#withThrottle(response) });
-          else if (isRefused) this.#stream.refused?.();
+          const isRejected = response.results.some((each) => each.error !== undefined);
+          rpc.observe(clock.monotonicMs() - startedMs, isRejected);
+          if (acks !== 'none') this.#respond({ correlationId, response: this.#withThrottle(response) });
+          else if (isRejected) this.#stream.onRejected?.();
           done();
         },
         (thrown: unknown) => {
@@ -180,14 +180,14 @@ class ProduceStream implements StreamHandler {
     if (this.#throttled || this.#throttleMs === 0) return;
     this.#throttled = true;
     this.#flow();
-    const isOver = (): boolean => this.#closed;
+    const isClosed = (): boolean => this.#closed;
     const ready = Promise.all([
-      quota.ready('producer_byte_rate', isOver),
-      quota.ready('request_percentage', isOver),
+      quota.ready('producer_byte_rate', isClosed),
+      quota.ready('request_percentage', isClosed),
     ]);
     void ready.then(() => {
       this.#throttled = false;
-      this.#tellReleased();
+      this.#reportReleased();
       this.#flow();
     });
   }
@@ -197,29 +197,29 @@ class ProduceStream implements StreamHandler {
   }
 
   /** Computes the throttle time when the response is sent, because the quota may have changed since the request. */
-  #withThrottle(response: ProduceResponseAnswer): ProduceResponseAnswer {
+  #withThrottle(response: ProduceResponseData): ProduceResponseData {
     const throttleMs = this.#throttleMs;
     if (throttleMs === 0) return response;
-    this.#toldUntilMs = this.#context.clock.monotonicMs() + throttleMs;
+    this.#reportedUntilMs = this.#context.clock.monotonicMs() + throttleMs;
     // Other streams of the client may have used up the quota, in which case this stream is not throttled yet.
     this.#throttle();
     return { ...response, throttleMs };
   }
 
   /** The client waits for the throttle time it was told. If a quota change ends the wait earlier, this message notifies it. */
-  #tellReleased(): void {
-    const earlierMs = this.#toldUntilMs - this.#context.clock.monotonicMs();
-    this.#toldUntilMs = -Infinity;
-    if (earlierMs < MIN_EARLIER_MS || this.#stream.isOver) return;
-    this.#answer({ correlationId: THROTTLE_CORRELATION_ID, response: { results: [], throttleMs: 0 } });
+  #reportReleased(): void {
+    const earlierMs = this.#reportedUntilMs - this.#context.clock.monotonicMs();
+    this.#reportedUntilMs = -Infinity;
+    if (earlierMs < MIN_EARLIER_MS || this.#stream.isClosed) return;
+    this.#respond({ correlationId: THROTTLE_CORRELATION_ID, response: { results: [], throttleMs: 0 } });
   }
 
-  #answer(answer: ProduceStreamAnswer): void {
-    if (this.#closed || this.#stream.isOver) return;
-    const results = answer.response.results.length;
+  #respond(response: ProduceStreamResponseData): void {
+    if (this.#closed || this.#stream.isClosed) return;
+    const results = response.response.results.length;
     this.#unread += 1;
     this.#unreadResults += results;
-    this.#stream.send(answer, () => {
+    this.#stream.send(response, () => {
       this.#unread -= 1;
       this.#unreadResults -= results;
       this.#flow();
@@ -235,7 +235,7 @@ class ProduceStream implements StreamHandler {
       this.#waiting ||
       this.#inFlight >= MAX_IN_FLIGHT ||
       this.#inFlightBytes >= MAX_IN_FLIGHT_BYTES ||
-      this.#unread >= MAX_UNREAD_ANSWERS ||
+      this.#unread >= MAX_UNREAD_RESPONSES ||
       this.#unreadResults >= MAX_UNREAD_RESULTS;
     if (full) this.#stream.pause();
     else this.#stream.resume();

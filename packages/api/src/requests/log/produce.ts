@@ -1,12 +1,12 @@
 // LogService.Produce: one request, one response. The request waits for its share of the request memory before it is validated.
 
 import { TidemarkError } from '@tidemark/core';
-import type { ProduceRequestOutput, ProduceResponseAnswer } from '@tidemark/messages';
-import type { BrokerContext } from '../../node.ts';
+import type { ProduceRequestOutput, ProduceResponseData } from '@tidemark/messages';
+import { checkedByHandler } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
 import { recordBytes, startProduce } from './produce-partitions.ts';
 import { producePermission } from './produce-permission.ts';
-import { checkedByHandler } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
 
 export const produce = defineRequest({
   name: 'Produce',
@@ -15,17 +15,17 @@ export const produce = defineRequest({
   async handle(
     context: BrokerContext,
     request: ProduceRequestOutput,
-    call: Call,
-  ): Promise<ProduceResponseAnswer> {
+    call: ApiCall,
+  ): Promise<ProduceResponseData> {
     const { caller, traceParent } = call;
     const receivedMs = context.clock.monotonicMs();
     const bytes = recordBytes(request);
     const quota = context.quotas.of(caller);
     if (quota.waitMs('producer_byte_rate') > 0) {
-      await context.quotas.readyHeld(quota, 'producer_byte_rate', bytes, () => call.isOver);
+      await context.quotas.readyHeld(quota, 'producer_byte_rate', bytes, () => call.isClosed);
     }
     const budget = context.replicas.requestBudget;
-    if (!(await budget.take(bytes))) {
+    if (!(await budget.acquire(bytes))) {
       throw new TidemarkError(
         'THROTTLING_QUOTA_EXCEEDED',
         'too many requests are waiting for memory: try again later',
@@ -37,12 +37,12 @@ export const produce = defineRequest({
       const arrival = { bytes, receivedMs, traceParent, traffic: context.traffic.of(caller), quota };
       const started = startProduce(context, request, arrival, producePermission(context, caller));
       released = started.released;
-      const answer = await started.answer;
+      const response = await started.response;
       const throttleMs = quota.use('producer_byte_rate', bytes);
-      return throttleMs === 0 ? answer : { ...answer, throttleMs };
+      return throttleMs === 0 ? response : { ...response, throttleMs };
     } finally {
       // A request that timed out may still be in the write queue. Its memory is released when the log no longer needs the bytes.
-      void (released ?? Promise.resolve()).then(() => budget.giveBack(bytes));
+      void (released ?? Promise.resolve()).then(() => budget.release(bytes));
     }
   },
 });

@@ -12,10 +12,10 @@ import {
 import type { FoundRecord, PartitionAddress, RecordSearchRequest } from '@tidemark/replica';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { answerPartitions, checkOffset } from '../partitions.ts';
-import { giveBackWhenSent } from './fetch.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { handlePartitions, checkOffset } from '../partition-validation.ts';
+import { releaseMemoryWhenSent } from './fetch.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 
 /** Used when `max_records` is 0. */
@@ -29,14 +29,14 @@ export const searchRecords = defineRequest({
   async handle(
     context: BrokerContext,
     request: SearchRecordsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<SearchRecordsResponse> {
     const permission = topicPermission(context, call.caller, 'read');
     const quota = context.quotas.of(call.caller);
     if (quota.waitMs('consumer_byte_rate') > 0) {
-      await quota.ready('consumer_byte_rate', () => call.isOver);
+      await quota.ready('consumer_byte_rate', () => call.isClosed);
     }
-    const [answer] = await answerPartitions(
+    const [response] = await handlePartitions(
       [request],
       (wire, address) => permission(wire) ?? accepted(wire, address, call),
       ([wanted]) => Promise.all([context.recordSearch.search(wanted!)]),
@@ -45,7 +45,7 @@ export const searchRecords = defineRequest({
         if (isFailure(page)) return { topic, topicId, partition, error: failureDetail(page) };
         quota.use('consumer_byte_rate', page.foundBytes);
         quota.use('request_percentage', page.workedMs);
-        giveBackWhenSent(context, call, page.foundBytes);
+        releaseMemoryWhenSent(context, call, page.foundBytes);
         const { records, nextOffset, searchedCount, searchedBytes, skippedBytes } = page;
         return {
           topic,
@@ -54,19 +54,19 @@ export const searchRecords = defineRequest({
           nextOffset,
           searchedBytes,
           skippedBytes,
-          records: records.map(wireRecord),
+          records: records.map(toWireRecord),
           searchedRecords: searchedCount,
         };
       },
     );
-    return answer!;
+    return response!;
   },
 });
 
 function accepted(
   request: SearchRecordsRequestOutput,
   address: PartitionAddress,
-  call: Call,
+  call: ApiCall,
 ): RecordSearchRequest | Failure {
   const { selectors, maxRecords } = request;
   if (maxRecords < 0) throw new MalformedRequest(`max_records ${maxRecords} is negative`);
@@ -85,12 +85,12 @@ function accepted(
     selectors,
     maxRecords: maxRecords || DEFAULT_RECORDS,
     isolationLevel: isolationLevelOf(request.isolationLevel),
-    isCancelled: () => call.isOver,
+    isCancelled: () => call.isClosed,
   };
 }
 
 /** Without the key or value if it is null. */
-export function wireRecord({ offset, timestampMs, key, value, headers }: FoundRecord): FetchedRecord {
+export function toWireRecord({ offset, timestampMs, key, value, headers }: FoundRecord): FetchedRecord {
   return {
     offset,
     timestampMs,

@@ -2,13 +2,13 @@
 // caught up and whether another voter change is in progress.
 
 import { failure, type Failure, isFailure, isTopicId, type NodeId } from '@tidemark/core';
-import type { Voter } from '@tidemark/raft';
 import type { AddVoterRequestOutput, AddVoterResponse } from '@tidemark/messages';
-import type { QuorumContext } from './quorum-context.ts';
-import { quorumError } from './controller-hint.ts';
-import { timeoutOf } from '../within-time.ts';
+import type { Voter } from '@tidemark/raft';
 import { onCluster } from '../../access/access-rule.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { requestTimeoutOf } from '../request-timeout.ts';
+import { quorumError } from './controller-hint.ts';
+import type { QuorumContext } from './quorum-context.ts';
 
 const MAX_HOST_LENGTH = 255;
 
@@ -55,13 +55,17 @@ export const addVoter = defineRequest({
   async handle(
     context: QuorumContext,
     request: AddVoterRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<AddVoterResponse> {
     const voter = checked(request);
     if (isFailure(voter)) return { error: quorumError(context, voter) };
     const conflict = checkHost(context, voter.nodeId);
     if (conflict !== undefined) return { error: quorumError(context, conflict) };
-    const changed = await context.metadata.changeVoters({ type: 'add', voter }, timeoutOf(request), call);
+    const changed = await context.metadata.changeVoters(
+      { type: 'add', voter },
+      requestTimeoutOf(request),
+      call,
+    );
     return isFailure(changed) ? { error: quorumError(context, changed) } : {};
   },
 });

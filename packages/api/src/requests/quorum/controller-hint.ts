@@ -1,8 +1,8 @@
 // Converts errors of the metadata quorum for responses. NOT_CONTROLLER errors include the address of the active controller.
 
 import { failure, type Failure } from '@tidemark/core';
-import { failureDetail, type ControllerHint, type WireError } from '@tidemark/messages';
-import { clientEndpoint } from '../cluster/metadata-answers.ts';
+import { failureDetail, type ControllerHint, type ResponseError } from '@tidemark/messages';
+import { clientEndpoint } from '../cluster/metadata-responses.ts';
 import type { QuorumContext } from './quorum-context.ts';
 
 /** The active controller's address on the listener on which the request arrived, or else on its first client listener. */
@@ -20,7 +20,7 @@ export function controllerHint({
   return { leaderId: leader.nodeId, host: endpoint?.host ?? '', port: endpoint?.port ?? 0 };
 }
 
-export function quorumError(context: QuorumContext, reason: Failure): WireError {
+export function quorumError(context: QuorumContext, reason: Failure): ResponseError {
   const detail = failureDetail(reason);
   if (reason.error !== 'NOT_CONTROLLER') return detail;
   const controller = controllerHint(context);
@@ -28,7 +28,7 @@ export function quorumError(context: QuorumContext, reason: Failure): WireError 
 }
 
 /** The error for a request that only the active controller can answer. */
-export function notController(context: QuorumContext): WireError {
+export function notControllerError(context: QuorumContext): ResponseError {
   const { self, quorum } = context.metadata;
   const who =
     quorum.leader === undefined

@@ -1,7 +1,6 @@
 // QuorumService.DescribeQuorum. The leader first confirms that it still leads. Other nodes return the leader's address, or their own view
 // if `allow_stale` is set. Without a majority, that view is the only one available.
 
-import { isSameReplica, type ReplicaKey, type Role } from '@tidemark/raft';
 import type {
   DescribeQuorumRequestOutput,
   DescribeQuorumResponse,
@@ -9,11 +8,12 @@ import type {
   QuorumReplicaState,
   QuorumRole,
 } from '@tidemark/messages';
+import { isSameReplica, type ReplicaKey, type Role } from '@tidemark/raft';
 import { onCluster } from '../../access/access-rule.ts';
-import { toActiveController, defineRequest } from '../../request.ts';
+import { forwardToController, defineRequest } from '../../request.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
+import { notControllerError } from './controller-hint.ts';
 import type { QuorumContext, ReplicaProgress } from './quorum-context.ts';
-import { notController } from './controller-hint.ts';
-import { whenCurrent } from '../linearizable.ts';
 
 const ROLES: Readonly<Record<Role, QuorumRole>> = {
   observer: 'QUORUM_ROLE_OBSERVER',
@@ -34,25 +34,25 @@ const NOT_KNOWN = { matchOffset: -1, lag: -1, lastContactMs: -1 } as const;
 export const describeQuorum = defineRequest({
   name: 'DescribeQuorum',
   allow: onCluster('describe'),
-  forwarded: toActiveController,
+  forwarded: forwardToController,
   async handle(
     context: QuorumContext,
     request: DescribeQuorumRequestOutput,
   ): Promise<DescribeQuorumResponse> {
-    if (!request.allowStale && !leads(context)) return { error: notController(context) };
-    const error = await whenCurrent(context, request);
+    if (!request.allowStale && !isQuorumLeader(context)) return { error: notControllerError(context) };
+    const error = await waitForReadBarrier(context, request);
     if (error !== undefined) return { error };
     // This node may have lost leadership during the read barrier.
-    if (!request.allowStale && !leads(context)) return { error: notController(context) };
-    return answer(context);
+    if (!request.allowStale && !isQuorumLeader(context)) return { error: notControllerError(context) };
+    return respond(context);
   },
 });
 
-export function leads({ metadata }: QuorumContext): boolean {
+export function isQuorumLeader({ metadata }: QuorumContext): boolean {
   return metadata.quorum.role === 'leader';
 }
 
-function answer(context: QuorumContext): DescribeQuorumResponse {
+function respond(context: QuorumContext): DescribeQuorumResponse {
   const { self, quorum } = context.metadata;
   const { voters, replicas } = quorum;
   const observers = replicas.filter(
@@ -69,14 +69,14 @@ function answer(context: QuorumContext): DescribeQuorumResponse {
     logEndOffset: quorum.logEndOffset,
     appliedOffset: quorum.appliedOffset,
     snapshotOffset: quorum.snapshotOffset ?? -1,
-    voters: voters.map((voter) => replicaAnswer(context, voter, voter.endpoint)),
+    voters: voters.map((voter) => replicaResponse(context, voter, voter.endpoint)),
     observers: observers
-      .map(({ key }) => replicaAnswer(context, key, context.metadata.addressOf(key.nodeId)))
+      .map(({ key }) => replicaResponse(context, key, context.metadata.addressOf(key.nodeId)))
       .sort((a, b) => a.nodeId! - b.nodeId!),
   };
 }
 
-function replicaAnswer(
+function replicaResponse(
   context: QuorumContext,
   key: ReplicaKey,
   endpoint: { readonly host: string; readonly port: number } | undefined,

@@ -2,15 +2,15 @@
 // current voter with the given node id.
 
 import { failure, type Failure, isFailure, type NodeId } from '@tidemark/core';
+import type { RemoveVoterRequestOutput, RemoveVoterResponse, ResponseError } from '@tidemark/messages';
 import type { ReplicaKey } from '@tidemark/raft';
-import type { RemoveVoterRequestOutput, RemoveVoterResponse, WireError } from '@tidemark/messages';
-import type { QuorumContext } from './quorum-context.ts';
+import { onCluster } from '../../access/access-rule.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
+import { requestTimeoutOf } from '../request-timeout.ts';
 import { checkDirectoryId } from './add-voter.ts';
 import { quorumError } from './controller-hint.ts';
-import { whenCurrent } from '../linearizable.ts';
-import { timeoutOf } from '../within-time.ts';
-import { onCluster } from '../../access/access-rule.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import type { QuorumContext } from './quorum-context.ts';
 
 export const removeVoter = defineRequest({
   name: 'RemoveVoter',
@@ -18,12 +18,12 @@ export const removeVoter = defineRequest({
   async handle(
     context: QuorumContext,
     request: RemoveVoterRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<RemoveVoterResponse> {
     const startedMs = context.clock.monotonicMs();
     const named = await replicaOf(context, request);
     if ('error' in named) return named;
-    const leftMs = timeoutOf(request) - (context.clock.monotonicMs() - startedMs);
+    const leftMs = requestTimeoutOf(request) - (context.clock.monotonicMs() - startedMs);
     const change = { type: 'remove', replica: named.replica } as const;
     const changed = await context.metadata.changeVoters(change, Math.max(1, leftMs), call);
     return isFailure(changed) ? { error: quorumError(context, changed) } : {};
@@ -33,18 +33,18 @@ export const removeVoter = defineRequest({
 async function replicaOf(
   context: QuorumContext,
   { nodeId, directoryId, timeoutMs }: RemoveVoterRequestOutput,
-): Promise<{ readonly replica: ReplicaKey } | { readonly error: WireError }> {
-  const refuse = (reason: Failure) => ({ error: quorumError(context, reason) });
+): Promise<{ readonly replica: ReplicaKey } | { readonly error: ResponseError }> {
+  const reject = (reason: Failure) => ({ error: quorumError(context, reason) });
   if (directoryId !== '') {
     const directory = checkDirectoryId(directoryId);
-    if (typeof directory !== 'string') return refuse(directory);
+    if (typeof directory !== 'string') return reject(directory);
     return { replica: { nodeId: nodeId as NodeId, directoryId: directory } };
   }
-  const error = await whenCurrent(context, { allowStale: false, timeoutMs });
+  const error = await waitForReadBarrier(context, { allowStale: false, timeoutMs });
   if (error !== undefined) return { error };
   const { voters } = context.metadata.quorum;
   const voter = voters.find((each) => each.nodeId === nodeId);
   if (voter !== undefined) return { replica: { nodeId: voter.nodeId, directoryId: voter.directoryId } };
   const ids = voters.map((each) => each.nodeId).join(', ');
-  return refuse(failure('INVALID_REQUEST', `node ${nodeId} is not a voter; the voters are ${ids}`));
+  return reject(failure('INVALID_REQUEST', `node ${nodeId} is not a voter; the voters are ${ids}`));
 }

@@ -2,11 +2,11 @@
 
 import { failure, isFailure, type NodeId } from '@tidemark/core';
 import type { TransferLeadershipRequestOutput, TransferLeadershipResponse } from '@tidemark/messages';
-import type { QuorumContext } from './quorum-context.ts';
-import { quorumError } from './controller-hint.ts';
-import { timeoutOf } from '../within-time.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { requestTimeoutOf } from '../request-timeout.ts';
+import { quorumError } from './controller-hint.ts';
+import type { QuorumContext } from './quorum-context.ts';
 
 export const transferLeadership = defineRequest({
   name: 'TransferLeadership',
@@ -14,7 +14,7 @@ export const transferLeadership = defineRequest({
   async handle(
     context: QuorumContext,
     request: TransferLeadershipRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<TransferLeadershipResponse> {
     const { nodeId } = request;
     if (nodeId !== undefined && nodeId < 0) {
@@ -23,7 +23,7 @@ export const transferLeadership = defineRequest({
     }
     const done = await context.metadata.transferLeadership(
       nodeId as NodeId | undefined,
-      timeoutOf(request),
+      requestTimeoutOf(request),
       call,
     );
     const leaderId = leaderOf(context);

@@ -2,9 +2,9 @@
 
 import type { CancelRecurringRecordsRequestOutput, CancelRecurringRecordsResponse } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { answerEach, askSchedules, requesterOf } from './schedule-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { handleScheduleItems, callScheduleCoordinator, requesterOf } from './schedule-requests.ts';
 
 export const cancelRecurringRecords = defineRequest({
   name: 'CancelRecurringRecords',
@@ -12,14 +12,14 @@ export const cancelRecurringRecords = defineRequest({
   async handle(
     context: BrokerContext,
     { records }: CancelRecurringRecordsRequestOutput,
-    { caller }: Call,
+    { caller }: ApiCall,
   ): Promise<CancelRecurringRecordsResponse> {
-    const results = await answerEach(
+    const results = await handleScheduleItems(
       context,
       records,
       () => 0,
       ({ name }, destination, topic) =>
-        askSchedules(
+        callScheduleCoordinator(
           context,
           'cancelRecurring',
           { destination, name, requester: requesterOf(context, caller, topic) },

@@ -1,12 +1,12 @@
 // ScheduleService.CancelScheduledRecords.
 
+import { isFailure } from '@tidemark/core';
 import type { CancelScheduledRecordsRequestOutput, CancelScheduledRecordsResponse } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { checkOffset } from '../partitions.ts';
-import { isFailure } from '@tidemark/core';
-import { answerEach, changeScheduled, requesterOf } from './schedule-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkOffset } from '../partition-validation.ts';
+import { handleScheduleItems, changeScheduledRecord, requesterOf } from './schedule-requests.ts';
 
 export const cancelScheduledRecords = defineRequest({
   name: 'CancelScheduledRecords',
@@ -14,9 +14,9 @@ export const cancelScheduledRecords = defineRequest({
   async handle(
     context: BrokerContext,
     { records }: CancelScheduledRecordsRequestOutput,
-    { caller }: Call,
+    { caller }: ApiCall,
   ): Promise<CancelScheduledRecordsResponse> {
-    const results = await answerEach(
+    const results = await handleScheduleItems(
       context,
       records,
       ({ offset }) => offset + 1,
@@ -24,7 +24,7 @@ export const cancelScheduledRecords = defineRequest({
         const offset = checkOffset(wire.offset, 'offset');
         if (isFailure(offset)) return offset;
         const requester = requesterOf(context, caller, topic);
-        return changeScheduled(context, 'cancel', { destination, offset, dueMs: 0, requester });
+        return changeScheduledRecord(context, 'cancel', { destination, offset, dueMs: 0, requester });
       },
       { result: 'NOT_FOUND' },
     );

@@ -3,9 +3,9 @@
 import { isFailure } from '@tidemark/core';
 import type { ListRecurringRecordsRequestOutput, ListRecurringRecordsResponse } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { answerEach, askSchedules } from './schedule-requests.ts';
+import { handleScheduleItems, callScheduleCoordinator } from './schedule-requests.ts';
 
 export const listRecurringRecords = defineRequest({
   name: 'ListRecurringRecords',
@@ -14,12 +14,17 @@ export const listRecurringRecords = defineRequest({
     context: BrokerContext,
     { partitions }: ListRecurringRecordsRequestOutput,
   ): Promise<ListRecurringRecordsResponse> {
-    const results = await answerEach(
+    const results = await handleScheduleItems(
       context,
       partitions,
       () => 0,
       async (_wire, destination) => {
-        const listed = await askSchedules(context, 'listRecurring', { destination }, { records: [] });
+        const listed = await callScheduleCoordinator(
+          context,
+          'listRecurring',
+          { destination },
+          { records: [] },
+        );
         if (isFailure(listed)) return listed;
         const records = listed.records.map(({ name, expression, timeZone, dueMs }, at) => ({
           name,

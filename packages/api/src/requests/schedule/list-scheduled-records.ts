@@ -2,12 +2,12 @@
 
 import { isFailure, type Failure, type Offset } from '@tidemark/core';
 import type { ListScheduledRecordsRequestOutput, ListScheduledRecordsResponse } from '@tidemark/messages';
-import { contentOf } from './schedule-content.ts';
 import { onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { readyQuota } from '../../quotas/ready-quota.ts';
-import { answerEach, askSchedules } from './schedule-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { decodeScheduleContent } from './schedule-content.ts';
+import { handleScheduleItems, callScheduleCoordinator } from './schedule-requests.ts';
 
 const MAX_COUNT = 1_000;
 /** Further records are listed without content, and can be requested alone. */
@@ -18,14 +18,14 @@ export const listScheduledRecords = defineRequest({
   allow: onTopics('partitions', 'read'),
   async handle(
     context: BrokerContext,
-    { partitions, maxCount: asked, includeContent }: ListScheduledRecordsRequestOutput,
-    call: Call,
+    { partitions, maxCount: requested, includeContent }: ListScheduledRecordsRequestOutput,
+    call: ApiCall,
   ): Promise<ListScheduledRecordsResponse> {
-    const maxCount = asked <= 0 ? MAX_COUNT : Math.min(asked, MAX_COUNT);
-    const quota = includeContent ? await readyQuota(context, call, 'consumer_byte_rate') : undefined;
+    const maxCount = requested <= 0 ? MAX_COUNT : Math.min(requested, MAX_COUNT);
+    const quota = includeContent ? await waitForByteQuota(context, call, 'consumer_byte_rate') : undefined;
     // For all partitions of the request.
     let contentBytes = 0;
-    const results = await answerEach(
+    const results = await handleScheduleItems(
       context,
       partitions,
       (_wire, { lastStableOffset }) => lastStableOffset,
@@ -35,7 +35,7 @@ export const listScheduledRecords = defineRequest({
       ): Promise<{ readonly records: readonly object[]; readonly topicId?: string } | Failure> => {
         const fromOffset = Math.max(0, wire.fromOffset) as Offset;
         const request = { destination, fromOffset, maxCount };
-        const listed = await askSchedules(context, 'list', request, { records: [] });
+        const listed = await callScheduleCoordinator(context, 'list', request, { records: [] });
         if (isFailure(listed)) return listed;
         const records: object[] = [];
         for (const [at, { offset, dueMs, sizeBytes }] of listed.records.entries()) {
@@ -49,10 +49,10 @@ export const listScheduledRecords = defineRequest({
           contentBytes += sizeBytes;
           quota?.use('consumer_byte_rate', sizeBytes);
           const none = { isWaiting: false, dueMs, payload: new Uint8Array(0) };
-          const found = await askSchedules(context, 'read', { destination, offset }, none);
+          const found = await callScheduleCoordinator(context, 'read', { destination, offset }, none);
           if (isFailure(found)) return found;
           // It was delivered in the meantime otherwise.
-          if (found.isWaiting) records.push({ ...record, content: contentOf(found.payload) });
+          if (found.isWaiting) records.push({ ...record, content: decodeScheduleContent(found.payload) });
         }
         return { records, topicId: destination.topicId };
       },

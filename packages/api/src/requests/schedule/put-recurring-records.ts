@@ -1,24 +1,24 @@
 // ScheduleService.PutRecurringRecords.
 
-import { levelTooLow } from '@tidemark/controller';
+import { metadataVersionTooLowMessage } from '@tidemark/controller';
 import { validateRecurring } from '@tidemark/coordinators';
 import { failure, isFailure } from '@tidemark/core';
 import type { PutRecurringRecordsRequestOutput, PutRecurringRecordsResponse } from '@tidemark/messages';
 import { checkScheduledSize, CronSchedule, isUnixCron } from '@tidemark/schedule';
 import { onTopics } from '../../access/access-rule.ts';
-import { ownerOf } from '../../access/owner-policy.ts';
+import { callerAsOwner } from '../../access/owner-policy.ts';
 import { replyPermission } from '../../access/reply-permission.ts';
-import type { BrokerContext } from '../../node.ts';
-import { readyQuota } from '../../quotas/ready-quota.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { contentBytes, payloadOf } from './schedule-content.ts';
-import { answerEach, requesterOf } from './schedule-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { scheduleContentBytes, encodeScheduleContent } from './schedule-content.ts';
+import { handleScheduleItems, requesterOf } from './schedule-requests.ts';
 
 const MAX_NAME_LENGTH = 249;
 const TIMEOUT_MS = 10_000;
 
 const recordBytes = ({ records }: PutRecurringRecordsRequestOutput): number =>
-  records.reduce((sum, { content }) => sum + contentBytes(content ?? {}), 0);
+  records.reduce((sum, { content }) => sum + scheduleContentBytes(content ?? {}), 0);
 
 export const putRecurringRecords = defineRequest({
   name: 'PutRecurringRecords',
@@ -27,13 +27,13 @@ export const putRecurringRecords = defineRequest({
   async handle(
     context: BrokerContext,
     { records }: PutRecurringRecordsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<PutRecurringRecordsResponse> {
     const { caller } = call;
     const bytes = recordBytes({ records });
-    const quota = await readyQuota(context, call, 'producer_byte_rate', bytes);
+    const quota = await waitForByteQuota(context, call, 'producer_byte_rate', bytes);
     quota.use('producer_byte_rate', bytes);
-    const results = await answerEach(
+    const results = await handleScheduleItems(
       context,
       records,
       () => 0,
@@ -45,14 +45,14 @@ export const putRecurringRecords = defineRequest({
         }
         const { image } = context.metadata;
         if (!image.allows('unixCron') && isUnixCron(expression)) {
-          const message = levelTooLow('Unix cron', 'unixCron', image.metadataVersion);
+          const message = metadataVersionTooLowMessage('Unix cron', 'unixCron', image.metadataVersion);
           return failure('INVALID_REQUEST', `${message}. Until then, use the six fields of Quartz`);
         }
         for (const { key, value = null } of content?.headers ?? []) {
           const fault = replyPermission(context, call.caller)?.check({ key, value });
           if (fault !== undefined) return failure(fault.error, `The record ${fault.text}`);
         }
-        const payload = payloadOf(content ?? {});
+        const payload = encodeScheduleContent(content ?? {});
         const tooLarge = checkScheduledSize(payload);
         if (tooLarge !== undefined) return tooLarge;
         const nowMs = context.clock.wallMs();
@@ -64,7 +64,7 @@ export const putRecurringRecords = defineRequest({
         });
         if (isFailure(valid)) return valid;
         const requester = requesterOf(context, caller, topic);
-        const owner = ownerOf(context, caller, 'scheduleOwners');
+        const owner = callerAsOwner(context, caller, 'scheduleOwners');
         const request = {
           destination,
           name,
@@ -74,7 +74,7 @@ export const putRecurringRecords = defineRequest({
           requester,
           owner,
         };
-        const added = await context.schedules.askWithin('repeat', request, TIMEOUT_MS);
+        const added = await context.schedules.sendWithTimeout('repeat', request, TIMEOUT_MS);
         return isFailure(added) ? added : { nextAtMs: added.dueMs };
       },
     );

@@ -4,10 +4,10 @@ import { failure, isFailure, type Failure, type TimestampMs } from '@tidemark/co
 import type { RescheduleRecordsRequestOutput, RescheduleRecordsResponse } from '@tidemark/messages';
 import { MAX_DELAY_MS } from '@tidemark/record';
 import { onTopics } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { checkOffset } from '../partitions.ts';
-import { answerEach, changeScheduled, requesterOf } from './schedule-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkOffset } from '../partition-validation.ts';
+import { handleScheduleItems, changeScheduledRecord, requesterOf } from './schedule-requests.ts';
 
 export const rescheduleRecords = defineRequest({
   name: 'RescheduleRecords',
@@ -15,9 +15,9 @@ export const rescheduleRecords = defineRequest({
   async handle(
     context: BrokerContext,
     { records }: RescheduleRecordsRequestOutput,
-    { caller }: Call,
+    { caller }: ApiCall,
   ): Promise<RescheduleRecordsResponse> {
-    const results = await answerEach(
+    const results = await handleScheduleItems(
       context,
       records,
       ({ offset }) => offset + 1,
@@ -27,7 +27,7 @@ export const rescheduleRecords = defineRequest({
         if (isFailure(offset)) return offset;
         if (isFailure(dueMs)) return dueMs;
         const requester = requesterOf(context, caller, topic);
-        return changeScheduled(context, 'reschedule', { destination, offset, dueMs, requester });
+        return changeScheduledRecord(context, 'reschedule', { destination, offset, dueMs, requester });
       },
       { result: 'NOT_FOUND' },
     );

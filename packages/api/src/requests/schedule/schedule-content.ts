@@ -3,7 +3,7 @@
 import type { ScheduleContent } from '@tidemark/messages';
 import { decodePayload, encodePayload } from '@tidemark/schedule';
 
-export function contentOf(payload: Uint8Array): ScheduleContent {
+export function decodeScheduleContent(payload: Uint8Array): ScheduleContent {
   const { key, value, headers } = decodePayload(payload);
   return {
     ...(key === null ? {} : { key }),
@@ -15,13 +15,13 @@ export function contentOf(payload: Uint8Array): ScheduleContent {
 }
 
 /** The size of key, value and headers. */
-export const contentBytes = ({ key, value, headers = [] }: ScheduleContent): number =>
+export const scheduleContentBytes = ({ key, value, headers = [] }: ScheduleContent): number =>
   headers.reduce(
     (sum, header) => sum + (header.key?.length ?? 0) + (header.value?.length ?? 0),
     (key?.length ?? 0) + (value?.length ?? 0),
   );
 
-export function payloadOf({ key, value, headers = [] }: ScheduleContent): Uint8Array {
+export function encodeScheduleContent({ key, value, headers = [] }: ScheduleContent): Uint8Array {
   return encodePayload({
     key: key ?? null,
     value: value ?? null,

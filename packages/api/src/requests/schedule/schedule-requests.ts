@@ -3,8 +3,8 @@
 
 import {
   deliveryOutcome,
-  type CallAnswer,
-  type CallRequest,
+  type ScheduleCallResponse,
+  type ScheduleCallRequest,
   type ScheduleCall,
 } from '@tidemark/coordinators';
 import {
@@ -19,12 +19,12 @@ import { failureDetail, MalformedRequest, type ErrorDetail } from '@tidemark/mes
 import type { Partition } from '@tidemark/replica';
 import type { Requester } from '@tidemark/schedule';
 import type { Caller } from '../../access/caller.ts';
-import type { BrokerContext } from '../../node.ts';
-import { checkAddress, type WirePartition } from '../partitions.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { checkPartitionAddress, type WirePartition } from '../partition-validation.ts';
 
-type Destination = CallRequest<'cancel'>['destination'];
+type Destination = ScheduleCallRequest<'cancel'>['destination'];
 
-interface Answered {
+interface ItemResponse {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
@@ -38,22 +38,22 @@ const ACCEPTED_MS = 1_000;
 const MISSING = ['NOT_FOUND', 'ALREADY_DELIVERED'];
 
 /**
- * Calls `answer` for each item whose partition this broker leads, after `__schedules` has accepted the records below `endOf`. `deleted` is the
+ * Calls `respond` for each item whose partition this broker leads, after `__schedules` has accepted the records below `endOf`. `deleted` is the
  * result for the ID of a topic that was deleted.
  */
-export async function answerEach<Wire extends WirePartition, Fields extends object>(
+export async function handleScheduleItems<Wire extends WirePartition, Fields extends object>(
   { metadata, replicas, scheduleForwarder }: BrokerContext,
   wires: readonly Wire[],
   endOf: (wire: Wire, partition: Partition) => number,
-  answer: (wire: Wire, destination: Destination, topic: TopicName) => Promise<Fields | Failure>,
+  respond: (wire: Wire, destination: Destination, topic: TopicName) => Promise<Fields | Failure>,
   deleted?: Fields,
-): Promise<(Answered & Partial<Fields>)[]> {
+): Promise<(ItemResponse & Partial<Fields>)[]> {
   if (wires.length > MAX_ITEMS) {
     throw new MalformedRequest(`the request has ${wires.length} entries, above the limit of ${MAX_ITEMS}`);
   }
   let barrier: Promise<unknown> | undefined;
   const run = async (wire: Wire): Promise<Fields | Failure> => {
-    const address = checkAddress(wire);
+    const address = checkPartitionAddress(wire);
     if (isFailure(address)) return address;
     const partition = replicas.findPartition(address);
     if (isFailure(partition)) {
@@ -62,15 +62,15 @@ export async function answerEach<Wire extends WirePartition, Fields extends obje
       const isCurrent = !isFailure(await (barrier ??= metadata.readBarrier(TIMEOUT_MS)));
       return isCurrent && metadata.image.topicById(address.topicId!) === undefined ? deleted : partition;
     }
-    const refused = partition.checkLeader(undefined);
-    if (refused !== undefined) return refused;
+    const error = partition.checkLeader(undefined);
+    if (error !== undefined) return error;
     if (isInternalTopic(partition.topic)) {
       return failure('INVALID_TOPIC_EXCEPTION', `${partition.topic} has no scheduled records`);
     }
     const endOffset = endOf(wire, partition) as Offset;
     const late = await scheduleForwarder.accepted(partition, endOffset, ACCEPTED_MS);
     if (late !== undefined) return late;
-    return answer(wire, { topicId: partition.topicId, partition: partition.index }, partition.topic);
+    return respond(wire, { topicId: partition.topicId, partition: partition.index }, partition.topic);
   };
   return Promise.all(
     wires.map(async (wire) => {
@@ -78,7 +78,7 @@ export async function answerEach<Wire extends WirePartition, Fields extends obje
       const fields = await run(wire);
       const named = { topic, topicId, partition };
       return isFailure(fields)
-        ? ({ ...named, error: failureDetail(fields) } as Answered & Partial<Fields>)
+        ? ({ ...named, error: failureDetail(fields) } as ItemResponse & Partial<Fields>)
         : { ...named, error: null, ...fields };
     }),
   );
@@ -91,35 +91,35 @@ export const requesterOf = ({ authorizer }: BrokerContext, caller: Caller, topic
 });
 
 /** Changes a waiting record. */
-export async function changeScheduled(
+export async function changeScheduledRecord(
   context: BrokerContext,
   call: 'cancel' | 'reschedule',
-  request: CallRequest<'reschedule'>,
-): Promise<CallAnswer<'cancel'> | Failure> {
-  const ask = (): Promise<CallAnswer<'cancel'> | Failure> =>
-    askSchedules(context, call, request, { result: 'NOT_FOUND' });
-  const first = await ask();
+  request: ScheduleCallRequest<'reschedule'>,
+): Promise<ScheduleCallResponse<'cancel'> | Failure> {
+  const send = (): Promise<ScheduleCallResponse<'cancel'> | Failure> =>
+    callScheduleCoordinator(context, call, request, { result: 'NOT_FOUND' });
+  const first = await send();
   if (isFailure(first) || !MISSING.includes(first.result)) return first;
   // If there is a new leader that this broker has not heard of, the record can still be on its way from there to the coordinator.
   const confirmed = await context.metadata.readBarrier(TIMEOUT_MS);
   if (isFailure(confirmed)) return confirmed;
   const partition = context.replicas.findPartition({ topic: undefined, ...request.destination });
   if (isFailure(partition)) return partition;
-  const refused =
+  const error =
     partition.checkLeader(undefined) ??
     (await context.scheduleForwarder.accepted(partition, (request.offset + 1) as Offset, ACCEPTED_MS));
-  if (refused !== undefined) return refused;
-  const answer = await ask();
-  if (isFailure(answer) || !MISSING.includes(answer.result)) return answer;
+  if (error !== undefined) return error;
+  const response = await send();
+  if (isFailure(response) || !MISSING.includes(response.result)) return response;
   return deliveryOutcome(partition.log, request.offset);
 }
 
 /** Asks the coordinator, with retries. `none` is the answer if no record was ever scheduled. */
-export async function askSchedules<T extends ScheduleCall>(
+export async function callScheduleCoordinator<T extends ScheduleCall>(
   { schedules }: BrokerContext,
   call: T,
-  request: CallRequest<T>,
-  none: CallAnswer<T>,
-): Promise<CallAnswer<T> | Failure> {
-  return schedules.isUsed ? schedules.askWithin(call, request, TIMEOUT_MS) : none;
+  request: ScheduleCallRequest<T>,
+  none: ScheduleCallResponse<T>,
+): Promise<ScheduleCallResponse<T> | Failure> {
+  return schedules.isUsed ? schedules.sendWithTimeout(call, request, TIMEOUT_MS) : none;
 }

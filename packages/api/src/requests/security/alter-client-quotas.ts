@@ -1,17 +1,17 @@
 // SecurityService.AlterClientQuotas.
 
-import { failure, type Failure, isFailure } from '@tidemark/core';
 import { quotaEntity, quotaNames, type QuotaAlteration, type QuotaName } from '@tidemark/controller';
+import { failure, type Failure, isFailure } from '@tidemark/core';
 import {
   failureDetail,
   type AlterClientQuotasRequestOutput,
   type AlterClientQuotasResponse,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { addressProblem } from '../../access/address-problem.ts';
-import { decided, inPlace } from '../decided.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import { validateIpAddress } from '../../access/ip-address-validation.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
 
 const isQuotaName = (name: string): name is QuotaName => (quotaNames as readonly string[]).includes(name);
 
@@ -20,7 +20,7 @@ function alterationOf(
   { entity, changes }: AlterClientQuotasRequestOutput['alterations'][number],
 ): QuotaAlteration | Failure {
   const { ip = '' } = entity ?? {};
-  const wrongAddress = ip === '' ? undefined : addressProblem(context, ip);
+  const wrongAddress = ip === '' ? undefined : validateIpAddress(context, ip);
   if (wrongAddress !== undefined) return failure('INVALID_REQUEST', wrongAddress);
   const known: { name: QuotaName; value: number | null }[] = [];
   for (const { name, value } of changes) {
@@ -41,7 +41,7 @@ export const alterClientQuotas = defineRequest({
   async handle(
     context: NodeContext,
     request: AlterClientQuotasRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<AlterClientQuotasResponse> {
     const wanted = request.alterations.map((each) => alterationOf(context, each));
     const alterations = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
@@ -53,8 +53,8 @@ export const alterClientQuotas = defineRequest({
       // Controllers of earlier versions reject this field.
       ...(ips.some((ip) => ip !== null) && { ips }),
     } as const;
-    const response = await decided(context, call, command, 0);
-    const results = inPlace(wanted, response);
+    const response = await submitToController(context, call, command, 0);
+    const results = resultsInRequestOrder(wanted, response);
     return {
       results: request.alterations.map(({ entity }, at) => {
         const result = results[at]!;

@@ -1,7 +1,7 @@
 // SecurityService.AlterScramCredentials.
 
+import type { ScramCredential, ScramResult, ScramRotation } from '@tidemark/controller';
 import { failure, type Failure, isFailure, isScramMechanism, type ScramMechanism } from '@tidemark/core';
-import { type ScramCredential, type ScramResult, type ScramRotation } from '@tidemark/controller';
 import {
   failureDetail,
   type AlterScramCredentialsRequestOutput,
@@ -9,10 +9,10 @@ import {
   type ScramCredentialOutput,
   type ScramRotationOutput,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { decided, inPlace } from '../decided.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
 
 type Named = { readonly user: string; readonly mechanism: string };
 const known = <T extends Named>(each: T): (T & { readonly mechanism: ScramMechanism }) | Failure =>
@@ -43,7 +43,7 @@ export const alterScramCredentials = defineRequest({
   async handle(
     context: NodeContext,
     request: AlterScramCredentialsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<AlterScramCredentialsResponse> {
     const upsertions = request.upsertions.map(credentialOf);
     const deletions = request.deletions.map(known);
@@ -53,14 +53,24 @@ export const alterScramCredentials = defineRequest({
     // Uses two commands, because controllers of earlier versions only support the first.
     if (upsertions.length + deletions.length > 0) {
       const wanted = { upsertions: accepted(upsertions), deletions: accepted(deletions) };
-      const response = await decided(context, call, { type: 'alterScramCredentials', ...wanted }, 0);
-      results.push(...inPlace([...upsertions, ...deletions], response));
+      const response = await submitToController(
+        context,
+        call,
+        { type: 'alterScramCredentials', ...wanted },
+        0,
+      );
+      results.push(...resultsInRequestOrder([...upsertions, ...deletions], response));
     }
     if (rotations.length + discards.length > 0) {
       const wanted = { rotations: accepted(rotations), discards: accepted(discards) };
       const wallMs = context.clock.wallMs();
-      const response = await decided(context, call, { type: 'rotateScramCredentials', ...wanted, wallMs }, 0);
-      results.push(...inPlace([...rotations, ...discards], response));
+      const response = await submitToController(
+        context,
+        call,
+        { type: 'rotateScramCredentials', ...wanted, wallMs },
+        0,
+      );
+      results.push(...resultsInRequestOrder([...rotations, ...discards], response));
     }
     const names = [
       ...request.upsertions,

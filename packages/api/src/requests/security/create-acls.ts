@@ -1,23 +1,23 @@
 // SecurityService.CreateAcls.
 
+import type { AclBinding } from '@tidemark/controller';
 import { failure, type Failure, isFailure } from '@tidemark/core';
-import { type AclBinding } from '@tidemark/controller';
 import {
   failureDetail,
   type AclOutput,
   type CreateAclsRequestOutput,
   type CreateAclsResponse,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { addressProblem } from '../../access/address-problem.ts';
-import { openToAll } from '../../access/authorizer.ts';
-import { decided, inPlace } from '../decided.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { filterOf } from './acl-filter.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import { allowAllAuthorizer } from '../../access/authorizer.ts';
+import { validateIpAddress } from '../../access/ip-address-validation.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
+import { parseAclFilter } from './acl-filter.ts';
 
 function bindingOf(context: NodeContext, acl: AclOutput): AclBinding | Failure {
-  const filter = filterOf(acl);
+  const filter = parseAclFilter(acl);
   if (isFailure(filter)) return filter;
   const fields = [
     'resourceType',
@@ -32,7 +32,7 @@ function bindingOf(context: NodeContext, acl: AclOutput): AclBinding | Failure {
   if (missing !== undefined) {
     return failure('INVALID_REQUEST', `an ACL needs all fields, but ${missing} is empty`);
   }
-  const wrongHost = acl.host === '*' ? undefined : addressProblem(context, acl.host);
+  const wrongHost = acl.host === '*' ? undefined : validateIpAddress(context, acl.host);
   return wrongHost === undefined ? (filter as AclBinding) : failure('INVALID_REQUEST', wrongHost);
 }
 
@@ -42,22 +42,22 @@ export const createAcls = defineRequest({
   async handle(
     context: NodeContext,
     { acls }: CreateAclsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<CreateAclsResponse> {
     const wanted = acls.map((acl) => bindingOf(context, acl));
     const bindings = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
-    if (bindings.length > 0 && context.authorizer === openToAll) {
+    if (bindings.length > 0 && context.authorizer === allowAllAuthorizer) {
       context.log.warn(
         {},
         'ACLs were created but are not enforced, because no authorizer is configured (authorizer.class.name)',
       );
     }
-    const response = await decided(context, call, { type: 'createAcls', bindings }, 0);
+    const response = await submitToController(context, call, { type: 'createAcls', bindings }, 0);
     return {
-      results: inPlace(wanted, response).map((result) =>
+      results: resultsInRequestOrder(wanted, response).map((result) =>
         isFailure(result) ? { error: failureDetail(result) } : {},
       ),
-      unenforced: context.authorizer === openToAll,
+      unenforced: context.authorizer === allowAllAuthorizer,
     };
   },
 });

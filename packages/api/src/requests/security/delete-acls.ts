@@ -2,11 +2,11 @@
 
 import { isFailure } from '@tidemark/core';
 import { failureDetail, type DeleteAclsRequestOutput, type DeleteAclsResponse } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { decided, inPlace } from '../decided.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { filterOf } from './acl-filter.ts';
-import { type Call, defineRequest } from '../../request.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { type ApiCall, defineRequest } from '../../request.ts';
+import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
+import { parseAclFilter } from './acl-filter.ts';
 
 export const deleteAcls = defineRequest({
   name: 'DeleteAcls',
@@ -14,13 +14,13 @@ export const deleteAcls = defineRequest({
   async handle(
     context: NodeContext,
     request: DeleteAclsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<DeleteAclsResponse> {
-    const wanted = request.filters.map(filterOf);
+    const wanted = request.filters.map(parseAclFilter);
     const filters = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
-    const response = await decided(context, call, { type: 'deleteAcls', filters }, 0);
+    const response = await submitToController(context, call, { type: 'deleteAcls', filters }, 0);
     return {
-      results: inPlace(wanted, response).map((result) =>
+      results: resultsInRequestOrder(wanted, response).map((result) =>
         isFailure(result) ? { error: failureDetail(result) } : { deleted: [...result.deleted] },
       ),
     };

@@ -1,26 +1,26 @@
 // SecurityService.DescribeAcls.
 
+import { matchesAclFilter, type AclBinding } from '@tidemark/controller';
 import { isFailure } from '@tidemark/core';
-import { fitsAclFilter, type AclBinding } from '@tidemark/controller';
 import { failureDetail, type DescribeAclsRequestOutput, type DescribeAclsResponse } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { whenCurrent } from '../linearizable.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { filterOf } from './acl-filter.ts';
+import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
+import { parseAclFilter } from './acl-filter.ts';
 
 export const describeAcls = defineRequest({
   name: 'DescribeAcls',
   allow: onCluster('describe'),
   async handle(context: NodeContext, request: DescribeAclsRequestOutput): Promise<DescribeAclsResponse> {
-    const filter = filterOf(request.filter);
+    const filter = parseAclFilter(request.filter);
     if (isFailure(filter)) return { error: failureDetail(filter) };
-    const error = await whenCurrent(context, { allowStale: false, timeoutMs: 0 });
+    const error = await waitForReadBarrier(context, { allowStale: false, timeoutMs: 0 });
     if (error !== undefined) return { error };
     const order = (acl: AclBinding): string =>
       [acl.resourceType, acl.resourceName, acl.principal, acl.operation].join(' ');
     const acls = [...context.metadata.image.access.acls.values()]
-      .filter((acl) => fitsAclFilter(acl, filter))
+      .filter((acl) => matchesAclFilter(acl, filter))
       .sort((a, b) => (order(a) < order(b) ? -1 : 1));
     return { acls };
   },

@@ -1,17 +1,17 @@
 // SecurityService.DescribeClientQuotas.
 
 import { quotaEntity, type QuotaEntity } from '@tidemark/controller';
-import { type DescribeClientQuotasResponse } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { whenCurrent } from '../linearizable.ts';
+import type { DescribeClientQuotasResponse } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
+import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
 
 export const describeClientQuotas = defineRequest({
   name: 'DescribeClientQuotas',
   allow: onCluster('describe-configs'),
   async handle(context: NodeContext): Promise<DescribeClientQuotasResponse> {
-    const error = await whenCurrent(context, { allowStale: false, timeoutMs: 0 });
+    const error = await waitForReadBarrier(context, { allowStale: false, timeoutMs: 0 });
     if (error !== undefined) return { error };
     const order = ({ user, clientId, ip }: QuotaEntity): string =>
       `${ip ?? ''} ${user ?? ''} ${clientId ?? ''}`;

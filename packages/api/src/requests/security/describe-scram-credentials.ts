@@ -6,10 +6,10 @@ import {
   type DescribeScramCredentialsRequestOutput,
   type DescribeScramCredentialsResponse,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { whenCurrent } from '../linearizable.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { defineRequest, type Call } from '../../request.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
 
 export const describeScramCredentials = defineRequest({
   name: 'DescribeScramCredentials',
@@ -17,13 +17,13 @@ export const describeScramCredentials = defineRequest({
   async handle(
     context: NodeContext,
     { users, includeSalts }: DescribeScramCredentialsRequestOutput,
-    { caller }: Pick<Call, 'caller'>,
+    { caller }: Pick<ApiCall, 'caller'>,
   ): Promise<DescribeScramCredentialsResponse> {
     if (includeSalts && !context.authorizer.allows(caller, 'alter', 'cluster', CLUSTER_RESOURCE)) {
       const message = 'salts are only returned to principals with permission to alter the cluster';
       return { error: errorDetail('CLUSTER_AUTHORIZATION_FAILED', message) };
     }
-    const error = await whenCurrent(context, { allowStale: false, timeoutMs: 0 });
+    const error = await waitForReadBarrier(context, { allowStale: false, timeoutMs: 0 });
     if (error !== undefined) return { error };
     const { access } = context.metadata.image;
     const wallMs = context.clock.wallMs();

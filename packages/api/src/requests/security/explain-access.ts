@@ -6,12 +6,12 @@ import {
   type ExplainAccessRequestOutput,
   type ExplainAccessResponse,
 } from '@tidemark/messages';
-import type { NodeContext } from '../../node.ts';
-import { aclAuthorizerOf } from '../../access/authorizer.ts';
-import { whenCurrent } from '../linearizable.ts';
 import { onCluster } from '../../access/access-rule.ts';
-import { filterOf } from './acl-filter.ts';
+import { aclAuthorizerOf } from '../../access/authorizer.ts';
+import type { NodeContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
+import { parseAclFilter } from './acl-filter.ts';
 
 export const explainAccess = defineRequest({
   name: 'ExplainAccess',
@@ -20,7 +20,7 @@ export const explainAccess = defineRequest({
     context: NodeContext,
     { principal, host, operation, resourceType, resourceName }: ExplainAccessRequestOutput,
   ): Promise<ExplainAccessResponse> {
-    const acl = filterOf({
+    const acl = parseAclFilter({
       principal,
       host,
       operation,
@@ -30,18 +30,23 @@ export const explainAccess = defineRequest({
       permission: '',
     });
     if (isFailure(acl)) return { error: failureDetail(acl) };
-    const { operation: asked, resourceType: type } = acl;
-    if (principal === '' || asked === undefined || type === undefined || resourceName === '') {
+    const { operation: requested, resourceType: type } = acl;
+    if (principal === '' || requested === undefined || type === undefined || resourceName === '') {
       const message = 'principal, operation, resource type and resource name are required';
       return { error: failureDetail(failure('INVALID_REQUEST', message)) };
     }
-    const error = await whenCurrent(context, { allowStale: false, timeoutMs: 0 });
+    const error = await waitForReadBarrier(context, { allowStale: false, timeoutMs: 0 });
     if (error !== undefined) return { error };
     const caller = { principal, host, clientId: '' };
-    const decision = context.authorizer.explain(caller, asked, type, resourceName);
+    const decision = context.authorizer.explain(caller, requested, type, resourceName);
     if (decision.reason !== 'no-authorizer') return decision;
     // Operators test their ACLs before they enable the authorizer.
-    const { allowed, reason, ...rest } = aclAuthorizerOf(context).explain(caller, asked, type, resourceName);
+    const { allowed, reason, ...rest } = aclAuthorizerOf(context).explain(
+      caller,
+      requested,
+      type,
+      resourceName,
+    );
     return { ...decision, ...rest, aclsWouldAllow: allowed, aclsReason: reason };
   },
 });

@@ -3,26 +3,26 @@
 
 import { isFailure, TidemarkError } from '@tidemark/core';
 import { sizeOfBatchesAt, type PartitionAddress } from '@tidemark/replica';
-import type { BrokerContext } from '../../node.ts';
-import { readyQuota } from '../../quotas/ready-quota.ts';
-import type { Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import type { ApiCall } from '../../request.ts';
 
 /** Waits until the quota allows it, and charges the batches that contain the records. Throws THROTTLING_QUOTA_EXCEEDED if too many calls wait. */
-export async function chargeResend(
+export async function chargeResendQuota(
   context: BrokerContext,
-  call: Call,
+  call: ApiCall,
   records: readonly { readonly address: PartitionAddress; readonly offsets: readonly number[] }[],
 ): Promise<void> {
   if (context.quotas.isOff) return;
-  await readyQuota(context, call, 'producer_byte_rate');
+  await waitForByteQuota(context, call, 'producer_byte_rate');
   let bytes = 0;
   for (const { address, offsets } of records) {
     const partition = context.replicas.findPartition(address);
     if (!isFailure(partition)) bytes += await sizeOfBatchesAt(partition, offsets);
   }
   // Other calls may have used up the quota in the meantime.
-  const quota = await readyQuota(context, call, 'producer_byte_rate');
-  if (call.isOver)
+  const quota = await waitForByteQuota(context, call, 'producer_byte_rate');
+  if (call.isClosed)
     throw new TidemarkError(
       'THROTTLING_QUOTA_EXCEEDED',
       'producer_byte_rate is used up: no record was sent again',

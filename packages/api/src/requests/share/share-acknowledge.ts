@@ -4,17 +4,17 @@ import { encodeUtf8, failure, isFailure, type Failure } from '@tidemark/core';
 import type {
   ShareAcknowledgementOutput,
   ShareAcknowledgeRequestOutput,
-  ShareAcknowledgeResponseAnswer,
+  ShareAcknowledgeResponseData,
   ShareAcknowledgeTypeOutput,
 } from '@tidemark/messages';
 import type { Acknowledgement, AcknowledgeType } from '@tidemark/queue';
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { answerPartitions, checkPartitionCount } from '../partitions.ts';
-import { checkMember, shareAnswer } from './share-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { handlePartitions, checkPartitionCount } from '../partition-validation.ts';
+import { checkShareMember, toSharePartitionResponse } from './share-requests.ts';
 
 interface Accepted {
   readonly address: PartitionAddress;
@@ -43,14 +43,14 @@ export const shareAcknowledge = defineRequest({
   async handle(
     context: BrokerContext,
     request: ShareAcknowledgeRequestOutput,
-    call: Call,
-  ): Promise<ShareAcknowledgeResponseAnswer> {
+    call: ApiCall,
+  ): Promise<ShareAcknowledgeResponseData> {
     const { groupId, memberId, partitions, leaving } = request;
     checkPartitionCount(context.config, request);
-    const refused = await checkMember(context, request);
-    if (refused !== undefined) return refused;
+    const rejected = await checkShareMember(context, request);
+    if (rejected !== undefined) return rejected;
     const permission = topicPermission(context, call.caller, 'read');
-    const results = await answerPartitions(
+    const results = await handlePartitions(
       partitions,
       (wire, address): Accepted | Failure => {
         const acknowledgements = permission(wire) ?? acknowledgementsOf(wire.acknowledgements);
@@ -62,7 +62,7 @@ export const shareAcknowledge = defineRequest({
             context.sharePartitions.acknowledge(groupId, memberId, address, acknowledgements),
           ),
         ),
-      (wire, failed) => shareAnswer(context, wire, failed),
+      (wire, failed) => toSharePartitionResponse(context, wire, failed),
     );
     if (leaving) context.sharePartitions.memberGone(groupId, memberId, 'lost');
     return { results, lockDurationMs: context.sharePartitions.lockMs(groupId) };

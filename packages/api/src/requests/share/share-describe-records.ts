@@ -11,10 +11,10 @@ import type { DescribedState } from '@tidemark/queue';
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { answerPartitions, checkOffset, checkPartitionCount } from '../partitions.ts';
-import { shareAnswer } from './share-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { handlePartitions, checkOffset, checkPartitionCount } from '../partition-validation.ts';
+import { toSharePartitionResponse } from './share-requests.ts';
 
 interface Accepted {
   readonly address: PartitionAddress;
@@ -37,11 +37,11 @@ export const shareDescribeRecords = defineRequest({
   async handle(
     context: BrokerContext,
     request: ShareDescribeRecordsRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<ShareDescribeRecordsResponse> {
     checkPartitionCount(context.config, request);
     const permission = topicPermission(context, call.caller, 'describe');
-    const results = await answerPartitions(
+    const results = await handlePartitions(
       request.partitions,
       (wire, address): Accepted | Failure => {
         const offset = checkOffset(wire.offset, 'offset');
@@ -54,7 +54,7 @@ export const shareDescribeRecords = defineRequest({
           ),
         ),
       (wire, found) => {
-        if (isFailure(found)) return shareAnswer(context, wire, found);
+        if (isFailure(found)) return toSharePartitionResponse(context, wire, found);
         const { topic, topicId, partition } = wire;
         const { state, deliveryCount, member, remainingMs, pausedDeadLetters: paused } = found;
         return {

@@ -1,21 +1,21 @@
 // A member of a share group gets records, which it has locked then (KIP-932). The response's memory is released when it has been sent or the
 // client has disconnected.
 
-import { sizeOfDeliveries, type Delivery, type SharePartitionLeader } from '@tidemark/coordinators';
+import { sizeOfDeliveries, type AcquiredBatches, type SharePartitionLeader } from '@tidemark/coordinators';
 import { isFailure, type Failure } from '@tidemark/core';
 import {
   MalformedRequest,
-  type ShareFetchAnswer,
+  type ShareFetchPartitionResponse,
   type ShareFetchRequestOutput,
-  type ShareFetchResponseAnswer,
+  type ShareFetchResponseData,
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { giveBackWhenSent } from '../log/fetch.ts';
-import { answerPartitions, checkPartitionCount, type WirePartition } from '../partitions.ts';
-import { checkMember, shareAnswer } from './share-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { releaseMemoryWhenSent } from '../log/fetch.ts';
+import { handlePartitions, checkPartitionCount, type WirePartition } from '../partition-validation.ts';
+import { checkShareMember, toSharePartitionResponse } from './share-requests.ts';
 
 /** Upper limit for `maxWaitMs`. Clients that want to wait longer send another request. */
 const MAX_WAIT_MS = 5 * 60_000;
@@ -28,8 +28,8 @@ export const shareFetch = defineRequest({
   async handle(
     context: BrokerContext,
     request: ShareFetchRequestOutput,
-    call: Call,
-  ): Promise<ShareFetchResponseAnswer> {
+    call: ApiCall,
+  ): Promise<ShareFetchResponseData> {
     const { groupId, memberId, exact: isExact, endsFormerLocks, withMarkers } = request;
     checkPartitionCount(context.config, request);
     checkLimits(request);
@@ -37,16 +37,16 @@ export const shareFetch = defineRequest({
     let lockedAtMs = Infinity;
     const maxRecords = request.maxRecords || DEFAULT_RECORDS;
     const maxBytes = Math.min(request.maxBytes || Infinity, context.config.get('fetch.max.bytes'));
-    const refused = await checkMember(context, request);
-    if (refused !== undefined) return refused;
+    const rejected = await checkShareMember(context, request);
+    if (rejected !== undefined) return rejected;
     const permission = topicPermission(context, call.caller, 'read');
     const quota = context.quotas.of(call.caller);
     if (quota.waitMs('consumer_byte_rate') > 0) {
-      await quota.ready('consumer_byte_rate', () => call.isOver);
+      await quota.ready('consumer_byte_rate', () => call.isClosed);
     }
     let sizeBytes = 0;
     let rateLimited = false;
-    const results = await answerPartitions(
+    const results = await handlePartitions(
       request.partitions,
       (wire, address): SharePartitionLeader | Failure =>
         permission(wire) ?? context.sharePartitions.find(groupId, address),
@@ -66,17 +66,17 @@ export const shareFetch = defineRequest({
             partitions.length < request.partitions.length ? 0 : Math.min(request.maxWaitMs, MAX_WAIT_MS),
         });
         call.onEnd(() => fetching.cancel());
-        const deliveries = await fetching.answer;
+        const deliveries = await fetching.response;
         sizeBytes = sizeOfDeliveries(deliveries);
         rateLimited = partitions[0]?.isRateLimited ?? false;
-        giveBackWhenSent(context, call, sizeBytes);
-        if (call.isOver) takeBack(memberId, partitions, deliveries);
+        releaseMemoryWhenSent(context, call, sizeBytes);
+        if (call.isClosed) takeBack(memberId, partitions, deliveries);
         for (const each of deliveries) {
           if (!isFailure(each)) lockedAtMs = Math.min(lockedAtMs, each.lockedAtMs);
         }
         return deliveries;
       },
-      (wire, result) => fetchAnswer(context, wire, result),
+      (wire, result) => fetchResponse(context, wire, result),
     );
     const lockDurationMs = context.sharePartitions.lockMs(groupId);
     const waitedMs = lockedAtMs === Infinity ? 0 : Math.floor(lockedAtMs - startedMs);
@@ -100,20 +100,20 @@ function checkLimits(request: ShareFetchRequestOutput): void {
 function takeBack(
   memberId: string,
   partitions: readonly SharePartitionLeader[],
-  deliveries: readonly (Delivery | Failure)[],
+  deliveries: readonly (AcquiredBatches | Failure)[],
 ): void {
   for (const [at, delivery] of deliveries.entries()) {
     if (!isFailure(delivery)) partitions[at]!.takeBack(memberId, delivery.acquired);
   }
 }
 
-function fetchAnswer(
+function fetchResponse(
   context: BrokerContext,
   wire: WirePartition,
-  result: Delivery | Failure,
-): ShareFetchAnswer {
+  result: AcquiredBatches | Failure,
+): ShareFetchPartitionResponse {
   const { acquired, parts, sizeBytes } = isFailure(result)
     ? { acquired: [], parts: [], sizeBytes: 0 }
     : result;
-  return { acquired, parts, sizeBytes, ...shareAnswer(context, wire, result) };
+  return { acquired, parts, sizeBytes, ...toSharePartitionResponse(context, wire, result) };
 }

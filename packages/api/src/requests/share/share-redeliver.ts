@@ -5,11 +5,11 @@ import type { ShareRedeliverRequestOutput, ShareRedeliverResponse } from '@tidem
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { answerPartitions, checkOffset, checkPartitionCount } from '../partitions.ts';
-import { chargeResend } from './resend-quota.ts';
-import { shareAnswer } from './share-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { handlePartitions, checkOffset, checkPartitionCount } from '../partition-validation.ts';
+import { chargeResendQuota } from './resend-quota.ts';
+import { toSharePartitionResponse } from './share-requests.ts';
 
 interface Accepted {
   readonly address: PartitionAddress;
@@ -25,32 +25,33 @@ export const shareRedeliver = defineRequest({
   async handle(
     context: BrokerContext,
     request: ShareRedeliverRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<ShareRedeliverResponse> {
     checkPartitionCount(context.config, request);
     const permission = topicPermission(context, call.caller, 'read');
-    const results = await answerPartitions(
+    const results = await handlePartitions(
       request.partitions,
       (wire, address): Accepted | Failure => {
-        const refused = permission(wire) ?? formerTopic(context, address) ?? wrongOffsets(wire.offsets);
-        return refused ?? { address, offsets: wire.offsets };
+        const error =
+          permission(wire) ?? checkTopicNotRecreated(context, address) ?? wrongOffsets(wire.offsets);
+        return error ?? { address, offsets: wire.offsets };
       },
       async (accepted) => {
-        await chargeResend(context, call, accepted);
+        await chargeResendQuota(context, call, accepted);
         return Promise.all(
           accepted.map(({ address, offsets }) =>
             context.sharePartitions.redeliver(request.groupId, address, offsets),
           ),
         );
       },
-      (wire, failed) => shareAnswer(context, wire, failed),
+      (wire, failed) => toSharePartitionResponse(context, wire, failed),
     );
     return { results };
   },
 });
 
 /** UNKNOWN_TOPIC_ID would make the client retry until its timeout. */
-export function formerTopic(
+export function checkTopicNotRecreated(
   { metadata }: BrokerContext,
   { topic, topicId }: PartitionAddress,
 ): Failure | undefined {

@@ -1,11 +1,15 @@
 // LogService.ShareStream: ShareFetch and ShareAcknowledge over a stream. Each message is a request of its own, with its own authorization, quotas
 // and metrics. Only the transport costs less.
 
-import { MalformedRequest, type ShareStreamAnswer, type ShareStreamRequestOutput } from '@tidemark/messages';
+import {
+  MalformedRequest,
+  type ShareStreamResponseData,
+  type ShareStreamRequestOutput,
+} from '@tidemark/messages';
 import type { Caller } from '../../access/caller.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
-import type { BrokerContext } from '../../node.ts';
-import type { Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import type { ApiCall } from '../../request.ts';
 import { runRequest, type OnDenied } from '../../run-request.ts';
 import { shareAcknowledge } from './share-acknowledge.ts';
 import { shareFetch } from './share-fetch.ts';
@@ -13,7 +17,7 @@ import { shareFetch } from './share-fetch.ts';
 /** Maximum number of requests whose response the client has not received yet. Further ones stay with the client. */
 const MAX_IN_FLIGHT = 16;
 
-type Stream = MessageStream<ShareStreamRequestOutput, ShareStreamAnswer>;
+type Stream = MessageStream<ShareStreamRequestOutput, ShareStreamResponseData>;
 
 export const shareStream = defineStream({
   name: 'ShareStream',
@@ -33,7 +37,7 @@ class ShareStream implements StreamHandler {
     this.#context = context;
     this.#stream = stream;
     this.#onDenied = onDenied;
-    stream.onMessage((message) => this.#take(message));
+    stream.onMessage((message) => this.#onMessage(message));
     stream.onHalfClose(() => {
       this.#hasEnded = true;
       this.#flow();
@@ -52,27 +56,27 @@ class ShareStream implements StreamHandler {
     });
   }
 
-  #take(message: ShareStreamRequestOutput): void {
+  #onMessage(message: ShareStreamRequestOutput): void {
     const { fetch, acknowledge } = message;
     if ((fetch === null) === (acknowledge === null)) {
       throw new MalformedRequest('a message needs either fetch or acknowledge');
     }
     const call = new StreamedCall(this.#stream, message.correlationId);
     this.#calls.add(call);
-    this.#answer(message, call).then(
-      (answer) => {
+    this.#respond(message, call).then(
+      (response) => {
         // If the stream ends first, `close` ends the call.
-        if (!this.#stream.isOver) this.#stream.send(answer, () => this.#ended(call));
+        if (!this.#stream.isClosed) this.#stream.send(response, () => this.#ended(call));
       },
       (thrown: unknown) => this.#stream.fail(thrown),
     );
     this.#flow();
   }
 
-  async #answer(
+  async #respond(
     { correlationId, fetch, acknowledge }: ShareStreamRequestOutput,
-    call: Call,
-  ): Promise<ShareStreamAnswer> {
+    call: ApiCall,
+  ): Promise<ShareStreamResponseData> {
     const context = this.#context;
     if (fetch !== null) {
       const response = await runRequest(context, shareFetch, fetch, call, this.#onDenied);
@@ -93,12 +97,12 @@ class ShareStream implements StreamHandler {
     if (this.#onDrained !== undefined || this.#calls.size >= MAX_IN_FLIGHT) this.#stream.pause();
     else this.#stream.resume();
     if (isIdle) this.#onDrained?.();
-    if (isIdle && this.#hasEnded && !this.#stream.isOver) this.#stream.end();
+    if (isIdle && this.#hasEnded && !this.#stream.isClosed) this.#stream.end();
   }
 }
 
 /** One request of the stream. It ends when the transport has accepted the response, or with the stream. */
-class StreamedCall implements Call {
+class StreamedCall implements ApiCall {
   readonly caller: Caller;
   readonly traceParent: string | undefined;
   readonly requestId: string;
@@ -112,12 +116,12 @@ class StreamedCall implements Call {
     this.requestId = `${correlationId}`;
   }
 
-  get isOver(): boolean {
-    return this.#stream.isOver;
+  get isClosed(): boolean {
+    return this.#stream.isClosed;
   }
 
   onEnd(listener: () => void): void {
-    if (this.isOver) listener();
+    if (this.isClosed) listener();
     else this.#listeners.push(listener);
   }
 

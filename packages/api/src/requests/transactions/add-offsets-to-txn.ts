@@ -7,9 +7,9 @@ import {
   type AddOffsetsToTxnResponse,
 } from '@tidemark/messages';
 import { onTransactionalId, allOf, onGroup } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { asked, offsetsPartition, producerOf } from './transaction-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callTransactionCoordinator, offsetsPartition, producerOf } from './transaction-requests.ts';
 
 export const addOffsetsToTxn = defineRequest({
   name: 'AddOffsetsToTxn',
@@ -17,16 +17,16 @@ export const addOffsetsToTxn = defineRequest({
   async handle(
     context: BrokerContext,
     request: AddOffsetsToTxnRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<AddOffsetsToTxnResponse> {
-    const place = await offsetsPartition(context, request.groupId);
-    if (isFailure(place)) return { error: failureDetail(place) };
-    const answer = await asked<'addPartitions'>(context, call, {
+    const topicPartition = await offsetsPartition(context, request.groupId);
+    if (isFailure(topicPartition)) return { error: failureDetail(topicPartition) };
+    const response = await callTransactionCoordinator<'addPartitions'>(context, call, {
       type: 'addPartitions',
       ...producerOf(request),
-      partitions: [place],
+      partitions: [topicPartition],
       clientVersion: 0,
     });
-    return { error: answer.ok ? null : failureDetail(answer) };
+    return { error: response.ok ? null : failureDetail(response) };
   },
 });

@@ -2,9 +2,9 @@
 // only brokers send it.
 
 import { errorTable, type Failure, type PartitionIndex } from '@tidemark/core';
-import { failureDetail, type WireError } from '@tidemark/messages';
+import { failureDetail, type ResponseError } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 import { producerOf } from './transaction-requests.ts';
 
@@ -18,8 +18,8 @@ interface Transaction {
 
 export interface AddedPartitions {
   /** Applies to all partitions. */
-  readonly error?: Partial<WireError> | null;
-  readonly results?: readonly { readonly error?: Partial<WireError> | null }[];
+  readonly error?: Partial<ResponseError> | null;
+  readonly results?: readonly { readonly error?: Partial<ResponseError> | null }[];
 }
 
 export const addPartitionsAsBroker = defineRequest({
@@ -50,14 +50,15 @@ async function resultsOf(
     };
   }
   const producer = producerOf(request);
-  const errorOf = (answer: { readonly ok: true } | Failure) => (answer.ok ? null : failureDetail(answer));
+  const errorOf = (response: { readonly ok: true } | Failure) =>
+    response.ok ? null : failureDetail(response);
   if (!request.verifyOnly) {
     const added = { type: 'addPartitions', ...producer, partitions, clientVersion: 2 } as const;
-    return { error: errorOf(await transactions.ask<'addPartitions'>(added).answer) };
+    return { error: errorOf(await transactions.send<'addPartitions'>(added).response) };
   }
   const verified = partitions.map(async (partition) => {
     const verify = { type: 'verifyPartitions', ...producer, partitions: [partition] } as const;
-    return { error: errorOf(await transactions.ask<'verifyPartitions'>(verify).answer) };
+    return { error: errorOf(await transactions.send<'verifyPartitions'>(verify).response) };
   });
   return { results: await Promise.all(verified) };
 }

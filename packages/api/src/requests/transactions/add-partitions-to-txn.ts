@@ -9,9 +9,9 @@ import {
 } from '@tidemark/messages';
 import { findTopicIn } from '@tidemark/replica';
 import { onTopics, allOf, onTransactionalId } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { asked, producerOf } from './transaction-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callTransactionCoordinator, producerOf } from './transaction-requests.ts';
 
 export const addPartitionsToTxn = defineRequest({
   name: 'AddPartitionsToTxn',
@@ -19,38 +19,41 @@ export const addPartitionsToTxn = defineRequest({
   async handle(
     context: BrokerContext,
     request: AddPartitionsToTxnRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<AddPartitionsToTxnResponse> {
     const partitions = request.partitions.map(({ topic, partition }) => ({
       topic,
       partition: partition as PartitionIndex,
     }));
-    const unknown = partitions.map((place) => unknownPartition(context, place));
+    const unknown = partitions.map((topicPartition) => unknownPartition(context, topicPartition));
     if (unknown.some(isFailure)) {
       const notAttempted = errorDetail(
         'OPERATION_NOT_ATTEMPTED',
         'other partitions of the request do not exist',
       );
-      const results = partitions.map((place, at) => {
-        const refused = unknown[at];
-        return { ...place, error: refused === undefined ? notAttempted : failureDetail(refused) };
+      const results = partitions.map((topicPartition, at) => {
+        const error = unknown[at];
+        return { ...topicPartition, error: error === undefined ? notAttempted : failureDetail(error) };
       });
       return { results };
     }
-    const answer = await asked<'addPartitions'>(context, call, {
+    const response = await callTransactionCoordinator<'addPartitions'>(context, call, {
       type: 'addPartitions',
       ...producerOf(request),
       partitions,
       clientVersion: 0,
     });
-    const error = answer.ok ? null : failureDetail(answer);
-    return { results: partitions.map((place) => ({ ...place, error })) };
+    const error = response.ok ? null : failureDetail(response);
+    return { results: partitions.map((topicPartition) => ({ ...topicPartition, error })) };
   },
 });
 
-function unknownPartition({ metadata }: BrokerContext, place: { topic: string; partition: number }) {
-  const topic = findTopicIn(metadata.image, place.topic as TopicName, undefined);
+function unknownPartition({ metadata }: BrokerContext, topicPartition: { topic: string; partition: number }) {
+  const topic = findTopicIn(metadata.image, topicPartition.topic as TopicName, undefined);
   if (isFailure(topic)) return topic;
-  if (topic.partitions[place.partition] !== undefined) return undefined;
-  return failure('UNKNOWN_TOPIC_OR_PARTITION', `topic ${topic.name} has no partition ${place.partition}`);
+  if (topic.partitions[topicPartition.partition] !== undefined) return undefined;
+  return failure(
+    'UNKNOWN_TOPIC_OR_PARTITION',
+    `topic ${topic.name} has no partition ${topicPartition.partition}`,
+  );
 }

@@ -8,10 +8,10 @@ import {
 } from '@tidemark/messages';
 import { listPartitions, type TransactionalId } from '@tidemark/transaction';
 import { onTransactionalIds } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { checkDuplicates } from '../duplicates.ts';
-import { preparedTime } from './transaction-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkDuplicates } from '../duplicate-limit.ts';
+import { preparedTimestampField } from './transaction-requests.ts';
 
 export const describeTransactions = defineRequest({
   name: 'DescribeTransactions',
@@ -19,12 +19,12 @@ export const describeTransactions = defineRequest({
   handle(
     { transactions, authorizer }: BrokerContext,
     { transactionalIds }: DescribeTransactionsRequestOutput,
-    { caller }: Call,
+    { caller }: ApiCall,
   ): DescribeTransactionsResponse {
-    const refused = checkDuplicates(transactionalIds, 'transactional IDs');
+    const error = checkDuplicates(transactionalIds, 'transactional IDs');
     return {
       transactions: transactionalIds.map((transactionalId): TransactionDescription => {
-        const described = refused ?? transactions.describe(transactionalId as TransactionalId);
+        const described = error ?? transactions.describe(transactionalId as TransactionalId);
         if (!described.ok) return { transactionalId, error: failureDetail(described) };
         const { transaction } = described;
         const { state, producerId, producerEpoch, timeoutMs, startTimestampMs, partitions } = transaction;
@@ -35,7 +35,7 @@ export const describeTransactions = defineRequest({
           producerEpoch,
           timeoutMs,
           startTimestampMs,
-          ...preparedTime(transaction),
+          ...preparedTimestampField(transaction),
           partitions: listPartitions(partitions).filter(({ topic }) =>
             authorizer.allows(caller, 'describe', 'topic', topic),
           ),

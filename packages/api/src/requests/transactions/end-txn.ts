@@ -2,21 +2,21 @@
 
 import { failureDetail, type EndTxnRequestOutput, type EndTxnResponse } from '@tidemark/messages';
 import { onTransactionalId } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { asked, producerOf, versionOf } from './transaction-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callTransactionCoordinator, producerOf, toTransactionVersion } from './transaction-requests.ts';
 
 export const endTxn = defineRequest({
   name: 'EndTxn',
   allow: onTransactionalId('write'),
-  async handle(context: BrokerContext, request: EndTxnRequestOutput, call: Call): Promise<EndTxnResponse> {
-    const answer = await asked<'endTransaction'>(context, call, {
+  async handle(context: BrokerContext, request: EndTxnRequestOutput, call: ApiCall): Promise<EndTxnResponse> {
+    const response = await callTransactionCoordinator<'endTransaction'>(context, call, {
       type: 'endTransaction',
       ...producerOf(request),
       commit: request.commit,
-      clientVersion: versionOf(request.transactionVersion),
+      clientVersion: toTransactionVersion(request.transactionVersion),
     });
-    if (!answer.ok) return { error: failureDetail(answer), producerId: -1, producerEpoch: -1 };
-    return { producerId: answer.producerId, producerEpoch: answer.producerEpoch };
+    if (!response.ok) return { error: failureDetail(response), producerId: -1, producerEpoch: -1 };
+    return { producerId: response.producerId, producerEpoch: response.producerEpoch };
   },
 });

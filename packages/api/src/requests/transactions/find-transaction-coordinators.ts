@@ -9,10 +9,10 @@ import {
   type TransactionCoordinator,
 } from '@tidemark/messages';
 import { onTransactionalIds } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { clientEndpoint } from '../cluster/metadata-answers.ts';
-import { CREATION_MS } from './transaction-requests.ts';
+import { clientEndpoint } from '../cluster/metadata-responses.ts';
+import { TOPIC_CREATION_TIMEOUT_MS } from './transaction-requests.ts';
 
 export const findTransactionCoordinators = defineRequest({
   name: 'FindTransactionCoordinators',
@@ -21,18 +21,18 @@ export const findTransactionCoordinators = defineRequest({
     context: BrokerContext,
     { transactionalIds }: FindTransactionCoordinatorsRequestOutput,
   ): Promise<FindTransactionCoordinatorsResponse> {
-    const topic = await context.transactionsTopic.ensure(CREATION_MS);
+    const topic = await context.transactionsTopic.ensure(TOPIC_CREATION_TIMEOUT_MS);
     const coordinators = transactionalIds.map((transactionalId): TransactionCoordinator => {
-      const refuse = (refused: Failure): TransactionCoordinator => ({
+      const reject = (error: Failure): TransactionCoordinator => ({
         transactionalId,
-        error: failureDetail(refused),
+        error: failureDetail(error),
         nodeId: -1,
         host: '',
         port: -1,
       });
-      if (isFailure(topic)) return refuse(topic);
+      if (isFailure(topic)) return reject(topic);
       const broker = coordinatorOf(context.metadata.image, topic, transactionalId);
-      if (isFailure(broker)) return refuse(broker);
+      if (isFailure(broker)) return reject(broker);
       const endpoint = clientEndpoint(broker, context.listenerName);
       return { transactionalId, nodeId: broker.id, host: endpoint?.host ?? '', port: endpoint?.port ?? 0 };
     });

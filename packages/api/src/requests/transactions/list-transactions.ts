@@ -7,9 +7,9 @@ import {
   type ListTransactionsResponse,
 } from '@tidemark/messages';
 import { isDecided, isOpen, transactionStates, type Transaction } from '@tidemark/transaction';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
-import { preparedTime } from './transaction-requests.ts';
+import { preparedTimestampField } from './transaction-requests.ts';
 
 const STATES: readonly string[] = [...transactionStates, 'Prepared'];
 
@@ -30,7 +30,7 @@ export const listTransactions = defineRequest({
     const startedBeforeMs = clock.wallMs() - minDurationMs;
     const isOpenLongEnough = (transaction: Transaction): boolean =>
       minDurationMs <= 0 || (isUnfinished(transaction) && transaction.startTimestampMs < startedBeforeMs);
-    const isMeant = (transaction: Transaction): boolean =>
+    const matches = (transaction: Transaction): boolean =>
       (states.length === 0 || states.includes(transaction.state)) &&
       (producerIds.length === 0 || producerIds.includes(transaction.producerId)) &&
       isOpenLongEnough(transaction);
@@ -38,12 +38,12 @@ export const listTransactions = defineRequest({
     return {
       error: listed.failure === undefined ? null : failureDetail(listed.failure),
       transactions: listed.transactions
-        .filter(({ transaction }) => isMeant(transaction))
+        .filter(({ transaction }) => matches(transaction))
         .map(({ transactionalId, transaction }) => ({
           transactionalId,
           producerId: transaction.producerId,
           state: transaction.state,
-          ...preparedTime(transaction),
+          ...preparedTimestampField(transaction),
           ...(isUnfinished(transaction) ? { startTimestampMs: transaction.startTimestampMs } : {}),
         })),
     };

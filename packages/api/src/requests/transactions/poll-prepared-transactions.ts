@@ -7,11 +7,11 @@ import {
   type PollPreparedTransactionsResponse,
 } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
 
 /** A client finds out the outcomes one after the other, so more would wait too long. */
-const MAX_QUESTIONS = 100;
+const MAX_CHECK_BACKS = 100;
 
 export const pollPreparedTransactions = defineRequest({
   name: 'PollPreparedTransactions',
@@ -19,7 +19,7 @@ export const pollPreparedTransactions = defineRequest({
   handle(
     { transactions, authorizer }: BrokerContext,
     { transactionalIdPrefix }: PollPreparedTransactionsRequestOutput,
-    { caller }: Call,
+    { caller }: ApiCall,
   ): PollPreparedTransactionsResponse {
     if (transactionalIdPrefix === '') {
       return {
@@ -27,14 +27,14 @@ export const pollPreparedTransactions = defineRequest({
       };
     }
     // Checked before the question is taken, because other clients do not get it for a while.
-    const asked = transactions.askOutcomes(
-      MAX_QUESTIONS,
+    const requested = transactions.pollCheckBacks(
+      MAX_CHECK_BACKS,
       (transactionalId) =>
         transactionalId.startsWith(transactionalIdPrefix) &&
         authorizer.allows(caller, 'write', 'transactional-id', transactionalId),
     );
     return {
-      transactions: asked.map(({ transactionalId, transaction }) => ({
+      transactions: requested.map(({ transactionalId, transaction }) => ({
         transactionalId,
         producerId: transaction.producerId,
         producerEpoch: transaction.producerEpoch,

@@ -2,9 +2,9 @@
 
 import { failureDetail, type PrepareTxnRequestOutput, type PrepareTxnResponse } from '@tidemark/messages';
 import { onTransactionalId } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
-import { asked, producerOf } from './transaction-requests.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { callTransactionCoordinator, producerOf } from './transaction-requests.ts';
 
 export const prepareTxn = defineRequest({
   name: 'PrepareTxn',
@@ -12,12 +12,12 @@ export const prepareTxn = defineRequest({
   async handle(
     context: BrokerContext,
     request: PrepareTxnRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<PrepareTxnResponse> {
-    const answer = await asked<'prepareTransaction'>(context, call, {
+    const response = await callTransactionCoordinator<'prepareTransaction'>(context, call, {
       type: 'prepareTransaction',
       ...producerOf(request),
     });
-    return answer.ok ? {} : { error: failureDetail(answer) };
+    return response.ok ? {} : { error: failureDetail(response) };
   },
 });

@@ -5,7 +5,7 @@ import {
   failure,
   isFailure,
   OFFSETS_TOPIC,
-  partitionFor,
+  coordinatorPartitionFor,
   type Failure,
   type PartitionIndex,
   type ProducerEpoch,
@@ -17,21 +17,21 @@ import type {
   TransactionalId,
   TransactionReply,
 } from '@tidemark/transaction';
-import type { BrokerContext } from '../../node.ts';
-import type { Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import type { ApiCall } from '../../request.ts';
 
 /** Time to wait for the creation of an internal topic, in ms. The client retries after that. */
-export const CREATION_MS = 5_000;
+export const TOPIC_CREATION_TIMEOUT_MS = 5_000;
 
 /** Sends a request to the coordinator, which completes it even if the client disconnects. */
-export function asked<T extends TransactionReply['type']>(
+export function callTransactionCoordinator<T extends TransactionReply['type']>(
   { transactions }: BrokerContext,
-  call: Call,
-  request: Parameters<typeof transactions.ask<T>>[0],
+  call: ApiCall,
+  request: Parameters<typeof transactions.send<T>>[0],
 ): Promise<TransactionResponseOf<T>> {
-  const asking = transactions.ask<T>(request);
-  call.onEnd(() => asking.cancel());
-  return asking.answer;
+  const pending = transactions.send<T>(request);
+  call.onEnd(() => pending.cancel());
+  return pending.response;
 }
 
 interface WireProducer {
@@ -47,13 +47,13 @@ export const producerOf = ({ transactionalId, producerId, producerEpoch }: WireP
   producerEpoch: producerEpoch as ProducerEpoch,
 });
 
-export const preparedTime = ({
+export const preparedTimestampField = ({
   state,
   updateTimestampMs,
 }: Transaction): { readonly preparedTimestampMs?: number } =>
   state === 'Prepared' ? { preparedTimestampMs: updateTimestampMs } : {};
 
-export const versionOf = (transactionVersion: number): ClientTransactionVersion =>
+export const toTransactionVersion = (transactionVersion: number): ClientTransactionVersion =>
   transactionVersion >= 2 ? 2 : 0;
 
 /** The partition of `__consumer_offsets` that stores the offsets of the group. */
@@ -62,8 +62,8 @@ export async function offsetsPartition(
   groupId: string,
 ): Promise<{ readonly topic: string; readonly partition: PartitionIndex } | Failure> {
   if (groupId === '') return failure('INVALID_GROUP_ID');
-  const topic = await offsetsTopic.ensure(CREATION_MS);
+  const topic = await offsetsTopic.ensure(TOPIC_CREATION_TIMEOUT_MS);
   if (isFailure(topic)) return topic;
-  const partition = partitionFor(groupId, topic.partitions.length) as PartitionIndex;
+  const partition = coordinatorPartitionFor(groupId, topic.partitions.length) as PartitionIndex;
   return { topic: OFFSETS_TOPIC, partition };
 }

@@ -8,17 +8,17 @@ import {
   type TxnOffsetCommitResponse,
 } from '@tidemark/messages';
 import { onTopics, allOf, onGroup, onTransactionalId } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
-import { defineRequest, type Call } from '../../request.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
 import {
-  asked as askedGroup,
+  callGroupCoordinator as requestedGroup,
   groupIdOf,
   instanceIdOf,
   memberIdOf,
   partitionResult,
   topicIdOf,
 } from '../groups/group-requests.ts';
-import { offsetsPartition, producerOf, versionOf } from './transaction-requests.ts';
+import { offsetsPartition, producerOf, toTransactionVersion } from './transaction-requests.ts';
 
 export const txnOffsetCommit = defineRequest({
   name: 'TxnOffsetCommit',
@@ -26,14 +26,14 @@ export const txnOffsetCommit = defineRequest({
   async handle(
     context: BrokerContext,
     request: TxnOffsetCommitRequestOutput,
-    call: Call,
+    call: ApiCall,
   ): Promise<TxnOffsetCommitResponse> {
     const groupId = groupIdOf(request.groupId);
     const { producerId, producerEpoch } = producerOf(request);
     // Only the coordinator of the group may add it to the transaction.
-    const refused = await context.groups.joined(groupId, () => join(context, request), producerId);
-    if (refused !== undefined) return { error: failureDetail(refused) };
-    const response = await askedGroup<'commitOffsets'>(context, call, {
+    const error = await context.groups.joined(groupId, () => join(context, request), producerId);
+    if (error !== undefined) return { error: failureDetail(error) };
+    const response = await requestedGroup<'commitOffsets'>(context, call, {
       type: 'commitOffsets',
       groupId,
       producer: { producerId, producerEpoch },
@@ -72,9 +72,13 @@ async function join(
   context: BrokerContext,
   request: TxnOffsetCommitRequestOutput,
 ): Promise<Failure | undefined> {
-  const place = await offsetsPartition(context, request.groupId);
-  if (isFailure(place)) return place;
-  const isAdded = versionOf(request.transactionVersion) === 2;
-  const failed = await context.transactionGate.request({ ...producerOf(request), ...place, isAdded });
+  const topicPartition = await offsetsPartition(context, request.groupId);
+  if (isFailure(topicPartition)) return topicPartition;
+  const isAdded = toTransactionVersion(request.transactionVersion) === 2;
+  const failed = await context.addPartitionsToTxnManager.request({
+    ...producerOf(request),
+    ...topicPartition,
+    isAdded,
+  });
   return failed && failure(replaced[failed.error] ?? failed.error, failed.message);
 }

@@ -11,7 +11,7 @@ import {
 } from '@tidemark/core';
 import { failureDetail } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
-import type { BrokerContext } from '../../node.ts';
+import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
 interface Marker {

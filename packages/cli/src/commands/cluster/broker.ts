@@ -6,40 +6,40 @@ import {
   misplacedPartitions,
   planEvacuation,
   planReplacement,
-  registeredBroker,
+  requireRegisteredBroker,
   restoreLeaders,
   setDrained,
   type BrokerRow,
   type PlannedPartition,
   type SizedPartition,
 } from '@tidemark/operations';
-import { answerTimeoutMs, missingNote } from '../../broker-answers.ts';
+import { responseTimeoutMs, missingDataNote } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
-import { exitCodeOf, runMoves, type RunOptions } from '../partition/run-moves.ts';
+import { exitCodeOf, runMoves, type RunMovesOptions } from '../partition/run-moves.ts';
 import { hostPort } from './cluster-view.ts';
-import { size } from './disk.ts';
+import { formatDiskSize } from './disk.ts';
 
 const columns: readonly Column<BrokerRow>[] = [
   { header: 'broker', cell: ({ id }) => id, align: 'right' },
   { header: 'state', cell: ({ state }) => state },
   { header: 'leaders', cell: ({ leaderCount }) => leaderCount, align: 'right' },
   { header: 'replicas', cell: ({ replicaCount }) => replicaCount, align: 'right' },
-  { header: 'disk', cell: ({ sizeBytes }) => size(sizeBytes), align: 'right' },
-  { header: 'free', cell: ({ usableBytes }) => size(usableBytes), align: 'right' },
+  { header: 'disk', cell: ({ sizeBytes }) => formatDiskSize(sizeBytes), align: 'right' },
+  { header: 'free', cell: ({ usableBytes }) => formatDiskSize(usableBytes), align: 'right' },
   { header: 'rack', cell: ({ rack }) => rack || '-' },
   { header: 'address', cell: hostPort },
 ];
 
 export async function listBrokers(context: CommandContext): Promise<undefined> {
   const { cluster: settings } = context;
-  const timeoutMs = answerTimeoutMs(settings);
+  const timeoutMs = responseTimeoutMs(settings);
   const { rows, unreachable } = await withAdmin(settings, (admin) => brokerOverview(admin, timeoutMs));
-  await write(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
   for (const broker of unreachable) {
-    context.io.stderr.write(`${missingNote(settings, broker, 'disk usage')}\n`);
+    context.io.stderr.write(`${missingDataNote(settings, broker, 'disk usage')}\n`);
   }
   return undefined;
 }
@@ -48,10 +48,10 @@ export async function listBrokers(context: CommandContext): Promise<undefined> {
 async function knownBroker(admin: Admin, text: string): Promise<BrokerInfo> {
   if (!/^\d{1,9}$/.test(text))
     throw usageFailure(`"${text}" is not a broker ID`, 'list them with `tidemark broker list`');
-  return registeredBroker(admin, Number(text));
+  return requireRegisteredBroker(admin, Number(text));
 }
 
-interface DrainOptions extends RunOptions {
+interface DrainOptions extends RunMovesOptions {
   readonly replicas?: boolean;
 }
 
@@ -63,7 +63,7 @@ export async function drainBroker(
   return withAdmin(context.cluster, async (admin) => {
     const { id } = await knownBroker(admin, name!);
     if (options.replicas === true) {
-      const { places, plan } = await planEvacuation(admin, id, answerTimeoutMs(context.cluster));
+      const { places, plan } = await planEvacuation(admin, id, responseTimeoutMs(context.cluster));
       return exitCodeOf(await evacuate(context, admin, id, { places, plan, options }), options);
     }
     return showLeaders(context, id, 'drained', await drainLeaders(admin, id));
@@ -85,7 +85,7 @@ async function showLeaders(
   state: 'drained' | 'up',
   leaderCount: number,
 ): Promise<number | undefined> {
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', { brokerId, state, leaderCount }, () => [
       renderFields([
@@ -105,7 +105,7 @@ async function showLeaders(
 interface Evacuation {
   readonly places: readonly SizedPartition[];
   readonly plan: readonly PlannedPartition[];
-  readonly options: RunOptions;
+  readonly options: RunMovesOptions;
 }
 
 /** Drains the broker and moves its replicas. Returns true if it has none left. */
@@ -131,12 +131,12 @@ async function evacuate(
 export async function replaceBroker(
   context: CommandContext,
   [from, to]: readonly string[],
-  options: RunOptions,
+  options: RunMovesOptions,
 ): Promise<number | undefined> {
   if (from === to) throw usageFailure('a broker cannot replace itself');
   return withAdmin(context.cluster, async (admin) => {
     const [old, next] = [await knownBroker(admin, from!), await knownBroker(admin, to!)];
-    const { places, plan } = await planReplacement(admin, old, next, answerTimeoutMs(context.cluster));
+    const { places, plan } = await planReplacement(admin, old, next, responseTimeoutMs(context.cluster));
     const isDone = await evacuate(context, admin, old.id, { places, plan, options });
     if (isDone && options.dryRun !== true) {
       context.io.stderr.write(

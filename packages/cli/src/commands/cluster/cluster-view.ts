@@ -1,8 +1,8 @@
 // Formats cluster descriptions and health reports as text, within 80 columns where possible. Pure functions.
 import type { ClusterDescription, ClusterHealth, NodeInfo } from '@tidemark/client';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';
-import { CONTROLS } from '../../output/table.ts';
-import { hanging } from '../../output/wrap.ts';
+import { CONTROL_CHARACTERS } from '../../output/table.ts';
+import { hangingIndent } from '../../output/wrap.ts';
 
 interface NodeRow extends NodeInfo {
   readonly controller: boolean;
@@ -64,7 +64,7 @@ export function healthView(
   health: ClusterHealth & { readonly drainedBrokers?: readonly number[] },
 ): readonly string[] {
   const { healthy, complete, controllerId, nodeId, reasons, drainedBrokers = [] } = health;
-  const clean = (text: string): string => text.replace(CONTROLS, '\ufffd');
+  const clean = (text: string): string => text.replace(CONTROL_CHARACTERS, '\ufffd');
   return [
     renderFields([
       ['health', healthy ? 'ok' : 'UNHEALTHY'],
@@ -73,14 +73,14 @@ export function healthView(
     ]),
     ...reasons.map(
       ({ severity, detail, remedy, command }) =>
-        hanging(severity.toUpperCase().padEnd(10), clean(detail)) +
-        hanging('          ', clean(remedy)) +
+        hangingIndent(severity.toUpperCase().padEnd(10), clean(detail)) +
+        hangingIndent('          ', clean(remedy)) +
         // Not wrapped, so that the command can be copied.
         (command === '' ? '' : `    next: ${clean(command)}\n`),
     ),
     ...drainedBrokers.map(
       (id) =>
-        hanging('NOTE'.padEnd(10), `broker ${id} is drained and gets no new leaders or replicas`) +
+        hangingIndent('NOTE'.padEnd(10), `broker ${id} is drained and gets no new leaders or replicas`) +
         `    to end this: tidemark broker undrain ${id}\n`,
     ),
   ];

@@ -2,25 +2,25 @@
 import { TidemarkError } from '@tidemark/core';
 import { healthWithDrained } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type ClusterSettings, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type ClusterSettings, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, toCommandFailure } from '../../exit.ts';
 import { renderDocument, renderFields } from '../../output/report.ts';
 import { clusterView, healthView } from './cluster-view.ts';
 import { watchHealth } from './health-watch.ts';
 
 /** Default timeout for status commands, in ms. Long enough for an election, which takes 1 to 2 s. `--timeout` overrides it. */
-const LOOK_MS = 5_000;
+const STATUS_TIMEOUT_MS = 5_000;
 
-export function lookTimeoutMs({ patient, timeoutMs, dnsAllowanceMs = 0 }: ClusterSettings): number {
-  return patient ? timeoutMs : LOOK_MS + dnsAllowanceMs;
+export function statusTimeoutMs({ patient, timeoutMs, dnsAllowanceMs = 0 }: ClusterSettings): number {
+  return patient ? timeoutMs : STATUS_TIMEOUT_MS + dnsAllowanceMs;
 }
 
 export async function clusterInfo(context: CommandContext): Promise<undefined> {
-  const timeoutMs = lookTimeoutMs(context.cluster);
+  const timeoutMs = statusTimeoutMs(context.cluster);
   const cluster = await withAdmin(context.cluster, (admin) => admin.describeCluster({ timeoutMs }));
   const { stale, ...data } = cluster;
   const document = stale === undefined ? data : { ...data, stale: stale.message };
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', document, (wide) => clusterView(cluster, wide)),
   );
@@ -38,7 +38,7 @@ export async function clusterHealth(
   _args: readonly string[],
   { watch = false }: { readonly watch?: boolean },
 ): Promise<number | undefined> {
-  const timeoutMs = lookTimeoutMs(context.cluster);
+  const timeoutMs = statusTimeoutMs(context.cluster);
   if (watch) return watchHealth(context, timeoutMs);
   const health = await withAdmin(context.cluster, (admin) => healthWithDrained(admin, timeoutMs)).catch(
     (error: unknown) => {
@@ -50,7 +50,7 @@ export async function clusterHealth(
       });
     },
   );
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', health, () => healthView(health)),
   );
@@ -64,7 +64,7 @@ export async function unregisterBroker(
 ): Promise<undefined> {
   await withAdmin(context.cluster, (admin) => admin.unregisterBroker(id));
   const document = { brokerId: id, status: 'unregistered' };
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', document, () => [
       renderFields([

@@ -10,10 +10,10 @@ import type { Admin, ClusterDescription } from '@tidemark/client';
 import { brokerConfigs, parseProperties, REDACTED } from '@tidemark/config';
 import { VERSION } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { tarArchive, type ArchivedFile } from '../../output/tar-archive.ts';
 import { hostPort } from './cluster-view.ts';
-import { lookTimeoutMs } from './cluster.ts';
+import { statusTimeoutMs } from './cluster.ts';
 
 interface BundleOptions {
   readonly file?: string;
@@ -38,7 +38,7 @@ export async function debugBundle(
   const stamp = new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '');
   const path = options.file ?? `tidemark-debug-${stamp}.tar.gz`;
   const folder = basename(path).replace(/\.t(ar\.)?gz$/, '');
-  const timeoutMs = lookTimeoutMs(context.cluster);
+  const timeoutMs = statusTimeoutMs(context.cluster);
   const bundle = new Bundle(folder);
   await withAdmin(context.cluster, async (admin) => {
     await bundle.add('versions.json', () =>
@@ -68,7 +68,7 @@ export async function debugBundle(
   }
   const packed = await promisify(gzip)(tarArchive(bundle.files, nowMs));
   await writeFile(path, packed, { flag: 'wx', mode: 0o600 });
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     context.output === 'json'
       ? `${JSON.stringify({ file: path, bytes: packed.length, missing: bundle.missing })}\n`
@@ -95,10 +95,10 @@ class Bundle {
       return `not available: ${why}\n`;
     });
     const text = typeof got === 'string' ? got : `${JSON.stringify(got, undefined, 2)}\n`;
-    const room = Math.max(0, Math.min(MAX_PART_BYTES, MAX_BUNDLE_BYTES - this.#bytes));
+    const freeBytes = Math.max(0, Math.min(MAX_PART_BYTES, MAX_BUNDLE_BYTES - this.#bytes));
     const whole = Buffer.from(text);
-    if (whole.length > room) this.missing.push(`${name}: cut at ${room} of ${whole.length} bytes`);
-    const bytes = whole.subarray(0, room);
+    if (whole.length > freeBytes) this.missing.push(`${name}: cut at ${freeBytes} of ${whole.length} bytes`);
+    const bytes = whole.subarray(0, freeBytes);
     this.#bytes += bytes.length;
     this.files.push({ name: `${this.#folder.slice(0, 40)}/${name.slice(-58)}`, bytes });
   }

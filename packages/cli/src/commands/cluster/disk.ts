@@ -1,24 +1,24 @@
 // Implements `tidemark disk`: shows disk usage by broker and by topic, and the free space.
-import { diskOverview, freePercent, type BrokerDisk, type TopicSize } from '@tidemark/operations';
-import { answerTimeoutMs, missingNote } from '../../broker-answers.ts';
+import { diskOverview, freeDiskPercent, type BrokerDisk, type TopicSize } from '@tidemark/operations';
+import { responseTimeoutMs, missingDataNote } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
-import { terminalSize, write, type CommandContext } from '../../command-context.ts';
+import { terminalSize, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { formatBytes } from '../../output/quantity.ts';
 import { renderDocument, renderList, renderTable, type Column } from '../../output/report.ts';
 
 /** Returns `-` for sizes below 0, which are unknown. */
-export const size = (bytes: number): string => (bytes < 0 ? '-' : formatBytes(bytes));
+export const formatDiskSize = (bytes: number): string => (bytes < 0 ? '-' : formatBytes(bytes));
 
 const brokerColumns: readonly Column<BrokerDisk>[] = [
   { header: 'broker', cell: ({ id }) => id, align: 'right' },
-  { header: 'topics', cell: ({ sizeBytes }) => size(sizeBytes), align: 'right' },
-  { header: 'free', cell: ({ usableBytes }) => size(usableBytes), align: 'right' },
+  { header: 'topics', cell: ({ sizeBytes }) => formatDiskSize(sizeBytes), align: 'right' },
+  { header: 'free', cell: ({ usableBytes }) => formatDiskSize(usableBytes), align: 'right' },
   {
     header: 'free%',
-    cell: (disk) => freePercent(disk) ?? '-',
+    cell: (disk) => freeDiskPercent(disk) ?? '-',
     align: 'right',
   },
-  { header: 'disk size', cell: ({ totalBytes }) => size(totalBytes), align: 'right' },
+  { header: 'disk size', cell: ({ totalBytes }) => formatDiskSize(totalBytes), align: 'right' },
   { header: 'directory', cell: ({ path }) => path || '-', optional: true },
 ];
 
@@ -38,7 +38,7 @@ export async function diskUsage(
   { num }: { readonly num?: number },
 ): Promise<undefined> {
   const { io, cluster, output = 'table' } = context;
-  const timeoutMs = answerTimeoutMs(cluster);
+  const timeoutMs = responseTimeoutMs(cluster);
   const described = await withAdmin(cluster, (admin) => diskOverview(admin, timeoutMs));
   const { brokers } = described;
   const topics = described.topics.slice(0, num);
@@ -52,9 +52,9 @@ export async function diskUsage(
             renderTable(brokers, brokerColumns, { wide, terminalWidth }),
             renderTable(topics, topicColumns, { wide, terminalWidth }),
           ]);
-  await write(io.stdout, text);
+  await writeWithBackpressure(io.stdout, text);
   for (const broker of described.unreachable) {
-    io.stderr.write(`${missingNote(cluster, broker, 'disk usage')}\n`);
+    io.stderr.write(`${missingDataNote(cluster, broker, 'disk usage')}\n`);
   }
   return undefined;
 }

@@ -4,14 +4,14 @@ import { setTimeout } from 'node:timers/promises';
 import { TidemarkError } from '@tidemark/core';
 import { healthWithDrained, type HealthWithDrained } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes } from '../../exit.ts';
 import { renderDocument } from '../../output/report.ts';
 import { healthView } from './cluster-view.ts';
 
-const LOOK_EVERY_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
-interface Look {
+interface Observation {
   /** Changes only if the visible state changes. */
   readonly key: string;
   readonly healthy: boolean;
@@ -19,7 +19,7 @@ interface Look {
   readonly view: () => readonly string[];
 }
 
-function seen(health: HealthWithDrained): Look {
+function seen(health: HealthWithDrained): Observation {
   const { healthy, controllerId, reasons, drainedBrokers } = health;
   return {
     key: JSON.stringify([healthy, controllerId, reasons, drainedBrokers]),
@@ -29,7 +29,7 @@ function seen(health: HealthWithDrained): Look {
   };
 }
 
-function unanswered(error: TidemarkError): Look {
+function pending(error: TidemarkError): Observation {
   return {
     key: 'no answer',
     healthy: false,
@@ -44,22 +44,22 @@ export async function watchHealth(context: CommandContext, timeoutMs: number): P
   const format = context.output ?? 'table';
   const isText = format === 'table' || format === 'wide';
   return withAdmin(context.cluster, async (admin) => {
-    let last: Look | undefined;
+    let last: Observation | undefined;
     while (!signal.aborted) {
-      const look = await healthWithDrained(admin, timeoutMs).then(seen, (error: unknown) => {
+      const observation = await healthWithDrained(admin, timeoutMs).then(seen, (error: unknown) => {
         if (!(error instanceof TidemarkError)) throw error;
-        return unanswered(error);
+        return pending(error);
       });
-      if (look.key !== last?.key) {
-        last = look;
+      if (observation.key !== last?.key) {
+        last = observation;
         const at = new Date().toISOString();
         const text = isText
-          ? `--- ${at.slice(11, 19)} UTC\n${look.view().join('\n')}`
-          : renderDocument(format, { at, ...look.document }, look.view);
-        if (!(await write(context.io.stdout, text))) break;
+          ? `--- ${at.slice(11, 19)} UTC\n${observation.view().join('\n')}`
+          : renderDocument(format, { at, ...observation.document }, observation.view);
+        if (!(await writeWithBackpressure(context.io.stdout, text))) break;
       }
       // Rejects when the signal is aborted, which then ends the loop.
-      await setTimeout(LOOK_EVERY_MS, undefined, { signal }).catch(() => undefined);
+      await setTimeout(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
     }
     return last === undefined || last.healthy ? undefined : exitCodes.unhealthy;
   });

@@ -1,5 +1,5 @@
 // Implements `tidemark quorum recover` and `rejoin`. Both run on the machine of a stopped node, with its settings.
-import { StoppedNode, type DirectoryCopy, type RecoveryPlan } from '@tidemark/broker';
+import { OfflineDataDirectory, type DirectoryMetadataCopy, type RecoveryPlan } from '@tidemark/broker';
 import {
   brokerConfigs,
   describeProblems,
@@ -9,7 +9,7 @@ import {
 } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure } from '../../exit.ts';
 import { renderDocument, renderTable, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
@@ -45,11 +45,11 @@ const columns: readonly Column<CopyRow>[] = [
 async function withStoppedNode(
   context: CommandContext,
   options: NodeOptions,
-  work: (node: StoppedNode, config: BrokerConfig) => Promise<void>,
+  work: (node: OfflineDataDirectory, config: BrokerConfig) => Promise<void>,
 ): Promise<undefined> {
   const resolved = resolveConfig(brokerConfigs, await configInputs(context, options));
   if (!resolved.ok) throw new CommandFailure(describeProblems(resolved.problems));
-  const node = await StoppedNode.open(resolved.config);
+  const node = await OfflineDataDirectory.open(resolved.config);
   try {
     await work(node, resolved.config);
   } finally {
@@ -81,7 +81,7 @@ export function recoverQuorum(
     const rows = copies.map((copy) => rowOf(copy, plan));
     const { lostVoters, unseenBrokers, partitionsAtRisk, excluded } = plan;
     const document = { copies: rows, lostVoters, unseenBrokers, partitionsAtRisk, excluded };
-    await write(
+    await writeWithBackpressure(
       context.io.stdout,
       renderDocument(context.output ?? 'table', document, (wide) => [
         renderTable(rows, columns, { wide }),
@@ -117,7 +117,7 @@ async function checkNoLeader({ cluster, io }: CommandContext): Promise<void> {
   });
 }
 
-function rowOf(copy: DirectoryCopy, { source }: RecoveryPlan): CopyRow {
+function rowOf(copy: DirectoryMetadataCopy, { source }: RecoveryPlan): CopyRow {
   const { replica, end, image, directory } = copy;
   return {
     ...replica,
@@ -191,7 +191,7 @@ export function rejoinQuorum(
       throw new CommandFailure(`no recovery has excluded node ${self}`, { hint: 'start the node' });
     }
     await node.rejoin(backup);
-    await write(
+    await writeWithBackpressure(
       context.io.stdout,
       `Copied ${node.directory} to ${backup}. Start node ${self}: it joins the cluster, and removes the topics and records that the cluster does not have.\n`,
     );

@@ -1,18 +1,18 @@
 // Implements `tidemark quorum ...`: shows and changes the controller quorum.
 import { observerToAdd, quorumOverview } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
 import { renderDocument, renderFields } from '../../output/report.ts';
 import { hostPort } from './cluster-view.ts';
-import { lookTimeoutMs } from './cluster.ts';
+import { statusTimeoutMs } from './cluster.ts';
 import { parseNewVoter, parseNodeId, parseVoterReference, quorumView } from './quorum-view.ts';
 
 export async function quorumStatus(context: CommandContext): Promise<number | undefined> {
-  const timeoutMs = lookTimeoutMs(context.cluster);
+  const timeoutMs = statusTimeoutMs(context.cluster);
   const { quorum, stale } = await withAdmin(context.cluster, (admin) => quorumOverview(admin, timeoutMs));
   const document = stale === undefined ? quorum : { ...quorum, stale: stale.message };
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', document, (wide) => quorumView(quorum, wide)),
   );
@@ -78,7 +78,7 @@ async function show(
   document: object,
   fields: readonly (readonly [name: string, value: string | number])[],
 ): Promise<void> {
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', document, () => [renderFields(fields)]),
   );

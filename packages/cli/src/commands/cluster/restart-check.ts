@@ -3,10 +3,10 @@
 import { MAX_TIMER_MS } from '@tidemark/core';
 import { awaitRestartable, checkRestart, nodesOf, type RestartRow } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
 import { renderList, type Column } from '../../output/report.ts';
-import { lookTimeoutMs } from './cluster.ts';
+import { statusTimeoutMs } from './cluster.ts';
 
 interface RestartOptions {
   readonly wait?: boolean;
@@ -14,7 +14,7 @@ interface RestartOptions {
 }
 
 /** Returns the rows of the nodes in question. `timeoutMs` applies to each request. */
-export type CheckNodes = (timeoutMs: number) => Promise<readonly RestartRow[]>;
+export type RestartCheck = (timeoutMs: number) => Promise<readonly RestartRow[]>;
 
 const columns: readonly Column<RestartRow>[] = [
   { header: 'node', cell: (row) => `${nodesOf(row).join()}${row.isController ? '*' : ''}` },
@@ -32,15 +32,15 @@ export async function canRestart(
     throw usageFailure(`"${name}" is not a node ID`, 'list the nodes with `tidemark cluster info`');
   }
   const rows = await withAdmin(context.cluster, (admin) => {
-    const check: CheckNodes = async (timeoutMs) => {
+    const check: RestartCheck = async (timeoutMs) => {
       const all = await checkRestart(admin, timeoutMs, allowUnavailable);
       const chosen = all.filter((row) => name === undefined || nodesOf(row).includes(Number(name)));
       if (chosen.length > 0) return chosen;
       throw usageFailure(`there is no node ${name ?? ''}`, 'list the nodes with `tidemark cluster info`');
     };
-    return wait ? waitForRestart(context, check) : check(lookTimeoutMs(context.cluster));
+    return wait ? waitForRestart(context, check) : check(statusTimeoutMs(context.cluster));
   });
-  await write(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
   if (rows.some((row) => row.isPermanent)) {
     throw new CommandFailure(
       'a restart causes downtime even when all nodes are healthy, so waiting does not help',
@@ -59,12 +59,12 @@ export async function canRestart(
  */
 export async function waitForRestart(
   { cluster, io, interruption }: Pick<CommandContext, 'cluster' | 'io' | 'interruption'>,
-  check: CheckNodes,
+  check: RestartCheck,
 ): Promise<readonly RestartRow[]> {
   const deadline = cluster.patient ? [AbortSignal.timeout(Math.min(cluster.timeoutMs, MAX_TIMER_MS))] : [];
   const signal = AbortSignal.any([interruption.signal, ...deadline]);
   // `--timeout` is for the whole wait. One frozen broker must not use it up.
-  const requestMs = lookTimeoutMs({ ...cluster, patient: false });
+  const requestMs = statusTimeoutMs({ ...cluster, patient: false });
   const onWaiting = (reason: string) => io.stderr.write(`waiting: ${reason}\n`);
   const { rows, awaited } = await awaitRestartable(() => check(requestMs), { signal, onWaiting });
   if (awaited === undefined || deadline[0]?.aborted !== true) return rows;

@@ -1,13 +1,13 @@
 // Implements `tidemark top`: shows the topics, partitions or clients with the most traffic. On a terminal, the list is refreshed.
 import type { Admin, TrafficByGrouping, TrafficOrder, TrafficRates } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
+import { responseTimeoutMs, missingDataNote } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
-import { terminalSize, write, type CommandContext } from '../../command-context.ts';
+import { terminalSize, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
-import { formatBytes, formatCount, tenths } from '../../output/quantity.ts';
+import { formatBytes, formatCount, roundToTenths } from '../../output/quantity.ts';
 import { renderDocument, renderList, renderTable, type Column } from '../../output/report.ts';
-import { answerTimeoutMs, missingNote } from '../../broker-answers.ts';
-import { isOnScreen, timeOf, watch } from '../watch.ts';
+import { isTerminalTable, formatTimeOfDay, watch } from '../watch.ts';
 
 const REFRESH_MS = 2_000;
 
@@ -100,7 +100,7 @@ function subjectOf(what: TopSubject, by: TopOptions['by']): Subject {
       };
 }
 
-interface Look {
+interface Observation {
   readonly rows: readonly TrafficRow[];
   /** One line for each broker that did not respond. */
   readonly notes: readonly string[];
@@ -112,19 +112,19 @@ export async function top(
   options: TopOptions,
 ): Promise<undefined> {
   const subject = subjectOf(what as TopSubject, options.by);
-  const { watch: interval = options.delay ?? (isOnScreen(context) ? REFRESH_MS : undefined) } = options;
+  const { watch: interval = options.delay ?? (isTerminalTable(context) ? REFRESH_MS : undefined) } = options;
   await withAdmin(context.cluster, async (admin) => {
     if (interval === undefined || options.once === true) {
       const { rows, notes } = await busiest(context, admin, subject, options);
       const { width: terminalWidth } = terminalSize(context.io);
-      await write(
+      await writeWithBackpressure(
         context.io.stdout,
         renderList(context.output ?? 'table', rows, subject.columns, { terminalWidth }),
       );
       for (const note of notes) context.io.stderr.write(`${note}\n`);
       return;
     }
-    let last: Look | undefined;
+    let last: Observation | undefined;
     await watch(context, interval, async () => {
       try {
         last = await busiest(context, admin, subject, options);
@@ -133,7 +133,7 @@ export async function top(
         if (last === undefined || !(error instanceof TidemarkError)) throw error;
         last = { rows: [], notes: [error.message] };
       }
-      return lookText(context, last, subject.columns);
+      return observationText(context, last, subject.columns);
     });
   });
   return undefined;
@@ -144,17 +144,17 @@ async function busiest(
   admin: Admin,
   { grouping, order, takes }: Subject,
   { sort = order, num }: TopOptions,
-): Promise<Look> {
+): Promise<Observation> {
   // Fetches more entries than are shown: a topic can have the most traffic in the cluster without leading on any single broker.
   const { entries, unreachable } = await admin.describeTraffic(grouping, {
     order: sort,
-    timeoutMs: answerTimeoutMs(cluster),
+    timeoutMs: responseTimeoutMs(cluster),
   });
-  const refused = unreachable.find(({ error }) => !error.retriable);
-  if (entries.length === 0 && refused !== undefined) throw refused.error;
+  const rejected = unreachable.find(({ error }) => !error.retriable);
+  if (entries.length === 0 && rejected !== undefined) throw rejected.error;
   return {
     rows: entries.filter(takes).slice(0, num).map(rowOf(grouping)),
-    notes: unreachable.map((broker) => missingNote(cluster, broker, 'traffic')),
+    notes: unreachable.map((broker) => missingDataNote(cluster, broker, 'traffic')),
   };
 }
 
@@ -164,35 +164,35 @@ const rowOf =
     const { bytesInPerSecond, bytesOutPerSecond, recordsInPerSecond, recordsOutPerSecond, ...names } = entry;
     return {
       ...(grouping === 'topics' ? { name: names.topic! } : names),
-      bytesInPerSecond: tenths(bytesInPerSecond),
-      bytesOutPerSecond: tenths(bytesOutPerSecond),
-      recordsInPerSecond: tenths(recordsInPerSecond),
-      recordsOutPerSecond: tenths(recordsOutPerSecond),
+      bytesInPerSecond: roundToTenths(bytesInPerSecond),
+      bytesOutPerSecond: roundToTenths(bytesOutPerSecond),
+      recordsInPerSecond: roundToTenths(recordsInPerSecond),
+      recordsOutPerSecond: roundToTenths(recordsOutPerSecond),
     };
   };
 
 /** Lines for the time, the table's header and the cursor. */
 const OTHER_LINES = 3;
 
-function lookText(
+function observationText(
   context: CommandContext,
-  { rows, notes }: Look,
+  { rows, notes }: Observation,
   columns: readonly Column<TrafficRow>[],
 ): string {
   const { output = 'table', io } = context;
   const at = new Date();
-  if (isOnScreen(context)) {
+  if (isTerminalTable(context)) {
     const { height = Infinity, width: terminalWidth = Infinity } = terminalSize(io);
-    const room = Math.max(1, height - OTHER_LINES - notes.length);
-    const table = renderTable(rows.slice(0, room), columns, { wide: output === 'wide', terminalWidth });
+    const freeLines = Math.max(1, height - OTHER_LINES - notes.length);
+    const table = renderTable(rows.slice(0, freeLines), columns, { wide: output === 'wide', terminalWidth });
     // Truncate long lines, because wrapped ones would scroll the first lines off the screen.
-    return [`--- ${timeOf(at.getTime())} UTC`, ...notes, ...table.trimEnd().split('\n')]
+    return [`--- ${formatTimeOfDay(at.getTime())} UTC`, ...notes, ...table.trimEnd().split('\n')]
       .map((line) => `${Array.from(line).slice(0, terminalWidth).join('')}\n`)
       .join('');
   }
   for (const note of notes) io.stderr.write(`${note}\n`);
   if (output === 'table' || output === 'wide') {
-    return `--- ${timeOf(at.getTime())} UTC\n${renderTable(rows, columns, { wide: output === 'wide' })}`;
+    return `--- ${formatTimeOfDay(at.getTime())} UTC\n${renderTable(rows, columns, { wide: output === 'wide' })}`;
   }
   // Print one document per line.
   const format = output === 'json' ? 'jsonl' : output;

@@ -1,7 +1,7 @@
 // Implements `tidemark cluster upgrade`.
 import type { Admin, MetadataUpgrade } from '@tidemark/client';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { renderDocument, renderFields } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
 
@@ -19,7 +19,7 @@ export async function upgradeCluster(
   options: UpgradeOptions,
 ): Promise<undefined> {
   const document = await withAdmin(context.cluster, (admin) => upgrade(context, admin, options));
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', document, () => [
       renderFields([

@@ -2,7 +2,12 @@
 // be empty. Prints one candidate per line, with its description after a tab.
 import type { Admin } from '@tidemark/client';
 import type { Command, Option } from 'commander';
-import { DEFAULT_BROKERS, parseBrokers, write, type CommandContext } from '../../command-context.ts';
+import {
+  DEFAULT_BROKERS,
+  parseBrokers,
+  writeWithBackpressure,
+  type CommandContext,
+} from '../../command-context.ts';
 import type { ExitCode } from '../../exit.ts';
 
 interface Candidate {
@@ -63,22 +68,22 @@ function optionsOf(command: Command): readonly Candidate[] {
   ];
 }
 
-const LOOK_TIMEOUT_MS = 1_000;
+const LOOKUP_TIMEOUT_MS = 1_000;
 
 /** Returns names from the cluster. */
 async function named(
   context: CommandContext,
   brokers: string | undefined,
-  look: (admin: Admin) => Promise<readonly Candidate[]>,
+  check: (admin: Admin) => Promise<readonly Candidate[]>,
 ): Promise<readonly Candidate[]> {
   const { withAdmin } = await import('../../cluster-access.ts');
   const settings = {
     ...context.cluster,
     brokers: parseBrokers(brokers ?? context.io.environment['TIDEMARK_BROKERS'] ?? DEFAULT_BROKERS),
-    timeoutMs: LOOK_TIMEOUT_MS,
+    timeoutMs: LOOKUP_TIMEOUT_MS,
   };
   try {
-    return await withAdmin(settings, look);
+    return await withAdmin(settings, check);
   } catch {
     // Completion shows nothing on errors. `tidemark topic list` shows the cause.
     return [];
@@ -121,8 +126,8 @@ async function candidates(
   const position = locate(program, words.slice(0, -1));
   const { command, option } = position;
   if (option !== undefined) {
-    const look = lookups[option.long ?? ''];
-    if (look !== undefined) return named(context, position.brokers, look);
+    const check = lookups[option.long ?? ''];
+    if (check !== undefined) return named(context, position.brokers, check);
     return (option.argChoices ?? []).map((word) => ({ word }));
   }
   if (current.startsWith('-')) return optionsOf(command);
@@ -131,19 +136,19 @@ async function candidates(
   const argument =
     declared[position.given] ?? (declared.at(-1)?.variadic === true ? declared.at(-1) : undefined);
   if (argument === undefined) return [];
-  const look = lookups[argument.name()];
-  if (look !== undefined) return named(context, position.brokers, look);
+  const check = lookups[argument.name()];
+  if (check !== undefined) return named(context, position.brokers, check);
   return (argument.argChoices ?? []).map((word) => ({ word }));
 }
 
-export async function complete(
+export async function completeCommandLine(
   context: CommandContext,
   words: readonly string[],
   program: Command,
 ): Promise<ExitCode | undefined> {
   const typed = words.at(-1) ?? '';
   const found = (await candidates(context, program, words)).filter(({ word }) => word.startsWith(typed));
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     found
       .map(({ word, about }) => `${about === undefined || about === '' ? word : `${word}\t${about}`}\n`)

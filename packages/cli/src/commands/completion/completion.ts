@@ -1,6 +1,6 @@
 // Shell completion scripts. They contain no command names. Each one calls `tidemark __complete` with the current words, so that completions
 // always match the installed version and the cluster.
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure, type ExitCode } from '../../exit.ts';
 
 const scripts: Readonly<Record<string, string>> = {
@@ -42,6 +42,9 @@ export async function printCompletion(
 ): Promise<ExitCode | undefined> {
   const script = scripts[shell ?? ''];
   if (script === undefined) throw usageFailure('choose one of bash, zsh, fish');
-  await write(io.stdout, output === 'json' ? `${JSON.stringify({ shell, script })}\n` : script);
+  await writeWithBackpressure(
+    io.stdout,
+    output === 'json' ? `${JSON.stringify({ shell, script })}\n` : script,
+  );
   return undefined;
 }

@@ -4,15 +4,15 @@ import {
   findDeadLetter,
   latestDeadLetters,
   type DeadLetterTopic,
-  type LetterRow,
+  type DeadLetterRow,
 } from '@tidemark/operations';
 import { withAdmin, withOperations } from '../../cluster-access.ts';
-import { terminalSize, write, type CommandContext } from '../../command-context.ts';
+import { terminalSize, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { ByteSink } from '../../format/byte-sink.ts';
 import { isoTime, writeJson } from '../../format/output-format.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
 
-const recordText = ({ origin, isTopicDeleted }: LetterRow): string =>
+const recordText = ({ origin, isTopicDeleted }: DeadLetterRow): string =>
   isTopicDeleted ? `${origin} (deleted topic)` : origin;
 
 const topicColumns: readonly Column<DeadLetterTopic>[] = [
@@ -21,7 +21,7 @@ const topicColumns: readonly Column<DeadLetterTopic>[] = [
   { header: 'records', cell: ({ records }) => records, align: 'right' },
 ];
 
-const letterColumns: readonly Column<LetterRow>[] = [
+const letterColumns: readonly Column<DeadLetterRow>[] = [
   { header: 'record', cell: recordText },
   { header: 'deliveries', cell: ({ deliveryCount }) => deliveryCount, align: 'right' },
   { header: 'time', cell: ({ timestampMs }) => isoTime(timestampMs) },
@@ -71,7 +71,7 @@ export async function showDeadLetter(
       ['copy', text],
     ]),
   ];
-  await write(context.io.stdout, renderDocument(context.output ?? 'table', document, fields));
+  await writeWithBackpressure(context.io.stdout, renderDocument(context.output ?? 'table', document, fields));
   return undefined;
 }
 
@@ -81,5 +81,8 @@ async function print<Row extends object>(
   columns: readonly Column<Row>[],
 ): Promise<void> {
   const { width: terminalWidth } = terminalSize(context.io);
-  await write(context.io.stdout, renderList(context.output ?? 'table', rows, columns, { terminalWidth }));
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderList(context.output ?? 'table', rows, columns, { terminalWidth }),
+  );
 }

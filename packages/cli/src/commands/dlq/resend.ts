@@ -1,9 +1,9 @@
 // Implements `tidemark dlq resend`: the group gets the original records again.
 import type { RecordsToRedeliver } from '@tidemark/client';
-import { nameOf, resendRecords } from '@tidemark/operations';
+import { formatPartition, resendRecords } from '@tidemark/operations';
 import { withOperations } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
-import { parseRecordName } from '../../partition-selection.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
+import { parseRecordAddress } from '../../partition-selection.ts';
 
 export async function resendDeadLetters(
   context: CommandContext,
@@ -16,13 +16,13 @@ export async function resendDeadLetters(
       force,
       onStillOpen: (partition, error) =>
         context.io.stderr.write(
-          `the dead letters of ${nameOf(partition)} are still listed as open: ${error.message}\n`,
+          `the dead letters of ${formatPartition(partition)} are still listed as open: ${error.message}\n`,
         ),
     }),
   );
   const count = new Set(origins).size;
   const text = `${groupId} gets ${count === 1 ? 'this record' : `these ${count} records`} again\n`;
-  await write(context.io.stdout, text);
+  await writeWithBackpressure(context.io.stdout, text);
   return undefined;
 }
 
@@ -30,11 +30,11 @@ export async function resendDeadLetters(
 function recordsOf(origins: readonly string[]): readonly RecordsToRedeliver[] {
   const byPartition = new Map<string, { topic: string; partition: number; offsets: number[] }>();
   for (const origin of origins) {
-    const name = parseRecordName(origin, 'list the dead letters with `tidemark dlq list GROUP`');
+    const name = parseRecordAddress(origin, 'list the dead letters with `tidemark dlq list GROUP`');
     const { topic, partition, offset } = name;
-    const known = byPartition.get(nameOf(name)) ?? { topic, partition, offsets: [] };
+    const known = byPartition.get(formatPartition(name)) ?? { topic, partition, offsets: [] };
     known.offsets.push(offset);
-    byPartition.set(nameOf(name), known);
+    byPartition.set(formatPartition(name), known);
   }
   return [...byPartition.values()];
 }

@@ -1,7 +1,7 @@
 // Implements `tidemark group alter` and `tidemark group configs`.
 import type { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, toCommandFailure } from '../../exit.ts';
 import { renderList } from '../../output/report.ts';
 import { configChanges, configColumns } from '../config-changes.ts';
@@ -24,7 +24,7 @@ export async function alterGroup(
   );
   if (result?.error !== undefined) throw withHint(result.error, groupId!);
   const row = { groupId: groupId!, status: dryRun ? 'would be altered' : 'altered' };
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderList(
       context.output ?? 'table',
@@ -56,6 +56,9 @@ export async function groupConfigs(
     admin.describeConfigs([{ type: 'group', name: groupId! }]),
   );
   if (result?.error !== undefined) throw result.error;
-  await write(context.io.stdout, renderList(context.output ?? 'table', result?.entries ?? [], configColumns));
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderList(context.output ?? 'table', result?.entries ?? [], configColumns),
+  );
   return undefined;
 }

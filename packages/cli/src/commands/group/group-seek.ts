@@ -3,13 +3,13 @@
 import type { Admin, PartitionOutcome } from '@tidemark/client';
 import {
   applyOffsetReset,
-  nameOf,
+  formatPartition,
   planGroupClone,
   planOffsetReset,
   type OffsetReset,
 } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { readPosition, write, type CommandContext } from '../../command-context.ts';
+import { parsePositionOption, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
 import { renderList } from '../../output/report.ts';
 import { parseTopicSelector } from '../../partition-selection.ts';
@@ -41,7 +41,7 @@ export async function seekGroup(
     throw usageFailure('--dry-run and --execute exclude each other; keep one');
   }
   const topics = selectors.map(parseTopicSelector);
-  const spec = to === undefined ? undefined : readPosition(context, to);
+  const spec = to === undefined ? undefined : parsePositionOption(context, to);
   return withAdmin(context.cluster, async (admin) => {
     const reset = await planOffsetReset(
       admin,
@@ -59,7 +59,10 @@ async function apply(
   reset: OffsetReset,
   execute: boolean,
 ): Promise<number | undefined> {
-  await write(context.io.stdout, renderList(context.output ?? 'table', reset.rows, seekColumns));
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderList(context.output ?? 'table', reset.rows, seekColumns),
+  );
   if (!execute) {
     context.io.stderr.write('nothing was changed; add --execute or -y to apply the changes\n');
     return undefined;
@@ -73,7 +76,7 @@ function report(
   outcomes: readonly PartitionOutcome[],
 ): number | undefined {
   const failed = outcomes.filter(({ error }) => error !== undefined);
-  for (const each of failed) context.io.stderr.write(`${nameOf(each)}: ${each.error!.message}\n`);
+  for (const each of failed) context.io.stderr.write(`${formatPartition(each)}: ${each.error!.message}\n`);
   context.io.stderr.write(
     `${outcomes.length - failed.length} of ${outcomes.length} partitions of ${groupId} were set; see \`tidemark group describe ${groupId}\`\n`,
   );

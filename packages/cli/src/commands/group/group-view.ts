@@ -6,19 +6,22 @@ import {
   memberName,
   type GroupDiagnosis,
   type GroupPartitionRow,
-  type GroupSituation,
+  type GroupStatus,
   type SeekRow,
 } from '@tidemark/operations';
 import { formatMs } from '../../output/quantity.ts';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';
-import { hanging } from '../../output/wrap.ts';
-import { transactionSteps, waitTexts } from '../transaction/unstable-view.ts';
+import { hangingIndent } from '../../output/wrap.ts';
+import {
+  suggestTransactionFixes,
+  describeBlockingTransactions,
+} from '../transaction/blocking-transactions-view.ts';
 
 const known = (value: number): string | number => (value < 0 ? '-' : value);
 const orDash = (text: string): string => (text === '' ? '-' : text);
 
 /** `totalLag` is -1 if the group reads no partitions or its offsets are unknown. */
-export const listColumns: readonly Column<GroupListing & { readonly totalLag: number }>[] = [
+export const groupListColumns: readonly Column<GroupListing & { readonly totalLag: number }>[] = [
   { header: 'group', cell: ({ groupId }) => groupId },
   { header: 'state', cell: ({ state }) => state },
   { header: 'lag', cell: ({ totalLag }) => known(totalLag), align: 'right' },
@@ -65,7 +68,7 @@ export const lagColumns: readonly Column<LagRow>[] = [
 
 const ago = (timestampMs: number, nowMs: number): string => formatMs(Math.max(0, nowMs - timestampMs));
 
-export function groupView(group: GroupSituation, wide: boolean, nowMs: number): readonly string[] {
+export function groupView(group: GroupStatus, wide: boolean, nowMs: number): readonly string[] {
   const awaited = group.members.filter((member) => member.awaited);
   const since = group.stateTimestampMs > 0 ? `, for ${ago(group.stateTimestampMs, nowMs)}` : '';
   const hasEpochs = group.type === 'consumer' || group.type === 'share';
@@ -82,12 +85,15 @@ export function groupView(group: GroupSituation, wide: boolean, nowMs: number): 
       ['total lag', group.totalLag],
       ...(awaited.length === 0 ? [] : [['awaited', awaited.map(memberName).join(', ')] as const]),
     ]) +
-      waitTexts(group.blocked, nowMs)
-        .map((text) => hanging('BLOCKED      ', text))
+      describeBlockingTransactions(group.blocked, nowMs)
+        .map((text) => hangingIndent('BLOCKED      ', text))
         .join('') +
       (group.pausedDeadLetters ?? [])
         .map(({ topic, partition, count, message }) =>
-          hanging('PAUSED       ', `dead letters of ${topic}:${partition} (${count} waiting): ${message}`),
+          hangingIndent(
+            'PAUSED       ',
+            `dead letters of ${topic}:${partition} (${count} waiting): ${message}`,
+          ),
         )
         .join(''),
     renderTable(group.partitions, group.type === 'share' ? shareColumns : partitionColumns, { wide }),
@@ -108,7 +114,7 @@ export interface GroupExplanation extends GroupDiagnosis {
   readonly next: readonly string[];
 }
 
-export function explainGroup(group: GroupSituation): GroupExplanation {
+export function explainGroup(group: GroupStatus): GroupExplanation {
   const diagnosis = diagnoseGroup(group);
   return { ...diagnosis, next: nextSteps(group, diagnosis.awaited, diagnosis.members) };
 }
@@ -122,7 +128,7 @@ function awaitedStep(members: readonly GroupMemberInfo[]): string {
 }
 
 function nextSteps(
-  group: GroupSituation,
+  group: GroupStatus,
   awaited: readonly string[],
   members: GroupExplanation['members'],
 ): readonly string[] {
@@ -144,7 +150,7 @@ function nextSteps(
   }
   if (blocked.length > 0) {
     // Changing the offsets would skip records that become readable when the transaction ends.
-    steps.push(...transactionSteps(blocked).map(({ text, command }) => `${text}: ${command}`));
+    steps.push(...suggestTransactionFixes(blocked).map(({ text, command }) => `${text}: ${command}`));
   } else if (state === 'Empty' && group.type !== 'share') {
     steps.push(`to read records again or skip them: tidemark group seek ${groupId} --to POSITION`);
   } else if (totalLag > 0 && members[0] !== undefined && members[0].lag > 0) {
@@ -178,7 +184,7 @@ export function memberTable(members: GroupExplanation['members']): string {
   );
 }
 
-export function explanationView(explanation: GroupExplanation, nowMs: number): readonly string[] {
+export function groupExplanationView(explanation: GroupExplanation, nowMs: number): readonly string[] {
   const { groupId, state, generation, meaning, rebalances, members, unread, blocked, next } = explanation;
   const latest = [...rebalances].reverse();
   return [
@@ -200,8 +206,11 @@ export function explanationView(explanation: GroupExplanation, nowMs: number): r
     unread.length === 0 ? '' : `No member reads ${formatPartitions(unread)}.\n`,
     blocked.length === 0
       ? ''
-      : `Blocked for consumers with isolation.level=read_committed:\n${waitTexts(blocked, nowMs)
-          .map((text) => hanging('  ', text))
+      : `Blocked for consumers with isolation.level=read_committed:\n${describeBlockingTransactions(
+          blocked,
+          nowMs,
+        )
+          .map((text) => hangingIndent('  ', text))
           .join('')}`,
     next.map((step) => `next: ${step}\n`).join(''),
   ];

@@ -3,11 +3,11 @@
 // document per line. If the coordinator moves or does not respond, this is reported as a change, and the command continues.
 import type { Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import { groupSituation, GroupWatch, type GroupLook, type GroupRates } from '@tidemark/operations';
+import { fetchGroupStatus, GroupWatch, type GroupObservation, type GroupRates } from '@tidemark/operations';
 import { terminalSize, type CommandContext } from '../../command-context.ts';
 import { formatCount } from '../../output/quantity.ts';
 import { renderDocument } from '../../output/report.ts';
-import { isOnScreen, timeOf, watch } from '../watch.ts';
+import { isTerminalTable, formatTimeOfDay, watch } from '../watch.ts';
 import { explainGroup, groupView, memberTable } from './group-view.ts';
 
 export async function watchGroups(
@@ -19,48 +19,53 @@ export async function watchGroups(
   const groups = new Map(groupIds.map((groupId) => [groupId, new GroupWatch()]));
   await watch(context, intervalMs, async () => {
     const texts: string[] = [];
-    for (const [groupId, group] of groups) texts.push(await lookText(context, admin, groupId, group));
-    return texts.join(isOnScreen(context) ? '\n' : '');
+    for (const [groupId, group] of groups) texts.push(await observationText(context, admin, groupId, group));
+    return texts.join(isTerminalTable(context) ? '\n' : '');
   });
 }
 
-async function lookText(
+async function observationText(
   context: CommandContext,
   admin: Admin,
   groupId: string,
   watch: GroupWatch,
 ): Promise<string> {
   const wasSeen = watch.isBegun;
-  const look = await groupSituation(admin, groupId).then(
+  const observation = await fetchGroupStatus(admin, groupId).then(
     (group) => watch.seen(group, Date.now()),
     (error: unknown) => {
-      const told = error instanceof TidemarkError ? watch.unanswered(error, Date.now()) : undefined;
-      if (told === undefined) throw error;
-      return told;
+      const reported = error instanceof TidemarkError ? watch.unanswered(error, Date.now()) : undefined;
+      if (reported === undefined) throw error;
+      return reported;
     },
   );
-  if (isOnScreen(context))
-    return screenView(look, watch.remembered, context.output === 'wide', terminalSize(context.io).height);
+  if (isTerminalTable(context))
+    return groupWatchScreen(
+      observation,
+      watch.remembered,
+      context.output === 'wide',
+      terminalSize(context.io).height,
+    );
   const { output } = context;
   if (output === undefined)
     return wasSeen
-      ? lineView(look)
-      : `${groupView(look.group, false, look.atMs).join('\n')}\n${lineView(look)}`;
+      ? groupWatchLines(observation)
+      : `${groupView(observation.group, false, observation.atMs).join('\n')}\n${groupWatchLines(observation)}`;
   if (output === 'table' || output === 'wide') {
-    return `--- ${timeOf(look.atMs)} UTC\n${screenView(look, watch.remembered, output === 'wide', undefined)}\n`;
+    return `--- ${formatTimeOfDay(observation.atMs)} UTC\n${groupWatchScreen(observation, watch.remembered, output === 'wide', undefined)}\n`;
   }
   // Print one document per line, so that the output can be processed as a stream.
   const format = output === 'json' ? 'jsonl' : output;
-  return `${format === 'yaml' ? '---\n' : ''}${renderDocument(format, documentOf(look), () => [])}`;
+  return `${format === 'yaml' ? '---\n' : ''}${renderDocument(format, documentOf(observation), () => [])}`;
 }
 
-function documentOf({ atMs, group, rates, changes }: GroupLook): object {
+function documentOf({ atMs, group, rates, changes }: GroupObservation): object {
   return { at: new Date(atMs).toISOString(), ...group, ...(rates ?? {}), changes };
 }
 
 /** Fits the output into `rows` lines. If necessary, shows only the partitions with the largest lag and the number of the others. */
-export function screenView(
-  { atMs, group, rates }: GroupLook,
+export function groupWatchScreen(
+  { atMs, group, rates }: GroupObservation,
   remembered: readonly { readonly atMs: number; readonly text: string }[],
   wide: boolean,
   rows: number | undefined,
@@ -69,13 +74,13 @@ export function screenView(
   const changes =
     remembered.length === 0
       ? ''
-      : `Changes:\n${remembered.map((each) => `  ${timeOf(each.atMs)}  ${each.text}\n`).join('')}`;
+      : `Changes:\n${remembered.map((each) => `  ${formatTimeOfDay(each.atMs)}  ${each.text}\n`).join('')}`;
   const [head = ''] = groupView(group, wide, atMs);
   const around = lines(head) + lines(memberRows) + lines(changes) + BLANK_LINES;
-  const room = rows === undefined ? Infinity : Math.max(LEAST_PARTITIONS, rows - around);
-  const isCut = group.partitions.length > room;
+  const freeLines = rows === undefined ? Infinity : Math.max(LEAST_PARTITIONS, rows - around);
+  const isCut = group.partitions.length > freeLines;
   const shown = isCut
-    ? [...group.partitions].sort((one, other) => other.lag - one.lag).slice(0, room - 1)
+    ? [...group.partitions].sort((one, other) => other.lag - one.lag).slice(0, freeLines - 1)
     : group.partitions;
   const [, table = ''] = groupView({ ...group, partitions: shown }, wide, atMs);
   const more = isCut ? `${group.partitions.length - shown.length} more with an equal or smaller lag\n` : '';
@@ -94,8 +99,8 @@ const rate = (perSecond: number): string =>
   `${perSecond < 10 ? perSecond.toFixed(1) : formatCount(perSecond)}/s`;
 
 /** One line for the update and one for each change. */
-export function lineView({ atMs, group, rates, changes }: GroupLook): string {
-  const time = timeOf(atMs);
+export function groupWatchLines({ atMs, group, rates, changes }: GroupObservation): string {
+  const time = formatTimeOfDay(atMs);
   const speed = rates === undefined ? '' : `  ${speedText(rates)}`;
   const { length } = group.members;
   const line = `${time}  ${group.groupId}  ${group.state}  generation ${group.generation}  ${length} ${length === 1 ? 'member' : 'members'}  lag ${group.totalLag}${speed}\n`;

@@ -1,16 +1,16 @@
 // Implements `tidemark group ...`: shows groups with their lag and rebalances, and deletes groups.
-import { groupOverview, groupSituation, inspectGroup } from '@tidemark/operations';
+import { groupOverview, fetchGroupStatus, inspectGroup } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes } from '../../exit.ts';
 import { renderDocument, renderList } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
 import {
   explainGroup,
-  explanationView,
+  groupExplanationView,
   groupView,
   lagColumns,
-  listColumns,
+  groupListColumns,
   type LagRow,
 } from './group-view.ts';
 
@@ -20,7 +20,10 @@ export async function listGroups(
   { state }: { readonly state?: readonly string[] },
 ): Promise<number | undefined> {
   const { rows, incomplete } = await withAdmin(context.cluster, (admin) => groupOverview(admin, state));
-  await write(context.io.stdout, renderList(context.output ?? 'table', rows, listColumns));
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderList(context.output ?? 'table', rows, groupListColumns),
+  );
   for (const { brokerId, error } of incomplete) {
     context.io.stderr.write(`groups of broker ${brokerId} may be missing: ${error.message}\n`);
   }
@@ -47,7 +50,7 @@ export async function describeGroup(
     }
     return found;
   });
-  await write(context.io.stdout, texts.join('\n'));
+  await writeWithBackpressure(context.io.stdout, texts.join('\n'));
   return undefined;
 }
 
@@ -57,25 +60,30 @@ export async function groupLag(context: CommandContext, groupIds: readonly strin
       groupIds.length > 0 ? groupIds : (await admin.listGroups()).groups.map(({ groupId }) => groupId);
     const found: LagRow[] = [];
     for (const groupId of named) {
-      const { partitions } = await groupSituation(admin, groupId);
+      const { partitions } = await fetchGroupStatus(admin, groupId);
       for (const { topic, partition, committedOffset, endOffset, lag } of partitions) {
         found.push({ groupId, topic, partition, committedOffset, endOffset, lag });
       }
     }
     return found;
   });
-  await write(context.io.stdout, renderList(context.output ?? 'table', rows, lagColumns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', rows, lagColumns));
   const total = rows.reduce((sum, { lag }) => sum + Math.max(0, lag), 0);
   context.io.stderr.write(`total lag ${total}\n`);
   return undefined;
 }
 
-export async function explain(context: CommandContext, [groupId]: readonly string[]): Promise<undefined> {
-  const group = await withAdmin(context.cluster, (admin) => groupSituation(admin, groupId!));
+export async function explainGroupCommand(
+  context: CommandContext,
+  [groupId]: readonly string[],
+): Promise<undefined> {
+  const group = await withAdmin(context.cluster, (admin) => fetchGroupStatus(admin, groupId!));
   const explanation = explainGroup(group);
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
-    renderDocument(context.output ?? 'table', explanation, () => explanationView(explanation, Date.now())),
+    renderDocument(context.output ?? 'table', explanation, () =>
+      groupExplanationView(explanation, Date.now()),
+    ),
   );
   return undefined;
 }
@@ -91,7 +99,7 @@ export async function deleteGroups(
     groupId,
     status: error === undefined ? 'deleted' : error.message,
   }));
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderList(context.output ?? 'table', rows, [
       { header: 'group', cell: ({ groupId }) => groupId },

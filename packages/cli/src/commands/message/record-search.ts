@@ -1,9 +1,9 @@
 // What `tidemark message find` searches for, from its options, and in which partitions. Pure functions.
 import { partitionForKey } from '@tidemark/client';
-import { nameOf, searchSelectors, type RecordName } from '@tidemark/operations';
-import { parseAssignment } from '../../command-context.ts';
+import { formatPartition, searchSelectors, type RecordAddress } from '@tidemark/operations';
+import { parseKeyValue } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
-import { parseRecordName } from '../../partition-selection.ts';
+import { parseRecordAddress } from '../../partition-selection.ts';
 import { choosePartitions } from '../records/record-range.ts';
 
 export interface FindOptions {
@@ -37,7 +37,7 @@ export function recordSearch(topic: string | undefined, options: FindOptions): R
     throw usageFailure('--partition and --all-partitions exclude each other');
   }
   if (topic === undefined) throw usageFailure("missing required argument 'topic'", EXAMPLE);
-  const headers = header.map(parseAssignment);
+  const headers = header.map(parseKeyValue);
   if (key === undefined && headers.length === 0 && selector === undefined) {
     throw usageFailure('--key, --header, --selector or --id is required', EXAMPLE);
   }
@@ -58,8 +58,8 @@ const EXAMPLE = 'e.g. tidemark message find orders --key alice';
 const OTHER_CONDITIONS = ['key', 'header', 'selector', 'to', 'partition', 'allPartitions'] as const;
 
 /** The record that `--id` names. Throws a usage failure if there are other conditions. */
-export function recordWithId(topic: string | undefined, id: string, options: FindOptions): RecordName {
-  const record = parseRecordName(id);
+export function recordWithId(topic: string | undefined, id: string, options: FindOptions): RecordAddress {
+  const record = parseRecordAddress(id);
   if (OTHER_CONDITIONS.some((name) => options[name] !== undefined) || options.from !== 'start') {
     throw usageFailure('--id names a single record and excludes all other conditions');
   }
@@ -80,9 +80,9 @@ export function partitionsToSearch(
 }
 
 /** What was searched, for messages: the name of the partition, or the number of partitions. */
-export function placeName(topic: string, partitions: readonly number[]): string {
+export function formatSearchScope(topic: string, partitions: readonly number[]): string {
   const [first] = partitions;
   return partitions.length === 1
-    ? nameOf({ topic, partition: first! })
+    ? formatPartition({ topic, partition: first! })
     : `${partitions.length} partitions of ${topic}`;
 }

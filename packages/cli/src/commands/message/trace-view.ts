@@ -66,13 +66,16 @@ const groupColumns: readonly Column<GroupProgress>[] = [
   { header: 'type', cell: ({ type }) => type },
   { header: 'state', cell: ({ state }) => state },
   { header: 'member', cell: ({ member }) => (member === '' ? '-' : member) },
-  { header: 'details', cell: (group) => (group.type === 'share' ? shareText(group) : consumerText(group)) },
+  {
+    header: 'details',
+    cell: (group) => (group.type === 'share' ? formatShareProgress(group) : consumerText(group)),
+  },
 ];
 
 const consumerText = ({ committedOffset }: ConsumerGroupProgress): string =>
   committedOffset < 0 ? 'no committed offset' : `committed offset ${committedOffset}`;
 
-export function shareText(group: ShareGroupProgress): string {
+export function formatShareProgress(group: ShareGroupProgress): string {
   const { state, deliveryCount, untilTimestampMs, deadLetter } = group;
   const until = isoTime(untilTimestampMs ?? -1);
   switch (state) {

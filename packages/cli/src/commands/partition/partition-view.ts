@@ -1,12 +1,12 @@
 // Formats partitions and their explanations as text, within 80 columns where possible. Pure functions.
 import type { ExplainedReplica, LeaderCandidate, PartitionExplanation, Writability } from '@tidemark/client';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';
-import { CONTROLS } from '../../output/table.ts';
-import { hanging } from '../../output/wrap.ts';
+import { CONTROL_CHARACTERS } from '../../output/table.ts';
+import { hangingIndent } from '../../output/wrap.ts';
 
 const known = (value: number): string | number => (value < 0 ? '?' : value);
 const ids = (brokers: readonly number[]): string => (brokers.length === 0 ? '-' : brokers.join(','));
-const clean = (text: string): string => text.replace(CONTROLS, '\ufffd');
+const clean = (text: string): string => text.replace(CONTROL_CHARACTERS, '\ufffd');
 
 /** The largest lag of any replica, or -1 if none is known. */
 function worstLag({ replicas }: PartitionExplanation): number {
@@ -48,7 +48,7 @@ const replicaColumns: readonly Column<ExplainedReplica>[] = [
 ];
 
 /** `waits` tells what blocks consumers with `isolation.level=read_committed`. */
-export function explanationView(
+export function partitionExplanationView(
   explanation: PartitionExplanation,
   wide: boolean,
   waits: readonly string[] = [],
@@ -82,13 +82,13 @@ export function explanationView(
       ],
     ]),
     renderTable(replicas, replicaColumns, { wide }),
-    notes.map(({ brokerId, note }) => hanging(`  broker ${brokerId}: `, clean(note))).join(''),
+    notes.map(({ brokerId, note }) => hangingIndent(`  broker ${brokerId}: `, clean(note))).join(''),
     writable('acks=all', explanation.writableAcksAll) +
       writable('acks=1  ', explanation.writableAcksOne) +
-      waits.map((text) => hanging('READ  read_committed  ', text)).join(''),
+      waits.map((text) => hangingIndent('READ  read_committed  ', text)).join(''),
     'Leader candidates, in order of preference:\n' +
       candidates
-        .map((each, at) => hanging(`  ${at + 1}. broker ${each.brokerId}  `, candidate(each)))
+        .map((each, at) => hangingIndent(`  ${at + 1}. broker ${each.brokerId}  `, candidate(each)))
         .join(''),
     next.length === 0
       ? ''
@@ -96,14 +96,14 @@ export function explanationView(
         next
           .map(
             ({ text, command }) =>
-              hanging('  - ', clean(text)) + (command === '' ? '' : `    next: ${clean(command)}\n`),
+              hangingIndent('  - ', clean(text)) + (command === '' ? '' : `    next: ${clean(command)}\n`),
           )
           .join(''),
   ];
 }
 
 function writable(acks: string, { possible, reasons }: Writability): string {
-  return hanging(`WRITE ${acks}  `, possible ? 'yes' : `NO: ${clean(reasons.join('; '))}`);
+  return hangingIndent(`WRITE ${acks}  `, possible ? 'yes' : `NO: ${clean(reasons.join('; '))}`);
 }
 
 const BY = {

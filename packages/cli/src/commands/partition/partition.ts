@@ -1,24 +1,27 @@
 // Implements `tidemark partition ...`: lists and explains unhealthy partitions, moves replicas and elects leaders.
 import { explainPartition, type PartitionExplanation } from '@tidemark/client';
 import {
-  blockedReads,
+  findBlockedReads,
   diagnosePartition,
   electPartitionLeader,
-  nameOf,
+  formatPartition,
   noSuchPartition,
-  placedPartitions,
+  fetchPartitionPlacements,
 } from '@tidemark/operations';
-import { answerTimeoutMs } from '../../broker-answers.ts';
+import { responseTimeoutMs } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
 import { renderDocument, renderList } from '../../output/report.ts';
 import { parseBrokerIds } from '../../partition-selection.ts';
-import { lookTimeoutMs } from '../cluster/cluster.ts';
+import { statusTimeoutMs } from '../cluster/cluster.ts';
 import { confirm } from '../confirmation.ts';
-import { transactionSteps, waitTexts } from '../transaction/unstable-view.ts';
-import { explanationView, partitionColumns } from './partition-view.ts';
-import { exitCodeOf, runMoves, type RunOptions } from './run-moves.ts';
+import {
+  suggestTransactionFixes,
+  describeBlockingTransactions,
+} from '../transaction/blocking-transactions-view.ts';
+import { partitionExplanationView, partitionColumns } from './partition-view.ts';
+import { exitCodeOf, runMoves, type RunMovesOptions } from './run-moves.ts';
 
 interface ListOptions {
   readonly underReplicated?: boolean;
@@ -41,7 +44,7 @@ export async function listPartitions(
   _: readonly string[],
   options: ListOptions,
 ): Promise<number | undefined> {
-  const timeoutMs = lookTimeoutMs(context.cluster);
+  const timeoutMs = statusTimeoutMs(context.cluster);
   const situations = await withAdmin(context.cluster, (admin) =>
     admin.describePartitions(options.topic === undefined ? [] : [options.topic], { timeoutMs }),
   );
@@ -58,22 +61,32 @@ export async function listPartitions(
   const rows = situations
     .map(explainPartition)
     .filter((row) => filters.length === 0 || filters.some((takes) => takes(row)));
-  await write(context.io.stdout, renderList(context.output ?? 'table', rows, partitionColumns));
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderList(context.output ?? 'table', rows, partitionColumns),
+  );
   return filters.length > 0 && rows.length > 0 ? exitCodes.unhealthy : undefined;
 }
 
-export async function explain(context: CommandContext, [name]: readonly string[]): Promise<undefined> {
+export async function explainPartitionCommand(
+  context: CommandContext,
+  [name]: readonly string[],
+): Promise<undefined> {
   const { topic, partition } = parsePartitionName(name!);
-  const timeoutMs = lookTimeoutMs(context.cluster);
+  const timeoutMs = statusTimeoutMs(context.cluster);
   const { explanation, blocked } = await withAdmin(context.cluster, async (admin) => {
     const found = await diagnosePartition(admin, { topic, partition }, timeoutMs);
-    return { explanation: found, blocked: await blockedReads(admin, found) };
+    return { explanation: found, blocked: await findBlockedReads(admin, found) };
   });
-  const document = { ...explanation, blocked, next: [...explanation.next, ...transactionSteps(blocked)] };
-  await write(
+  const document = {
+    ...explanation,
+    blocked,
+    next: [...explanation.next, ...suggestTransactionFixes(blocked)],
+  };
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', document, (wide) =>
-      explanationView(document, wide, waitTexts(blocked, Date.now())),
+      partitionExplanationView(document, wide, describeBlockingTransactions(blocked, Date.now())),
     ),
   );
   return undefined;
@@ -83,16 +96,16 @@ export async function explain(context: CommandContext, [name]: readonly string[]
 export async function movePartition(
   context: CommandContext,
   [name]: readonly string[],
-  { to, ...options }: RunOptions & { readonly to: string },
+  { to, ...options }: RunMovesOptions & { readonly to: string },
 ): Promise<number | undefined> {
   const { topic, partition } = parsePartitionName(name!);
   const replicas = parseBrokerIds(to, '--to');
   return withAdmin(context.cluster, async (admin) => {
-    const places = await placedPartitions(admin, answerTimeoutMs(context.cluster), [topic]);
+    const places = await fetchPartitionPlacements(admin, responseTimeoutMs(context.cluster), [topic]);
     const place = places.find((each) => each.partition === partition);
     if (place === undefined) throw noSuchPartition(topic, partition, places.length);
-    const isThere = place.replicas.join() === replicas.join();
-    const plan = isThere ? [] : [{ topic, partition, replicas }];
+    const isPresent = place.replicas.join() === replicas.join();
+    const plan = isPresent ? [] : [{ topic, partition, replicas }];
     return exitCodeOf(await runMoves(context, admin, places, plan, options), options);
   });
 }
@@ -105,10 +118,10 @@ async function electPreferredLeaders(context: CommandContext): Promise<number | 
     partition,
     status: error === undefined ? 'elected' : error.error,
   }));
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderList(context.output ?? 'table', rows, [
-      { header: 'partition', cell: nameOf },
+      { header: 'partition', cell: formatPartition },
       { header: 'status', cell: ({ status }) => status },
     ]),
   );
@@ -136,7 +149,7 @@ export async function electLeader(
     return electPreferredLeaders(context);
   }
   const { topic, partition } = parsePartitionName(name);
-  const timeoutMs = lookTimeoutMs(context.cluster);
+  const timeoutMs = statusTimeoutMs(context.cluster);
   const leaderId = await withAdmin(context.cluster, async (admin) => {
     if (isUnclean && options.yes !== true) {
       const { candidates } = await diagnosePartition(admin, { topic, partition }, timeoutMs);
@@ -147,7 +160,7 @@ export async function electLeader(
     return electPartitionLeader(admin, { topic, partition }, isUnclean ? 'unclean' : 'preferred');
   });
   const document = { topic, partition, leaderId };
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', document, () => [
       leaderId < 0 ? `${name} has no leader yet\n` : `broker ${leaderId} is the leader of ${name}\n`,

@@ -5,7 +5,7 @@ import {
   beginReassignment,
   cancelMoves,
   currentAssignment,
-  nameOf,
+  formatPartition,
   parseReassignment,
   proposeReassignment,
   reassignmentFile,
@@ -16,9 +16,9 @@ import {
   type ReassignmentOptions,
 } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
-import { chunks, openInput } from '../../input-stream.ts';
+import { readChunks, openInput } from '../../input-stream.ts';
 import { renderDocument, renderTable, type Column } from '../../output/report.ts';
 import { parseBrokerIds } from '../../partition-selection.ts';
 import { watchMoves } from './run-moves.ts';
@@ -31,7 +31,7 @@ async function readPlan(
 ): Promise<readonly PlannedPartition[]> {
   const parts: Buffer[] = [];
   let size = 0;
-  for await (const chunk of chunks(openInput(context.io, path), context.interruption.signal)) {
+  for await (const chunk of readChunks(openInput(context.io, path), context.interruption.signal)) {
     size += chunk.length;
     if (size > MAX_FILE_BYTES) throw usageFailure(`the reassignment is larger than ${MAX_FILE_BYTES} bytes`);
     parts.push(chunk);
@@ -53,16 +53,16 @@ export async function planReassignment(
     throw usageFailure('no brokers are given', 'give --to 1,2,3, or --current');
   const brokerIds = to === undefined ? [] : parseBrokerIds(to, '--to');
   const plan = await withAdmin(context.cluster, async (admin) => {
-    const places = await currentAssignment(admin, topics);
-    if (current) return places;
-    return proposeReassignment(places, brokerIds, hostLookup((await admin.describeCluster()).nodes));
+    const placements = await currentAssignment(admin, topics);
+    if (current) return placements;
+    return proposeReassignment(placements, brokerIds, hostLookup((await admin.describeCluster()).nodes));
   });
-  await write(context.io.stdout, `${JSON.stringify(reassignmentFile(plan), null, 2)}\n`);
+  await writeWithBackpressure(context.io.stdout, `${JSON.stringify(reassignmentFile(plan), null, 2)}\n`);
   return undefined;
 }
 
 const moveColumns: readonly Column<MoveRow>[] = [
-  { header: 'partition', cell: nameOf },
+  { header: 'partition', cell: formatPartition },
   { header: 'replicas', cell: ({ replicas }) => replicas.join(',') },
   {
     header: 'status',
@@ -75,7 +75,7 @@ async function show(context: CommandContext, moves: readonly MoveRow[], throttle
     renderTable(moves, moveColumns, { wide }),
     throttle === '' ? '' : `${throttle}\n`,
   ]);
-  await write(context.io.stdout, text);
+  await writeWithBackpressure(context.io.stdout, text);
 }
 
 function rowsOf(
@@ -103,8 +103,8 @@ export async function applyReassignment(
     beginReassignment(admin, plan, options),
   );
   await show(context, rowsOf(plan, outcomes, 'begun'), throttle);
-  const refused = outcomes.find(({ error }) => error !== undefined)?.error;
-  if (refused !== undefined) throw refused;
+  const error = outcomes.find(({ error }) => error !== undefined)?.error;
+  if (error !== undefined) throw error;
   if (throttle !== '') {
     context.io.stderr.write(
       'the throttles remain until `tidemark reassign status FILE` reports that all moves are complete\n',
@@ -170,7 +170,7 @@ export async function cancelReassignment(
     cancelMoves(admin, plan, { preserveThrottles }),
   );
   await show(context, rowsOf(moving, outcomes, 'cancelled'), throttle);
-  const refused = outcomes.find(({ error }) => error !== undefined)?.error;
-  if (refused !== undefined) throw refused;
+  const error = outcomes.find(({ error }) => error !== undefined)?.error;
+  if (error !== undefined) throw error;
   return undefined;
 }

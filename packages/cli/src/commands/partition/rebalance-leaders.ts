@@ -1,16 +1,22 @@
 // Balances leaders: shows which partitions get another leader, asks once, changes the order of their replicas, and elects the preferred
 // leaders. No data is copied.
 import type { Admin } from '@tidemark/client';
-import { changeLeaders, nameOf, planLeaders, requireNoMoves, type LeaderChange } from '@tidemark/operations';
-import { write, type CommandContext } from '../../command-context.ts';
+import {
+  changeLeaders,
+  formatPartition,
+  planLeaderRebalance,
+  requireNoMoves,
+  type LeaderChange,
+} from '@tidemark/operations';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { renderList, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
-import type { RunOptions } from './run-moves.ts';
+import type { RunMovesOptions } from './run-moves.ts';
 
 const leaderName = (id: number): string => (id < 0 ? 'none' : `${id}`);
 
 const columns: readonly Column<LeaderChange>[] = [
-  { header: 'partition', cell: nameOf },
+  { header: 'partition', cell: formatPartition },
   {
     header: 'leader',
     cell: ({ leaderId, newLeaderId }) =>
@@ -26,13 +32,13 @@ const columns: readonly Column<LeaderChange>[] = [
 export async function rebalanceLeaders(
   context: CommandContext,
   admin: Admin,
-  { dryRun = false, yes = false }: RunOptions,
+  { dryRun = false, yes = false }: RunMovesOptions,
 ): Promise<boolean> {
   const { stdout, stderr } = context.io;
-  const { changes, fenced } = await planLeaders(admin);
+  const { changes, fenced } = await planLeaderRebalance(admin);
   const isTable = context.output === undefined || context.output === 'table' || context.output === 'wide';
   if (changes.length > 0 || !isTable) {
-    await write(stdout, renderList(context.output ?? 'table', changes, columns));
+    await writeWithBackpressure(stdout, renderList(context.output ?? 'table', changes, columns));
   }
   if (fenced.length > 0) {
     stderr.write(
@@ -60,7 +66,7 @@ export async function rebalanceLeaders(
   if (failed.length > 0) {
     const [first] = failed;
     stderr.write(
-      `${failed.length} of ${elected.length} leaders did not change, e.g. ${nameOf(first!)}: ${first!.error!.message}. To try again, repeat the command.\n`,
+      `${failed.length} of ${elected.length} leaders did not change, e.g. ${formatPartition(first!)}: ${first!.error!.message}. To try again, repeat the command.\n`,
     );
     return false;
   }

@@ -1,12 +1,12 @@
 // Implements `tidemark cluster rebalance`: balances leaders, which copies no data, or replicas, which does.
 import { planRebalance } from '@tidemark/operations';
-import { answerTimeoutMs } from '../../broker-answers.ts';
+import { responseTimeoutMs } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { rebalanceLeaders } from './rebalance-leaders.ts';
-import { exitCodeOf, runMoves, type RunOptions } from './run-moves.ts';
+import { exitCodeOf, runMoves, type RunMovesOptions } from './run-moves.ts';
 
-interface RebalanceOptions extends RunOptions {
+interface RebalanceOptions extends RunMovesOptions {
   readonly by: 'leaders' | 'disk' | 'load';
   readonly maxMoves: number;
 }
@@ -19,7 +19,7 @@ export async function rebalance(
   return withAdmin(context.cluster, async (admin) => {
     if (options.by === 'leaders') return exitCodeOf(await rebalanceLeaders(context, admin, options), options);
     const { by, maxMoves } = options;
-    const { places, plan } = await planRebalance(admin, { by, maxMoves }, answerTimeoutMs(context.cluster));
+    const { places, plan } = await planRebalance(admin, { by, maxMoves }, responseTimeoutMs(context.cluster));
     return exitCodeOf(await runMoves(context, admin, places, plan, options), options);
   });
 }

@@ -4,20 +4,20 @@ import type { Admin } from '@tidemark/client';
 import {
   executeMoves,
   followMoves,
-  nameOf,
+  formatPartition,
   previewMoves,
   requireNoMoves,
   type MovePreview,
   type PlannedPartition,
   type SizedPartition,
 } from '@tidemark/operations';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes } from '../../exit.ts';
 import { formatBytes } from '../../output/quantity.ts';
 import { renderList, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
 
-export interface RunOptions {
+export interface RunMovesOptions {
   /** Limit of the data that each broker sends and receives for the moves, in bytes per second. No limit if absent. */
   readonly throttle?: number;
   readonly dryRun?: boolean;
@@ -25,7 +25,7 @@ export interface RunOptions {
 }
 
 const columns: readonly Column<MovePreview>[] = [
-  { header: 'partition', cell: nameOf },
+  { header: 'partition', cell: formatPartition },
   { header: 'replicas', cell: ({ from }) => from.join(',') },
   { header: 'new replicas', cell: ({ to }) => to.join(',') },
   { header: 'copied', cell: ({ copiedBytes }) => formatBytes(copiedBytes), align: 'right' },
@@ -35,20 +35,20 @@ const columns: readonly Column<MovePreview>[] = [
 const MAX_NAMED = 5;
 
 /**
- * `places` must contain every partition of `plan`. `prepare` runs after the confirmation and before the first move. Returns true if all moves
+ * `placements` must contain every partition of `plan`. `prepare` runs after the confirmation and before the first move. Returns true if all moves
  * are complete.
  */
 export async function runMoves(
   context: CommandContext,
   admin: Admin,
-  places: readonly SizedPartition[],
+  placements: readonly SizedPartition[],
   plan: readonly PlannedPartition[],
-  { throttle, dryRun = false, yes = false }: RunOptions,
+  { throttle, dryRun = false, yes = false }: RunMovesOptions,
   prepare: () => Promise<void> = () => Promise.resolve(),
 ): Promise<boolean> {
-  const rows = previewMoves({ places, plan });
+  const rows = previewMoves({ places: placements, plan });
   const copiedBytes = rows.reduce((sum, row) => sum + row.copiedBytes, 0);
-  await write(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
   if (rows.length === 0) {
     if (!dryRun) await prepare();
     return true;
@@ -59,7 +59,7 @@ export async function runMoves(
   for (const { from, to, ...row } of resized.slice(0, MAX_NAMED)) {
     const verb = to.length < from.length ? 'reduces' : 'increases';
     context.io.stderr.write(
-      `This ${verb} the replicas of ${nameOf(row)} from ${from.length} to ${to.length}.\n`,
+      `This ${verb} the replicas of ${formatPartition(row)} from ${from.length} to ${to.length}.\n`,
     );
   }
   if (resized.length > MAX_NAMED) {
@@ -74,7 +74,7 @@ export async function runMoves(
   await prepare();
   const result = await executeMoves(
     admin,
-    { places, plan },
+    { places: placements, plan },
     {
       throttleBytesPerSecond: throttle,
       signal,
@@ -113,5 +113,5 @@ const printProgress =
     io.stderr.write(`moved ${moved} of ${total} partitions\n`);
   };
 
-export const exitCodeOf = (isDone: boolean, { dryRun = false }: RunOptions): number | undefined =>
+export const exitCodeOf = (isDone: boolean, { dryRun = false }: RunMovesOptions): number | undefined =>
   isDone || dryRun ? undefined : exitCodes.unhealthy;

@@ -1,14 +1,14 @@
 // Implements `tidemark queue jobs`, `find`, `cancel`, `resend` and `discard`.
 import { jobStates, type JobState, type StoredJob } from '@tidemark/client';
-import { closeDeadJobs, recordName, requireQueue } from '@tidemark/operations';
+import { closeDeadJobs, formatRecordAddress, requireQueue } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { terminalSize, write, type CommandContext } from '../../command-context.ts';
+import { terminalSize, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
 import { ByteSink } from '../../format/byte-sink.ts';
 import { isoTime, writeJson } from '../../format/output-format.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderList, type Column } from '../../output/report.ts';
-import { parseRecordName } from '../../partition-selection.ts';
+import { parseRecordAddress } from '../../partition-selection.ts';
 import { confirm } from '../confirmation.ts';
 
 interface ListOptions {
@@ -30,7 +30,7 @@ export function jobRow({ id, state, attempts, worker, lastError, ageMs, dueAt, r
   const content = JSON.parse(Buffer.from(sink.take()).toString()) as Record<string, unknown>;
   delete content['timestamp'];
   return {
-    record: recordName(record),
+    record: formatRecordAddress(record),
     id: id ?? null,
     state,
     attempts,
@@ -67,7 +67,7 @@ export async function listJobs(
   { state, num: limit, after: last }: ListOptions,
 ): Promise<undefined> {
   if (last !== undefined && state === undefined) throw usageFailure('--after needs --state');
-  const after = last === undefined ? undefined : { record: parseRecordName(last) };
+  const after = last === undefined ? undefined : { record: parseRecordAddress(last) };
   const jobs = await withAdmin(context.cluster, async (admin) => {
     await requireQueue(admin, queue!);
     const lists: (readonly StoredJob[])[] = [];
@@ -77,12 +77,14 @@ export async function listJobs(
       const end = listed.at(-1);
       if (end === undefined || (await admin.jobs.list(queue!, each, { limit: 1, after: end })).length === 0)
         continue;
-      context.io.stderr.write(`more ${each} jobs with --state ${each} --after ${recordName(end.record)}\n`);
+      context.io.stderr.write(
+        `more ${each} jobs with --state ${each} --after ${formatRecordAddress(end.record)}\n`,
+      );
     }
     return lists.flat();
   });
   const { width: terminalWidth } = terminalSize(context.io);
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderList(context.output ?? 'table', jobs.map(jobRow), columns, { terminalWidth }),
   );
@@ -101,7 +103,7 @@ export async function findJob(
   const row = jobRow(job);
   const { width: terminalWidth } = terminalSize(context.io);
   const table = () => [renderList('table', [row], columns, { terminalWidth })];
-  await write(context.io.stdout, renderDocument(context.output ?? 'table', row, table));
+  await writeWithBackpressure(context.io.stdout, renderDocument(context.output ?? 'table', row, table));
   return undefined;
 }
 
@@ -119,7 +121,7 @@ export async function cancelJob(
     throw new CommandFailure(`job ${id} of ${queue} was not cancelled: ${why}`);
   }
   const text = `cancelled job ${id} of ${queue}\n`;
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', { queue, id, outcome }, () => [text]),
   );
@@ -153,7 +155,7 @@ async function closeJobs(
   const hint = `list the dead jobs with \`tidemark queue jobs ${queue} --state dead\``;
   if (all === records.length + ids.length > 0) throw usageFailure('give either records, --id or --all', hint);
   const locations = [...new Set(records)].map((name) =>
-    parseRecordName(name, `for the ID of a job, use --id; or ${hint}`),
+    parseRecordAddress(name, `for the ID of a job, use --id; or ${hint}`),
   );
   if (all && action === 'discard' && !yes) await confirm(context, `Discard all dead jobs of ${queue}?`);
   const { count, notOpen } = await withAdmin(context.cluster, (admin) =>
@@ -161,7 +163,7 @@ async function closeJobs(
   );
   const done = action === 'resend' ? 'resent' : 'discarded';
   const text = `${done} ${count} dead ${count === 1 ? 'job' : 'jobs'} of ${queue}\n`;
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', { queue, [done]: count }, () => [text]),
   );

@@ -2,7 +2,7 @@
 import { jobStates, type JobState, type JobWorker } from '@tidemark/client';
 import { inspectQueue, queueOverview, setQueuePaused, type QueueRow } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { terminalSize, write, type CommandContext } from '../../command-context.ts';
+import { terminalSize, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
 
@@ -36,7 +36,7 @@ export async function listQueues(context: CommandContext): Promise<undefined> {
     ),
   );
   const { width: terminalWidth } = terminalSize(context.io);
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderList(context.output ?? 'table', rows, queueColumns, { terminalWidth }),
   );
@@ -60,7 +60,7 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
     ]),
     queue.workers.length === 0 ? '' : renderTable(queue.workers, workerColumns, { wide }),
   ];
-  await write(context.io.stdout, renderDocument(context.output ?? 'table', queue, sections));
+  await writeWithBackpressure(context.io.stdout, renderDocument(context.output ?? 'table', queue, sections));
   return undefined;
 }
 
@@ -72,7 +72,7 @@ export const resumeQueue = (context: CommandContext, [name]: readonly string[]):
 async function setPaused(context: CommandContext, name: string, isPaused: boolean): Promise<undefined> {
   await withAdmin(context.cluster, (admin) => setQueuePaused(admin, name, isPaused));
   const text = `queue ${name} is ${isPaused ? 'paused' : 'resumed'}\n`;
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', { name, isPaused }, () => [text]),
   );

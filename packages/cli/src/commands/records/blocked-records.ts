@@ -5,7 +5,10 @@ import type { IsolationLevel } from '@tidemark/core';
 import { findUnstablePartitions, type UnstablePartition } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import type { ClusterSettings, CommandContext } from '../../command-context.ts';
-import { transactionSteps, waitTexts } from '../transaction/unstable-view.ts';
+import {
+  suggestTransactionFixes,
+  describeBlockingTransactions,
+} from '../transaction/blocking-transactions-view.ts';
 
 export const isolationLevelOf = ({ clientConfig }: ClusterSettings): IsolationLevel =>
   clientConfig['isolation.level'] === 'read_committed' ? 'read_committed' : 'read_uncommitted';
@@ -19,8 +22,10 @@ export async function blockedRecords(
   return withAdmin(cluster, (admin) => findUnstablePartitions(admin, partitions));
 }
 
-export function reportBlocked({ io }: CommandContext, blocked: readonly UnstablePartition[]): void {
+export function reportBlockedRecords({ io }: CommandContext, blocked: readonly UnstablePartition[]): void {
   if (blocked.length === 0) return;
-  for (const text of waitTexts(blocked, Date.now())) io.stderr.write(`not read: ${text}\n`);
-  for (const { text, command } of transactionSteps(blocked)) io.stderr.write(`next:  ${text}: ${command}\n`);
+  for (const text of describeBlockingTransactions(blocked, Date.now()))
+    io.stderr.write(`not read: ${text}\n`);
+  for (const { text, command } of suggestTransactionFixes(blocked))
+    io.stderr.write(`next:  ${text}: ${command}\n`);
 }

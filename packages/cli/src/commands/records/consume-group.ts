@@ -7,13 +7,18 @@ import {
   type GroupEvent,
   type TopicPartition,
 } from '@tidemark/client';
-import { formatPartitions, nameOf } from '@tidemark/operations';
+import { formatPartitions, formatPartition } from '@tidemark/operations';
 import { clientOptions, requireTopic, withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
-import { blockedRecords, isolationLevelOf, reportBlocked } from './blocked-records.ts';
-import type { Style } from './record-output.ts';
-import { filterOf, Printer, type ByteConsumer, type ConsumeOptions } from './record-printer.ts';
+import { blockedRecords, isolationLevelOf, reportBlockedRecords } from './blocked-records.ts';
+import type { RecordOutputStyle } from './record-output.ts';
+import {
+  parseConsumeFilter,
+  RecordPrinter,
+  type ByteConsumer,
+  type ConsumeOptions,
+} from './record-printer.ts';
 
 /** The group's start position if it has no committed offset. */
 function resetOf(from: string): 'earliest' | 'latest' {
@@ -29,7 +34,7 @@ export async function consumeInGroup(
   context: CommandContext,
   topics: readonly string[],
   options: ConsumeOptions,
-  style: Style,
+  style: RecordOutputStyle,
 ): Promise<undefined> {
   if (options.partition !== undefined) {
     throw usageFailure('--partition and -g exclude each other: the group assigns partitions');
@@ -40,7 +45,7 @@ export async function consumeInGroup(
       'use -e to stop at the current end, or -n to stop after a number of records',
     );
   }
-  const filter = filterOf(options);
+  const filter = parseConsumeFilter(options);
   const reset = resetOf(options.from ?? 'start');
   const { stderr } = context.io;
   for (const topic of topics) await requireTopic(context.cluster, topic);
@@ -70,7 +75,7 @@ export async function consumeInGroup(
       if (atEnd) abort();
     });
   };
-  const printer = new Printer(context, style, undefined, options.num ?? Infinity, filter);
+  const printer = new RecordPrinter(context, style, undefined, options.num ?? Infinity, filter);
   const printed = new Map<string, TopicPartition & { readonly offset: number }>();
   try {
     consumer.subscribe(topics);
@@ -81,7 +86,7 @@ export async function consumeInGroup(
         if (!(await printer.print(batch, false))) return undefined;
         const { topic, partition } = batch;
         const offset = printer.isDone() ? printer.nextOffset : batch.lastOffset + 1;
-        printed.set(nameOf(batch), { topic, partition, offset });
+        printed.set(formatPartition(batch), { topic, partition, offset });
         if (printer.isDone()) break;
         if (ends !== undefined) stopAtEnd();
       }
@@ -89,7 +94,7 @@ export async function consumeInGroup(
       await printer.end();
     }
     await commitPrinted(consumer, [...printed.values()], stderr);
-    if (!printer.hasAll() && !signal.aborted) reportBlocked(context, blocked);
+    if (!printer.hasAll() && !signal.aborted) reportBlockedRecords(context, blocked);
   } finally {
     signal.removeEventListener('abort', abort);
     await consumer.close();
@@ -103,8 +108,8 @@ async function commitPrinted(
   printed: readonly (TopicPartition & { readonly offset: number })[],
   stderr: { write(text: string): unknown },
 ): Promise<void> {
-  const mine = new Set(consumer.assignment.map(nameOf));
-  const offsets = printed.filter((each) => mine.has(nameOf(each)));
+  const mine = new Set(consumer.assignment.map(formatPartition));
+  const offsets = printed.filter((each) => mine.has(formatPartition(each)));
   if (offsets.length === 0) return;
   try {
     await consumer.commit(offsets);
@@ -125,7 +130,7 @@ async function endOffsets(
       partitions.map(({ partition }) => ({ topic: name, partition, spec: 'end' as const })),
     );
     const found = await admin.listOffsets(targets, { isolationLevel: isolationLevelOf(context.cluster) });
-    return new Map(found.map((each) => [nameOf(each), each]));
+    return new Map(found.map((each) => [formatPartition(each), each]));
   });
 }
 
@@ -137,7 +142,8 @@ async function isAtEnd(
 ): Promise<boolean> {
   try {
     for (const at of consumer.assignment) {
-      if ((await consumer.position(at, { signal })) < (ends.get(nameOf(at))?.offset ?? 0)) return false;
+      if ((await consumer.position(at, { signal })) < (ends.get(formatPartition(at))?.offset ?? 0))
+        return false;
     }
     return true;
   } catch {

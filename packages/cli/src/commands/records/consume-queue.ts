@@ -2,10 +2,10 @@
 import { QueueConsumer, type Job } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import { clientOptions, requireTopic, withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
 import { ByteSink } from '../../format/byte-sink.ts';
-import type { Style } from './record-output.ts';
+import type { RecordOutputStyle } from './record-output.ts';
 import type { ConsumeOptions } from './record-printer.ts';
 
 /** Options that select records, while the group decides which ones a worker gets. */
@@ -23,7 +23,7 @@ export async function consumeQueue(
   context: CommandContext,
   topics: readonly string[],
   options: ConsumeOptions,
-  style: Style,
+  style: RecordOutputStyle,
 ): Promise<undefined> {
   checkOptions(options);
   const groupId = options.queue!;
@@ -42,7 +42,7 @@ export async function consumeQueue(
   });
   let count = 0;
   try {
-    await write(stdout, style.before);
+    await writeWithBackpressure(stdout, style.before);
     for await (const job of queue.jobs({ signal: context.interruption.signal })) {
       if (!(await print(context, job, count === 0 ? '' : style.between, style))) {
         await job.release();
@@ -52,7 +52,7 @@ export async function consumeQueue(
       count += 1;
       if (count >= num) break;
     }
-    await write(stdout, style.after(count));
+    await writeWithBackpressure(stdout, style.after(count));
   } finally {
     await queue.close();
   }
@@ -82,13 +82,13 @@ function print(
   { io }: CommandContext,
   { record }: Job<Uint8Array, Uint8Array>,
   between: string,
-  style: Style,
+  style: RecordOutputStyle,
 ): Promise<boolean> {
   const sink = new ByteSink();
   sink.text(between);
   const { topic, partition, offset, timestampMs, keyBytes: key, valueBytes: value, headers } = record;
   style.record({ topic, partition, offset, timestampMs, key, value, headers }, sink);
-  return write(io.stdout, sink.take());
+  return writeWithBackpressure(io.stdout, sink.take());
 }
 
 /** Users expect to see existing records. */

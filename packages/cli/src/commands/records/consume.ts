@@ -1,23 +1,28 @@
 // Implements `tidemark consume`: prints records to stdout, as fast as the reader of stdout accepts them. The start offset of each partition
 // and, with -e, its end offset are determined before the first record.
 import { Consumer } from '@tidemark/client';
-import { resolveSpans, type RangeOptions, type Span } from '@tidemark/operations';
+import { resolveReadRanges, type RangeOptions, type PartitionReadRange } from '@tidemark/operations';
 import { clientOptions, requireTopic } from '../../cluster-access.ts';
-import { readPosition, write, type CommandContext } from '../../command-context.ts';
+import { parsePositionOption, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
 import { OUTPUT_FORMAT_HELP } from '../../format/output-format.ts';
-import { blockedRecords, reportBlocked } from './blocked-records.ts';
-import { styleOf } from './record-output.ts';
-import { filterOf, Printer, type ByteConsumer, type ConsumeOptions } from './record-printer.ts';
-import { choosePartitions, reportDeleted } from './record-range.ts';
+import { blockedRecords, reportBlockedRecords } from './blocked-records.ts';
+import { recordOutputStyle } from './record-output.ts';
+import {
+  parseConsumeFilter,
+  RecordPrinter,
+  type ByteConsumer,
+  type ConsumeOptions,
+} from './record-printer.ts';
+import { choosePartitions, reportDeletedRecords } from './record-range.ts';
 
 function rangeOf(
   context: CommandContext,
   { from = 'start', to, exitAtEnd = false }: ConsumeOptions,
 ): RangeOptions {
   return {
-    from: readPosition(context, from),
-    to: to === undefined ? undefined : readPosition(context, to),
+    from: parsePositionOption(context, from),
+    to: to === undefined ? undefined : parsePositionOption(context, to),
     stopsAtEnd: exitAtEnd,
   };
 }
@@ -28,7 +33,7 @@ export async function consume(
   options: ConsumeOptions,
 ): Promise<number | undefined> {
   if (options.format === 'help') {
-    await write(context.io.stdout, OUTPUT_FORMAT_HELP);
+    await writeWithBackpressure(context.io.stdout, OUTPUT_FORMAT_HELP);
     return undefined;
   }
   if (topics.length === 0)
@@ -36,7 +41,7 @@ export async function consume(
   if (options.fromBeginning === true) {
     throw usageFailure('there is no option --from-beginning', 'use --from start, which is the default');
   }
-  const style = styleOf(context, options.format);
+  const style = recordOutputStyle(context, options.format);
   if (options.queue !== undefined) {
     const { consumeQueue } = await import('./consume-queue.ts');
     return consumeQueue(context, topics, options, style);
@@ -57,17 +62,20 @@ export async function consume(
     );
   }
   const range = rangeOf(context, options);
-  const filter = filterOf(options);
+  const filter = parseConsumeFilter(options);
   const { signal } = context.interruption;
   const known = await requireTopic(context.cluster, topic!);
   const chosen = choosePartitions(known, options.partition, topic!);
   const consumer = new Consumer(clientOptions(context.cluster, { 'auto.offset.reset': 'none' }));
   try {
     const partitions = chosen.map((partition) => ({ topic: topic!, partition }));
-    const spans = await resolveSpans(consumer, partitions, { ...range, onDeleted: reportDeleted(context) });
+    const spans = await resolveReadRanges(consumer, partitions, {
+      ...range,
+      onDeleted: reportDeletedRecords(context),
+    });
     const stopsAtEnd = range.stopsAtEnd && range.to === undefined;
     const blocked = stopsAtEnd ? await blockedRecords(context, partitions) : [];
-    const printer = new Printer(context, style, spans, options.num ?? Infinity, filter);
+    const printer = new RecordPrinter(context, style, spans, options.num ?? Infinity, filter);
     await printer.begin();
     try {
       await pump(context, consumer, printer, spans);
@@ -75,7 +83,7 @@ export async function consume(
       await printer.end();
     }
     printer.requireWholeScan();
-    if (!printer.hasAll()) reportBlocked(context, blocked);
+    if (!printer.hasAll()) reportBlockedRecords(context, blocked);
   } catch (error) {
     if (!signal.aborted) throw error;
   } finally {
@@ -87,8 +95,8 @@ export async function consume(
 async function pump(
   context: CommandContext,
   consumer: ByteConsumer,
-  printer: Printer,
-  spans: readonly Span[],
+  printer: RecordPrinter,
+  spans: readonly PartitionReadRange[],
 ): Promise<void> {
   if (printer.isDone()) return;
   const { signal } = context.interruption;

@@ -2,8 +2,8 @@
 // so the number of findings is not limited.
 import type { Writable } from 'node:stream';
 import { partitionName } from '@tidemark/core';
-import { VERDICTS, type Finding, type VerifySummary } from '@tidemark/operations';
-import { write } from '../../command-context.ts';
+import { RECEIPT_VERDICTS, type VerifyFinding, type VerifySummary } from '@tidemark/operations';
+import { writeWithBackpressure } from '../../command-context.ts';
 import { formatCount } from '../../output/quantity.ts';
 import type { OutputFormat } from '../../output/report.ts';
 
@@ -17,26 +17,29 @@ export class FindingPrinter {
     this.#format = format;
   }
 
-  async finding(finding: Finding): Promise<void> {
+  async finding(finding: VerifyFinding): Promise<void> {
     const first = this.#count++ === 0;
     if (this.#format === 'json') {
-      await write(this.#stdout, `${first ? '{"findings":[\n' : ',\n'}  ${JSON.stringify(finding)}`);
+      await writeWithBackpressure(
+        this.#stdout,
+        `${first ? '{"findings":[\n' : ',\n'}  ${JSON.stringify(finding)}`,
+      );
     } else if (this.#format === 'jsonl') {
-      await write(this.#stdout, `${JSON.stringify(finding)}\n`);
-    } else await write(this.#stdout, `${sentence(finding)}\n`);
+      await writeWithBackpressure(this.#stdout, `${JSON.stringify(finding)}\n`);
+    } else await writeWithBackpressure(this.#stdout, `${sentence(finding)}\n`);
   }
 
   async summary(summary: VerifySummary): Promise<void> {
     if (this.#format === 'json') {
       const before = this.#count === 0 ? '{"findings":[' : '\n';
-      await write(this.#stdout, `${before}],"summary":${JSON.stringify(summary)}}\n`);
+      await writeWithBackpressure(this.#stdout, `${before}],"summary":${JSON.stringify(summary)}}\n`);
     } else if (this.#format === 'jsonl') {
-      await write(this.#stdout, `${JSON.stringify({ summary })}\n`);
-    } else await write(this.#stdout, people(summary));
+      await writeWithBackpressure(this.#stdout, `${JSON.stringify({ summary })}\n`);
+    } else await writeWithBackpressure(this.#stdout, people(summary));
   }
 }
 
-function sentence(finding: Finding): string {
+function sentence(finding: VerifyFinding): string {
   const { verdict, topic, partition, offset, count, detail, leaderEpoch, inSyncReplicas, line } = finding;
   const range = count === 1 ? `${offset}` : `${offset}..${offset + count - 1}`;
   const safety = `epoch ${leaderEpoch}, in sync ${inSyncReplicas.join(',')}${finding.onDisk ? ', on disk' : ''}`;
@@ -44,7 +47,7 @@ function sentence(finding: Finding): string {
 }
 
 function people({ receipts, records, ok, tornLastLine }: VerifySummary): string {
-  const counts = VERDICTS.filter((verdict) => verdict === 'ok' || records[verdict] > 0)
+  const counts = RECEIPT_VERDICTS.filter((verdict) => verdict === 'ok' || records[verdict] > 0)
     .map((verdict) => `${formatCount(records[verdict])} ${verdict}`)
     .join(', ');
   const torn = tornLastLine ? 'The last line is incomplete and was ignored.\n' : '';

@@ -2,7 +2,7 @@
 // results in exit code 3, so that scripts can check files.
 import { dumpSegmentFile, SEGMENT_FILE_EXTENSIONS, type SegmentDumpEntry } from '@tidemark/broker';
 import { extname } from 'node:path';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure, type ExitCode } from '../../exit.ts';
 import { ByteSink } from '../../format/byte-sink.ts';
 import { isoTime, writeJson } from '../../format/output-format.ts';
@@ -152,14 +152,15 @@ export async function dumpLog(
     if (entry.kind === 'problem') problems++;
     rows.push(entry);
     if (rows.length < CHUNK_ROWS) continue;
-    if (!(await write(stdout, renderChunk(context, rows, isFirst)))) return undefined;
+    if (!(await writeWithBackpressure(stdout, renderChunk(context, rows, isFirst)))) return undefined;
     isFirst = false;
     rows = [];
   }
-  await write(
+  await writeWithBackpressure(
     stdout,
     rows.length > 0 || context.output === undefined ? renderChunk(context, rows, isFirst) : '',
   );
-  if (context.output === 'json') await write(stdout, isFirst && rows.length === 0 ? '[]\n' : '\n]\n');
+  if (context.output === 'json')
+    await writeWithBackpressure(stdout, isFirst && rows.length === 0 ? '[]\n' : '\n]\n');
   return problems > 0 ? exitCodes.unhealthy : undefined;
 }

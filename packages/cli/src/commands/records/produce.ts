@@ -6,12 +6,12 @@ import { Producer, type Receipt } from '@tidemark/client';
 import { RecordChecksum } from '@tidemark/operations';
 import { DELAY_HEADER, DELIVER_AT_HEADER } from '@tidemark/record';
 import { clientOptions, deliveryLimits, requireTopic } from '../../cluster-access.ts';
-import { parseAssignment, write, type CommandContext } from '../../command-context.ts';
+import { parseKeyValue, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure, type ExitCode } from '../../exit.ts';
 import { compileInputFormat, INPUT_FORMAT_HELP, type ParsedRecord } from '../../format/input-format.ts';
 import { JsonSplitter, parseJsonRecord } from '../../format/json-input.ts';
 import { RecordSplitter } from '../../format/record-splitter.ts';
-import { chunks, openInput } from '../../input-stream.ts';
+import { readChunks, openInput } from '../../input-stream.ts';
 import { ProgressLine } from '../../output/progress-line.ts';
 import { formatBytes, formatCount, formatMs } from '../../output/quantity.ts';
 import { ReceiptPrinter } from '../../output/receipt-printer.ts';
@@ -38,7 +38,7 @@ export interface ProduceOptions {
 }
 
 /** The event loop runs after this many records. Otherwise, input from a fast pipe could prevent any network activity for seconds. */
-const TURN_RECORDS = 1_000;
+const RECORDS_PER_YIELD = 1_000;
 
 /** How long records may wait after the first SIGINT or SIGTERM. A second signal ends the command at once. */
 const STOP_MS = 5_000;
@@ -98,9 +98,10 @@ class Production {
     this.#fixed = {
       key: options.key === undefined ? null : Buffer.from(options.key),
       partition: options.partition,
-      headers: [...(options.header ?? []).map(parseAssignment), ...scheduleOf(options)].map(
-        ([key, value]) => ({ key, value: Buffer.from(value) }),
-      ),
+      headers: [...(options.header ?? []).map(parseKeyValue), ...scheduleOf(options)].map(([key, value]) => ({
+        key,
+        value: Buffer.from(value),
+      })),
       tombstones: options.tombstone === true,
     };
   }
@@ -170,12 +171,12 @@ class Production {
   }
 
   /** Fails all records that are not delivered yet, which also ends `ready`, `findPartition` and `close`. */
-  giveUp(): void {
+  abandon(): void {
     void this.producer.close({ timeoutMs: 0 });
   }
 
   async close(): Promise<void> {
-    // `giveUp` can end a flush, but not a close that has already begun without a limit.
+    // `abandon` can end a flush, but not a close that has already begun without a limit.
     await this.producer.flush();
     const report = await this.producer.close();
     if (report.unsentRecords > 0) this.fail(report.firstError);
@@ -229,13 +230,13 @@ async function pump(
   );
   let number = 0;
   try {
-    for await (const chunk of chunks(openInput(context.io, path), production.stop.signal)) {
+    for await (const chunk of readChunks(openInput(context.io, path), production.stop.signal)) {
       for (const bytes of splitter.push(chunk)) {
         if (production.stop.signal.aborted) break;
         const record = parse(bytes, ++number);
         if (!production.hasPartition(record)) await production.findPartition(record, number);
         if (!production.take(record)) await production.ready();
-        if (number % TURN_RECORDS === 0) await nextTurn();
+        if (number % RECORDS_PER_YIELD === 0) await nextTurn();
       }
       // Yield after each chunk, so that receipts and errors are processed in time.
       await production.ready();
@@ -266,7 +267,7 @@ export async function produce(
   options: ProduceOptions,
 ): Promise<ExitCode | undefined> {
   if (options.format === 'help') {
-    await write(context.io.stdout, INPUT_FORMAT_HELP);
+    await writeWithBackpressure(context.io.stdout, INPUT_FORMAT_HELP);
     return undefined;
   }
   const input = inputOf(options);
@@ -291,7 +292,7 @@ export async function produce(
   let timer: NodeJS.Timeout | undefined;
   const stop = (): void => {
     production.stop.abort();
-    timer = setTimeout(() => production.giveUp(), STOP_MS);
+    timer = setTimeout(() => production.abandon(), STOP_MS);
   };
   signal.addEventListener('abort', stop, { once: true });
   if (signal.aborted) stop();

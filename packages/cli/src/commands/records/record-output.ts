@@ -1,7 +1,7 @@
 // Writes records to stdout in the format of the command's options, many at a time.
 import type { Writable } from 'node:stream';
 import type { RecordView } from '@tidemark/operations';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
 import { ByteSink } from '../../format/byte-sink.ts';
 import { compileOutputFormat, writeJson, type RecordWriter } from '../../format/output-format.ts';
@@ -10,14 +10,14 @@ import { RECORD_TABLE_HEADERS, writeTableRow } from '../../format/table-format.t
 const WRITE_BYTES = 64 * 1_024;
 
 /** The output format: text before, between and after the records, and the format of each record. */
-export interface Style {
+export interface RecordOutputStyle {
   readonly before: string;
   readonly between: string;
   readonly after: (count: number) => string;
   readonly record: RecordWriter;
 }
 
-export function styleOf(context: CommandContext, format: string | undefined): Style {
+export function recordOutputStyle(context: CommandContext, format: string | undefined): RecordOutputStyle {
   const plain = { before: '', between: '', after: () => '' };
   if (format !== undefined) {
     if (context.output !== undefined)
@@ -54,11 +54,11 @@ const jsonItem: RecordWriter = (record, sink) => {
 
 export class RecordOutput {
   readonly #stdout: Writable;
-  readonly #style: Style;
+  readonly #style: RecordOutputStyle;
   readonly #sink = new ByteSink();
   #count = 0;
 
-  constructor({ io }: CommandContext, style: Style) {
+  constructor({ io }: CommandContext, style: RecordOutputStyle) {
     this.#stdout = io.stdout;
     this.#style = style;
     this.#sink.text(style.before);
@@ -87,7 +87,7 @@ export class RecordOutput {
 
   /** Returns false if stdout is closed. */
   flush(): Promise<boolean> {
-    return this.isPending ? write(this.#stdout, this.#sink.take()) : Promise.resolve(true);
+    return this.isPending ? writeWithBackpressure(this.#stdout, this.#sink.take()) : Promise.resolve(true);
   }
 
   /** Writes the rest, with the text after the last record. */

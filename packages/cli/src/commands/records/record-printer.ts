@@ -1,12 +1,12 @@
 // Prints the records of `tidemark consume` in the selected format, and counts them until the requested range is complete.
 import type { Consumer, ConsumerBatch } from '@tidemark/client';
-import type { HeaderView, Span } from '@tidemark/operations';
+import type { HeaderView, PartitionReadRange } from '@tidemark/operations';
 import type { CommandContext } from '../../command-context.ts';
 import { CommandFailure, usageFailure } from '../../exit.ts';
 import { compileFilter, type RecordFilter } from '../../format/record-filter.ts';
 import { ProgressLine } from '../../output/progress-line.ts';
 import { formatCount } from '../../output/quantity.ts';
-import { RecordOutput, type Style } from './record-output.ts';
+import { RecordOutput, type RecordOutputStyle } from './record-output.ts';
 
 export interface ConsumeOptions {
   /** Default: `start`. Absent if it is not given, because -q rejects every value. */
@@ -27,12 +27,12 @@ export interface ConsumeOptions {
 }
 
 /** Selects the records to print, and limits the number of records to scan. */
-export interface Filter {
+export interface ConsumeFilter {
   readonly takes: RecordFilter;
   readonly scanLimit: number;
 }
 
-export function filterOf({ filter, scanLimit }: ConsumeOptions): Filter | undefined {
+export function parseConsumeFilter({ filter, scanLimit }: ConsumeOptions): ConsumeFilter | undefined {
   if (filter === undefined) {
     if (scanLimit === undefined) return undefined;
     throw usageFailure('--scan-limit requires --filter', 'use -n to stop after a number of records');
@@ -48,9 +48,9 @@ const DEFAULT_SCAN_LIMIT = 10_000_000;
 const EVERYTHING = { skipBelow: 0, endOffset: Infinity };
 const NO_HEADERS: readonly HeaderView[] = [];
 
-export class Printer {
+export class RecordPrinter {
   readonly #output: RecordOutput;
-  readonly #spans: ReadonlyMap<number, Span>;
+  readonly #spans: ReadonlyMap<number, PartitionReadRange>;
   readonly #isBounded: boolean;
   readonly #open: Set<number>;
   readonly #limit: number;
@@ -60,15 +60,15 @@ export class Printer {
   /** Number of records read, including those that the filter skipped. */
   #scanned = 0;
   #bytes = 0;
-  readonly #filter: Filter | undefined;
+  readonly #filter: ConsumeFilter | undefined;
 
   /** Without spans, all records are read. */
   constructor(
     context: CommandContext,
-    style: Style,
-    spans: readonly Span[] | undefined,
+    style: RecordOutputStyle,
+    spans: readonly PartitionReadRange[] | undefined,
     limit: number,
-    filter?: Filter,
+    filter?: ConsumeFilter,
   ) {
     this.#filter = filter;
     this.#output = new RecordOutput(context, style);
@@ -91,7 +91,7 @@ export class Printer {
   }
 
   isDone(): boolean {
-    return (this.#isBounded && this.#open.size === 0) || this.hasAll() || this.#isScanOver();
+    return (this.#isBounded && this.#open.size === 0) || this.hasAll() || this.#isScanDone();
   }
 
   /** True if `-n` records were printed. */
@@ -99,13 +99,13 @@ export class Printer {
     return this.#output.count >= this.#limit;
   }
 
-  #isScanOver(): boolean {
+  #isScanDone(): boolean {
     return this.#filter !== undefined && this.#scanned >= this.#filter.scanLimit;
   }
 
   /** Throws if the scan limit was reached before the end of the requested range. */
   requireWholeScan(): void {
-    if (!this.#isScanOver() || this.hasAll() || (this.#isBounded && this.#open.size === 0)) return;
+    if (!this.#isScanDone() || this.hasAll() || (this.#isBounded && this.#open.size === 0)) return;
     throw new CommandFailure(
       `stopped after ${formatCount(this.#scanned)} records, the scan limit; ${formatCount(this.#output.count)} matched`,
       { hint: 'narrow the range with --from and --to, or raise --scan-limit' },
@@ -130,7 +130,7 @@ export class Printer {
       value: null as Uint8Array | null,
       headers: NO_HEADERS,
     };
-    while (this.#output.count < this.#limit && !this.#isScanOver() && cursor.next()) {
+    while (this.#output.count < this.#limit && !this.#isScanDone() && cursor.next()) {
       const { offset } = cursor;
       if (offset < span.skipBelow) continue;
       if (offset >= span.endOffset) break;
@@ -148,7 +148,7 @@ export class Printer {
     }
     batch.check(cursor);
     // A scan limit may end in the middle of the last batch.
-    const isRead = !this.#isScanOver() || this.nextOffset >= Math.min(span.endOffset, batch.lastOffset + 1);
+    const isRead = !this.#isScanDone() || this.nextOffset >= Math.min(span.endOffset, batch.lastOffset + 1);
     if (isRead && batch.lastOffset + 1 >= span.endOffset) this.#open.delete(batch.partition);
     const label = this.#filter === undefined ? 'read' : `${formatCount(this.#output.count)} matched of`;
     this.#progress.update(label, this.#scanned, this.#bytes, performance.now());

@@ -16,7 +16,7 @@ export function choosePartitions(
   return chosen;
 }
 
-export const reportDeleted =
+export const reportDeletedRecords =
   ({ io }: CommandContext) =>
   (partition: number, startOffset: number, count: number): void => {
     io.stderr.write(

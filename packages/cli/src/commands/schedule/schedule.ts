@@ -1,14 +1,19 @@
 // Implements `tidemark schedule ...`.
 import type { Admin, RecurringRecord, ScheduledRecord, TopicPartition } from '@tidemark/client';
-import { nameOf, selectPartitions } from '@tidemark/operations';
+import { formatPartition, selectPartitions } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { parseAssignment, terminalSize, write, type CommandContext } from '../../command-context.ts';
+import {
+  parseKeyValue,
+  terminalSize,
+  writeWithBackpressure,
+  type CommandContext,
+} from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
 import { isoTime } from '../../format/output-format.ts';
 import { parseOffsetSpec } from '../../offset-spec.ts';
 import { formatBytes, formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, type Column } from '../../output/report.ts';
-import { CONTROLS } from '../../output/table.ts';
+import { CONTROL_CHARACTERS } from '../../output/table.ts';
 import { parseTopicSelector } from '../../partition-selection.ts';
 
 interface Row {
@@ -75,10 +80,13 @@ export async function listSchedules(
   });
   rows.sort((one, other) => one.nextAtMs - other.nextAtMs);
   const { width: terminalWidth } = terminalSize(context.io);
-  await write(context.io.stdout, renderList(context.output ?? 'table', rows, columns, { terminalWidth }));
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderList(context.output ?? 'table', rows, columns, { terminalWidth }),
+  );
   for (const { record, pauseReason } of rows) {
     if (pauseReason === undefined) continue;
-    const line = `${record} is paused: ${pauseReason}`.replace(CONTROLS, ' ');
+    const line = `${record} is paused: ${pauseReason}`.replace(CONTROL_CHARACTERS, ' ');
     context.io.stderr.write(`${line}\n`);
   }
   if (isCut) context.io.stderr.write(`the first ${num} of each partition; more with -n\n`);
@@ -86,7 +94,7 @@ export async function listSchedules(
 }
 
 const waitingRow = (record: ScheduledRecord): Row => ({
-  record: `${nameOf(record)}:${record.offset}`,
+  record: `${formatPartition(record)}:${record.offset}`,
   topicId: record.topicId,
   nextAtMs: record.deliverAtMs,
   sizeBytes: record.sizeBytes,
@@ -102,7 +110,7 @@ const recurringRow = ({
   pauseReason,
   ...partition
 }: RecurringRecord): Row => ({
-  record: `${nameOf(partition)}:${name}`,
+  record: `${formatPartition(partition)}:${name}`,
   nextAtMs,
   cron,
   timeZone,
@@ -140,7 +148,7 @@ export async function showScheduled(
       ...document.headers.map((header) => [`header ${header.key}`, header.value ?? '-'] as const),
     ]),
   ];
-  await write(context.io.stdout, renderDocument(context.output ?? 'table', document, fields));
+  await writeWithBackpressure(context.io.stdout, renderDocument(context.output ?? 'table', document, fields));
   return undefined;
 }
 
@@ -215,7 +223,7 @@ export function deliveryTime({
   );
 }
 
-export async function repeatRecord(
+export async function createRecurringRecord(
   context: CommandContext,
   [text]: readonly string[],
   options: {
@@ -229,7 +237,7 @@ export async function repeatRecord(
   const { offset, ...record } = parseSelected(text!);
   if (offset !== undefined)
     throw usageFailure(`${text} is an offset`, 'a name needs at least one character that is no digit');
-  const headers = (options.header ?? []).map(parseAssignment).map(([key, value]) => ({ key, value }));
+  const headers = (options.header ?? []).map(parseKeyValue).map(([key, value]) => ({ key, value }));
   const { cron, timeZone, key, value } = options;
   const nextAtMs = await withAdmin(context.cluster, (admin) =>
     admin.schedules.putRecurring({

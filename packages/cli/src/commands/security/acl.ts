@@ -1,8 +1,8 @@
 // Implements `tidemark acl ...`: manages ACLs.
 import type { AccessAnswer, AclEntry } from '@tidemark/client';
-import { aclSentence, checkAcl } from '@tidemark/operations';
+import { formatAcl, checkAcl } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
 import { renderList, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
@@ -87,7 +87,7 @@ export async function addAcls(
     return acl;
   });
   const { unenforced } = await withAdmin(context.cluster, (admin) => admin.security.createAcls(acls));
-  await write(context.io.stdout, renderList(context.output ?? 'table', acls, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', acls, columns));
   if (unenforced) {
     context.io.stderr.write(
       'WARNING: these ACLs have no effect, because no authorizer is configured; set authorizer.class.name=StandardAuthorizer on every node\n',
@@ -106,7 +106,7 @@ export async function listAcls(
     );
     return lists.flat();
   });
-  await write(context.io.stdout, renderList(context.output ?? 'table', found, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', found, columns));
 }
 
 export async function removeAcls(
@@ -122,7 +122,7 @@ export async function removeAcls(
     for (const filter of filters) lists.push(...(await admin.security.deleteAcls(filter)));
     return lists;
   });
-  await write(context.io.stdout, renderList(context.output ?? 'table', removed, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', removed, columns));
 }
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -167,13 +167,13 @@ export async function testAccess(
       })),
     ),
   );
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderList(context.output ?? 'table', rows, [
       { header: 'operation', cell: ({ operation }) => operation },
       { header: 'result', cell: ({ allowed }) => (allowed ? 'allowed' : 'DENIED') },
       { header: 'reason', cell: reasonOf },
-      { header: 'acl', cell: ({ acl }) => (acl === undefined ? '-' : aclSentence(acl)) },
+      { header: 'acl', cell: ({ acl }) => (acl === undefined ? '-' : formatAcl(acl)) },
     ]),
   );
   return rows.every(({ allowed }) => allowed) ? undefined : exitCodes.unhealthy;

@@ -1,7 +1,7 @@
 // Implements `tidemark quota ...`: manages client quotas.
 import type { QuotaDescription, QuotaTarget } from '@tidemark/client';
 import { withAdmin } from '../../cluster-access.ts';
-import { parseAssignment, write, type CommandContext } from '../../command-context.ts';
+import { parseKeyValue, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
 import { parseBytes } from '../../output/quantity.ts';
 import { renderList } from '../../output/report.ts';
@@ -47,7 +47,7 @@ export async function setQuota(
 ): Promise<undefined> {
   const target = targetOf(options);
   const values = new Map<string, number | undefined>((options.unset ?? []).map((name) => [name, undefined]));
-  for (const [name, text] of (options.set ?? []).map(parseAssignment)) values.set(name, valueOf(name, text));
+  for (const [name, text] of (options.set ?? []).map(parseKeyValue)) values.set(name, valueOf(name, text));
   if (values.size === 0) throw usageFailure('nothing is set', 'give --set NAME=VALUE or --unset NAME');
   await withAdmin(context.cluster, (admin) => admin.security.alterQuotas(target, Object.fromEntries(values)));
   await listQuotas(context);
@@ -59,7 +59,7 @@ export async function listQuotas(context: CommandContext): Promise<undefined> {
   const named = (name: string | undefined): string =>
     name === undefined ? '-' : name === '' ? '<default>' : name;
   const value = (name: string) => (quota: QuotaDescription) => quota.values[name] ?? '-';
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderList(context.output ?? 'table', quotas, [
       { header: 'user', cell: ({ user }) => named(user) },

@@ -5,7 +5,7 @@ import { Writable } from 'node:stream';
 import type { Admin, UserCredential } from '@tidemark/client';
 import type { ScramMechanism } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure } from '../../exit.ts';
 import { renderList } from '../../output/report.ts';
 
@@ -36,7 +36,7 @@ async function passwordOf(
   let text = '';
   if (file !== undefined) text = await readFile(file, 'utf8');
   else {
-    if (context.io.stdin.isTTY === true) return askHidden(context);
+    if (context.io.stdin.isTTY === true) return promptPassword(context);
     for await (const chunk of context.io.stdin as AsyncIterable<Buffer | string>) {
       text += chunk.toString();
       if (text.includes('\n') || text.length > MAX_PASSWORD) break;
@@ -50,7 +50,7 @@ async function passwordOf(
 }
 
 /** Prompts for the password without showing it. */
-async function askHidden({ io }: CommandContext): Promise<string> {
+async function promptPassword({ io }: CommandContext): Promise<string> {
   io.stderr.write('password: ');
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   // In terminal mode, readline handles the keys itself, and the terminal does not echo them.
@@ -78,7 +78,10 @@ export async function createUser(
   await withAdmin(context.cluster, (admin) =>
     admin.security.upsertCredential({ user: user!, password, mechanism, iterations }),
   );
-  await write(context.io.stdout, `user ${user!} has a password (${mechanism}, ${iterations} iterations)\n`);
+  await writeWithBackpressure(
+    context.io.stdout,
+    `user ${user!} has a password (${mechanism}, ${iterations} iterations)\n`,
+  );
 }
 
 interface RotateOptions {
@@ -102,7 +105,7 @@ export async function rotateUser(
   });
   const until = changed?.previousExpiresAtMs;
   const old = until === undefined ? 'no longer works' : `works until ${new Date(until).toISOString()}`;
-  await write(context.io.stdout, `user ${user!} has a new password; the old one ${old}\n`);
+  await writeWithBackpressure(context.io.stdout, `user ${user!} has a new password; the old one ${old}\n`);
 }
 
 /** Discards the previous password before the overlap period ends. */
@@ -114,7 +117,7 @@ export async function discardOldPassword(
   await forEachCredential(context, user!, mechanism, (security, each) =>
     security.discardPreviousPassword(user!, each),
   );
-  await write(context.io.stdout, `only the current password of user ${user!} works\n`);
+  await writeWithBackpressure(context.io.stdout, `only the current password of user ${user!} works\n`);
 }
 
 /** Returns the user's credentials for one mechanism or all. Throws if there are none. */
@@ -156,12 +159,12 @@ export async function deleteUser(
   await forEachCredential(context, user!, mechanism, (security, each) =>
     security.deleteCredential(user!, each),
   );
-  await write(context.io.stdout, `user ${user!} no longer has a password\n`);
+  await writeWithBackpressure(context.io.stdout, `user ${user!} no longer has a password\n`);
 }
 
 export async function listUsers(context: CommandContext): Promise<undefined> {
   const users = await withAdmin(context.cluster, (admin) => admin.security.describeCredentials());
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderList(context.output ?? 'table', users, [
       { header: 'user', cell: ({ user }) => user },

@@ -3,15 +3,15 @@
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import {
-  aborted,
+  whenAborted,
   freePorts,
   isFreePort,
-  keepRunning,
+  restartOnExit,
   LocalCluster,
   type LocalNode,
   type NodeSpec,
 } from '@tidemark/launcher';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure } from '../../exit.ts';
 
 const PORTS_APART = 10;
@@ -58,7 +58,7 @@ export interface DevClusterOptions {
 
 /** Runs until the command is interrupted. */
 export async function runDevCluster(context: CommandContext, options: DevClusterOptions): Promise<undefined> {
-  const stopped = aborted(context.interruption.signal);
+  const stopped = whenAborted(context.interruption.signal);
   const cluster = await createCluster(options);
   const { nodes } = cluster;
   try {
@@ -67,7 +67,7 @@ export async function runDevCluster(context: CommandContext, options: DevCluster
     const outcome = await Promise.race([started, late, stopped]);
     if (outcome === 'late') throw new CommandFailure(`the servers were not ready within ${START_MS} ms`);
     if (outcome === 'aborted') return undefined;
-    await write(
+    await writeWithBackpressure(
       context.io.stdout,
       context.output === 'json' ? `${JSON.stringify(toJson(nodes, options))}\n` : greeting(nodes, options),
     );
@@ -88,7 +88,7 @@ async function startNode(node: LocalNode): Promise<void> {
 
 /** Restarts the node whenever it exits, until `stopped` resolves. Rejects if a restart fails. */
 function keep({ io }: CommandContext, node: LocalNode, stopped: Promise<'aborted'>): Promise<void> {
-  return keepRunning(node, stopped, {
+  return restartOnExit(node, stopped, {
     onExit: (how) => {
       io.stderr.write(`node ${node.id} (pid ${node.pid}) exited with ${how}, restarting it\n`);
       return RESTART_MS;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { startBroker, StartupError } from '@tidemark/broker';
 import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, usageFailure } from '../../exit.ts';
 import { parseCount } from '../../output/quantity.ts';
 import { DEV_SETTINGS, devKafkaPorts, KAFKA_PORT, runDevCluster } from './dev-cluster.ts';
@@ -93,7 +93,7 @@ export async function runDev(
       });
     });
     const isMoved = kafkaPort === undefined && port !== 0 && kafka !== KAFKA_PORT;
-    await write(
+    await writeWithBackpressure(
       context.io.stdout,
       context.output === 'json'
         ? `${JSON.stringify({ ready: true, addresses: broker.addresses, data })}\n`

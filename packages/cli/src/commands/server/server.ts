@@ -9,10 +9,10 @@ import {
   type BrokerConfig,
   type ConfigInputs,
 } from '@tidemark/config';
-import { parseAssignments, write, type CommandContext } from '../../command-context.ts';
+import { parseKeyValues, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure } from '../../exit.ts';
 import { brokerCount } from '../../host/host-layout.ts';
-import { machineOf, runHost } from '../../host/run-host.ts';
+import { detectMachine, runHost } from '../../host/run-host.ts';
 import { heapMib } from '../../host/supervised-broker.ts';
 import { renderList, type Column } from '../../output/report.ts';
 
@@ -39,7 +39,7 @@ export async function configInputs(
     ...(config === undefined ? {} : { file: await readFile(config, 'utf8'), fileName: config }),
     environment: context.io.environment,
     ignoredVariables: COMMAND_VARIABLES,
-    flags: parseAssignments(set ?? []),
+    flags: parseKeyValues(set ?? []),
     readSecretFile: (path) => readFileSync(path, 'utf8'),
   };
 }
@@ -91,7 +91,7 @@ const columns: readonly Column<EffectiveSetting>[] = [
 /** Applies the memory limit, or the share of it that each broker of a host gets. */
 function withDefaults(config: BrokerConfig): BrokerConfig {
   if (config.get('host.brokers') === 1) return withMemoryDefaults(config);
-  const value = brokerCount(config, machineOf(config));
+  const value = brokerCount(config, detectMachine(config));
   const heap = heapMib(value);
   const counted = config.overlaid(
     new Map([['host.brokers', { value, source: config.source('host.brokers') }]]),
@@ -106,6 +106,6 @@ async function printEffective(context: CommandContext, inputs: ConfigInputs): Pr
   const settings = withDefaults(resolved.config)
     .entries()
     .map(({ name, value, source }) => ({ name, value, source: source.where }));
-  await write(context.io.stdout, renderList(context.output ?? 'table', settings, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', settings, columns));
   return undefined;
 }

@@ -1,8 +1,8 @@
 // Implements `tidemark topic delete-records`: raises the log start offset of partitions. This cannot be undone, so the command shows the
 // affected offsets and asks for confirmation first.
-import { nameOf, planRecordDeletion, type Deletion } from '@tidemark/operations';
+import { formatPartition, planRecordDeletion, type PlannedRecordDeletion } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { readPosition, write, type CommandContext } from '../../command-context.ts';
+import { parsePositionOption, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { renderList, type Column } from '../../output/report.ts';
 import { parseTopicSelector } from '../../partition-selection.ts';
 import { confirm } from '../confirmation.ts';
@@ -13,7 +13,7 @@ export interface DeleteRecordsOptions {
   readonly yes?: boolean;
 }
 
-const columns: readonly Column<Deletion>[] = [
+const columns: readonly Column<PlannedRecordDeletion>[] = [
   { header: 'topic', cell: ({ topic }) => topic },
   { header: 'partition', cell: ({ partition }) => partition, align: 'right' },
   { header: 'start', cell: ({ logStartOffset }) => logStartOffset, align: 'right' },
@@ -26,18 +26,18 @@ export async function deleteRecords(
   selectors: readonly string[],
   { before, dryRun = false, yes = false }: DeleteRecordsOptions,
 ): Promise<undefined> {
-  const spec = readPosition(context, before);
+  const spec = parsePositionOption(context, before);
   const rows = await withAdmin(context.cluster, (admin) =>
     planRecordDeletion(admin, selectors.map(parseTopicSelector), spec),
   );
   const due = rows.filter(({ offsets }) => offsets > 0);
   const total = due.reduce((sum, { offsets }) => sum + offsets, 0);
   if (!dryRun && !yes && due.length > 0) {
-    const named = due.map((each) => `${nameOf(each)} below ${each.beforeOffset}`).join(', ');
+    const named = due.map((each) => `${formatPartition(each)} below ${each.beforeOffset}`).join(', ');
     await confirm(context, `Permanently delete ${total} offsets: ${named}?`);
   }
   // Partitions that already start at the offset are included, because some replicas may not have applied the change yet.
   if (!dryRun) await withAdmin(context.cluster, (admin) => admin.deleteRecords(rows));
-  await write(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
+  await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
   return undefined;
 }

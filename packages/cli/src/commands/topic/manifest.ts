@@ -6,11 +6,11 @@ import {
   manifestChanges,
   MAX_MANIFEST_BYTES,
   parseManifest,
-  type Change,
+  type ManifestChange,
   type Manifest,
 } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
 import { toYaml } from '../../output/yaml.ts';
 import { confirm } from '../confirmation.ts';
@@ -22,7 +22,7 @@ export async function exportManifest(
 ): Promise<undefined> {
   const manifest = await withAdmin(context.cluster, (admin) => clusterManifest(admin, names));
   const text = context.output === 'json' ? `${JSON.stringify(manifest, null, 2)}\n` : toYaml(manifest);
-  if (options.file === undefined) await write(context.io.stdout, text);
+  if (options.file === undefined) await writeWithBackpressure(context.io.stdout, text);
   else await writeFile(options.file, text);
 }
 
@@ -83,13 +83,19 @@ export async function applyManifest(
   });
 }
 
-async function show(context: CommandContext, changes: readonly Change[]): Promise<void> {
+async function show(context: CommandContext, changes: readonly ManifestChange[]): Promise<void> {
   const { output = 'table', io } = context;
   if (output === 'json' || output === 'yaml') {
     const rows = changes.map(({ kind, text }) => ({ kind, text }));
-    await write(io.stdout, output === 'json' ? `${JSON.stringify(rows, null, 2)}\n` : toYaml(rows));
+    await writeWithBackpressure(
+      io.stdout,
+      output === 'json' ? `${JSON.stringify(rows, null, 2)}\n` : toYaml(rows),
+    );
     return;
   }
   const lines = changes.map(({ kind, text }) => `${SIGNS[kind]} ${text}\n`);
-  await write(io.stdout, lines.length === 0 ? 'No changes: the cluster matches the file.\n' : lines.join(''));
+  await writeWithBackpressure(
+    io.stdout,
+    lines.length === 0 ? 'No changes: the cluster matches the file.\n' : lines.join(''),
+  );
 }

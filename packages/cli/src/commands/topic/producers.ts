@@ -1,7 +1,7 @@
 // Implements `tidemark topic producers`.
 import type { PartitionProducers, ProducerInfo } from '@tidemark/client';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { isoTime } from '../../format/output-format.ts';
 import { renderList, type Column } from '../../output/report.ts';
 
@@ -27,6 +27,6 @@ export async function listProducers(context: CommandContext, [name]: readonly st
     return admin.describeProducers(partitions.map(({ partition }) => ({ topic: name!, partition })));
   });
   const rows = found.flatMap(({ partition, producers }) => producers.map((each) => ({ partition, ...each })));
-  await write(context.io.stdout, renderList<Row>(context.output ?? 'table', rows, columns));
+  await writeWithBackpressure(context.io.stdout, renderList<Row>(context.output ?? 'table', rows, columns));
   return undefined;
 }

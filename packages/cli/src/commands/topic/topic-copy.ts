@@ -1,12 +1,12 @@
 // Implements `tidemark topic copy`: copies records to another topic with all their fields. The offsets are assigned by the target topic.
-import { copyRecords, prepareCopy } from '@tidemark/operations';
+import { copyRecords, prepareTopicCopy } from '@tidemark/operations';
 import { withAdmin, withOperations } from '../../cluster-access.ts';
-import { readPosition, write, type CommandContext } from '../../command-context.ts';
+import { parsePositionOption, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
 import { progressLine } from '../../output/progress-line.ts';
 import { formatBytes, formatCount } from '../../output/quantity.ts';
 import { renderDocument, renderFields } from '../../output/report.ts';
-import { choosePartitions, reportDeleted } from '../records/record-range.ts';
+import { choosePartitions, reportDeletedRecords } from '../records/record-range.ts';
 
 interface CopyOptions {
   readonly from: string;
@@ -23,12 +23,14 @@ export async function copyTopic(
 ): Promise<undefined> {
   if (source === target) throw usageFailure('a topic cannot be copied into itself');
   const range = {
-    from: readPosition(context, options.from),
-    to: options.to === undefined ? undefined : readPosition(context, options.to),
+    from: parsePositionOption(context, options.from),
+    to: options.to === undefined ? undefined : parsePositionOption(context, options.to),
     stopsAtEnd: true,
-    onDeleted: reportDeleted(context),
+    onDeleted: reportDeletedRecords(context),
   };
-  const known = await withAdmin(context.cluster, (admin) => prepareCopy(admin, source!, target!, options));
+  const known = await withAdmin(context.cluster, (admin) =>
+    prepareTopicCopy(admin, source!, target!, options),
+  );
   const partitions = choosePartitions(known, options.partition, source!).map((partition) => ({
     topic: source!,
     partition,
@@ -43,7 +45,7 @@ export async function copyTopic(
       onProgress: (count, size) => progress.update('copied', count, size, performance.now()),
     }),
   ).finally(() => progress.clear());
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', { source, target, records, bytes }, () => [
       renderFields([

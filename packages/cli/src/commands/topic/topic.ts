@@ -8,12 +8,17 @@ import {
   type ListedTopic,
   type PartitionRow,
 } from '@tidemark/operations';
-import { answerTimeoutMs, missingNote } from '../../broker-answers.ts';
+import { responseTimeoutMs, missingDataNote } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
-import { parseAssignments, terminalSize, write, type CommandContext } from '../../command-context.ts';
-import { formatBytes, tenths } from '../../output/quantity.ts';
+import {
+  parseKeyValues,
+  terminalSize,
+  writeWithBackpressure,
+  type CommandContext,
+} from '../../command-context.ts';
+import { formatBytes, roundToTenths } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
-import { hanging } from '../../output/wrap.ts';
+import { hangingIndent } from '../../output/wrap.ts';
 import { configChanges, configColumns } from '../config-changes.ts';
 import { confirm } from '../confirmation.ts';
 
@@ -37,7 +42,7 @@ async function showOutcomes(context: CommandContext, outcomes: readonly Outcome[
         ? outcome
         : { ...outcome, status: 'failed', error: error.error, message: error.message },
     );
-    await write(
+    await writeWithBackpressure(
       context.io.stdout,
       renderList<Outcome>(context.output ?? 'table', shown as readonly Outcome[], outcomeColumns),
     );
@@ -58,7 +63,7 @@ export async function createTopics(
   names: readonly string[],
   options: CreateOptions,
 ): Promise<undefined> {
-  const configs = parseAssignments(options.topicConfig ?? []);
+  const configs = parseKeyValues(options.topicConfig ?? []);
   const { partitions, replicas, dryRun = false } = options;
   const results = await withAdmin(context.cluster, (admin) =>
     admin.createTopics(
@@ -108,19 +113,22 @@ export async function listTopics(
     unreachable,
     error,
   } = await withAdmin(cluster, (admin) =>
-    topicOverview(admin, names, { ...options, timeoutMs: answerTimeoutMs(cluster) }),
+    topicOverview(admin, names, { ...options, timeoutMs: responseTimeoutMs(cluster) }),
   );
   const rows = topics.map((row) => ({
     ...row,
-    bytesInPerSecond: tenths(row.bytesInPerSecond),
-    bytesOutPerSecond: tenths(row.bytesOutPerSecond),
-    recordsInPerSecond: tenths(row.recordsInPerSecond),
-    recordsOutPerSecond: tenths(row.recordsOutPerSecond),
+    bytesInPerSecond: roundToTenths(row.bytesInPerSecond),
+    bytesOutPerSecond: roundToTenths(row.bytesOutPerSecond),
+    recordsInPerSecond: roundToTenths(row.recordsInPerSecond),
+    recordsOutPerSecond: roundToTenths(row.recordsOutPerSecond),
   }));
   const { width: terminalWidth } = terminalSize(io);
-  await write(io.stdout, renderList(context.output ?? 'table', rows, topicColumns, { terminalWidth }));
+  await writeWithBackpressure(
+    io.stdout,
+    renderList(context.output ?? 'table', rows, topicColumns, { terminalWidth }),
+  );
   for (const broker of unreachable) {
-    io.stderr.write(`${missingNote(cluster, broker, 'size and traffic')}\n`);
+    io.stderr.write(`${missingDataNote(cluster, broker, 'size and traffic')}\n`);
   }
   if (error !== undefined) throw error;
   return undefined;
@@ -173,7 +181,7 @@ export async function describeTopic(
       type,
     })),
   };
-  await write(
+  await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', document, (wide) => [
       renderFields([
@@ -181,7 +189,7 @@ export async function describeTopic(
         ['topic-id', topic.topicId],
         ['partitions', rows.length],
         ['replicas', document.replicationFactor],
-      ]) + holds.map((hold) => hanging('RETENTION   ', holdText(hold))).join(''),
+      ]) + holds.map((hold) => hangingIndent('RETENTION   ', holdText(hold))).join(''),
       renderTable(rows, partitionColumns, { wide }),
       shownConfigs.length === 0 ? '' : renderTable(shownConfigs, configColumns, { wide }),
     ]),

@@ -2,7 +2,7 @@
 import type { TransactionFilter, TransactionInfo, TransactionListing } from '@tidemark/client';
 import { formatPartitions } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
-import { write, type CommandContext } from '../../command-context.ts';
+import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes } from '../../exit.ts';
 import { isoTime } from '../../format/output-format.ts';
 import { formatMs } from '../../output/quantity.ts';
@@ -30,7 +30,7 @@ export function listTransactions(
   return list(context, { states: state ?? [] });
 }
 
-export function findHanging(
+export function findHangingTransactions(
   context: CommandContext,
   _: readonly string[],
   { longerThan }: { readonly longerThan: number },
@@ -40,7 +40,10 @@ export function findHanging(
 
 async function list(context: CommandContext, filter: TransactionFilter): Promise<number | undefined> {
   const found = await withAdmin(context.cluster, (admin) => admin.listTransactions(filter));
-  await write(context.io.stdout, renderList(context.output ?? 'table', found.transactions, columns));
+  await writeWithBackpressure(
+    context.io.stdout,
+    renderList(context.output ?? 'table', found.transactions, columns),
+  );
   for (const { brokerId, error } of found.incomplete) {
     context.io.stderr.write(`transactions of broker ${brokerId} may be missing: ${error.message}\n`);
   }
@@ -53,7 +56,7 @@ export async function describeTransaction(
 ): Promise<undefined> {
   const info = await withAdmin(context.cluster, (admin) => admin.describeTransaction(transactionalId!));
   const text = renderDocument(context.output ?? 'table', info, () => [transactionView(info)]);
-  await write(context.io.stdout, text);
+  await writeWithBackpressure(context.io.stdout, text);
   return undefined;
 }
 

@@ -2,13 +2,13 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { serve } from '../../server/handler.ts';
+import { defineHandler } from '../../server/handler.ts';
 import { configResource, resourceResult } from './config-resources.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const alterConfigs = api({
+export const alterConfigs = defineApi({
   key: 33,
   name: 'AlterConfigs',
   versions: [0, 2],
@@ -31,7 +31,7 @@ export const alterConfigs = api({
   },
 });
 
-export const alterConfigsHandler = serve(alterConfigs, {
+export const alterConfigsHandler = defineHandler(alterConfigs, {
   async handle({ run }, { resources, validateOnly }) {
     const { results = [] } = await run(requests.alterConfigs, {
       validateOnly,
@@ -50,7 +50,7 @@ export const alterConfigsHandler = serve(alterConfigs, {
       responses: resources.map((resource, at) => resourceResult(resource, results[at]?.error)),
     };
   },
-  refuse: ({ resources }, error) => ({
+  errorResponse: ({ resources }, error) => ({
     responses: resources.map((resource) => resourceResult(resource, error)),
   }),
 });

@@ -3,15 +3,15 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
-import { serve } from '../../server/handler.ts';
+import { defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 import { checkItems } from '../checked-items.ts';
-import { errorOf, partitionErrors } from '../partition-error.ts';
-import { lastOfEach, partitionKey } from '../repeats.ts';
-import { api } from '../../wire/api.ts';
+import { dedupeKeepingLast, partitionKey } from '../duplicate-items.ts';
+import { errorFields, partitionErrors } from '../partition-error.ts';
 
 const { array, boolean, int16, int32, string, struct } = kafkaTypes;
 
-export const alterPartitionReassignments = api({
+export const alterPartitionReassignments = defineApi({
   key: 45,
   name: 'AlterPartitionReassignments',
   versions: [0, 1],
@@ -42,7 +42,7 @@ export const alterPartitionReassignments = api({
   },
 });
 
-/** Null cancels a reassignment. `api` uses an empty list for that, so Kafka's empty list, which is an error, must not get there. */
+/** Null cancels a reassignment. `defineApi` uses an empty list for that, so Kafka's empty list, which is an error, must not get there. */
 function brokersOf(topic: string, partition: number, replicas: readonly number[] | null): number[] {
   if (replicas?.length !== 0) return [...(replicas ?? [])];
   throw new TidemarkError(
@@ -51,7 +51,7 @@ function brokersOf(topic: string, partition: number, replicas: readonly number[]
   );
 }
 
-export const alterPartitionReassignmentsHandler = serve(alterPartitionReassignments, {
+export const alterPartitionReassignmentsHandler = defineHandler(alterPartitionReassignments, {
   async handle({ run }, { timeoutMs, allowReplicationFactorChange, topics }) {
     const named = topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex, replicas }) => ({
@@ -60,7 +60,7 @@ export const alterPartitionReassignmentsHandler = serve(alterPartitionReassignme
         replicas,
       })),
     );
-    const checked = checkItems(lastOfEach(named, partitionKey), ({ topic, partition, replicas }) => ({
+    const checked = checkItems(dedupeKeepingLast(named, partitionKey), ({ topic, partition, replicas }) => ({
       topic,
       partition,
       brokerIds: brokersOf(topic, partition, replicas),
@@ -77,7 +77,7 @@ export const alterPartitionReassignmentsHandler = serve(alterPartitionReassignme
     }));
     return {
       allowReplicationFactorChange,
-      ...errorOf(error),
+      ...errorFields(error),
       responses: partitionErrors(results).map(({ topic, partitions }) => ({
         name: topic,
         partitions: partitions.map(({ partition, ...outcome }) => ({
@@ -87,5 +87,5 @@ export const alterPartitionReassignmentsHandler = serve(alterPartitionReassignme
       })),
     };
   },
-  refuse: (_request, error) => ({ ...errorOf(error), responses: [] }),
+  errorResponse: (_request, error) => ({ ...errorFields(error), responses: [] }),
 });

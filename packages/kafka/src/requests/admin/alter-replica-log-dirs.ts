@@ -4,13 +4,13 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { byTopic, errorCode, serve } from '../../server/handler.ts';
-import { lastOfEach, partitionKey } from '../repeats.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { groupByTopic, errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
+import { dedupeKeepingLast, partitionKey } from '../duplicate-items.ts';
 
 const { array, int16, int32, string, struct } = kafkaTypes;
 
-export const alterReplicaLogDirs = api({
+export const alterReplicaLogDirs = defineApi({
   key: 34,
   name: 'AlterReplicaLogDirs',
   versions: [1, 2],
@@ -33,8 +33,8 @@ type CodeOf = (path: string, topic: string, partition: number) => number;
 
 /** `codeOf` returns the error code for a replica that should be in a directory. */
 const resultsOf = ({ dirs }: RequestOf<typeof alterReplicaLogDirs>, codeOf: CodeOf) =>
-  byTopic(
-    lastOfEach(
+  groupByTopic(
+    dedupeKeepingLast(
       dirs.flatMap(({ path, topics }) =>
         topics.flatMap(({ name, partitions }) =>
           partitions.map((partition) => ({ path, topic: name, partition })),
@@ -49,7 +49,7 @@ const resultsOf = ({ dirs }: RequestOf<typeof alterReplicaLogDirs>, codeOf: Code
     }),
   ).map(({ topic, partitions }) => ({ topicName: topic, partitions }));
 
-export const alterReplicaLogDirsHandler = serve(alterReplicaLogDirs, {
+export const alterReplicaLogDirsHandler = defineHandler(alterReplicaLogDirs, {
   async handle({ run, context }, request) {
     const { logDirs: own = [] } = await run(requests.alterReplicaLogDirs, {});
     const codeOf: CodeOf = (path, topic, partition) => {
@@ -59,5 +59,5 @@ export const alterReplicaLogDirsHandler = serve(alterReplicaLogDirs, {
     };
     return { results: resultsOf(request, codeOf) };
   },
-  refuse: (request, error) => ({ results: resultsOf(request, () => errorCode(error)) }),
+  errorResponse: (request, error) => ({ results: resultsOf(request, () => errorCode(error)) }),
 });

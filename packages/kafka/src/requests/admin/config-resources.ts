@@ -1,18 +1,18 @@
 // Kafka's numbers for the resources that have configs, and for the sources and types of configs.
 
 import { errorTable } from '@tidemark/core';
-import type { ConfigEntry, ConfigResourceOutput, WireError } from '@tidemark/messages';
+import type { ConfigEntry, ConfigResourceOutput, ResponseError } from '@tidemark/messages';
 import { errorCode } from '../../server/handler.ts';
 
-export const TOPIC = 2;
-export const BROKER = 4;
-export const BROKER_LOGGER = 8;
-export const GROUP = 32;
+export const TOPIC_RESOURCE = 2;
+export const BROKER_RESOURCE = 4;
+export const BROKER_LOGGER_RESOURCE = 8;
+export const GROUP_RESOURCE = 32;
 
 /** Why Kafka's other resources have no configs here. */
 const UNSUPPORTED: ReadonlyMap<number, string> = new Map([
   [
-    BROKER_LOGGER,
+    BROKER_LOGGER_RESOURCE,
     'loggers have no levels of their own: set logging.level in the configuration of the broker, and restart it',
   ],
   [16, 'client metrics (KIP-714) are not supported: read them in the clients'],
@@ -24,9 +24,9 @@ interface Resource {
 }
 
 const RESOURCES: ReadonlyMap<number, ConfigResourceOutput['type']> = new Map([
-  [TOPIC, 'CONFIG_RESOURCE_TYPE_TOPIC'],
-  [BROKER, 'CONFIG_RESOURCE_TYPE_BROKER'],
-  [GROUP, 'CONFIG_RESOURCE_TYPE_GROUP'],
+  [TOPIC_RESOURCE, 'CONFIG_RESOURCE_TYPE_TOPIC'],
+  [BROKER_RESOURCE, 'CONFIG_RESOURCE_TYPE_BROKER'],
+  [GROUP_RESOURCE, 'CONFIG_RESOURCE_TYPE_GROUP'],
 ]);
 
 /** `api` rejects other types with INVALID_REQUEST. */
@@ -35,16 +35,16 @@ export const configResource = ({ resourceType, resourceName }: Resource): Config
   name: resourceName,
 });
 
-type Problem = Partial<WireError> | null | undefined;
+type Problem = Partial<ResponseError> | null | undefined;
 
 /** Returns the reason if `api` does not know the type of the resource. */
-export const unsupported = ({ resourceType }: Resource, error: Problem): string | undefined =>
+export const unsupportedResourceMessage = ({ resourceType }: Resource, error: Problem): string | undefined =>
   error?.code === errorTable.INVALID_REQUEST.code ? UNSUPPORTED.get(resourceType) : undefined;
 
 /** The outcome for one resource of a request. */
 export const resourceResult = (resource: Resource, error: Problem) => ({
   errorCode: errorCode(error),
-  errorMessage: unsupported(resource, error) ?? error?.message ?? null,
+  errorMessage: unsupportedResourceMessage(resource, error) ?? error?.message ?? null,
   resourceType: resource.resourceType,
   resourceName: resource.resourceName,
 });

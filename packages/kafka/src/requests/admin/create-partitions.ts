@@ -2,13 +2,13 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { serve } from '../../server/handler.ts';
+import { defineHandler } from '../../server/handler.ts';
 import { mutationError } from './mutation-error.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, string, struct } = kafkaTypes;
 
-export const createPartitions = api({
+export const createPartitions = defineApi({
   key: 37,
   name: 'CreatePartitions',
   versions: [0, 3],
@@ -30,7 +30,7 @@ export const createPartitions = api({
   },
 });
 
-export const createPartitionsHandler = serve(createPartitions, {
+export const createPartitionsHandler = defineHandler(createPartitions, {
   async handle({ context, run, version }, { topics, timeoutMs, validateOnly }) {
     const { image } = context.metadata;
     const { results = [] } = await run(requests.createPartitions, {
@@ -53,7 +53,7 @@ export const createPartitionsHandler = serve(createPartitions, {
       results: results.map(({ name = '', error }) => ({ name, ...mutationError(error, version >= 3) })),
     };
   },
-  refuse: ({ topics }, error, version) => ({
+  errorResponse: ({ topics }, error, version) => ({
     results: topics.map(({ name }) => ({ name, ...mutationError(error, version >= 3) })),
   }),
 });

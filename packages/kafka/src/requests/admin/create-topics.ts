@@ -4,15 +4,15 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import type { CreateTopicResult } from '@tidemark/messages';
-import { errorCode, serve, type KafkaCall } from '../../server/handler.ts';
+import { errorCode, defineHandler, type KafkaCall } from '../../server/handler.ts';
 import { checkItems } from '../checked-items.ts';
-import { configEntry, configResource, TOPIC } from './config-resources.ts';
+import { configEntry, configResource, TOPIC_RESOURCE } from './config-resources.ts';
 import { mutationError } from './mutation-error.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int8, string, struct, uuid } = kafkaTypes;
 
-export const createTopics = api({
+export const createTopics = defineApi({
   key: 19,
   name: 'CreateTopics',
   versions: [2, 7],
@@ -59,7 +59,7 @@ export const createTopics = api({
 
 type NewTopic = RequestOf<typeof createTopics>['topics'][number];
 
-/** In Kafka, -1 stands for the default and 0 is invalid. In `api`, 0 stands for the default and negative numbers are invalid. */
+/** In Kafka, -1 stands for the default and 0 is invalid. In `defineApi`, 0 stands for the default and negative numbers are invalid. */
 const countOf = (count: number): number => (count === -1 ? 0 : count === 0 ? -1 : count);
 
 function configsOf({ name: topic, configs }: NewTopic): Record<string, string> {
@@ -74,7 +74,9 @@ function configsOf({ name: topic, configs }: NewTopic): Record<string, string> {
 /** The configs of new topics are part of the response from version 5 on, if the client may describe them (KIP-525). */
 async function configsIn({ run }: KafkaCall, results: readonly CreateTopicResult[]) {
   const created = results.filter(({ error }) => error == null).map(({ name = '' }) => name);
-  const resources = created.map((resourceName) => configResource({ resourceType: TOPIC, resourceName }));
+  const resources = created.map((resourceName) =>
+    configResource({ resourceType: TOPIC_RESOURCE, resourceName }),
+  );
   const described = await run(requests.describeConfigs, {
     resources,
     keys: [],
@@ -84,7 +86,7 @@ async function configsIn({ run }: KafkaCall, results: readonly CreateTopicResult
   return new Map(created.map((name, at) => [name, described.results![at]!]));
 }
 
-export const createTopicsHandler = serve(createTopics, {
+export const createTopicsHandler = defineHandler(createTopics, {
   async handle(call, { topics, timeoutMs, validateOnly }) {
     const checked = checkItems(topics, (topic) => ({
       name: topic.name,
@@ -114,7 +116,7 @@ export const createTopicsHandler = serve(createTopics, {
       }),
     };
   },
-  refuse: ({ topics }, error, version) => ({
+  errorResponse: ({ topics }, error, version) => ({
     topics: topics.map(({ name }) => ({
       name,
       topicId: '',

@@ -3,14 +3,14 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { byTopic, errorCode, serve } from '../../server/handler.ts';
+import { groupByTopic, errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
+import { dedupeKeepingLast, partitionKey } from '../duplicate-items.ts';
 import { partitionError } from '../partition-error.ts';
-import { lastOfEach, partitionKey } from '../repeats.ts';
-import { api } from '../../wire/api.ts';
 
 const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
-export const deleteRecords = api({
+export const deleteRecords = defineApi({
   key: 21,
   name: 'DeleteRecords',
   versions: [0, 2],
@@ -32,7 +32,7 @@ export const deleteRecords = api({
   },
 });
 
-export const deleteRecordsHandler = serve(deleteRecords, {
+export const deleteRecordsHandler = defineHandler(deleteRecords, {
   async handle({ run }, { topics, timeoutMs }) {
     const named = topics.flatMap(({ name, partitions: wanted }) =>
       wanted.map(({ partitionIndex, offset }) => ({
@@ -42,7 +42,7 @@ export const deleteRecordsHandler = serve(deleteRecords, {
         beforeOffset: offset,
       })),
     );
-    const partitions = lastOfEach(named, partitionKey);
+    const partitions = dedupeKeepingLast(named, partitionKey);
     const { results = [] } = await run(requests.deleteRecords, { partitions, timeoutMs });
     const outcomes = results.map((result, at) => {
       const error = partitionError(result);
@@ -51,7 +51,7 @@ export const deleteRecordsHandler = serve(deleteRecords, {
       return { ...result, error: isBelowStart ? errorTable.OFFSET_OUT_OF_RANGE : error };
     });
     return {
-      topics: byTopic(
+      topics: groupByTopic(
         outcomes,
         ({ topic = '' }) => topic,
         ({ partition = 0, error, logStartOffset = -1 }) => ({
@@ -59,10 +59,10 @@ export const deleteRecordsHandler = serve(deleteRecords, {
           lowWatermark: logStartOffset,
           errorCode: errorCode(error),
         }),
-      ).map(({ topic, partitions: answers }) => ({ name: topic, partitions: answers })),
+      ).map(({ topic, partitions: responses }) => ({ name: topic, partitions: responses })),
     };
   },
-  refuse: ({ topics }, error) => ({
+  errorResponse: ({ topics }, error) => ({
     topics: topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex }) => ({

@@ -2,13 +2,13 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { serve } from '../../server/handler.ts';
+import { defineHandler } from '../../server/handler.ts';
 import { mutationError } from './mutation-error.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
 
 const { array, int16, int32, string, struct, uuid } = kafkaTypes;
 
-export const deleteTopics = api({
+export const deleteTopics = defineApi({
   key: 20,
   name: 'DeleteTopics',
   versions: [1, 6],
@@ -39,7 +39,7 @@ const topicsOf = ({ topics, topicNames }: RequestOf<typeof deleteTopics>) => [
 /** A topic that was requested by its ID and not found has no name. */
 const nameOf = (name: string): string | null => (name === '' ? null : name);
 
-export const deleteTopicsHandler = serve(deleteTopics, {
+export const deleteTopicsHandler = defineHandler(deleteTopics, {
   async handle({ run, version }, request) {
     const { timeoutMs } = request;
     const { results = [] } = await run(requests.deleteTopics, { topics: topicsOf(request), timeoutMs });
@@ -51,7 +51,7 @@ export const deleteTopicsHandler = serve(deleteTopics, {
       })),
     };
   },
-  refuse: (request, error, version) => ({
+  errorResponse: (request, error, version) => ({
     responses: topicsOf(request).map(({ name, topicId }) => ({
       name: nameOf(name),
       topicId,

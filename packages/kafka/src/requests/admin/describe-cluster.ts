@@ -3,14 +3,14 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
-import { errorCode, serve } from '../../server/handler.ts';
-import { clusterOperations, NOT_ASKED } from '../authorized-operations.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { clusterOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../authorized-operations.ts';
 import { brokersOf, controllerFor } from '../brokers.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const describeCluster = api({
+export const describeCluster = defineApi({
   key: 60,
   name: 'DescribeCluster',
   versions: [0, 2],
@@ -42,7 +42,7 @@ export const describeCluster = api({
 
 const BROKERS = 1;
 
-export const describeClusterHandler = serve(describeCluster, {
+export const describeClusterHandler = defineHandler(describeCluster, {
   async handle({ context, caller, run }, request) {
     const { endpointType, includeFencedBrokers, includeClusterAuthorizedOperations } = request;
     if (endpointType !== BROKERS) {
@@ -61,10 +61,10 @@ export const describeClusterHandler = serve(describeCluster, {
         .map(({ id, ...broker }) => ({ brokerId: id, ...broker })),
       clusterAuthorizedOperations: includeClusterAuthorizedOperations
         ? clusterOperations(context, caller)
-        : NOT_ASKED,
+        : AUTHORIZED_OPERATIONS_OMITTED,
     };
   },
-  refuse: (_request, error) => ({
+  errorResponse: (_request, error) => ({
     errorCode: errorCode(error),
     errorMessage: error.message,
     clusterId: '',

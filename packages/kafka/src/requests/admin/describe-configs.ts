@@ -2,20 +2,20 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { serve } from '../../server/handler.ts';
+import { defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
+import { dedupeItems, dedupeKeepingLast } from '../duplicate-items.ts';
 import {
-  BROKER_LOGGER,
+  BROKER_LOGGER_RESOURCE,
   configEntry,
   configResource,
   resourceResult,
-  unsupported,
+  unsupportedResourceMessage,
 } from './config-resources.ts';
-import { distinct, lastOfEach } from '../repeats.ts';
-import { api } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const describeConfigs = api({
+export const describeConfigs = defineApi({
   key: 32,
   name: 'DescribeConfigs',
   versions: [1, 4],
@@ -55,9 +55,9 @@ export const describeConfigs = api({
 const keyOf = (resource: { resourceType: number; resourceName: string }): string =>
   `${resource.resourceType} ${resource.resourceName}`;
 
-export const describeConfigsHandler = serve(describeConfigs, {
+export const describeConfigsHandler = defineHandler(describeConfigs, {
   async handle({ run }, { resources, includeSynonyms, includeDocumentation }) {
-    const wanted = lastOfEach(resources, keyOf);
+    const wanted = dedupeKeepingLast(resources, keyOf);
     const { results = [] } = await run(requests.describeConfigs, {
       resources: wanted.map(configResource),
       keys: [],
@@ -65,13 +65,15 @@ export const describeConfigsHandler = serve(describeConfigs, {
       includeSynonyms,
     });
     const described = new Map(wanted.map((resource, at) => [keyOf(resource), results[at]!]));
-    const mentions = distinct(resources, (each) => JSON.stringify([keyOf(each), each.configurationKeys]));
+    const mentions = dedupeItems(resources, (each) => JSON.stringify([keyOf(each), each.configurationKeys]));
     return {
       results: mentions.repeat(mentions.items).map((resource) => {
         const { error, entries = [] } = described.get(keyOf(resource))!;
         const keys = new Set(resource.configurationKeys);
         // Tools describe client metrics. There are none, which is no error.
-        const isEmpty = unsupported(resource, error) !== undefined && resource.resourceType !== BROKER_LOGGER;
+        const isEmpty =
+          unsupportedResourceMessage(resource, error) !== undefined &&
+          resource.resourceType !== BROKER_LOGGER_RESOURCE;
         return {
           ...resourceResult(resource, isEmpty ? undefined : error),
           // Each resource has its own keys. Unknown ones are ignored, and none means all.
@@ -92,7 +94,7 @@ export const describeConfigsHandler = serve(describeConfigs, {
       }),
     };
   },
-  refuse: ({ resources }, error) => ({
+  errorResponse: ({ resources }, error) => ({
     results: resources.map((resource) => ({ ...resourceResult(resource, error), configs: [] })),
   }),
 });

@@ -2,12 +2,12 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { byTopic, errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { groupByTopic, errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int64, string, struct } = kafkaTypes;
 
-export const describeLogDirs = api({
+export const describeLogDirs = defineApi({
   key: 35,
   name: 'DescribeLogDirs',
   versions: [1, 5],
@@ -38,16 +38,18 @@ export const describeLogDirs = api({
   },
 });
 
-export const describeLogDirsHandler = serve(describeLogDirs, {
+export const describeLogDirsHandler = defineHandler(describeLogDirs, {
   async handle({ run }, { topics }) {
     const { logDirs = [] } = await run(requests.describeLogDirs, {});
     const names = (topics ?? []).map(({ topic }) => topic);
     const { replicas = [] } =
       topics !== null && names.length === 0 ? {} : await run(requests.describeReplicas, { topics: names });
-    const isAsked = (name: string, partition: number): boolean =>
+    const isRequested = (name: string, partition: number): boolean =>
       topics?.some(({ topic, partitions }) => topic === name && partitions.includes(partition)) ?? true;
-    const held = byTopic(
-      replicas.filter(({ topic = '', partition = 0, error }) => error == null && isAsked(topic, partition)),
+    const held = groupByTopic(
+      replicas.filter(
+        ({ topic = '', partition = 0, error }) => error == null && isRequested(topic, partition),
+      ),
       ({ topic = '' }) => topic,
       ({ partition = 0, sizeBytes = 0, lag = 0 }) => ({
         partitionIndex: partition,
@@ -69,5 +71,5 @@ export const describeLogDirsHandler = serve(describeLogDirs, {
       })),
     };
   },
-  refuse: (_request, error) => ({ errorCode: errorCode(error), results: [] }),
+  errorResponse: (_request, error) => ({ errorCode: errorCode(error), results: [] }),
 });

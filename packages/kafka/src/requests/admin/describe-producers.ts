@@ -2,14 +2,14 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { byTopic, serve } from '../../server/handler.ts';
-import { errorOf, partitionError } from '../partition-error.ts';
-import { distinct, partitionKey } from '../repeats.ts';
-import { api } from '../../wire/api.ts';
+import { groupByTopic, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
+import { dedupeItems, partitionKey } from '../duplicate-items.ts';
+import { errorFields, partitionError } from '../partition-error.ts';
 
 const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
-export const describeProducers = api({
+export const describeProducers = defineApi({
   key: 61,
   name: 'DescribeProducers',
   versions: [0, 0],
@@ -44,21 +44,21 @@ export const describeProducers = api({
   },
 });
 
-export const describeProducersHandler = serve(describeProducers, {
+export const describeProducersHandler = defineHandler(describeProducers, {
   async handle({ run }, { topics }) {
     const partitions = topics.flatMap(({ name, partitionIndexes }) =>
       partitionIndexes.map((partition) => ({ topic: name, partition })),
     );
-    const wanted = distinct(partitions, partitionKey);
+    const wanted = dedupeItems(partitions, partitionKey);
     const { results = [] } = await run(requests.describeProducers, { partitions: wanted.items });
     return {
-      topics: byTopic(
+      topics: groupByTopic(
         wanted.repeat(results),
         ({ topic = '' }) => topic,
         ({ topic = '', partition = 0, error, producers = [] }) => ({
           partitionIndex: partition,
           // Only here, Kafka tells invalid names from unknown ones.
-          ...errorOf(partition < 0 ? partitionError({ topic, partition, error }) : error),
+          ...errorFields(partition < 0 ? partitionError({ topic, partition, error }) : error),
           activeProducers: producers.map((producer) => ({
             producerId: producer.producerId ?? -1,
             producerEpoch: producer.producerEpoch ?? -1,
@@ -68,15 +68,15 @@ export const describeProducersHandler = serve(describeProducers, {
             currentTxnStartOffset: producer.transactionStartOffset ?? -1,
           })),
         }),
-      ).map(({ topic, partitions: answers }) => ({ name: topic, partitions: answers })),
+      ).map(({ topic, partitions: responses }) => ({ name: topic, partitions: responses })),
     };
   },
-  refuse: ({ topics }, error) => ({
+  errorResponse: ({ topics }, error) => ({
     topics: topics.map(({ name, partitionIndexes }) => ({
       name,
       partitions: partitionIndexes.map((partitionIndex) => ({
         partitionIndex,
-        ...errorOf(error),
+        ...errorFields(error),
         activeProducers: [],
       })),
     })),

@@ -4,13 +4,13 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type { QuorumReplica } from '@tidemark/messages';
-import { serve } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
-import { api } from '../../wire/api.ts';
+import { defineHandler } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, int64, string, struct, uint16, uuid } = kafkaTypes;
 
-export const describeQuorum = api({
+export const describeQuorum = defineApi({
   key: 55,
   name: 'DescribeQuorum',
   versions: [0, 2],
@@ -62,7 +62,7 @@ export const describeQuorum = api({
 
 const METADATA_TOPIC = '__cluster_metadata';
 
-const replicaAnswer = (replica: QuorumReplica, wallMs: number) => {
+const replicaResponse = (replica: QuorumReplica, wallMs: number) => {
   const { nodeId = -1, directoryId = '', matchOffset = -1, lastContactMs = -1, lag = -1 } = replica;
   const lastFetchTimestamp = lastContactMs < 0 ? -1 : wallMs - lastContactMs;
   return {
@@ -74,22 +74,22 @@ const replicaAnswer = (replica: QuorumReplica, wallMs: number) => {
   };
 };
 
-export const describeQuorumHandler = serve(describeQuorum, {
+export const describeQuorumHandler = defineHandler(describeQuorum, {
   async handle({ context, run }, { topics }) {
     const quorum = await run(requests.describeQuorum, { allowStale: false, timeoutMs: 0 });
-    if (quorum.error != null) return { ...errorOf(quorum.error), topics: [], nodes: [] };
+    if (quorum.error != null) return { ...errorFields(quorum.error), topics: [], nodes: [] };
     const { voters = [], observers = [], leaderId = -1, term = -1, commitOffset = -1 } = quorum;
     const wallMs = context.clock.wallMs();
     const log = {
-      ...errorOf(undefined),
+      ...errorFields(undefined),
       leaderId,
       leaderEpoch: term,
       highWatermark: commitOffset,
-      currentVoters: voters.map((voter) => replicaAnswer(voter, wallMs)),
-      observers: observers.map((observer) => replicaAnswer(observer, wallMs)),
+      currentVoters: voters.map((voter) => replicaResponse(voter, wallMs)),
+      observers: observers.map((observer) => replicaResponse(observer, wallMs)),
     };
     const unknown = {
-      ...errorOf(errorTable.UNKNOWN_TOPIC_OR_PARTITION),
+      ...errorFields(errorTable.UNKNOWN_TOPIC_OR_PARTITION),
       leaderId: -1,
       leaderEpoch: -1,
       highWatermark: -1,
@@ -97,7 +97,7 @@ export const describeQuorumHandler = serve(describeQuorum, {
       observers: [],
     };
     return {
-      ...errorOf(undefined),
+      ...errorFields(undefined),
       topics: topics.map(({ topicName, partitions }) => ({
         topicName,
         partitions: partitions.map(({ partitionIndex }) => ({
@@ -111,5 +111,5 @@ export const describeQuorumHandler = serve(describeQuorum, {
       })),
     };
   },
-  refuse: (_request, error) => ({ ...errorOf(error), topics: [], nodes: [] }),
+  errorResponse: (_request, error) => ({ ...errorFields(error), topics: [], nodes: [] }),
 });

@@ -4,13 +4,13 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable, TidemarkError } from '@tidemark/core';
 import type { TopicMetadata } from '@tidemark/messages';
-import { errorCode, serve } from '../../server/handler.ts';
-import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../authorized-operations.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, string, struct, uuid } = kafkaTypes;
 
-export const describeTopicPartitions = api({
+export const describeTopicPartitions = defineApi({
   key: 75,
   name: 'DescribeTopicPartitions',
   versions: [0, 0],
@@ -53,7 +53,7 @@ const MAX_PARTITIONS = 2000;
 
 type Partition = NonNullable<TopicMetadata['partitions']>[number];
 
-const partitionAnswer = ({ partition = 0, leaderId = -1, leaderEpoch = -1, ...rest }: Partition) => ({
+const partitionResponse = ({ partition = 0, leaderId = -1, leaderEpoch = -1, ...rest }: Partition) => ({
   errorCode: leaderId === -1 ? errorTable.LEADER_NOT_AVAILABLE.code : 0,
   partitionIndex: partition,
   leaderId,
@@ -77,7 +77,7 @@ function checkCursor({ topics, cursor }: RequestOf<typeof describeTopicPartition
   );
 }
 
-export const describeTopicPartitionsHandler = serve(describeTopicPartitions, {
+export const describeTopicPartitionsHandler = defineHandler(describeTopicPartitions, {
   async handle({ context, caller, run }, request) {
     checkCursor(request);
     const { cursor, responsePartitionLimit } = request;
@@ -106,9 +106,11 @@ export const describeTopicPartitionsHandler = serve(describeTopicPartitions, {
         name,
         topicId,
         isInternal: internal,
-        partitions: page.map(partitionAnswer),
+        partitions: page.map(partitionResponse),
         topicAuthorizedOperations:
-          error == null ? authorizedOperations(context, caller, 'topic', name) : NOT_ASKED,
+          error == null
+            ? authorizedOperations(context, caller, 'topic', name)
+            : AUTHORIZED_OPERATIONS_OMITTED,
       });
       if (first + page.length < partitions.length) {
         nextCursor = { topicName: name, partitionIndex: first + page.length };
@@ -117,7 +119,7 @@ export const describeTopicPartitionsHandler = serve(describeTopicPartitions, {
     }
     return { topics, nextCursor };
   },
-  refuse: ({ topics }, error) => ({
+  errorResponse: ({ topics }, error) => ({
     topics: topics.map(({ name }) => ({
       errorCode: errorCode(error),
       name,

@@ -2,14 +2,14 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { errorCode, serve } from '../../server/handler.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
+import { dedupeItems, partitionKey } from '../duplicate-items.ts';
 import { partitionErrors } from '../partition-error.ts';
-import { distinct, partitionKey } from '../repeats.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
 
 const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const electLeaders = api({
+export const electLeaders = defineApi({
   key: 43,
   name: 'ElectLeaders',
   versions: [0, 2],
@@ -46,11 +46,11 @@ const resultsOf = (results: Parameters<typeof partitionErrors>[0]) =>
     partitionResult: partitions.map(({ partition, ...outcome }) => ({ partitionId: partition, ...outcome })),
   }));
 
-export const electLeadersHandler = serve(electLeaders, {
+export const electLeadersHandler = defineHandler(electLeaders, {
   async handle({ run }, request) {
-    const wanted = distinct(partitionsOf(request), partitionKey);
+    const wanted = dedupeItems(partitionsOf(request), partitionKey);
     const partitions = wanted.items;
-    // Without partitions, `api` elects the leaders of all.
+    // Without partitions, `defineApi` elects the leaders of all.
     if (request.topicPartitions !== null && partitions.length === 0) {
       return { errorCode: 0, replicaElectionResults: [] };
     }
@@ -66,7 +66,7 @@ export const electLeadersHandler = serve(electLeaders, {
     };
   },
   // Version 0 has errors only for partitions.
-  refuse: (request, error) => ({
+  errorResponse: (request, error) => ({
     errorCode: errorCode(error),
     replicaElectionResults: resultsOf(partitionsOf(request).map((each) => ({ ...each, error }))),
   }),

@@ -4,14 +4,14 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import type { ConfigChangeOutput } from '@tidemark/messages';
-import { serve } from '../../server/handler.ts';
+import { defineHandler } from '../../server/handler.ts';
 import { checkItems } from '../checked-items.ts';
 import { configResource, resourceResult } from './config-resources.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const incrementalAlterConfigs = api({
+export const incrementalAlterConfigs = defineApi({
   key: 44,
   name: 'IncrementalAlterConfigs',
   versions: [0, 1],
@@ -55,7 +55,7 @@ function changeOf({ name, configOperation, value }: Change): ConfigChangeOutput 
   return { name, operation, value };
 }
 
-export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, {
+export const incrementalAlterConfigsHandler = defineHandler(incrementalAlterConfigs, {
   async handle({ run }, { resources, validateOnly }) {
     const checked = checkItems(resources, ({ configs, ...resource }) => ({
       resource: configResource(resource),
@@ -69,7 +69,7 @@ export const incrementalAlterConfigsHandler = serve(incrementalAlterConfigs, {
       responses: resources.map((resource, at) => resourceResult(resource, results[at]?.error)),
     };
   },
-  refuse: ({ resources }, error) => ({
+  errorResponse: ({ resources }, error) => ({
     responses: resources.map((resource) => resourceResult(resource, error)),
   }),
 });

@@ -3,13 +3,13 @@
 
 import { requests, groupsWithVisibleConfigs } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { errorCode, serve } from '../../server/handler.ts';
-import { BROKER, GROUP, TOPIC } from './config-resources.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { BROKER_RESOURCE, GROUP_RESOURCE, TOPIC_RESOURCE } from './config-resources.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const listConfigResources = api({
+export const listConfigResources = defineApi({
   key: 74,
   name: 'ListConfigResources',
   versions: [0, 1],
@@ -24,10 +24,10 @@ export const listConfigResources = api({
   },
 });
 
-export const listConfigResourcesHandler = serve(listConfigResources, {
+export const listConfigResourcesHandler = defineHandler(listConfigResources, {
   async handle({ run, version, context, caller }, { resourceTypes }) {
     if (version === 0) return { errorCode: 0, configResources: [] };
-    const isAsked = (type: number): boolean => resourceTypes.length === 0 || resourceTypes.includes(type);
+    const isRequested = (type: number): boolean => resourceTypes.length === 0 || resourceTypes.includes(type);
     const { topics = [], brokers = [] } = await run(requests.getMetadata, {
       topics: [],
       allTopics: true,
@@ -35,11 +35,14 @@ export const listConfigResourcesHandler = serve(listConfigResources, {
     });
     const groups = groupsWithVisibleConfigs(context, caller);
     const resources = [
-      ...topics.map(({ name = '' }) => ({ resourceName: name, resourceType: TOPIC })),
-      ...brokers.map(({ id = 0 }) => ({ resourceName: String(id), resourceType: BROKER })),
-      ...groups.map((groupId) => ({ resourceName: groupId, resourceType: GROUP })),
+      ...topics.map(({ name = '' }) => ({ resourceName: name, resourceType: TOPIC_RESOURCE })),
+      ...brokers.map(({ id = 0 }) => ({ resourceName: String(id), resourceType: BROKER_RESOURCE })),
+      ...groups.map((groupId) => ({ resourceName: groupId, resourceType: GROUP_RESOURCE })),
     ];
-    return { errorCode: 0, configResources: resources.filter(({ resourceType }) => isAsked(resourceType)) };
+    return {
+      errorCode: 0,
+      configResources: resources.filter(({ resourceType }) => isRequested(resourceType)),
+    };
   },
-  refuse: (_request, error) => ({ errorCode: errorCode(error), configResources: [] }),
+  errorResponse: (_request, error) => ({ errorCode: errorCode(error), configResources: [] }),
 });

@@ -2,13 +2,13 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { byTopic, serve } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
-import { api } from '../../wire/api.ts';
+import { groupByTopic, defineHandler } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, string, struct } = kafkaTypes;
 
-export const listPartitionReassignments = api({
+export const listPartitionReassignments = defineApi({
   key: 46,
   name: 'ListPartitionReassignments',
   versions: [0, 0],
@@ -37,19 +37,19 @@ export const listPartitionReassignments = api({
   },
 });
 
-export const listPartitionReassignmentsHandler = serve(listPartitionReassignments, {
+export const listPartitionReassignmentsHandler = defineHandler(listPartitionReassignments, {
   async handle({ run }, { timeoutMs, topics }) {
     const partitions = (topics ?? []).flatMap(({ name, partitionIndexes }) =>
       partitionIndexes.map((partition) => ({ topic: name, partition })),
     );
-    // Without partitions, `api` lists all reassignments.
-    if (topics !== null && partitions.length === 0) return { ...errorOf(undefined), topics: [] };
+    // Without partitions, `defineApi` lists all reassignments.
+    if (topics !== null && partitions.length === 0) return { ...errorFields(undefined), topics: [] };
     const { error, reassignments = [] } = await run(requests.listPartitionReassignments, {
       partitions,
       timeoutMs,
       allowStale: false,
     });
-    const moves = byTopic(
+    const moves = groupByTopic(
       reassignments,
       ({ topic = '' }) => topic,
       ({ partition = 0, replicas = [], addingReplicas = [], removingReplicas = [] }) => ({
@@ -60,9 +60,9 @@ export const listPartitionReassignmentsHandler = serve(listPartitionReassignment
       }),
     );
     return {
-      ...errorOf(error),
+      ...errorFields(error),
       topics: moves.map(({ topic, partitions: moving }) => ({ name: topic, partitions: moving })),
     };
   },
-  refuse: (_request, error) => ({ ...errorOf(error), topics: [] }),
+  errorResponse: (_request, error) => ({ ...errorFields(error), topics: [] }),
 });

@@ -2,13 +2,13 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { serve } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
-import { api } from '../../wire/api.ts';
+import { defineHandler } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { int16, int32, string } = kafkaTypes;
 
-export const unregisterBroker = api({
+export const unregisterBroker = defineApi({
   key: 64,
   name: 'UnregisterBroker',
   versions: [0, 0],
@@ -23,10 +23,10 @@ export const unregisterBroker = api({
   },
 });
 
-export const unregisterBrokerHandler = serve(unregisterBroker, {
+export const unregisterBrokerHandler = defineHandler(unregisterBroker, {
   async handle({ run }, { brokerId }) {
     const { error } = await run(requests.unregisterBroker, { brokerId, timeoutMs: 0 });
-    return errorOf(error);
+    return errorFields(error);
   },
-  refuse: (_request, error) => errorOf(error),
+  errorResponse: (_request, error) => errorFields(error),
 });

@@ -3,13 +3,13 @@
 
 import { requests, METADATA_FEATURE } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { serve } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
-import { api } from '../../wire/api.ts';
+import { defineHandler } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const updateFeatures = api({
+export const updateFeatures = defineApi({
   key: 57,
   name: 'UpdateFeatures',
   versions: [0, 2],
@@ -36,19 +36,21 @@ export const updateFeatures = api({
   },
 });
 
-export const updateFeaturesHandler = serve(updateFeatures, {
+export const updateFeaturesHandler = defineHandler(updateFeatures, {
   async handle({ run }, { featureUpdates, validateOnly, timeoutMs }) {
     const { results } = await run(requests.checkFeatureUpdates, { featureUpdates });
     const level = featureUpdates.findLast(({ feature }) => feature === METADATA_FEATURE)?.maxVersionLevel;
     // As in Kafka, the updates of a request succeed or fail together.
-    let error: Parameters<typeof errorOf>[0] = results.find((result) => result.error !== undefined)?.error;
+    let error: Parameters<typeof errorFields>[0] = results.find(
+      (result) => result.error !== undefined,
+    )?.error;
     if (error === undefined && level !== undefined) {
       error = (await run(requests.upgradeMetadataVersion, { level, validateOnly, timeoutMs })).error;
     }
     return {
-      ...errorOf(error),
-      results: results.map((result) => ({ feature: result.feature, ...errorOf(result.error ?? error) })),
+      ...errorFields(error),
+      results: results.map((result) => ({ feature: result.feature, ...errorFields(result.error ?? error) })),
     };
   },
-  refuse: (_request, error) => errorOf(error),
+  errorResponse: (_request, error) => errorFields(error),
 });

@@ -8,14 +8,14 @@ import {
   type GroupDescription,
   type GroupPartition,
 } from '@tidemark/messages';
-import { byTopic, errorCode, serve } from '../../server/handler.ts';
-import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
-import { distinct } from '../repeats.ts';
-import { api } from '../../wire/api.ts';
+import { groupByTopic, errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
+import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../authorized-operations.ts';
+import { dedupeItems } from '../duplicate-items.ts';
 
 const { array, boolean, int16, int32, int8, string, struct, uuid } = kafkaTypes;
 
-export const consumerGroupDescribe = api({
+export const consumerGroupDescribe = defineApi({
   key: 69,
   name: 'ConsumerGroupDescribe',
   versions: [0, 1],
@@ -63,8 +63,8 @@ export const consumerGroupDescribe = api({
 const CLASSIC_MEMBER = 0;
 const CONSUMER_MEMBER = 1;
 
-export function assignmentAnswer(partitions: readonly GroupPartition[] = []) {
-  const topics = byTopic(
+export function assignmentResponse(partitions: readonly GroupPartition[] = []) {
+  const topics = groupByTopic(
     partitions,
     ({ topicId = '' }) => topicId,
     ({ partition = 0 }) => partition,
@@ -78,7 +78,7 @@ export function assignmentAnswer(partitions: readonly GroupPartition[] = []) {
   };
 }
 
-function memberAnswer({ memberId = '', clientId = '', clientHost = '', ...member }: DescribedMember) {
+function memberResponse({ memberId = '', clientId = '', clientHost = '', ...member }: DescribedMember) {
   const { memberEpoch = 0, rackId, subscribedTopics, subscribedPattern, classic } = member.consumer ?? {};
   return {
     // Kafka has a slash before the address, which tools remove.
@@ -90,13 +90,13 @@ function memberAnswer({ memberId = '', clientId = '', clientHost = '', ...member
     rackId: rackId || null,
     subscribedTopicNames: subscribedTopics ?? [],
     subscribedTopicRegex: subscribedPattern ?? '',
-    assignment: assignmentAnswer(member.consumer?.assigned),
-    targetAssignment: assignmentAnswer(member.consumer?.target),
+    assignment: assignmentResponse(member.consumer?.assigned),
+    targetAssignment: assignmentResponse(member.consumer?.target),
     memberType: classic === true ? CLASSIC_MEMBER : CONSUMER_MEMBER,
   };
 }
 
-function groupAnswer({ groupId = '', error, ...group }: GroupDescription) {
+function groupResponse({ groupId = '', error, ...group }: GroupDescription) {
   return {
     groupId,
     errorCode: errorCode(error),
@@ -106,12 +106,12 @@ function groupAnswer({ groupId = '', error, ...group }: GroupDescription) {
     assignmentEpoch: group.assignmentEpoch ?? 0,
     assignorName: group.protocolName ?? '',
     // The protocol has no order, but Kafka's test of this request expects the newer of two members first.
-    members: (group.members ?? []).map(memberAnswer).reverse(),
+    members: (group.members ?? []).map(memberResponse).reverse(),
   };
 }
 
 /** Clients describe each type of group with another request, and try the next one after this error. */
-export const ofType =
+export const requireGroupType =
   (wanted: 'classic' | 'consumer' | 'share') =>
   (group: GroupDescription): GroupDescription => {
     const { groupId = '', error, type } = group;
@@ -125,22 +125,24 @@ export const ofType =
     };
   };
 
-export const consumerGroupDescribeHandler = serve(consumerGroupDescribe, {
+export const consumerGroupDescribeHandler = defineHandler(consumerGroupDescribe, {
   async handle({ run, context, caller }, { groupIds, includeAuthorizedOperations }) {
-    const wanted = distinct(groupIds, String);
+    const wanted = dedupeItems(groupIds, String);
     const { groups = [] } = await run(requests.describeGroups, { groupIds: wanted.items });
     return {
       groups: wanted
         .repeat(groups)
-        .map(ofType('consumer'))
+        .map(requireGroupType('consumer'))
         .map((group) => ({
-          ...groupAnswer(group),
+          ...groupResponse(group),
           authorizedOperations:
             includeAuthorizedOperations && group.error == null
               ? authorizedOperations(context, caller, 'group', group.groupId ?? '')
-              : NOT_ASKED,
+              : AUTHORIZED_OPERATIONS_OMITTED,
         })),
     };
   },
-  refuse: ({ groupIds }, error) => ({ groups: groupIds.map((groupId) => groupAnswer({ groupId, error })) }),
+  errorResponse: ({ groupIds }, error) => ({
+    groups: groupIds.map((groupId) => groupResponse({ groupId, error })),
+  }),
 });

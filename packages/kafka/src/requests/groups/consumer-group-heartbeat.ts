@@ -6,14 +6,14 @@
 import { requests, configuredHeartbeatMs } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
-import type { WireError } from '@tidemark/messages';
-import { serve } from '../../server/handler.ts';
-import { heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
-import { api } from '../../wire/api.ts';
+import type { ResponseError } from '@tidemark/messages';
+import { defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
+import { heartbeatResponse, heartbeatErrorResponse, heartbeatTimingFor } from './heartbeat-responses.ts';
 
 const { array, int16, int32, string, struct, uuid } = kafkaTypes;
 
-export const consumerGroupHeartbeat = api({
+export const consumerGroupHeartbeat = defineApi({
   key: 68,
   name: 'ConsumerGroupHeartbeat',
   versions: [0, 1],
@@ -43,7 +43,7 @@ export const consumerGroupHeartbeat = api({
   },
 });
 
-export const consumerGroupHeartbeatHandler = serve(consumerGroupHeartbeat, {
+export const consumerGroupHeartbeatHandler = defineHandler(consumerGroupHeartbeat, {
   async handle({ run, caller, context, software, version }, request) {
     const { groupId, memberEpoch, subscribedTopicNames, subscribedTopicRegex, topicPartitions } = request;
     if (groupId === '') throw new TidemarkError('INVALID_REQUEST', "GroupId can't be empty.");
@@ -53,13 +53,13 @@ export const consumerGroupHeartbeatHandler = serve(consumerGroupHeartbeat, {
     const owned = topicPartitions?.flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => ({ topic: '', topicId, partition })),
     );
-    const patience = patienceOf(software.name, configuredHeartbeatMs(context, groupId, 'consumer'));
+    const timing = heartbeatTimingFor(software.name, configuredHeartbeatMs(context, groupId, 'consumer'));
     const response = await run(requests.consumerGroupHeartbeat, {
       groupId,
       memberId,
       memberEpoch,
       clientId: caller.clientId,
-      maxWaitMs: patience.maxWaitMs,
+      maxWaitMs: timing.maxWaitMs,
       takesOver: false,
       groupInstanceId: request.instanceId ?? '',
       subscribedTopics: subscribedTopicNames && { names: [...subscribedTopicNames] },
@@ -69,7 +69,7 @@ export const consumerGroupHeartbeatHandler = serve(consumerGroupHeartbeat, {
       ...(subscribedTopicRegex === null ? {} : { subscribedPattern: subscribedTopicRegex }),
       ...(request.serverAssignor === null ? {} : { serverAssignor: request.serverAssignor }),
     });
-    return heartbeatAnswer(memberId, response, patience);
+    return heartbeatResponse(memberId, response, timing);
   },
-  refuse: (_request, error: WireError) => heartbeatRefusal(error),
+  errorResponse: (_request, error: ResponseError) => heartbeatErrorResponse(error),
 });

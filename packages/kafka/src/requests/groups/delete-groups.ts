@@ -2,12 +2,12 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, string, struct } = kafkaTypes;
 
-export const deleteGroups = api({
+export const deleteGroups = defineApi({
   key: 42,
   name: 'DeleteGroups',
   versions: [0, 2],
@@ -21,14 +21,14 @@ export const deleteGroups = api({
   },
 });
 
-export const deleteGroupsHandler = serve(deleteGroups, {
+export const deleteGroupsHandler = defineHandler(deleteGroups, {
   async handle({ run }, { groupsNames }) {
     const { results = [] } = await run(requests.deleteGroups, { groupIds: [...new Set(groupsNames)] });
     return {
       results: results.map(({ groupId = '', error }) => ({ groupId, errorCode: errorCode(error) })),
     };
   },
-  refuse: ({ groupsNames }, error) => ({
+  errorResponse: ({ groupsNames }, error) => ({
     results: groupsNames.map((groupId) => ({ groupId, errorCode: errorCode(error) })),
   }),
 });

@@ -4,15 +4,15 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import type { GroupDescription } from '@tidemark/messages';
-import { errorCode, serve } from '../../server/handler.ts';
-import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
-import { ofType } from './consumer-group-describe.ts';
-import { distinct } from '../repeats.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
+import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../authorized-operations.ts';
+import { dedupeItems } from '../duplicate-items.ts';
+import { requireGroupType } from './consumer-group-describe.ts';
 
 const { array, boolean, bytes, int16, int32, string, struct } = kafkaTypes;
 
-export const describeGroups = api({
+export const describeGroups = defineApi({
   key: 15,
   name: 'DescribeGroups',
   versions: [0, 6],
@@ -49,7 +49,7 @@ export const describeGroups = api({
 
 const NO_BYTES = new Uint8Array(0);
 
-function descriptionAnswer({ groupId = '', error, ...group }: GroupDescription, version: number) {
+function descriptionResponse({ groupId = '', error, ...group }: GroupDescription, version: number) {
   const { state = '', protocolType = '', protocolName = '', members = [] } = group;
   // Before version 6, a group that does not exist is described as dead (KIP-1043).
   const isDead = error?.code === errorTable.GROUP_ID_NOT_FOUND.code;
@@ -74,24 +74,24 @@ function descriptionAnswer({ groupId = '', error, ...group }: GroupDescription, 
   };
 }
 
-export const describeGroupsHandler = serve(describeGroups, {
+export const describeGroupsHandler = defineHandler(describeGroups, {
   async handle({ run, version, context, caller }, request) {
-    const wanted = distinct(request.groups, String);
+    const wanted = dedupeItems(request.groups, String);
     const { groups = [] } = await run(requests.describeGroups, { groupIds: wanted.items });
     const described = wanted
       .repeat(groups)
-      .map((group) => descriptionAnswer(ofType('classic')(group), version));
+      .map((group) => descriptionResponse(requireGroupType('classic')(group), version));
     return {
       groups: described.map((group) => ({
         ...group,
         authorizedOperations:
           request.includeAuthorizedOperations && group.errorCode === 0
             ? authorizedOperations(context, caller, 'group', group.groupId)
-            : NOT_ASKED,
+            : AUTHORIZED_OPERATIONS_OMITTED,
       })),
     };
   },
-  refuse: ({ groups }, error, version) => ({
-    groups: groups.map((groupId) => descriptionAnswer({ groupId, error }, version)),
+  errorResponse: ({ groups }, error, version) => ({
+    groups: groups.map((groupId) => descriptionResponse({ groupId, error }, version)),
   }),
 });

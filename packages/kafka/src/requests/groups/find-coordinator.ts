@@ -2,13 +2,13 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { errorDetail, type Coordinator, type WireError } from '@tidemark/messages';
-import { errorCode, serve } from '../../server/handler.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { errorDetail, type Coordinator, type ResponseError } from '@tidemark/messages';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
 
 const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const findCoordinator = api({
+export const findCoordinator = defineApi({
   key: 10,
   name: 'FindCoordinator',
   versions: [0, 6],
@@ -49,7 +49,7 @@ const TRANSACTION = 1;
 const keysOf = ({ key, coordinatorKeys }: Request, version: number): readonly string[] =>
   version < 4 ? [key] : coordinatorKeys;
 
-const notFound = (key: string, error: WireError) => ({
+const notFound = (key: string, error: ResponseError) => ({
   key,
   nodeId: -1,
   host: '',
@@ -58,31 +58,31 @@ const notFound = (key: string, error: WireError) => ({
   errorMessage: error.message,
 });
 
-type Answer = Omit<ReturnType<typeof notFound>, 'errorMessage'> & { readonly errorMessage: string | null };
+type Response = Omit<ReturnType<typeof notFound>, 'errorMessage'> & { readonly errorMessage: string | null };
 
-function answerOf(key: string, { error, nodeId = -1, host = '', port = 0 }: Found): Answer {
-  if (error != null) return notFound(key, error as WireError);
+function resultOf(key: string, { error, nodeId = -1, host = '', port = 0 }: Found): Response {
+  if (error != null) return notFound(key, error as ResponseError);
   if (port > 0) return { key, nodeId, host, port, errorCode: 0, errorMessage: null };
   const message = `broker ${nodeId}, the coordinator, has no listener for this protocol`;
   return notFound(key, errorDetail('COORDINATOR_NOT_AVAILABLE', message));
 }
 
 /** Before version 4, the fields of the only coordinator are part of the response itself. */
-const responseOf = (coordinators: readonly Answer[]) => ({ ...coordinators[0], coordinators });
+const responseOf = (coordinators: readonly Response[]) => ({ ...coordinators[0], coordinators });
 
-export const findCoordinatorHandler = serve(findCoordinator, {
+export const findCoordinatorHandler = defineHandler(findCoordinator, {
   async handle({ run, version }, request) {
     const keys = keysOf(request, version);
     switch (request.keyType) {
       case GROUP: {
         const { coordinators = [] } = await run(requests.findCoordinator, { groupIds: [...keys] });
-        return responseOf(coordinators.map(({ groupId = '', ...found }) => answerOf(groupId, found)));
+        return responseOf(coordinators.map(({ groupId = '', ...found }) => resultOf(groupId, found)));
       }
       case TRANSACTION: {
         const transactionalIds = [...keys];
         const { coordinators = [] } = await run(requests.findTransactionCoordinators, { transactionalIds });
         return responseOf(
-          coordinators.map(({ transactionalId = '', ...found }) => answerOf(transactionalId, found)),
+          coordinators.map(({ transactionalId = '', ...found }) => resultOf(transactionalId, found)),
         );
       }
       default: {
@@ -91,6 +91,6 @@ export const findCoordinatorHandler = serve(findCoordinator, {
       }
     }
   },
-  refuse: (request, error, version) =>
+  errorResponse: (request, error, version) =>
     responseOf(keysOf(request, version).map((key) => notFound(key, error))),
 });

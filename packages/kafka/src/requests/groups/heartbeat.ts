@@ -3,12 +3,12 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { int16, int32, string } = kafkaTypes;
 
-export const heartbeat = api({
+export const heartbeat = defineApi({
   key: 12,
   name: 'Heartbeat',
   versions: [0, 4],
@@ -25,7 +25,7 @@ export const heartbeat = api({
   },
 });
 
-export const heartbeatHandler = serve(heartbeat, {
+export const heartbeatHandler = defineHandler(heartbeat, {
   async handle({ run }, { groupId, generationId, memberId, groupInstanceId }) {
     const { error } = await run(requests.heartbeat, {
       groupId,
@@ -37,5 +37,5 @@ export const heartbeatHandler = serve(heartbeat, {
     // Clients do not expect this error here. Sessions start when the coordinator has loaded the group.
     return { errorCode: code === errorTable.COORDINATOR_LOAD_IN_PROGRESS.code ? 0 : code };
   },
-  refuse: (_request, error) => ({ errorCode: errorCode(error) }),
+  errorResponse: (_request, error) => ({ errorCode: errorCode(error) }),
 });

@@ -3,12 +3,12 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import type { JoinGroupResponse } from '@tidemark/messages';
-import { errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, boolean, bytes, int16, int32, string, struct } = kafkaTypes;
 
-export const joinGroup = api({
+export const joinGroup = defineApi({
   key: 11,
   name: 'JoinGroup',
   versions: [0, 9],
@@ -38,7 +38,7 @@ export const joinGroup = api({
   },
 });
 
-export const joinGroupHandler = serve(joinGroup, {
+export const joinGroupHandler = defineHandler(joinGroup, {
   async handle({ run, caller, version }, request) {
     const join = (memberId: string): Promise<JoinGroupResponse> =>
       run(requests.joinGroup, {
@@ -74,7 +74,7 @@ export const joinGroupHandler = serve(joinGroup, {
       })),
     };
   },
-  refuse: ({ memberId }, error) => ({
+  errorResponse: ({ memberId }, error) => ({
     errorCode: errorCode(error),
     protocolName: null,
     leader: '',

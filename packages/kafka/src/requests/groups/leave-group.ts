@@ -2,12 +2,12 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, string, struct } = kafkaTypes;
 
-export const leaveGroup = api({
+export const leaveGroup = defineApi({
   key: 13,
   name: 'LeaveGroup',
   versions: [0, 5],
@@ -32,7 +32,7 @@ export const leaveGroup = api({
   },
 });
 
-export const leaveGroupHandler = serve(leaveGroup, {
+export const leaveGroupHandler = defineHandler(leaveGroup, {
   async handle({ run, version }, { groupId, memberId, members }) {
     const leaving = version < 3 ? [{ memberId, groupInstanceId: null, reason: null }] : members;
     const { error, members: left = [] } = await run(requests.leaveGroup, {
@@ -52,5 +52,5 @@ export const leaveGroupHandler = serve(leaveGroup, {
       })),
     };
   },
-  refuse: (_request, error) => ({ errorCode: errorCode(error), members: [] }),
+  errorResponse: (_request, error) => ({ errorCode: errorCode(error), members: [] }),
 });

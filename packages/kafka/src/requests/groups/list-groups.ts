@@ -2,12 +2,12 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, string, struct } = kafkaTypes;
 
-export const listGroups = api({
+export const listGroups = defineApi({
   key: 16,
   name: 'ListGroups',
   versions: [0, 5],
@@ -34,7 +34,7 @@ export const listGroups = api({
 const passes = (filter: readonly string[], value: string): boolean =>
   filter.length === 0 || filter.some((wanted) => wanted.trim().toLowerCase() === value.toLowerCase());
 
-export const listGroupsHandler = serve(listGroups, {
+export const listGroupsHandler = defineHandler(listGroups, {
   async handle({ run }, { statesFilter, typesFilter }) {
     const { error, groups = [] } = await run(requests.listGroups, { states: [] });
     return {
@@ -49,5 +49,5 @@ export const listGroupsHandler = serve(listGroups, {
         })),
     };
   },
-  refuse: (_request, error) => ({ errorCode: errorCode(error), groups: [] }),
+  errorResponse: (_request, error) => ({ errorCode: errorCode(error), groups: [] }),
 });

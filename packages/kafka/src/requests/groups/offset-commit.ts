@@ -4,13 +4,13 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { errorDetail, type CommitOffsetsResponse } from '@tidemark/messages';
-import { serve } from '../../server/handler.ts';
+import { defineHandler } from '../../server/handler.ts';
 import { topicResults } from './offset-results.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, int64, string, struct, uuid } = kafkaTypes;
 
-export const offsetCommit = api({
+export const offsetCommit = defineApi({
   key: 8,
   name: 'OffsetCommit',
   versions: [2, 10],
@@ -56,7 +56,7 @@ function errorIn({ error = null }: CommitOffsetsResponse, version: number) {
   return isUnknownGroup && version < 9 ? errorDetail('ILLEGAL_GENERATION', error.message ?? '') : error;
 }
 
-export const offsetCommitHandler = serve(offsetCommit, {
+export const offsetCommitHandler = defineHandler(offsetCommit, {
   async handle(
     { run, version },
     { groupId, generationIdOrMemberEpoch, memberId, groupInstanceId, retentionTimeMs, topics },
@@ -82,5 +82,5 @@ export const offsetCommitHandler = serve(offsetCommit, {
     });
     return { topics: topicResults(topics, { ...response, error: errorIn(response, version) }) };
   },
-  refuse: ({ topics }, error) => ({ topics: topicResults(topics, { error }) }),
+  errorResponse: ({ topics }, error) => ({ topics: topicResults(topics, { error }) }),
 });

@@ -2,13 +2,13 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { errorCode, serve } from '../../server/handler.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
 import { topicResults } from './offset-results.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, string, struct } = kafkaTypes;
 
-export const offsetDelete = api({
+export const offsetDelete = defineApi({
   key: 47,
   name: 'OffsetDelete',
   versions: [0, 0],
@@ -26,7 +26,7 @@ export const offsetDelete = api({
   },
 });
 
-export const offsetDeleteHandler = serve(offsetDelete, {
+export const offsetDeleteHandler = defineHandler(offsetDelete, {
   async handle({ run }, { groupId, topics }) {
     const response = await run(requests.deleteOffsets, {
       groupId,
@@ -37,5 +37,5 @@ export const offsetDeleteHandler = serve(offsetDelete, {
     const code = errorCode(response.error);
     return { errorCode: code, topics: code === 0 ? topicResults(topics, response) : [] };
   },
-  refuse: (_request, error) => ({ errorCode: errorCode(error), topics: [] }),
+  errorResponse: (_request, error) => ({ errorCode: errorCode(error), topics: [] }),
 });

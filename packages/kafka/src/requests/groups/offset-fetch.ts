@@ -5,13 +5,13 @@ import { sleep } from '@tidemark/async';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { failureDetail, type CommittedOffset, type FetchOffsetsResponse } from '@tidemark/messages';
-import { byTopic, errorCode, serve, type KafkaCall } from '../../server/handler.ts';
-import { distinct, partitionKey } from '../repeats.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { groupByTopic, errorCode, defineHandler, type KafkaCall } from '../../server/handler.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
+import { dedupeItems, partitionKey } from '../duplicate-items.ts';
 
 const { array, boolean, int16, int32, int64, string, struct, uuid } = kafkaTypes;
 
-export const offsetFetch = api({
+export const offsetFetch = defineApi({
   key: 9,
   name: 'OffsetFetch',
   versions: [1, 10],
@@ -107,8 +107,8 @@ const partitionsOf = (topics: readonly Topic[]) =>
   );
 
 /** The same error for each requested partition. */
-const refusedOffsets = ({ topics }: Group, error: CommittedOffset['error'] = null): CommittedOffset[] =>
-  partitionsOf(topics ?? []).map((place) => ({ ...place, offset: -1, error }));
+const rejectedOffsets = ({ topics }: Group, error: CommittedOffset['error'] = null): CommittedOffset[] =>
+  partitionsOf(topics ?? []).map((topicPartition) => ({ ...topicPartition, offset: -1, error }));
 
 async function fetchGroup(
   call: KafkaCall,
@@ -116,7 +116,7 @@ async function fetchGroup(
   requireStable: boolean,
 ): Promise<FetchOffsetsResponse> {
   const { groupId, topics } = group;
-  const wanted = distinct(partitionsOf(topics ?? []), partitionKey);
+  const wanted = dedupeItems(partitionsOf(topics ?? []), partitionKey);
   const response = await call.run(requests.fetchOffsets, {
     groupId,
     partitions: wanted.items,
@@ -130,7 +130,7 @@ async function fetchGroup(
     return { ...response, offsets: wanted.repeat(response.offsets ?? []) };
   }
   // In this protocol, each topic has its own error.
-  if (topics.length === 1) return { offsets: refusedOffsets(group, response.error) };
+  if (topics.length === 1) return { offsets: rejectedOffsets(group, response.error) };
   const offsets: CommittedOffset[] = [];
   for (const topic of topics) {
     const one = await fetchGroup(call, { ...group, topics: [topic] }, requireStable);
@@ -140,20 +140,20 @@ async function fetchGroup(
   return { offsets };
 }
 
-function groupAnswer(group: Group, { error, offsets = [] }: FetchOffsetsResponse, version: number) {
+function groupResponse(group: Group, { error, offsets = [] }: FetchOffsetsResponse, version: number) {
   // Version 1 has errors of partitions only.
-  const found = error != null && version < 2 ? refusedOffsets(group, error) : offsets;
-  const topics = byTopic(
+  const found = error != null && version < 2 ? rejectedOffsets(group, error) : offsets;
+  const topics = groupByTopic(
     // As in Kafka, topics with an error follow the others.
     [...found.filter((each) => each.error == null), ...found.filter((each) => each.error != null)],
     ({ topic = '', topicId = '' }) => (version >= 10 ? topicId : topic),
-    ({ partition = 0, offset = -1, leaderEpoch = -1, metadata = '', error: refused, ...rest }) => ({
+    ({ partition = 0, offset = -1, leaderEpoch = -1, metadata = '', error, ...rest }) => ({
       partitionIndex: partition,
       // This protocol has no other way to start a group at the beginning.
       committedOffset: rest.startsAtBeginning === true ? 0 : offset,
       committedLeaderEpoch: leaderEpoch,
       metadata,
-      errorCode: codeOf(refused),
+      errorCode: codeOf(error),
     }),
   );
   return {
@@ -167,7 +167,7 @@ function groupAnswer(group: Group, { error, offsets = [] }: FetchOffsetsResponse
   };
 }
 
-type GroupResponse = ReturnType<typeof groupAnswer>;
+type GroupResponse = ReturnType<typeof groupResponse>;
 
 /** Divides the partitions of a group into requests that fit into a turn. There is at least one. */
 function* slicesOf(group: Group): Iterable<Group> {
@@ -210,9 +210,9 @@ function codeOf(error: CommittedOffset['error']): number {
 /** Before version 8, the fields of the only group are part of the response itself. */
 const responseOf = (groups: readonly GroupResponse[]) => ({ ...groups[0], groups });
 
-export const offsetFetchHandler = serve(offsetFetch, {
+export const offsetFetchHandler = defineHandler(offsetFetch, {
   async handle(call, request) {
-    const answers: GroupResponse[] = [];
+    const responses: GroupResponse[] = [];
     const groups = groupsOf(request, call.version);
     const error = checkDuplicates(
       groups.map(({ groupId }) => groupId),
@@ -232,13 +232,13 @@ export const offsetFetchHandler = serve(offsetFetch, {
           error === undefined
             ? await fetchGroup(call, slice, request.requireStable)
             : { error: failureDetail(error) };
-        parts.push(groupAnswer(slice, fetched, call.version));
+        parts.push(groupResponse(slice, fetched, call.version));
         await yieldAfter(fetched.offsets?.length ?? 0);
       }
-      answers.push(joined(parts));
+      responses.push(joined(parts));
     }
-    return responseOf(answers);
+    return responseOf(responses);
   },
-  refuse: (request, error, version) =>
-    responseOf(groupsOf(request, version).map((group) => groupAnswer(group, { error }, version))),
+  errorResponse: (request, error, version) =>
+    responseOf(groupsOf(request, version).map((group) => groupResponse(group, { error }, version))),
 });

@@ -1,6 +1,6 @@
 // The results of requests that change offsets. Those of `api` are in the order of the requested partitions.
 
-import type { WireError } from '@tidemark/messages';
+import type { ResponseError } from '@tidemark/messages';
 import { errorCode } from '../../server/handler.ts';
 
 interface Topic {
@@ -11,8 +11,8 @@ interface Topic {
 
 interface Results {
   /** Applies to all partitions. */
-  readonly error?: Partial<WireError> | null;
-  readonly results?: readonly { readonly error?: Partial<WireError> | null }[];
+  readonly error?: Partial<ResponseError> | null;
+  readonly results?: readonly { readonly error?: Partial<ResponseError> | null }[];
 }
 
 /** Returns the topics of the request with an error code for each partition. */

@@ -3,15 +3,15 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import type { DescribedMember, GroupDescription } from '@tidemark/messages';
-import { errorCode, serve } from '../../server/handler.ts';
-import { authorizedOperations, NOT_ASKED } from '../authorized-operations.ts';
-import { assignmentAnswer, ofType } from './consumer-group-describe.ts';
-import { distinct } from '../repeats.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
+import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../authorized-operations.ts';
+import { dedupeItems } from '../duplicate-items.ts';
+import { assignmentResponse, requireGroupType } from './consumer-group-describe.ts';
 
 const { array, boolean, int16, int32, string, struct, uuid } = kafkaTypes;
 
-export const shareGroupDescribe = api({
+export const shareGroupDescribe = defineApi({
   key: 77,
   name: 'ShareGroupDescribe',
   versions: [1, 1],
@@ -50,7 +50,7 @@ export const shareGroupDescribe = api({
   },
 });
 
-function memberAnswer({ memberId = '', clientId = '', clientHost = '', consumer }: DescribedMember) {
+function memberResponse({ memberId = '', clientId = '', clientHost = '', consumer }: DescribedMember) {
   const { memberEpoch = 0, rackId, subscribedTopics = [], assigned } = consumer ?? {};
   return {
     // Kafka has a slash before the address, which tools remove.
@@ -60,11 +60,11 @@ function memberAnswer({ memberId = '', clientId = '', clientHost = '', consumer 
     clientHost: `/${clientHost}`,
     rackId: rackId || null,
     subscribedTopicNames: subscribedTopics,
-    assignment: assignmentAnswer(assigned),
+    assignment: assignmentResponse(assigned),
   };
 }
 
-function groupAnswer({ groupId = '', error, ...group }: GroupDescription) {
+function groupResponse({ groupId = '', error, ...group }: GroupDescription) {
   return {
     groupId,
     errorCode: errorCode(error),
@@ -73,26 +73,28 @@ function groupAnswer({ groupId = '', error, ...group }: GroupDescription) {
     groupEpoch: group.generationId ?? 0,
     assignmentEpoch: group.assignmentEpoch ?? 0,
     assignorName: group.protocolName ?? '',
-    members: (group.members ?? []).map(memberAnswer),
+    members: (group.members ?? []).map(memberResponse),
   };
 }
 
-export const shareGroupDescribeHandler = serve(shareGroupDescribe, {
+export const shareGroupDescribeHandler = defineHandler(shareGroupDescribe, {
   async handle({ run, context, caller }, { groupIds, includeAuthorizedOperations }) {
-    const wanted = distinct(groupIds, String);
+    const wanted = dedupeItems(groupIds, String);
     const { groups = [] } = await run(requests.describeGroups, { groupIds: wanted.items });
     return {
       groups: wanted
         .repeat(groups)
-        .map(ofType('share'))
+        .map(requireGroupType('share'))
         .map((group) => ({
-          ...groupAnswer(group),
+          ...groupResponse(group),
           authorizedOperations:
             includeAuthorizedOperations && group.error == null
               ? authorizedOperations(context, caller, 'group', group.groupId ?? '')
-              : NOT_ASKED,
+              : AUTHORIZED_OPERATIONS_OMITTED,
         })),
     };
   },
-  refuse: ({ groupIds }, error) => ({ groups: groupIds.map((groupId) => groupAnswer({ groupId, error })) }),
+  errorResponse: ({ groupIds }, error) => ({
+    groups: groupIds.map((groupId) => groupResponse({ groupId, error })),
+  }),
 });

@@ -3,14 +3,14 @@
 import { requests, configuredHeartbeatMs } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
-import type { WireError } from '@tidemark/messages';
-import { serve } from '../../server/handler.ts';
-import { heartbeatAnswer, heartbeatRefusal, patienceOf } from './heartbeat-answers.ts';
-import { api } from '../../wire/api.ts';
+import type { ResponseError } from '@tidemark/messages';
+import { defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
+import { heartbeatResponse, heartbeatErrorResponse, heartbeatTimingFor } from './heartbeat-responses.ts';
 
 const { array, int16, int32, string, struct, uuid } = kafkaTypes;
 
-export const shareGroupHeartbeat = api({
+export const shareGroupHeartbeat = defineApi({
   key: 76,
   name: 'ShareGroupHeartbeat',
   versions: [1, 1],
@@ -35,21 +35,21 @@ export const shareGroupHeartbeat = api({
   },
 });
 
-export const shareGroupHeartbeatHandler = serve(shareGroupHeartbeat, {
+export const shareGroupHeartbeatHandler = defineHandler(shareGroupHeartbeat, {
   async handle({ run, caller, context, software }, request) {
     const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = request;
     if (groupId === '') throw new TidemarkError('INVALID_REQUEST', "GroupId can't be empty.");
-    const patience = patienceOf(software.name, configuredHeartbeatMs(context, groupId, 'share'));
+    const timing = heartbeatTimingFor(software.name, configuredHeartbeatMs(context, groupId, 'share'));
     const response = await run(requests.shareGroupHeartbeat, {
       groupId,
       memberId,
       memberEpoch,
       clientId: caller.clientId,
-      maxWaitMs: patience.maxWaitMs,
+      maxWaitMs: timing.maxWaitMs,
       subscribedTopics: subscribedTopicNames && { names: [...subscribedTopicNames] },
       ...(rackId === null ? {} : { rackId }),
     });
-    return heartbeatAnswer(memberId, response, patience);
+    return heartbeatResponse(memberId, response, timing);
   },
-  refuse: (_request, error: WireError) => heartbeatRefusal(error),
+  errorResponse: (_request, error: ResponseError) => heartbeatErrorResponse(error),
 });

@@ -3,14 +3,14 @@
 import { requests, type BrokerContext } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import type { PartitionIndex, TopicId } from '@tidemark/core';
-import type { ShareGroupOffset, WireError } from '@tidemark/messages';
-import { byTopic, errorCode, serve } from '../../server/handler.ts';
-import { lastOfEach, partitionKey } from '../repeats.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import type { ShareGroupOffset, ResponseError } from '@tidemark/messages';
+import { groupByTopic, errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
+import { dedupeKeepingLast, partitionKey } from '../duplicate-items.ts';
 
 const { array, int16, int32, int64, string, struct, uuid } = kafkaTypes;
 
-export const alterShareGroupOffsets = api({
+export const alterShareGroupOffsets = defineApi({
   key: 91,
   name: 'AlterShareGroupOffsets',
   versions: [0, 0],
@@ -37,7 +37,7 @@ export const alterShareGroupOffsets = api({
   },
 });
 
-export const deleteShareGroupOffsets = api({
+export const deleteShareGroupOffsets = defineApi({
   key: 92,
   name: 'DeleteShareGroupOffsets',
   versions: [0, 0],
@@ -61,7 +61,7 @@ export const deleteShareGroupOffsets = api({
   },
 });
 
-export const describeShareGroupOffsets = api({
+export const describeShareGroupOffsets = defineApi({
   key: 90,
   name: 'DescribeShareGroupOffsets',
   versions: [0, 1],
@@ -104,7 +104,7 @@ export const describeShareGroupOffsets = api({
 
 type DescribedGroup = RequestOf<typeof describeShareGroupOffsets>['groups'][number];
 
-const status = (error: Partial<WireError> | null | undefined) => ({
+const status = (error: Partial<ResponseError> | null | undefined) => ({
   errorCode: errorCode(error),
   errorMessage: error?.message ?? null,
 });
@@ -140,8 +140,8 @@ function wantedOffsets(
   );
 }
 
-const topicAnswers = (offsets: readonly ShareGroupOffset[]) =>
-  byTopic(
+const topicResponses = (offsets: readonly ShareGroupOffset[]) =>
+  groupByTopic(
     offsets,
     ({ topic = '' }) => topic,
     ({ partition = 0, startOffset = 0, leaderEpoch = 0, lag = 0, error }) => ({
@@ -157,7 +157,7 @@ const topicAnswers = (offsets: readonly ShareGroupOffset[]) =>
     partitions,
   }));
 
-export const describeShareGroupOffsetsHandler = serve(describeShareGroupOffsets, {
+export const describeShareGroupOffsetsHandler = defineHandler(describeShareGroupOffsets, {
   async handle({ run, context }, { groups }) {
     const topicIdOf = (topic: string): string => context.metadata.image.topicByName(topic)?.id ?? '';
     return {
@@ -169,17 +169,17 @@ export const describeShareGroupOffsetsHandler = serve(describeShareGroupOffsets,
           const error = described.error?.name === 'GROUP_ID_NOT_FOUND' ? null : described.error;
           const known = await Promise.all(offsets.map((offset) => withoutEmpty(context, offset)));
           const found = error == null ? wantedOffsets(group, known, topicIdOf) : [];
-          return { groupId, topics: topicAnswers(found), ...status(error) };
+          return { groupId, topics: topicResponses(found), ...status(error) };
         }),
       ),
     };
   },
-  refuse: ({ groups }, error) => ({
+  errorResponse: ({ groups }, error) => ({
     groups: groups.map(({ groupId }) => ({ groupId, topics: [], ...status(error) })),
   }),
 });
 
-export const alterShareGroupOffsetsHandler = serve(alterShareGroupOffsets, {
+export const alterShareGroupOffsetsHandler = defineHandler(alterShareGroupOffsets, {
   async handle({ run, context }, { groupId, topics }) {
     const named = topics.flatMap(({ topicName, partitions }) =>
       partitions.map(({ partitionIndex, startOffset }) => ({
@@ -190,26 +190,26 @@ export const alterShareGroupOffsetsHandler = serve(alterShareGroupOffsets, {
     );
     const { error, results = [] } = await run(requests.alterShareGroupOffsets, {
       groupId,
-      partitions: lastOfEach(named, partitionKey),
+      partitions: dedupeKeepingLast(named, partitionKey),
     });
-    const answers = byTopic(
+    const responses = groupByTopic(
       results,
       ({ topic = '' }) => topic,
       (result) => ({ partitionIndex: result.partition ?? 0, ...status(result.error) }),
     );
     return {
       ...status(error),
-      responses: answers.map(({ topic, partitions }) => ({
+      responses: responses.map(({ topic, partitions }) => ({
         topicName: topic,
         topicId: context.metadata.image.topicByName(topic)?.id ?? '',
         partitions,
       })),
     };
   },
-  refuse: (_request, error) => ({ ...status(error), responses: [] }),
+  errorResponse: (_request, error) => ({ ...status(error), responses: [] }),
 });
 
-export const deleteShareGroupOffsetsHandler = serve(deleteShareGroupOffsets, {
+export const deleteShareGroupOffsetsHandler = defineHandler(deleteShareGroupOffsets, {
   async handle({ run, context }, { groupId, topics }) {
     const { error, results = [] } = await run(requests.deleteShareGroupOffsets, {
       groupId,
@@ -224,5 +224,5 @@ export const deleteShareGroupOffsetsHandler = serve(deleteShareGroupOffsets, {
       })),
     };
   },
-  refuse: (_request, error) => ({ ...status(error), responses: [] }),
+  errorResponse: (_request, error) => ({ ...status(error), responses: [] }),
 });

@@ -3,12 +3,12 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, bytes, int16, int32, string, struct } = kafkaTypes;
 
-export const syncGroup = api({
+export const syncGroup = defineApi({
   key: 14,
   name: 'SyncGroup',
   versions: [0, 5],
@@ -34,7 +34,7 @@ export const syncGroup = api({
 const NO_BYTES = new Uint8Array(0);
 const { COORDINATOR_LOAD_IN_PROGRESS, INCONSISTENT_GROUP_PROTOCOL, REBALANCE_IN_PROGRESS } = errorTable;
 
-export const syncGroupHandler = serve(syncGroup, {
+export const syncGroupHandler = defineHandler(syncGroup, {
   async handle({ run, version }, request) {
     const { groupId, generationId, memberId, protocolType, protocolName } = request;
     // Required since version 5 (KIP-559).
@@ -59,5 +59,5 @@ export const syncGroupHandler = serve(syncGroup, {
       assignment: synced.assignment ?? NO_BYTES,
     };
   },
-  refuse: (_request, error) => ({ errorCode: errorCode(error), assignment: NO_BYTES }),
+  errorResponse: (_request, error) => ({ errorCode: errorCode(error), assignment: NO_BYTES }),
 });

@@ -47,7 +47,7 @@ interface FilterCodes {
 export interface AclSelection {
   readonly filter: AclOutput;
   /** Only if `api` cannot express Kafka's filter: which of the ACLs that `filter` finds are meant. */
-  readonly isMeant?: (acl: Acl) => boolean;
+  readonly matches?: (acl: Acl) => boolean;
 }
 
 export function aclSelectionOf(wire: FilterCodes): AclSelection {
@@ -66,14 +66,14 @@ export function aclSelectionOf(wire: FilterCodes): AclSelection {
     OTHER_RESOURCE_TYPES.includes(filter.resourceType) ||
     OTHER_OPERATIONS.includes(filter.operation);
   if (isImpossible) {
-    return { filter: { ...filter, resourceType: '', patternType: '', operation: '' }, isMeant: () => false };
+    return { filter: { ...filter, resourceType: '', patternType: '', operation: '' }, matches: () => false };
   }
   if (filter.patternType !== 'match') return { filter };
   // All ACLs that apply to the resource (KIP-290).
   const name = filter.resourceName;
   return {
     filter: { ...filter, resourceName: '', patternType: '' },
-    isMeant: ({ resourceName = '', patternType }) =>
+    matches: ({ resourceName = '', patternType }) =>
       name === '' ||
       (patternType === 'prefixed' ? name.startsWith(resourceName) : [name, '*'].includes(resourceName)),
   };

@@ -2,14 +2,14 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { serve } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
-import { entityOf, entityProblem } from './quota-entities.ts';
-import { api } from '../../wire/api.ts';
+import { defineHandler } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
+import { toQuotaEntity, validateQuotaEntity } from './quota-entities.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, boolean, float64, int16, int32, string, struct } = kafkaTypes;
 
-export const alterClientQuotas = api({
+export const alterClientQuotas = defineApi({
   key: 49,
   name: 'AlterClientQuotas',
   versions: [0, 1],
@@ -35,23 +35,26 @@ export const alterClientQuotas = api({
   },
 });
 
-export const alterClientQuotasHandler = serve(alterClientQuotas, {
+export const alterClientQuotasHandler = defineHandler(alterClientQuotas, {
   async handle({ run }, { entries, validateOnly }) {
-    const problems = entries.map(({ entity }) => entityProblem(entity));
+    const problems = entries.map(({ entity }) => validateQuotaEntity(entity));
     const accepted = entries.filter((_, at) => problems[at] === undefined);
     const { results = [] } = await run(requests.alterClientQuotas, {
       validateOnly,
       alterations: accepted.map(({ entity, ops }) => ({
-        entity: entityOf(entity),
+        entity: toQuotaEntity(entity),
         changes: ops.map(({ key, value, remove }) => (remove ? { name: key } : { name: key, value })),
       })),
     });
     const left = [...results];
     return {
-      entries: entries.map(({ entity }, at) => ({ ...errorOf(problems[at] ?? left.shift()?.error), entity })),
+      entries: entries.map(({ entity }, at) => ({
+        ...errorFields(problems[at] ?? left.shift()?.error),
+        entity,
+      })),
     };
   },
-  refuse: ({ entries }, error) => ({
-    entries: entries.map(({ entity }) => ({ ...errorOf(error), entity })),
+  errorResponse: ({ entries }, error) => ({
+    entries: entries.map(({ entity }) => ({ ...errorFields(error), entity })),
   }),
 });

@@ -4,14 +4,14 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { isScramMechanism } from '@tidemark/core';
 import { scramVerifierOf } from '@tidemark/net';
-import { serve } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
-import { mechanismOf } from './scram-mechanisms.ts';
-import { api } from '../../wire/api.ts';
+import { defineHandler } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
+import { scramMechanismName } from './scram-mechanisms.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, bytes, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const alterUserScramCredentials = api({
+export const alterUserScramCredentials = defineApi({
   key: 51,
   name: 'AlterUserScramCredentials',
   versions: [0, 0],
@@ -30,29 +30,32 @@ export const alterUserScramCredentials = api({
 
 const NO_KEYS = { storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) };
 
-export const alterUserScramCredentialsHandler = serve(alterUserScramCredentials, {
+export const alterUserScramCredentialsHandler = defineHandler(alterUserScramCredentials, {
   async handle({ run }, { deletions, upsertions }) {
     const { results = [] } = await run(requests.alterScramCredentials, {
       upsertions: upsertions.map(({ name, mechanism: code, iterations, salt, saltedPassword }) => {
-        const mechanism = mechanismOf(code);
+        const mechanism = scramMechanismName(code);
         const keys = isScramMechanism(mechanism) ? scramVerifierOf(mechanism, saltedPassword) : NO_KEYS;
         return { user: name, mechanism, iterations, salt: Uint8Array.from(salt), ...keys };
       }),
-      deletions: deletions.map(({ name, mechanism }) => ({ user: name, mechanism: mechanismOf(mechanism) })),
+      deletions: deletions.map(({ name, mechanism }) => ({
+        user: name,
+        mechanism: scramMechanismName(mechanism),
+      })),
       rotations: [],
       discardPrevious: [],
     });
     // Kafka has one result for each user, whatever the number of mechanisms.
-    const users = new Map<string, ReturnType<typeof errorOf>>();
+    const users = new Map<string, ReturnType<typeof errorFields>>();
     for (const { user = '', error } of results) {
-      if (error != null || !users.has(user)) users.set(user, errorOf(error));
+      if (error != null || !users.has(user)) users.set(user, errorFields(error));
     }
     return { results: [...users].map(([user, error]) => ({ user, ...error })) };
   },
-  refuse: ({ deletions, upsertions }, error) => ({
+  errorResponse: ({ deletions, upsertions }, error) => ({
     results: [...new Set([...deletions, ...upsertions].map(({ name }) => name))].map((user) => ({
       user,
-      ...errorOf(error),
+      ...errorFields(error),
     })),
   }),
 });

@@ -2,15 +2,15 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { serve } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
+import { defineHandler } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
 import { aclOf } from './acl-codes.ts';
 import { requireAuthorizer } from './require-authorizer.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const createAcls = api({
+export const createAcls = defineApi({
   key: 30,
   name: 'CreateAcls',
   versions: [1, 3],
@@ -34,12 +34,12 @@ export const createAcls = api({
   },
 });
 
-export const createAclsHandler = serve(createAcls, {
+export const createAclsHandler = defineHandler(createAcls, {
   async handle({ run, context }, { creations }) {
     requireAuthorizer(context);
     const acls = creations.map((wire) => aclOf({ ...wire, patternType: wire.resourcePatternType }));
     const { results = [] } = await run(requests.createAcls, { acls });
-    return { results: results.map(({ error }) => errorOf(error)) };
+    return { results: results.map(({ error }) => errorFields(error)) };
   },
-  refuse: ({ creations }, error) => ({ results: creations.map(() => errorOf(error)) }),
+  errorResponse: ({ creations }, error) => ({ results: creations.map(() => errorFields(error)) }),
 });

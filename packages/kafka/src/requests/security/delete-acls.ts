@@ -4,15 +4,15 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorName, TidemarkError } from '@tidemark/core';
 import type { AclOutput } from '@tidemark/messages';
-import { errorCode, serve, type KafkaCall } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
+import { errorCode, defineHandler, type KafkaCall } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
 import { aclCodes, aclSelectionOf, type AclSelection } from './acl-codes.ts';
 import { requireAuthorizer } from './require-authorizer.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const deleteAcls = api({
+export const deleteAcls = defineApi({
   key: 31,
   name: 'DeleteAcls',
   versions: [1, 3],
@@ -54,15 +54,15 @@ export const deleteAcls = api({
   },
 });
 
-/** The filters of `api` that delete the selected ACLs. */
-async function filtersFor(run: KafkaCall['run'], { filter, isMeant }: AclSelection): Promise<AclOutput[]> {
-  if (isMeant === undefined) return [filter];
+/** The filters of `defineApi` that delete the selected ACLs. */
+async function filtersFor(run: KafkaCall['run'], { filter, matches }: AclSelection): Promise<AclOutput[]> {
+  if (matches === undefined) return [filter];
   const { error, acls = [] } = await run(requests.describeAcls, { filter });
   if (error != null) throw new TidemarkError(errorName(errorCode(error)), error.message);
-  return acls.filter(isMeant).map((acl) => ({ ...filter, ...acl }));
+  return acls.filter(matches).map((acl) => ({ ...filter, ...acl }));
 }
 
-export const deleteAclsHandler = serve(deleteAcls, {
+export const deleteAclsHandler = defineHandler(deleteAcls, {
   async handle({ run, context }, { filters }) {
     requireAuthorizer(context);
     const expanded: AclOutput[][] = [];
@@ -74,13 +74,13 @@ export const deleteAclsHandler = serve(deleteAcls, {
         const own = results.slice(next, (next += length));
         const acls = own.flatMap(({ deleted = [] }) => deleted);
         return {
-          ...errorOf(own.find(({ error }) => error != null)?.error),
-          matchingAcls: acls.map((acl) => ({ ...errorOf(undefined), ...aclCodes(acl) })),
+          ...errorFields(own.find(({ error }) => error != null)?.error),
+          matchingAcls: acls.map((acl) => ({ ...errorFields(undefined), ...aclCodes(acl) })),
         };
       }),
     };
   },
-  refuse: ({ filters }, error) => ({
-    filterResults: filters.map(() => ({ ...errorOf(error), matchingAcls: [] })),
+  errorResponse: ({ filters }, error) => ({
+    filterResults: filters.map(() => ({ ...errorFields(error), matchingAcls: [] })),
   }),
 });

@@ -2,15 +2,15 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { byTopic, serve } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
+import { groupByTopic, defineHandler } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
 import { aclCodes, aclSelectionOf } from './acl-codes.ts';
 import { requireAuthorizer } from './require-authorizer.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const describeAcls = api({
+export const describeAcls = defineApi({
   key: 29,
   name: 'DescribeAcls',
   versions: [1, 3],
@@ -39,18 +39,18 @@ export const describeAcls = api({
   },
 });
 
-export const describeAclsHandler = serve(describeAcls, {
+export const describeAclsHandler = defineHandler(describeAcls, {
   async handle({ run, context }, request) {
     requireAuthorizer(context);
-    const { filter, isMeant = () => true } = aclSelectionOf(request);
+    const { filter, matches = () => true } = aclSelectionOf(request);
     const { error, acls = [] } = await run(requests.describeAcls, { filter });
-    const resources = byTopic(
-      acls.filter(isMeant).map(aclCodes),
+    const resources = groupByTopic(
+      acls.filter(matches).map(aclCodes),
       ({ resourceType, resourceName, patternType }) => `${resourceType} ${patternType} ${resourceName}`,
       ({ principal, host, operation, permissionType }) => ({ principal, host, operation, permissionType }),
     );
     return {
-      ...errorOf(error),
+      ...errorFields(error),
       resources: resources.map(({ first, partitions }) => ({
         resourceType: first.resourceType,
         resourceName: first.resourceName,
@@ -59,5 +59,5 @@ export const describeAclsHandler = serve(describeAcls, {
       })),
     };
   },
-  refuse: (_request, error) => ({ ...errorOf(error), resources: [] }),
+  errorResponse: (_request, error) => ({ ...errorFields(error), resources: [] }),
 });

@@ -4,14 +4,14 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { TidemarkError } from '@tidemark/core';
 import type { QuotaEntity } from '@tidemark/messages';
-import { serve } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
-import { componentsOf, fieldOf } from './quota-entities.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { defineHandler } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
+import { toQuotaComponents, quotaEntityField } from './quota-entities.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
 
 const { array, boolean, float64, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const describeClientQuotas = api({
+export const describeClientQuotas = defineApi({
   key: 48,
   name: 'DescribeClientQuotas',
   versions: [0, 1],
@@ -42,7 +42,7 @@ const ANY = 2;
 /** Throws if no quota could match the filter. */
 function checkFilter(components: readonly Filter[]): void {
   const types = components.map(({ entityType }) => entityType);
-  const unknown = types.find((type) => type !== '' && fieldOf(type) === undefined);
+  const unknown = types.find((type) => type !== '' && quotaEntityField(type) === undefined);
   if (unknown !== undefined) {
     throw new TidemarkError('UNSUPPORTED_VERSION', `there are no quotas for ${JSON.stringify(unknown)}`);
   }
@@ -64,12 +64,12 @@ function checkFilter(components: readonly Filter[]): void {
 }
 
 function fits({ entityType, matchType, match }: Filter, entity: QuotaEntity): boolean {
-  const name = entity[fieldOf(entityType)!];
+  const name = entity[quotaEntityField(entityType)!];
   if (matchType === EXACT) return name === match;
   return matchType === DEFAULT ? name === '' : name !== undefined;
 }
 
-export const describeClientQuotasHandler = serve(describeClientQuotas, {
+export const describeClientQuotasHandler = defineHandler(describeClientQuotas, {
   async handle({ run }, { components, strict }) {
     checkFilter(components);
     const { error, quotas = [] } = await run(requests.describeClientQuotas, {});
@@ -77,15 +77,15 @@ export const describeClientQuotasHandler = serve(describeClientQuotas, {
       ({ entity }) =>
         components.every((filter) => fits(filter, entity ?? {})) &&
         // Strict: the entity has no other types than those of the filter.
-        (!strict || componentsOf(entity ?? {}).length === components.length),
+        (!strict || toQuotaComponents(entity ?? {}).length === components.length),
     );
     return {
-      ...errorOf(error),
+      ...errorFields(error),
       entries: found.map(({ entity, values = [] }) => ({
-        entity: componentsOf(entity ?? {}),
+        entity: toQuotaComponents(entity ?? {}),
         values: values.map(({ name = '', value = 0 }) => ({ key: name, value: Number(value) })),
       })),
     };
   },
-  refuse: (_request, error) => ({ ...errorOf(error), entries: null }),
+  errorResponse: (_request, error) => ({ ...errorFields(error), entries: null }),
 });

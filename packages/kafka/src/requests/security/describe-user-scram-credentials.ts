@@ -3,14 +3,14 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { byTopic, serve } from '../../server/handler.ts';
-import { errorOf } from '../partition-error.ts';
-import { mechanismCode } from './scram-mechanisms.ts';
-import { api } from '../../wire/api.ts';
+import { groupByTopic, defineHandler } from '../../server/handler.ts';
+import { errorFields } from '../partition-error.ts';
+import { scramMechanismCode } from './scram-mechanisms.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, int8, string, struct } = kafkaTypes;
 
-export const describeUserScramCredentials = api({
+export const describeUserScramCredentials = defineApi({
   key: 50,
   name: 'DescribeUserScramCredentials',
   versions: [0, 0],
@@ -34,36 +34,36 @@ export const describeUserScramCredentials = api({
 });
 
 const unknown = (user: string) =>
-  errorOf({
+  errorFields({
     ...errorTable.RESOURCE_NOT_FOUND,
     message: `user ${JSON.stringify(user)} has no SCRAM credentials`,
   });
 
-export const describeUserScramCredentialsHandler = serve(describeUserScramCredentials, {
+export const describeUserScramCredentialsHandler = defineHandler(describeUserScramCredentials, {
   async handle({ run }, { users }) {
-    const asked = [...new Set((users ?? []).map(({ name }) => name))];
+    const requested = [...new Set((users ?? []).map(({ name }) => name))];
     const { error, credentials = [] } = await run(requests.describeScramCredentials, {
-      users: asked,
+      users: requested,
       includeSalts: false,
     });
-    if (error != null) return { ...errorOf(error), results: [] };
-    const found = byTopic(
+    if (error != null) return { ...errorFields(error), results: [] };
+    const found = groupByTopic(
       credentials,
       ({ user = '' }) => user,
-      ({ mechanism = '', iterations = 0 }) => ({ mechanism: mechanismCode(mechanism), iterations }),
+      ({ mechanism = '', iterations = 0 }) => ({ mechanism: scramMechanismCode(mechanism), iterations }),
     );
-    const missing = asked.filter((user) => !found.some(({ topic }) => topic === user));
+    const missing = requested.filter((user) => !found.some(({ topic }) => topic === user));
     return {
-      ...errorOf(undefined),
+      ...errorFields(undefined),
       results: [
         ...found.map(({ topic, partitions }) => ({
           user: topic,
-          ...errorOf(undefined),
+          ...errorFields(undefined),
           credentialInfos: partitions,
         })),
         ...missing.map((user) => ({ user, ...unknown(user), credentialInfos: [] })),
       ],
     };
   },
-  refuse: (_request, error) => ({ ...errorOf(error), results: [] }),
+  errorResponse: (_request, error) => ({ ...errorFields(error), results: [] }),
 });

@@ -1,11 +1,11 @@
 // Kafka's names for the entities of client quotas. A null name stands for all without their own quota.
 
-import { errorDetail, type QuotaEntity, type WireError } from '@tidemark/messages';
+import { errorDetail, type QuotaEntity, type ResponseError } from '@tidemark/messages';
 
 const FIELDS = { user: 'user', 'client-id': 'clientId', ip: 'ip' } as const;
 
 /** Undefined for a type that has no quotas. */
-export const fieldOf = (entityType: string): keyof QuotaEntity | undefined =>
+export const quotaEntityField = (entityType: string): keyof QuotaEntity | undefined =>
   Object.hasOwn(FIELDS, entityType) ? FIELDS[entityType as keyof typeof FIELDS] : undefined;
 
 interface Component {
@@ -14,9 +14,9 @@ interface Component {
 }
 
 /** `api` uses the empty name for null, so Kafka's empty name, which is an error, must not get there. */
-export function entityProblem(components: readonly Component[]): WireError | undefined {
+export function validateQuotaEntity(components: readonly Component[]): ResponseError | undefined {
   const types = components.map(({ entityType }) => entityType);
-  const unknown = types.find((type) => fieldOf(type) === undefined);
+  const unknown = types.find((type) => quotaEntityField(type) === undefined);
   const empty = components.find(({ entityName }) => entityName === '');
   const problem =
     unknown !== undefined
@@ -29,12 +29,12 @@ export function entityProblem(components: readonly Component[]): WireError | und
   return problem === undefined ? undefined : errorDetail('INVALID_REQUEST', problem);
 }
 
-export const entityOf = (components: readonly Component[]): QuotaEntity =>
+export const toQuotaEntity = (components: readonly Component[]): QuotaEntity =>
   Object.fromEntries(
-    components.map(({ entityType, entityName }) => [fieldOf(entityType)!, entityName ?? '']),
+    components.map(({ entityType, entityName }) => [quotaEntityField(entityType)!, entityName ?? '']),
   );
 
-export const componentsOf = (entity: QuotaEntity): Component[] =>
+export const toQuotaComponents = (entity: QuotaEntity): Component[] =>
   Object.entries(FIELDS).flatMap(([entityType, field]) => {
     const name = entity[field];
     return name === undefined ? [] : [{ entityType, entityName: name === '' ? null : name }];

@@ -2,12 +2,12 @@
 
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable, TidemarkError } from '@tidemark/core';
-import { errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { bytes, int16, int64, string } = kafkaTypes;
 
-export const saslAuthenticate = api({
+export const saslAuthenticate = defineApi({
   key: 36,
   name: 'SaslAuthenticate',
   versions: [0, 2],
@@ -23,22 +23,22 @@ export const saslAuthenticate = api({
   },
 });
 
-const refused = (error: { readonly code?: number; readonly message?: string }) => ({
+const rejected = (error: { readonly code?: number; readonly message?: string }) => ({
   errorCode: errorCode(error),
   errorMessage: error.message ?? null,
   authBytes: new Uint8Array(0),
   sessionLifetimeMs: 0,
 });
 
-export const saslAuthenticateHandler = serve(saslAuthenticate, {
+export const saslAuthenticateHandler = defineHandler(saslAuthenticate, {
   async handle({ sasl }, { authBytes }) {
-    if (sasl === undefined) return refused(errorTable.ILLEGAL_SASL_STATE);
+    if (sasl === undefined) return rejected(errorTable.ILLEGAL_SASL_STATE);
     try {
       return { errorCode: 0, errorMessage: null, ...(await sasl.next(authBytes)) };
     } catch (thrown) {
       if (!(thrown instanceof TidemarkError)) throw thrown;
-      return refused({ code: thrown.code, message: thrown.detail });
+      return rejected({ code: thrown.code, message: thrown.detail });
     }
   },
-  refuse: (_request, error) => refused(error),
+  errorResponse: (_request, error) => rejected(error),
 });

@@ -2,12 +2,12 @@
 
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, string } = kafkaTypes;
 
-export const saslHandshake = api({
+export const saslHandshake = defineApi({
   key: 17,
   name: 'SaslHandshake',
   versions: [0, 1],
@@ -21,7 +21,7 @@ export const saslHandshake = api({
   },
 });
 
-export const saslHandshakeHandler = serve(saslHandshake, {
+export const saslHandshakeHandler = defineHandler(saslHandshake, {
   handle({ sasl, version }, { mechanism }) {
     // The client expects SASL, but the listener does not ask for it.
     if (sasl === undefined) return { errorCode: errorTable.ILLEGAL_SASL_STATE.code, mechanisms: [] };
@@ -32,5 +32,5 @@ export const saslHandshakeHandler = serve(saslHandshake, {
     sasl.start(mechanism, version === 0);
     return { errorCode: 0, mechanisms: enabled };
   },
-  refuse: (_request, error) => ({ errorCode: errorCode(error), mechanisms: [] }),
+  errorResponse: (_request, error) => ({ errorCode: errorCode(error), mechanisms: [] }),
 });

@@ -3,15 +3,15 @@
 import { requests, mayJoinGroup } from '@tidemark/api';
 import { errorName, TidemarkError } from '@tidemark/core';
 import type {
-  ShareAcknowledgeAnswer,
+  ShareAcknowledgePartitionResponse,
   ShareAcknowledgementOutput,
   ShareAcknowledgePartitionOutput,
   ShareAcknowledgeTypeOutput,
-  WireError,
+  ResponseError,
 } from '@tidemark/messages';
 import type { KafkaCall } from '../../server/handler.ts';
 import type { ShareMember } from '../../server/share-session-cache.ts';
-import { lastOfEach, partitionKey } from '../repeats.ts';
+import { dedupeKeepingLast, partitionKey } from '../duplicate-items.ts';
 
 /** Kafka's codes. A release counts as an attempt there. */
 const TYPES: readonly ShareAcknowledgeTypeOutput[] = [
@@ -47,7 +47,7 @@ const areValid = (batches: readonly Batch[], isRenewAck: boolean): boolean =>
   );
 
 /** The partitions with acknowledgements. */
-export function acknowledgedIn({
+export function acknowledgedPartitions({
   topics,
   isRenewAck,
 }: {
@@ -72,7 +72,7 @@ export function acknowledgedIn({
       return [{ topic: '', topicId, partition, acknowledgements }];
     }),
   );
-  return lastOfEach(named, partitionKey);
+  return dedupeKeepingLast(named, partitionKey);
 }
 
 /** The member that has sent a request. Throws if the request has no IDs, or the client may not read the group. */
@@ -92,23 +92,25 @@ export async function acknowledge(
   { run }: Pick<KafkaCall, 'run'>,
   { groupId, memberId }: ShareMember,
   partitions: ShareAcknowledgePartitionOutput[],
-): Promise<readonly ShareAcknowledgeAnswer[]> {
+): Promise<readonly ShareAcknowledgePartitionResponse[]> {
   if (partitions.length === 0) return [];
-  return resultsIn(await run(requests.shareAcknowledge, { groupId, memberId, partitions, leaving: false }));
+  return resultsOrThrow(
+    await run(requests.shareAcknowledge, { groupId, memberId, partitions, leaving: false }),
+  );
 }
 
 /** Throws if the client is not a member of the group or may not read it. Sessions of other members must not be replaced then. */
 export async function checkMember({ run }: Pick<KafkaCall, 'run'>, member: ShareMember): Promise<void> {
   const { groupId, memberId } = member;
-  resultsIn(await run(requests.shareAcknowledge, { groupId, memberId, partitions: [], leaving: false }));
+  resultsOrThrow(await run(requests.shareAcknowledge, { groupId, memberId, partitions: [], leaving: false }));
 }
 
 /** Throws the error of a request that was refused as a whole. */
-export function resultsIn<Result>({
+export function resultsOrThrow<Result>({
   error,
   results = [],
 }: {
-  readonly error?: WireError;
+  readonly error?: ResponseError;
   readonly results?: readonly Result[];
 }): readonly Result[] {
   if (error !== undefined) throw new TidemarkError(errorName(error.code), error.message);
@@ -116,5 +118,5 @@ export function resultsIn<Result>({
 }
 
 /** Clients ignore it if the leader is unknown. */
-export const leaderOf = ({ currentLeader }: ShareAcknowledgeAnswer) =>
+export const leaderOf = ({ currentLeader }: ShareAcknowledgePartitionResponse) =>
   currentLeader ?? { leaderId: -1, leaderEpoch: -1 };

@@ -1,12 +1,15 @@
 // `BatchSize` of ShareFetch: clients get their records in ranges of about this size, which end where a batch of the log ends.
 
-import type { ShareFetchAnswer } from '@tidemark/messages';
+import type { ShareFetchPartitionResponse } from '@tidemark/messages';
 import { batchLastOffset, batchSizeBytes } from '@tidemark/record';
 
-type Acquired = ShareFetchAnswer['acquired'];
+type Acquired = ShareFetchPartitionResponse['acquired'];
 
 /** Divides ranges with more than `batchSize` records. 0: the client has no wish. */
-export function inBatches({ acquired, parts }: ShareFetchAnswer, batchSize: number): Acquired {
+export function splitAcquiredRanges(
+  { acquired, parts }: ShareFetchPartitionResponse,
+  batchSize: number,
+): Acquired {
   const isSmall = ({ firstOffset, lastOffset }: Acquired[number]): boolean =>
     lastOffset - firstOffset < batchSize;
   if (batchSize <= 0 || acquired.every(isSmall)) return acquired;

@@ -2,15 +2,15 @@
 
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { byTopic, errorCode, serve } from '../../server/handler.ts';
+import { groupByTopic, errorCode, defineHandler } from '../../server/handler.ts';
 import { leaderEndpoints } from '../leaders.ts';
-import { acknowledge, acknowledgedIn, leaderOf, memberOf } from './acknowledgements.ts';
+import { acknowledge, acknowledgedPartitions, leaderOf, memberOf } from './acknowledgements.ts';
 import { partitionError } from '../partition-error.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int64, int8, string, struct, uuid } = kafkaTypes;
 
-export const shareAcknowledge = api({
+export const shareAcknowledge = defineApi({
   key: 79,
   name: 'ShareAcknowledge',
   versions: [1, 2],
@@ -60,7 +60,7 @@ export const shareAcknowledge = api({
 
 const NOTHING = { errorCode: 0, acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] };
 
-export const shareAcknowledgeHandler = serve(shareAcknowledge, {
+export const shareAcknowledgeHandler = defineHandler(shareAcknowledge, {
   async handle(call, request) {
     const { context, connection, caller, shareSessions } = call;
     const member = await memberOf(call, request);
@@ -68,9 +68,9 @@ export const shareAcknowledgeHandler = serve(shareAcknowledge, {
     const session = { ...member, principal, epoch: request.shareSessionEpoch };
     const begun = shareSessions.acknowledge(connection, session);
     if (typeof begun === 'string') return { ...NOTHING, errorCode: errorTable[begun].code };
-    const results = await acknowledge(call, member, acknowledgedIn(request));
+    const results = await acknowledge(call, member, acknowledgedPartitions(request));
     if (begun.isFinal) context.sharePartitions.memberGone(member.groupId, member.memberId, 'closed');
-    const topics = byTopic(
+    const topics = groupByTopic(
       results,
       ({ topicId }) => topicId,
       (result) => ({
@@ -87,7 +87,7 @@ export const shareAcknowledgeHandler = serve(shareAcknowledge, {
       nodeEndpoints: leaderEndpoints(context, results),
     };
   },
-  refuse: (_request, error) => ({
+  errorResponse: (_request, error) => ({
     ...NOTHING,
     errorCode: errorCode(error),
     errorMessage: error.message,

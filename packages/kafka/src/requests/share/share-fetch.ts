@@ -4,25 +4,35 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import type { ShareAcknowledgeAnswer, ShareFetchAnswer, ShareFetchResponseAnswer } from '@tidemark/messages';
-import { byTopic, errorCode, errorCodeWithout, serve, type KafkaCall } from '../../server/handler.ts';
-import type { BegunShareRequest, ShareMember } from '../../server/share-session-cache.ts';
+import type {
+  ShareAcknowledgePartitionResponse,
+  ShareFetchPartitionResponse,
+  ShareFetchResponseData,
+} from '@tidemark/messages';
+import {
+  groupByTopic,
+  errorCode,
+  errorCodeReplacing,
+  defineHandler,
+  type KafkaCall,
+} from '../../server/handler.ts';
+import type { ResolvedShareRequest, ShareMember } from '../../server/share-session-cache.ts';
 import { leaderEndpoints } from '../leaders.ts';
-import { inBatches } from './acquired-batches.ts';
+import { splitAcquiredRanges } from './acquired-batches.ts';
 import {
   acknowledge,
-  acknowledgedIn,
+  acknowledgedPartitions,
   checkMember,
   leaderOf,
   memberOf,
-  resultsIn,
+  resultsOrThrow,
 } from './acknowledgements.ts';
 import { partitionError } from '../partition-error.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int64, int8, records, string, struct, uuid } = kafkaTypes;
 
-export const shareFetch = api({
+export const shareFetch = defineApi({
   key: 78,
   name: 'ShareFetch',
   versions: [1, 2],
@@ -85,7 +95,7 @@ export const shareFetch = api({
 const RECORD_LIMIT = 1;
 
 /** The Java consumer throws an exception for other errors. It handles this one by looking for the leader again. */
-const fetchError = errorCodeWithout(
+const fetchError = errorCodeReplacing(
   [
     'COORDINATOR_LOAD_IN_PROGRESS',
     'COORDINATOR_NOT_AVAILABLE',
@@ -104,21 +114,21 @@ const fetchError = errorCodeWithout(
 );
 
 const NOTHING = { errorCode: 0, acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] };
-const NO_RECORDS: ShareFetchResponseAnswer = { results: [], throttleMs: 0 };
+const NO_RECORDS: ShareFetchResponseData = { results: [], throttleMs: 0 };
 
 type Request = RequestOf<typeof shareFetch>;
 
-export const shareFetchHandler = serve(shareFetch, {
+export const shareFetchHandler = defineHandler(shareFetch, {
   async handle(call, request) {
     const { context, connection, caller, shareSessions } = call;
     const member = await memberOf(call, request);
-    const acknowledgements = acknowledgedIn(request);
+    const acknowledgements = acknowledgedPartitions(request);
     if (request.shareSessionEpoch === 0 && acknowledgements.length > 0) {
-      return refusal('INVALID_REQUEST', 'the first request of a share session has acknowledgements');
+      return errorOf('INVALID_REQUEST', 'the first request of a share session has acknowledgements');
     }
     const { isRenewAck, maxWaitMs, minBytes, maxBytes, maxRecords } = request;
     if (isRenewAck && [maxWaitMs, minBytes, maxBytes, maxRecords].some((limit) => limit !== 0)) {
-      return refusal(
+      return errorOf(
         'INVALID_REQUEST',
         'a request that renews locks cannot fetch: set MaxWaitMs, MinBytes, MaxBytes and MaxRecords to 0',
       );
@@ -135,18 +145,18 @@ export const shareFetchHandler = serve(shareFetch, {
         partitions.map((partition) => ({ topic: '', topicId, partition })),
       ),
     });
-    if (typeof begun === 'string') return refusal(begun);
+    if (typeof begun === 'string') return errorOf(begun);
     // The acknowledgements are applied before the records are chosen. Both are stored together.
     const [acknowledged, fetched] = await Promise.all([
       acknowledge(call, member, acknowledgements),
       fetch(call, member, request, begun),
     ]);
     if (begun.isFinal) context.sharePartitions.memberGone(member.groupId, member.memberId, 'closed');
-    const results = resultsOf(acknowledged, resultsIn(fetched), begun.isNew);
-    const topics = byTopic(
+    const results = resultsOf(acknowledged, resultsOrThrow(fetched), begun.isNew);
+    const topics = groupByTopic(
       results,
       ({ topicId }) => topicId,
-      (result) => partitionAnswer(result, request.batchSize),
+      (result) => partitionResponse(result, request.batchSize),
     );
     return {
       ...NOTHING,
@@ -156,14 +166,14 @@ export const shareFetchHandler = serve(shareFetch, {
       nodeEndpoints: leaderEndpoints(context, results),
     };
   },
-  refuse: (_request, error) => ({
+  errorResponse: (_request, error) => ({
     ...NOTHING,
     errorCode: errorCode(error),
     errorMessage: error.message,
   }),
 });
 
-function refusal(error: keyof typeof errorTable, errorMessage: string = errorTable[error].message) {
+function errorOf(error: keyof typeof errorTable, errorMessage: string = errorTable[error].message) {
   return { ...NOTHING, errorCode: errorTable[error].code, errorMessage };
 }
 
@@ -171,8 +181,8 @@ async function fetch(
   { run }: KafkaCall,
   { groupId, memberId }: ShareMember,
   request: Request,
-  { partitions }: BegunShareRequest,
-): Promise<ShareFetchResponseAnswer> {
+  { partitions }: ResolvedShareRequest,
+): Promise<ShareFetchResponseData> {
   const { maxWaitMs, maxBytes, maxRecords } = request;
   // A client that only renews its locks asks for no records.
   if (partitions.length === 0 || maxBytes <= 0 || maxRecords <= 0) return NO_RECORDS;
@@ -192,32 +202,33 @@ async function fetch(
   });
 }
 
-interface Result extends ShareFetchAnswer {
-  readonly acknowledgeError?: ShareAcknowledgeAnswer['error'];
+interface Result extends ShareFetchPartitionResponse {
+  readonly acknowledgeError?: ShareAcknowledgePartitionResponse['error'];
 }
 
 /** One result for each partition with news: records, errors or acknowledgements. A new session gets all. */
 function resultsOf(
-  acknowledged: readonly ShareAcknowledgeAnswer[],
-  fetched: readonly ShareFetchAnswer[],
+  acknowledged: readonly ShareAcknowledgePartitionResponse[],
+  fetched: readonly ShareFetchPartitionResponse[],
   isNew: boolean,
 ): readonly Result[] {
   const results = new Map<string, Result>();
-  const keyOf = ({ topicId, partition }: ShareAcknowledgeAnswer): string => `${topicId}/${partition}`;
-  for (const { error, ...answer } of acknowledged) {
+  const keyOf = ({ topicId, partition }: ShareAcknowledgePartitionResponse): string =>
+    `${topicId}/${partition}`;
+  for (const { error, ...response } of acknowledged) {
     const nothing = { acquired: [], parts: [], sizeBytes: 0 };
-    results.set(keyOf(answer), { ...answer, ...nothing, ...(error && { acknowledgeError: error }) });
+    results.set(keyOf(response), { ...response, ...nothing, ...(error && { acknowledgeError: error }) });
   }
-  for (const answer of fetched) {
-    const known = results.get(keyOf(answer));
-    if (known !== undefined || isNew || answer.error !== undefined || answer.acquired.length > 0) {
-      results.set(keyOf(answer), { ...known, ...answer });
+  for (const response of fetched) {
+    const known = results.get(keyOf(response));
+    if (known !== undefined || isNew || response.error !== undefined || response.acquired.length > 0) {
+      results.set(keyOf(response), { ...known, ...response });
     }
   }
   return [...results.values()];
 }
 
-const partitionAnswer = (result: Result, batchSize: number) => ({
+const partitionResponse = (result: Result, batchSize: number) => ({
   partitionIndex: result.partition,
   errorCode: fetchError(partitionError(result, true)),
   errorMessage: result.error?.message ?? null,
@@ -225,5 +236,5 @@ const partitionAnswer = (result: Result, batchSize: number) => ({
   acknowledgeErrorMessage: result.acknowledgeError?.message ?? null,
   currentLeader: leaderOf(result),
   records: result.parts,
-  acquiredRecords: inBatches(result, batchSize),
+  acquiredRecords: splitAcquiredRanges(result, batchSize),
 });

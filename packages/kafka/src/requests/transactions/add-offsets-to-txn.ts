@@ -2,13 +2,13 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { serve } from '../../server/handler.ts';
+import { defineHandler } from '../../server/handler.ts';
 import { transactionError } from './transaction-errors.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { int16, int32, int64, string } = kafkaTypes;
 
-export const addOffsetsToTxn = api({
+export const addOffsetsToTxn = defineApi({
   key: 25,
   name: 'AddOffsetsToTxn',
   versions: [0, 4],
@@ -25,10 +25,10 @@ export const addOffsetsToTxn = api({
   },
 });
 
-export const addOffsetsToTxnHandler = serve(addOffsetsToTxn, {
+export const addOffsetsToTxnHandler = defineHandler(addOffsetsToTxn, {
   async handle({ run, version }, request) {
     const { error } = await run(requests.addOffsetsToTxn, request);
     return { errorCode: transactionError(error, version, 2) };
   },
-  refuse: (_request, error, version) => ({ errorCode: transactionError(error, version, 2) }),
+  errorResponse: (_request, error, version) => ({ errorCode: transactionError(error, version, 2) }),
 });

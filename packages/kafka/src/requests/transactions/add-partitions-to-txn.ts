@@ -2,13 +2,13 @@
 
 import { requests, type AddedPartitions } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { errorCode, serve } from '../../server/handler.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
 import { transactionError } from './transaction-errors.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int64, string, struct } = kafkaTypes;
 
-export const addPartitionsToTxn = api({
+export const addPartitionsToTxn = defineApi({
   key: 24,
   name: 'AddPartitionsToTxn',
   versions: [0, 5],
@@ -72,7 +72,7 @@ function topicResults(topics: Topics, { error, results = [] }: AddedPartitions, 
   }));
 }
 
-export const addPartitionsToTxnHandler = serve(addPartitionsToTxn, {
+export const addPartitionsToTxnHandler = defineHandler(addPartitionsToTxn, {
   async handle({ run, version }, request) {
     if (version >= 4) {
       const { transactions } = await run(requests.addPartitionsAsBroker, {
@@ -96,7 +96,7 @@ export const addPartitionsToTxnHandler = serve(addPartitionsToTxn, {
     });
     return { resultsByTopicV3AndBelow: topicResults(request.v3AndBelowTopics, response, version) };
   },
-  refuse: (request, error, version) =>
+  errorResponse: (request, error, version) =>
     version >= 4
       ? { errorCode: errorCode(error) }
       : { resultsByTopicV3AndBelow: topicResults(request.v3AndBelowTopics, { error }, version) },

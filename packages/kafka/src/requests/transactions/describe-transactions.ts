@@ -2,13 +2,13 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { kafkaState } from './list-transactions.ts';
-import { byTopic, errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { kafkaTransactionState } from './list-transactions.ts';
+import { groupByTopic, errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
-export const describeTransactions = api({
+export const describeTransactions = defineApi({
   key: 65,
   name: 'DescribeTransactions',
   versions: [0, 0],
@@ -42,7 +42,7 @@ const UNKNOWN = {
   topics: [],
 };
 
-export const describeTransactionsHandler = serve(describeTransactions, {
+export const describeTransactionsHandler = defineHandler(describeTransactions, {
   async handle({ run }, { transactionalIds }) {
     const { transactions = [] } = await run(requests.describeTransactions, {
       transactionalIds: [...transactionalIds],
@@ -51,7 +51,7 @@ export const describeTransactionsHandler = serve(describeTransactions, {
       transactionStates: transactions.map((described) => {
         const { transactionalId = '', error, partitions = [] } = described;
         if (error != null) return { ...UNKNOWN, transactionalId, errorCode: errorCode(error) };
-        const topics = byTopic(
+        const topics = groupByTopic(
           partitions,
           ({ topic = '' }) => topic,
           ({ partition = 0 }) => partition,
@@ -59,7 +59,7 @@ export const describeTransactionsHandler = serve(describeTransactions, {
         return {
           transactionalId,
           errorCode: 0,
-          transactionState: kafkaState(described.state ?? ''),
+          transactionState: kafkaTransactionState(described.state ?? ''),
           transactionTimeoutMs: described.timeoutMs ?? 0,
           transactionStartTimeMs: described.startTimestampMs ?? -1,
           producerId: described.producerId ?? -1,
@@ -69,7 +69,7 @@ export const describeTransactionsHandler = serve(describeTransactions, {
       }),
     };
   },
-  refuse: ({ transactionalIds }, error) => ({
+  errorResponse: ({ transactionalIds }, error) => ({
     transactionStates: transactionalIds.map((transactionalId) => ({
       ...UNKNOWN,
       transactionalId,

@@ -2,13 +2,13 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { serve } from '../../server/handler.ts';
+import { defineHandler } from '../../server/handler.ts';
 import { transactionError } from './transaction-errors.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { boolean, int16, int32, int64, string } = kafkaTypes;
 
-export const endTxn = api({
+export const endTxn = defineApi({
   key: 26,
   name: 'EndTxn',
   versions: [0, 5],
@@ -27,7 +27,7 @@ export const endTxn = api({
   },
 });
 
-export const endTxnHandler = serve(endTxn, {
+export const endTxnHandler = defineHandler(endTxn, {
   async handle({ run, version }, { committed, ...producer }) {
     const { error, producerId, producerEpoch } = await run(requests.endTxn, {
       ...producer,
@@ -36,5 +36,5 @@ export const endTxnHandler = serve(endTxn, {
     });
     return { errorCode: transactionError(error, version, 2), producerId, producerEpoch };
   },
-  refuse: (_request, error, version) => ({ errorCode: transactionError(error, version, 2) }),
+  errorResponse: (_request, error, version) => ({ errorCode: transactionError(error, version, 2) }),
 });

@@ -5,12 +5,12 @@ import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
 import { transactionStates } from '@tidemark/transaction';
-import { errorCode, serve } from '../../server/handler.ts';
-import { api } from '../../wire/api.ts';
+import { errorCode, defineHandler } from '../../server/handler.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
-export const listTransactions = api({
+export const listTransactions = defineApi({
   key: 66,
   name: 'ListTransactions',
   versions: [0, 2],
@@ -32,13 +32,13 @@ export const listTransactions = api({
 });
 
 /** Kafka has no state of its own for prepared transactions (KIP-939). */
-export const kafkaState = (state: string): string => (state === 'Prepared' ? 'Ongoing' : state);
+export const kafkaTransactionState = (state: string): string => (state === 'Prepared' ? 'Ongoing' : state);
 
 const isState = (name: string): boolean => (transactionStates as readonly string[]).includes(name);
 /** A state of Kafka that no listed transaction has. */
 const DEAD = 'Dead';
 
-export const listTransactionsHandler = serve(listTransactions, {
+export const listTransactionsHandler = defineHandler(listTransactions, {
   async handle({ run }, { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern }) {
     if (transactionalIdPattern !== null && transactionalIdPattern !== '') {
       const { code } = errorTable.INVALID_REQUEST;
@@ -61,11 +61,11 @@ export const listTransactionsHandler = serve(listTransactions, {
       transactionStates: transactions.map(({ transactionalId = '', producerId = -1, state = '' }) => ({
         transactionalId,
         producerId,
-        transactionState: kafkaState(state),
+        transactionState: kafkaTransactionState(state),
       })),
     };
   },
-  refuse: (_request, error) => ({
+  errorResponse: (_request, error) => ({
     errorCode: errorCode(error),
     unknownStateFilters: [],
     transactionStates: [],

@@ -3,14 +3,14 @@
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import { errorTable } from '@tidemark/core';
-import { errorDetail, type TxnOffsetCommitResponse, type WireError } from '@tidemark/messages';
-import { serve } from '../../server/handler.ts';
+import { errorDetail, type TxnOffsetCommitResponse, type ResponseError } from '@tidemark/messages';
+import { defineHandler } from '../../server/handler.ts';
 import { topicResults } from '../groups/offset-results.ts';
-import { api } from '../../wire/api.ts';
+import { defineApi } from '../../wire/api.ts';
 
 const { array, int16, int32, int64, string, struct } = kafkaTypes;
 
-export const txnOffsetCommit = api({
+export const txnOffsetCommit = defineApi({
   key: 28,
   name: 'TxnOffsetCommit',
   versions: [0, 5],
@@ -48,7 +48,7 @@ export const txnOffsetCommit = api({
 /** STALE_MEMBER_EPOCH of the group protocol of KIP-848. */
 const STALE_MEMBER_EPOCH = 113;
 
-type Failed = Partial<WireError> | null;
+type Failed = Partial<ResponseError> | null;
 
 /** Producers abort the transaction after ILLEGAL_GENERATION. They regard STALE_MEMBER_EPOCH as fatal. */
 const withoutEpoch = (error: Failed = null): Failed =>
@@ -62,7 +62,7 @@ function errorIn({ error = null }: TxnOffsetCommitResponse, version: number): Fa
     : withoutEpoch(error);
 }
 
-export const txnOffsetCommitHandler = serve(txnOffsetCommit, {
+export const txnOffsetCommitHandler = defineHandler(txnOffsetCommit, {
   async handle({ run, version }, { topics, groupInstanceId, ...request }) {
     const response = await run(requests.txnOffsetCommit, {
       ...request,
@@ -82,5 +82,5 @@ export const txnOffsetCommitHandler = serve(txnOffsetCommit, {
     const results = (response.results ?? []).map(({ error }) => ({ error: withoutEpoch(error) }));
     return { topics: topicResults(topics, { results, error: errorIn(response, version) }) };
   },
-  refuse: ({ topics }, error) => ({ topics: topicResults(topics, { error }) }),
+  errorResponse: ({ topics }, error) => ({ topics: topicResults(topics, { error }) }),
 });

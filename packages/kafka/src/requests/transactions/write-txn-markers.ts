@@ -2,12 +2,12 @@
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
-import { errorCodeWithout, serve } from '../../server/handler.ts';
-import { api, type RequestOf } from '../../wire/api.ts';
+import { errorCodeReplacing, defineHandler } from '../../server/handler.ts';
+import { defineApi, type RequestOf } from '../../wire/api.ts';
 
 const { array, boolean, int16, int32, int64, int8, string, struct } = kafkaTypes;
 
-export const writeTxnMarkers = api({
+export const writeTxnMarkers = defineApi({
   key: 27,
   name: 'WriteTxnMarkers',
   versions: [1, 2],
@@ -42,7 +42,7 @@ export const writeTxnMarkers = api({
 type Marker = RequestOf<typeof writeTxnMarkers>['markers'][number];
 
 /** The client repeats its request only after errors about the leader of the partition. */
-const codeOf = errorCodeWithout(
+const codeOf = errorCodeReplacing(
   [
     'CONCURRENT_TRANSACTIONS',
     'COORDINATOR_LOAD_IN_PROGRESS',
@@ -70,7 +70,7 @@ const response = (markers: readonly Marker[], nextCode: () => number) => ({
   })),
 });
 
-export const writeTxnMarkersHandler = serve(writeTxnMarkers, {
+export const writeTxnMarkersHandler = defineHandler(writeTxnMarkers, {
   async handle({ run }, { markers }) {
     const { errors } = await run(requests.writeTxnMarkers, {
       markers: markers.flatMap(
@@ -90,5 +90,5 @@ export const writeTxnMarkersHandler = serve(writeTxnMarkers, {
     let next = 0;
     return response(markers, () => codeOf(errors[next++]));
   },
-  refuse: ({ markers }, error) => response(markers, () => codeOf(error)),
+  errorResponse: ({ markers }, error) => response(markers, () => codeOf(error)),
 });

@@ -4,12 +4,12 @@
 import { type Offset, type Term } from '@tidemark/core';
 import { type ReplicaKey } from '@tidemark/raft';
 import { type CommittedLog } from './committed-log.ts';
-import { type Link, type LogHistory } from './log-history.ts';
+import { type LogChainLink, type LogHistory } from './log-history.ts';
 import { type ReplicaView } from './replica-view.ts';
-import { type Report } from './violations.ts';
+import { type ReportViolation } from './violations.ts';
 
 export interface CheckerState {
-  readonly report: Report;
+  readonly report: ReportViolation;
   readonly history: LogHistory;
   readonly committed: CommittedLog;
 }
@@ -20,13 +20,13 @@ export interface Checker {
   /** The replica became leader. Its log does not contain its first entry as leader yet. */
   elected?(view: ReplicaView): void;
   /** The view's log does not contain the entry yet. */
-  appending?(view: ReplicaView, link: Link): void;
+  appending?(view: ReplicaView, link: LogChainLink): void;
   /** The view's log still contains the entries. Also called before a snapshot replaces the log. */
   truncating?(view: ReplicaView, endOffset: Offset): void;
   /** The view's log is now the snapshot. `committed` is the previous committed link. */
-  installed?(view: ReplicaView, committed: Link): void;
+  installed?(view: ReplicaView, committed: LogChainLink): void;
   /** Called once per entry, in order. The view already treats the entry as committed. */
-  committing?(view: ReplicaView, link: Link): void;
+  committing?(view: ReplicaView, link: LogChainLink): void;
   /** Called once after the calls of `committing`, for everything up to the view's `committed`. */
   committed?(view: ReplicaView): void;
   voteSent?(voter: ReplicaKey, term: Term, candidate: ReplicaKey): void;

@@ -3,31 +3,31 @@
 // outcomes.
 
 import { isInternalTopic } from '@tidemark/core';
+import { isCleanupTopic } from '../loads/cleanup-load.ts';
+import type { ImageView } from '../nodes/simulated-node.ts';
 import { RECORD_TOPIC } from './replica-checks.ts';
-import { EXPIRING_TABLE, TABLE } from './table-checks.ts';
-import { isUpkeepTopic } from '../loads/upkeep-load.ts';
-import { type ImageView } from '../nodes/simulated-node.ts';
-import { type Report } from './violations.ts';
+import { EXPIRING_TABLE_TOPIC, TABLE_TOPIC } from './table-checks.ts';
+import type { ReportViolation } from './violations.ts';
 
 /** `unknown` includes commands in progress. */
-export type Known = 'acknowledged' | 'refused' | 'unknown';
+export type KnownTopicState = 'acknowledged' | 'refused' | 'unknown';
 
 /** The outcome of a command as far as its client knows. `why` is the error for messages. */
-export interface Outcome {
-  readonly known: Known;
+export interface CommandOutcome {
+  readonly known: KnownTopicState;
   readonly why: string;
 }
 
 interface Attempt {
   readonly value: string;
-  outcome: Outcome;
+  outcome: CommandOutcome;
 }
 
 interface Topic {
   readonly name: string;
-  created: Outcome;
+  created: CommandOutcome;
   id: string | undefined;
-  deleted: Outcome | undefined;
+  deleted: CommandOutcome | undefined;
   readonly values: Attempt[];
 }
 
@@ -41,18 +41,18 @@ export const JOB_TOPIC = `${JOB_TOPIC_PREFIX}all`;
 export const JOB_GROUP = 'workers';
 
 /** Prefix of the topics with scheduled records. */
-export const LATER_TOPIC_PREFIX = 'later-';
+export const SCHEDULE_TOPIC_PREFIX = 'later-';
 
 /** Whether production clients use the topic. */
 export const isClientTopic = (name: string): boolean =>
-  [CLIENT_TOPIC_PREFIX, COPY_TOPIC_PREFIX, JOB_TOPIC_PREFIX, LATER_TOPIC_PREFIX].some((prefix) =>
+  [CLIENT_TOPIC_PREFIX, COPY_TOPIC_PREFIX, JOB_TOPIC_PREFIX, SCHEDULE_TOPIC_PREFIX].some((prefix) =>
     name.startsWith(prefix),
   );
 
-const PENDING: Outcome = { known: 'unknown', why: 'no answer' };
+const PENDING: CommandOutcome = { known: 'unknown', why: 'no answer' };
 
 export class ClientHistory {
-  readonly #report: Report;
+  readonly #report: ReportViolation;
   readonly #topics = new Map<string, Topic>();
   /** Acknowledged topics without a deletion request. Clients may use these. */
   readonly #living: string[] = [];
@@ -61,7 +61,7 @@ export class ClientHistory {
   unknown = 0;
   reads = 0;
 
-  constructor(report: Report) {
+  constructor(report: ReportViolation) {
     this.#report = report;
   }
 
@@ -78,7 +78,7 @@ export class ClientHistory {
     this.#topics.set(name, { name, created: PENDING, id: undefined, deleted: undefined, values: [] });
   }
 
-  created(name: string, outcome: Outcome, id?: string): void {
+  created(name: string, outcome: CommandOutcome, id?: string): void {
     const topic = this.#topics.get(name)!;
     topic.created = outcome;
     topic.id = id;
@@ -91,7 +91,7 @@ export class ClientHistory {
     this.#living.splice(this.#living.indexOf(name), 1);
   }
 
-  deleted(name: string, outcome: Outcome): void {
+  deleted(name: string, outcome: CommandOutcome): void {
     this.#topics.get(name)!.deleted = outcome;
     this.#count(outcome);
   }
@@ -106,19 +106,19 @@ export class ClientHistory {
     return attempt;
   }
 
-  set(attempt: Attempt, outcome: Outcome): void {
+  set(attempt: Attempt, outcome: CommandOutcome): void {
     attempt.outcome = outcome;
     this.#count(outcome);
   }
 
-  /** `askedWith`: the value of `newestAcknowledged` when the read was requested. */
-  read(node: string, image: ImageView, askedWith: string | undefined): void {
+  /** `requestedWith`: the value of `newestAcknowledged` when the read was requested. */
+  read(node: string, image: ImageView, requestedWith: string | undefined): void {
     this.reads++;
-    if (askedWith === undefined || this.isDeleting(askedWith)) return;
-    if (image.topic(askedWith) === undefined) {
+    if (requestedWith === undefined || this.isDeleting(requestedWith)) return;
+    if (image.topic(requestedWith) === undefined) {
       this.#report(
         'linearizable-read',
-        `${node} returned a read without ${askedWith}, which was already acknowledged`,
+        `${node} returned a read without ${requestedWith}, which was already acknowledged`,
       );
     }
   }
@@ -128,8 +128,8 @@ export class ClientHistory {
     for (const topic of this.#topics.values()) this.#checkTopic(topic, image);
     for (const name of image.topicNames()) {
       const isOfLoad =
-        [RECORD_TOPIC, TABLE, EXPIRING_TABLE].includes(name) ||
-        isUpkeepTopic(name) ||
+        [RECORD_TOPIC, TABLE_TOPIC, EXPIRING_TABLE_TOPIC].includes(name) ||
+        isCleanupTopic(name) ||
         isClientTopic(name) ||
         isInternalTopic(name);
       if (!this.#topics.has(name) && !isOfLoad)
@@ -184,7 +184,7 @@ export class ClientHistory {
     }
   }
 
-  #count({ known }: Outcome): void {
+  #count({ known }: CommandOutcome): void {
     if (known === 'acknowledged') this.acknowledged++;
     else if (known === 'refused') this.refused++;
     else this.unknown++;

@@ -14,21 +14,21 @@ import type {
 import type { Checker, CheckerState } from './checker.ts';
 import { CommittedLog } from './committed-log.ts';
 import { leaderAppendOnly } from './leader-append-only.ts';
-import { LogHistory, nameOf, prefixOf } from './log-history.ts';
+import { LogHistory, formatLogLink, logPrefixAt } from './log-history.ts';
 import { oneVotePerTerm } from './one-vote-per-term.ts';
-import { electionSafety, leaderCommit, leaderCompleteness } from './raft-leader-checks.ts';
+import { electionSafety, leaderCommitSafety, leaderCompleteness } from './raft-leader-checks.ts';
 import { ReplicaView } from './replica-view.ts';
 import { stateMachineSafety } from './state-machine-safety.ts';
-import type { Report } from './violations.ts';
-import { voterChange } from './voter-change.ts';
+import type { ReportViolation } from './violations.ts';
+import { voterChangeSafety } from './voter-change.ts';
 
 export class ClusterChecks {
-  readonly #report: Report;
+  readonly #report: ReportViolation;
   readonly #state: CheckerState;
   readonly #checkers: readonly Checker[];
 
   /** `voters`: the initial voters. */
-  constructor(report: Report, voters: VoterSet) {
+  constructor(report: ReportViolation, voters: VoterSet) {
     this.#report = report;
     const history = new LogHistory(voters);
     this.#state = { report, history, committed: new CommittedLog(history.origin) };
@@ -36,8 +36,8 @@ export class ClusterChecks {
       electionSafety(this.#state),
       leaderAppendOnly(this.#state),
       leaderCompleteness(this.#state),
-      leaderCommit(this.#state),
-      voterChange(this.#state),
+      leaderCommitSafety(this.#state),
+      voterChangeSafety(this.#state),
       stateMachineSafety(this.#state),
       oneVotePerTerm(this.#state),
     ];
@@ -77,12 +77,12 @@ export class ClusterChecks {
     for (const checker of this.#checkers) checker.voteSent?.(voter, term, candidate);
   }
 
-  /** A linearizable read was answered. `askedAt` is the value of `committedOffset` when it was requested. */
-  readAnswered(node: string, askedAt: Offset, readOffset: Offset, imageOffset: number): void {
-    if (readOffset < askedAt) {
+  /** A linearizable read was answered. `requestedAt` is the value of `committedOffset` when it was requested. */
+  readCompleted(node: string, requestedAt: Offset, readOffset: Offset, imageOffset: number): void {
+    if (readOffset < requestedAt) {
       this.#report(
         'linearizable-read',
-        `${node} confirmed a read at ${readOffset}, but ${askedAt} was committed when it was requested`,
+        `${node} confirmed a read at ${readOffset}, but ${requestedAt} was committed when it was requested`,
       );
     } else if (imageOffset < this.#lastRecordBelow(readOffset)) {
       this.#report(
@@ -122,7 +122,7 @@ class ReplicaWatch {
       );
       return;
     }
-    const committed = prefixOf(tip, commitOffset);
+    const committed = logPrefixAt(tip, commitOffset);
     if (committed === undefined) {
       report(
         'state-machine-safety',
@@ -150,7 +150,7 @@ class ReplicaWatch {
       if (entry.baseOffset !== view.tip.endOffset) {
         report(
           'log-matching',
-          `${view.name} appended at ${entry.baseOffset} to a log that ends at ${nameOf(view.tip)}`,
+          `${view.name} appended at ${entry.baseOffset} to a log that ends at ${formatLogLink(view.tip)}`,
         );
         return;
       }
@@ -159,7 +159,7 @@ class ReplicaWatch {
         const other = history.find(entry)!;
         report(
           'log-matching',
-          `${view.name} appended ${entry.term}:${entry.endOffset} after ${nameOf(view.tip)}, which differs from ${nameOf(other)}`,
+          `${view.name} appended ${entry.term}:${entry.endOffset} after ${formatLogLink(view.tip)}, which differs from ${formatLogLink(other)}`,
         );
         return;
       }

@@ -1,25 +1,25 @@
 // The committed log, as reported by the first replica that committed each entry. All other replicas must match it.
 
 import { type Term } from '@tidemark/core';
-import { type Link } from './log-history.ts';
+import { type LogChainLink } from './log-history.ts';
 
 export class CommittedLog {
-  readonly #byEnd = new Map<number, Link>();
+  readonly #byEnd = new Map<number, LogChainLink>();
   /** The last entry committed by the leader of each term, in ascending order of terms. */
-  readonly #byTerm: { readonly term: Term; link: Link }[] = [];
-  tip: Link;
+  readonly #byTerm: { readonly term: Term; link: LogChainLink }[] = [];
+  tip: LogChainLink;
 
-  constructor(origin: Link) {
+  constructor(origin: LogChainLink) {
     this.tip = origin;
     this.#byEnd.set(origin.endOffset, origin);
   }
 
-  at(endOffset: number): Link | undefined {
+  at(endOffset: number): LogChainLink | undefined {
     return this.#byEnd.get(endOffset);
   }
 
   /** The next entry was committed in `term`. */
-  push(link: Link, term: Term): void {
+  push(link: LogChainLink, term: Term): void {
     this.tip = link;
     this.#byEnd.set(link.endOffset, link);
     const last = this.#byTerm.at(-1);
@@ -28,7 +28,7 @@ export class CommittedLog {
   }
 
   /** The last entry that was committed before `term`. */
-  before(term: Term): Link | undefined {
+  before(term: Term): LogChainLink | undefined {
     return this.#byTerm.findLast((committed) => committed.term < term)?.link;
   }
 }

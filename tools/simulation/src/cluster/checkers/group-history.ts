@@ -1,7 +1,7 @@
 // Checks the responses to group members against the guarantees of a coordinator. Every commit uses a unique offset, and later commits use
 // higher ones. An offset therefore identifies a commit and its order.
 
-import { type Report } from './violations.ts';
+import { type ReportViolation } from './violations.ts';
 
 interface PartitionOffsets {
   /** The highest offset that was sent. */
@@ -11,19 +11,19 @@ interface PartitionOffsets {
 }
 
 export class GroupHistory {
-  readonly #report: Report;
+  readonly #report: ReportViolation;
   readonly #owners = new Map<string, string>();
   readonly #newest = new Map<string, number>();
   readonly #offsets = new Map<string, PartitionOffsets>();
   commits = 0;
   generations = 0;
 
-  constructor(report: Report) {
+  constructor(report: ReportViolation) {
     this.#report = report;
   }
 
   /** The newest generation for which any member received an assignment. */
-  newestTold(group: string): number {
+  newestReported(group: string): number {
     return this.#newest.get(group) ?? -1;
   }
 
@@ -39,7 +39,7 @@ export class GroupHistory {
         `group ${group}, generation ${generation}: partition ${partition} is assigned to both ${owner} and ${member}`,
       );
     }
-    if (generation <= this.newestTold(group)) return;
+    if (generation <= this.newestReported(group)) return;
     this.#newest.set(group, generation);
     this.generations++;
   }
@@ -49,19 +49,19 @@ export class GroupHistory {
     return ++this.#of(group, partition).sent;
   }
 
-  /** `toldBefore`: the value of `newestTold` when the commit was sent. */
+  /** `reportedBefore`: the value of `newestReported` when the commit was sent. */
   acknowledged(
     group: string,
     partition: number,
     offset: number,
     generation: number,
-    toldBefore: number,
+    reportedBefore: number,
   ): void {
     this.commits++;
-    if (generation < toldBefore) {
+    if (generation < reportedBefore) {
       this.#report(
         'stale-generation',
-        `group ${group}: the commit of ${offset} for partition ${partition} was accepted in generation ${generation}, although generation ${toldBefore} was already known`,
+        `group ${group}: the commit of ${offset} for partition ${partition} was accepted in generation ${generation}, although generation ${reportedBefore} was already known`,
       );
     }
     this.#isCertain(group, partition, offset, generation);
@@ -70,8 +70,8 @@ export class GroupHistory {
   /** The lowest offset that a member of this generation may fetch. Commits known only from later generations do not count. */
   floor(group: string, partition: number, generation: number): number {
     let floor = -1;
-    for (const [told, offset] of this.#of(group, partition).certain) {
-      if (told <= generation) floor = Math.max(floor, offset);
+    for (const [reported, offset] of this.#of(group, partition).certain) {
+      if (reported <= generation) floor = Math.max(floor, offset);
     }
     return floor;
   }

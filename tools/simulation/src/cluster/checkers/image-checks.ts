@@ -2,10 +2,10 @@
 // a digest is proportional to the size of the image, so only some offsets are compared, the same ones on every node.
 
 import { type ImageView } from '../nodes/simulated-node.ts';
-import { type Report } from './violations.ts';
+import { type ReportViolation } from './violations.ts';
 
 export interface ImageChecksOptions {
-  readonly report: Report;
+  readonly report: ReportViolation;
   /** Exclusive end of the committed log. */
   readonly committedOffset: () => number;
   /** Compares one in this many offsets. Default: 64. */

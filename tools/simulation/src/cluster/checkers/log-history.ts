@@ -5,7 +5,7 @@
 import { type Offset, type Term } from '@tidemark/core';
 import { decodeVoters, type Entry, type EntryKind, type LogPosition, type VoterSet } from '@tidemark/raft';
 
-export interface Link {
+export interface LogChainLink {
   readonly endOffset: Offset;
   readonly baseOffset: Offset;
   readonly term: Term;
@@ -13,19 +13,19 @@ export interface Link {
   /** Hash of this entry and all previous ones. */
   readonly hash: number;
   /** Undefined only for the common origin. */
-  readonly previous: Link | undefined;
+  readonly previous: LogChainLink | undefined;
   /** Only for `voters` entries. */
   readonly voters: VoterSet | undefined;
   /** The newest `voters` entry up to and including this one. */
-  readonly votersLink: Link | undefined;
+  readonly votersLink: LogChainLink | undefined;
 }
 
 const TERM_STRIDE = 2 ** 32;
 const positionOf = (term: number, endOffset: number): number => term * TERM_STRIDE + endOffset;
 
 export class LogHistory {
-  readonly origin: Link;
-  readonly #links = new Map<number, Link>();
+  readonly origin: LogChainLink;
+  readonly #links = new Map<number, LogChainLink>();
 
   /** `voters`: the voters before the first entry. */
   constructor(voters?: VoterSet) {
@@ -37,14 +37,14 @@ export class LogHistory {
       hash: 0,
       previous: undefined,
       voters,
-      votersLink: undefined as Link | undefined,
+      votersLink: undefined as LogChainLink | undefined,
     };
     if (voters !== undefined) origin.votersLink = origin;
     this.origin = origin;
   }
 
   /** The log that ends with an entry of `term` at `endOffset`, if any replica ever had one. */
-  find({ term, endOffset }: LogPosition): Link | undefined {
+  find({ term, endOffset }: LogPosition): LogChainLink | undefined {
     return endOffset === 0 ? this.origin : this.#links.get(positionOf(term, endOffset));
   }
 
@@ -52,7 +52,7 @@ export class LogHistory {
    * Returns the link for `entry` after `previous`. Returns undefined if a different log already ends with the same term and offset, which
    * means that one term has two histories.
    */
-  extend(previous: Link, entry: Entry): Link | undefined {
+  extend(previous: LogChainLink, entry: Entry): LogChainLink | undefined {
     const hash = hashOf(previous.hash, entry);
     const position = positionOf(entry.term, entry.endOffset);
     const known = this.#links.get(position);
@@ -70,14 +70,14 @@ export class LogHistory {
 }
 
 /** The prefix of `link`'s log that ends at `endOffset`. Undefined if no entry ends there. */
-export function prefixOf(link: Link, endOffset: number): Link | undefined {
-  let at: Link | undefined = link;
+export function logPrefixAt(link: LogChainLink, endOffset: number): LogChainLink | undefined {
+  let at: LogChainLink | undefined = link;
   while (at !== undefined && at.endOffset > endOffset) at = at.previous;
   return at?.endOffset === endOffset ? at : undefined;
 }
 
 /** Format for messages: `term:endOffset#hash`. */
-export function nameOf({ term, endOffset, hash }: Link): string {
+export function formatLogLink({ term, endOffset, hash }: LogChainLink): string {
   return `${term}:${endOffset}#${(hash >>> 0).toString(16)}`;
 }
 

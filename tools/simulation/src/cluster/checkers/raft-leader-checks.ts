@@ -2,7 +2,7 @@
 
 import type { Term } from '@tidemark/core';
 import type { Checker, CheckerState } from './checker.ts';
-import { nameOf, prefixOf } from './log-history.ts';
+import { formatLogLink, logPrefixAt } from './log-history.ts';
 
 /** Election safety (Raft, figure 3): at most one leader per term. A restarted replica counts as a different leader. */
 export function electionSafety({ report }: CheckerState): Checker {
@@ -21,13 +21,13 @@ export function electionSafety({ report }: CheckerState): Checker {
  * A leader commits by counting replicas only for entries of its own term, and this commits older entries indirectly (Raft, 5.4.2 and figure
  * 8). A violation causes data loss only in combination with three other events, so this checks the rule itself.
  */
-export function leaderCommit({ report }: CheckerState): Checker {
+export function leaderCommitSafety({ report }: CheckerState): Checker {
   return {
     committed: ({ role, name, term, committed }) => {
       if (role !== 'leader' || committed.term === term) return;
       report(
         'leader-commit',
-        `${name} is the leader of term ${term} and directly committed ${nameOf(committed)} of an older term`,
+        `${name} is the leader of term ${term} and directly committed ${formatLogLink(committed)} of an older term`,
       );
     },
   };
@@ -41,10 +41,10 @@ export function leaderCompleteness({ report, committed }: CheckerState): Checker
   return {
     elected: ({ name, term, tip }) => {
       const last = committed.before(term);
-      if (last === undefined || prefixOf(tip, last.endOffset) === last) return;
+      if (last === undefined || logPrefixAt(tip, last.endOffset) === last) return;
       report(
         'leader-completeness',
-        `${name} is the leader of term ${term}, but its log up to ${nameOf(tip)} does not contain the committed entry ${nameOf(last)}`,
+        `${name} is the leader of term ${term}, but its log up to ${formatLogLink(tip)} does not contain the committed entry ${formatLogLink(last)}`,
       );
     },
   };

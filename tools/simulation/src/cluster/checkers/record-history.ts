@@ -1,7 +1,7 @@
 // Compares acknowledged and consumed records with the final state of the cluster. Every value is written once by one producer, so it
 // identifies a record. The names of anomalies follow Jepsen and Kafka.
 
-import { type Report } from './violations.ts';
+import { type ReportViolation } from './violations.ts';
 
 /** A record's value in the log: `producer:number`. */
 export type RecordValue = string;
@@ -26,14 +26,14 @@ class PartitionHistory {
 }
 
 export class RecordHistory {
-  readonly #report: Report;
+  readonly #report: ReportViolation;
   readonly #partitions = new Map<string, PartitionHistory>();
   acknowledged = 0;
   read = 0;
   /** Records acknowledged with acks=1 that are missing, which is allowed. */
   lost = 0;
 
-  constructor(report: Report) {
+  constructor(report: ReportViolation) {
     this.#report = report;
   }
 

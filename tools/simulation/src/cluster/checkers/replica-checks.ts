@@ -5,7 +5,7 @@
 
 import { OFFSETS_TOPIC, partitionName, type Offset, type PartitionIndex } from '@tidemark/core';
 import { isCompacted, type PartitionLog } from '@tidemark/log';
-import { type PartitionPlace } from '../nodes/simulated-node.ts';
+import { type PartitionMetadata } from '../nodes/simulated-node.ts';
 import { type RecordHistory } from './record-history.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
 
@@ -25,13 +25,13 @@ export interface OpenReplica {
 }
 
 /** Uses the newest image, because a newly elected controller may not have replayed all committed records yet. */
-export function placesOf(world: SimWorld, topic: string): readonly PartitionPlace[] {
+export function partitionStatesOf(world: SimWorld, topic: string): readonly PartitionMetadata[] {
   return world.furthest()?.partitionsOf(topic) ?? [];
 }
 
 export function openReplicas(
   world: SimWorld,
-  { topic, partition, replicas }: PartitionPlace,
+  { topic, partition, replicas }: PartitionMetadata,
 ): readonly OpenReplica[] {
   const open: OpenReplica[] = [];
   for (const { id, key, node } of world.hosts) {
@@ -69,44 +69,46 @@ export class ReplicaChecks {
     this.#history = history;
     world.onCommitted((topic, partition) => {
       if (topic !== RECORD_TOPIC && topic !== OFFSETS_TOPIC) return;
-      const place = this.#places(topic)[partition];
-      if (place !== undefined) this.#look(place);
+      const partitionState = this.#partitionStates(topic)[partition];
+      if (partitionState !== undefined) this.#check(partitionState);
     });
   }
 
   observe(): void {
     for (const topic of [RECORD_TOPIC, OFFSETS_TOPIC]) {
-      for (const place of this.#places(topic)) this.#look(place);
+      for (const partitionState of this.#partitionStates(topic)) this.#check(partitionState);
     }
   }
 
   /** None while all nodes that know the newest metadata are down. Older metadata can contain replicas that have left the ISR since. */
-  #places(topic: string): readonly PartitionPlace[] {
+  #partitionStates(topic: string): readonly PartitionMetadata[] {
     const offset = this.#world.furthest()?.image.offset ?? -1;
     if (offset < this.#imageOffset) return [];
     this.#imageOffset = offset;
-    return placesOf(this.#world, topic);
+    return partitionStatesOf(this.#world, topic);
   }
 
   /** Only open replicas can be checked. */
-  #look(place: PartitionPlace): void {
-    const seen = this.#seen(place);
-    const replicas = openReplicas(this.#world, place);
+  #check(partitionState: PartitionMetadata): void {
+    const seen = this.#seen(partitionState);
+    const replicas = openReplicas(this.#world, partitionState);
     let { committed } = seen;
     for (const { id, replica, log, highWatermark, isLeader, leaderEpoch } of replicas) {
       // It may have to copy the partition again.
-      const mayRestart = isCompacted(log.config) && !place.isr.includes(id) && !place.elr.includes(id);
+      const mayRestart =
+        isCompacted(log.config) && !partitionState.isr.includes(id) && !partitionState.elr.includes(id);
       if (mayRestart) this.#highWatermarks.delete(replica);
       this.#knows(seen.name, id, replica, highWatermark);
       if (isLeader) this.#leads(seen, leaderEpoch, id);
-      if (isLeader && leaderEpoch === place.leaderEpoch) committed = Math.max(committed, highWatermark);
+      if (isLeader && leaderEpoch === partitionState.leaderEpoch)
+        committed = Math.max(committed, highWatermark);
     }
     seen.committed = committed;
     const deletedBefore = this.#history.deletedBefore(seen.name);
     for (const replica of replicas) {
       const { id, log } = replica;
       this.#keepsDeletion(seen, replica, deletedBefore);
-      const mayLead = place.isr.includes(id) || place.elr.includes(id);
+      const mayLead = partitionState.isr.includes(id) || partitionState.elr.includes(id);
       if (mayLead && log.durableLogStartOffset < deletedBefore) {
         this.#world.violations.report(
           'deleted-record-back',
@@ -131,7 +133,7 @@ export class ReplicaChecks {
     this.#world.violations.report('deleted-record-back', what);
   }
 
-  #seen({ topic, partition }: PartitionPlace): SeenPartition {
+  #seen({ topic, partition }: PartitionMetadata): SeenPartition {
     let partitions = this.#partitions.get(topic);
     if (partitions === undefined) this.#partitions.set(topic, (partitions = []));
     return (partitions[partition] ??= {

@@ -3,7 +3,7 @@
 
 import { type Term } from '@tidemark/core';
 import { replicaName, type ReplicaKey, type Role } from '@tidemark/raft';
-import { type Link } from './log-history.ts';
+import { type LogChainLink } from './log-history.ts';
 
 export class ReplicaView {
   readonly key: ReplicaKey;
@@ -12,14 +12,14 @@ export class ReplicaView {
   role: Role = 'observer';
   term = 0 as Term;
   /** The last entry of the log in memory. */
-  tip: Link;
+  tip: LogChainLink;
   /** The last entry that the replica knows to be committed. */
-  committed: Link;
+  committed: LogChainLink;
   /** Entries after `committed`, oldest first, starting at `#head`. */
-  #pending: Link[] = [];
+  #pending: LogChainLink[] = [];
   #head = 0;
 
-  constructor(key: ReplicaKey, incarnation: number, origin: Link) {
+  constructor(key: ReplicaKey, incarnation: number, origin: LogChainLink) {
     this.key = key;
     this.incarnation = incarnation;
     this.name = `${replicaName(key)}/${incarnation}`;
@@ -28,18 +28,18 @@ export class ReplicaView {
   }
 
   /** Replaces the log. Everything up to `committed` is known to be committed. */
-  restart(tip: Link, committed: Link): void {
+  restart(tip: LogChainLink, committed: LogChainLink): void {
     this.tip = tip;
     this.committed = committed;
     this.#pending = [];
     this.#head = 0;
-    for (let at: Link | undefined = tip; at !== undefined && at !== committed; at = at.previous) {
+    for (let at: LogChainLink | undefined = tip; at !== undefined && at !== committed; at = at.previous) {
       this.#pending.push(at);
     }
     this.#pending.reverse();
   }
 
-  push(link: Link): void {
+  push(link: LogChainLink): void {
     this.tip = link;
     this.#pending.push(link);
   }
@@ -53,7 +53,7 @@ export class ReplicaView {
   }
 
   /** Commits and returns the next entry if it ends at or below `endOffset`. */
-  commitNext(endOffset: number): Link | undefined {
+  commitNext(endOffset: number): LogChainLink | undefined {
     const next = this.#pending[this.#head];
     if (next === undefined || next.endOffset > endOffset) return undefined;
     this.#head++;

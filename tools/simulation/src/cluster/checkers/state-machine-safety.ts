@@ -1,15 +1,18 @@
 // State machine safety (Raft, figure 3): if two replicas have committed an entry at the same offset, their logs are identical up to there.
 // This also applies across restarts and to snapshots.
 
-import { nameOf, type Link } from './log-history.ts';
+import { formatLogLink, type LogChainLink } from './log-history.ts';
 import { type Checker, type CheckerState } from './checker.ts';
 
 export function stateMachineSafety({ report, committed }: CheckerState): Checker {
-  const check = (name: string, link: Link, doing: string): void => {
+  const check = (name: string, link: LogChainLink, doing: string): void => {
     const known = committed.at(link.endOffset);
     if (known === link) return;
-    const there = known === undefined ? 'no entry with this end offset' : nameOf(known);
-    report('state-machine-safety', `${name} ${doing} ${nameOf(link)}, but the committed entry is ${there}`);
+    const existing = known === undefined ? 'no entry with this end offset' : formatLogLink(known);
+    report(
+      'state-machine-safety',
+      `${name} ${doing} ${formatLogLink(link)}, but the committed entry is ${existing}`,
+    );
   };
   return {
     started: (view) => check(view.name, view.committed, 'starts with'),
@@ -17,7 +20,7 @@ export function stateMachineSafety({ report, committed }: CheckerState): Checker
       if (view.committed.endOffset < before.endOffset) {
         report(
           'state-machine-safety',
-          `${view.name} replaced ${nameOf(before)} by an older snapshot of ${nameOf(view.committed)}`,
+          `${view.name} replaced ${formatLogLink(before)} by an older snapshot of ${formatLogLink(view.committed)}`,
         );
       } else check(view.name, view.committed, 'installed a snapshot of');
     },

@@ -5,21 +5,21 @@ import { type Offset, partitionName } from '@tidemark/core';
 import { type PartitionLog } from '@tidemark/log';
 import { AbortedFilter, type Codecs, RecordCursor } from '@tidemark/record';
 import { type SimWorld } from '../nodes/sim-world.ts';
-import { type PartitionPlace } from '../nodes/simulated-node.ts';
-import { openReplicas, placesOf } from './replica-checks.ts';
+import { type PartitionMetadata } from '../nodes/simulated-node.ts';
+import { openReplicas, partitionStatesOf } from './replica-checks.ts';
 
-export const TABLE = 'table';
+export const TABLE_TOPIC = 'table';
 /** Also has a retention time. */
-export const EXPIRING_TABLE = 'expiring-table';
+export const EXPIRING_TABLE_TOPIC = 'expiring-table';
 /** The value of all records of aborted transactions. */
-export const ABORTED = 'aborted';
+export const ABORTED_VALUE = 'aborted';
 
 type Table = ReadonlyMap<string, string>;
 
 export class TableChecks {
   readonly #world: SimWorld;
   readonly #topics: readonly string[];
-  /** Keys of `TABLE` that must have a value. */
+  /** Keys of `TABLE_TOPIC` that must have a value. */
   readonly #written = new Set<string>();
   /** Topics and keys whose deletion was acknowledged. */
   readonly #deleted = new Set<string>();
@@ -32,11 +32,11 @@ export class TableChecks {
   }
 
   written(topic: string, key: string): void {
-    if (topic === TABLE) this.#written.add(key);
+    if (topic === TABLE_TOPIC) this.#written.add(key);
   }
 
   deleting(topic: string, key: string): void {
-    if (topic === TABLE) this.#written.delete(key);
+    if (topic === TABLE_TOPIC) this.#written.delete(key);
   }
 
   deleted(topic: string, key: string): void {
@@ -56,21 +56,22 @@ export class TableChecks {
   }
 
   async #checkAll(): Promise<string | undefined> {
-    for (const place of this.#topics.flatMap((topic) => placesOf(this.#world, topic))) {
-      const missing = await this.#check(place);
+    for (const partitionState of this.#topics.flatMap((topic) => partitionStatesOf(this.#world, topic))) {
+      const missing = await this.#check(partitionState);
       if (missing !== undefined) return missing;
     }
     return undefined;
   }
 
-  async #check(place: PartitionPlace): Promise<string | undefined> {
-    const name = partitionName(place.topic, place.partition);
-    const replicas = openReplicas(this.#world, place);
+  async #check(partitionState: PartitionMetadata): Promise<string | undefined> {
+    const name = partitionName(partitionState.topic, partitionState.partition);
+    const replicas = openReplicas(this.#world, partitionState);
     const endOffset = replicas[0]?.log.nextOffset;
     const isSettled = (): boolean =>
       replicas.every(({ log, highWatermark }) => highWatermark === endOffset && log.nextOffset === endOffset);
-    const count = place.replicas.length;
-    if (replicas.length < count || place.isr.length < count || !isSettled()) return `all replicas of ${name}`;
+    const count = partitionState.replicas.length;
+    if (replicas.length < count || partitionState.isr.length < count || !isSettled())
+      return `all replicas of ${name}`;
     // Retention removes whole segments, and these differ between replicas.
     const startOffset = Math.max(...replicas.map(({ log }) => log.logStartOffset)) as Offset;
     const tables: Table[] = [];
@@ -82,7 +83,7 @@ export class TableChecks {
       }
       const table = await readTable(log, startOffset);
       if (table === undefined || !isSettled()) return `reading ${name} on node ${id}`;
-      this.#checkTable(place.topic, `${name} on node ${id}`, table);
+      this.#checkTable(partitionState.topic, `${name} on node ${id}`, table);
       tables.push(table);
     }
     for (const [at, table] of tables.entries()) {
@@ -98,11 +99,12 @@ export class TableChecks {
   #checkTable(topic: string, where: string, table: Table): void {
     const { report } = this.#world.violations;
     for (const [key, value] of table) {
-      if (value === ABORTED) report('aborted-record-visible', `${where} has the aborted value of ${key}`);
+      if (value === ABORTED_VALUE)
+        report('aborted-record-visible', `${where} has the aborted value of ${key}`);
       if (this.#deleted.has(`${topic} ${key}`))
         report('deleted-record-back', `${where} has the deleted ${key}`);
     }
-    const lost = topic === TABLE ? [...this.#written].find((key) => !table.has(key)) : undefined;
+    const lost = topic === TABLE_TOPIC ? [...this.#written].find((key) => !table.has(key)) : undefined;
     if (lost !== undefined) report('lost-write', `${where} lacks the acknowledged ${lost}`);
   }
 }

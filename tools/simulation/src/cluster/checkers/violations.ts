@@ -119,7 +119,7 @@ export interface Violation {
   readonly trace: readonly string[];
 }
 
-export type Report = (checker: CheckerName, what: string) => void;
+export type ReportViolation = (checker: CheckerName, what: string) => void;
 
 export class Violations {
   readonly #clock: SimClock;
@@ -133,7 +133,7 @@ export class Violations {
     return this.#first;
   }
 
-  readonly report: Report = (checker, what) => {
+  readonly report: ReportViolation = (checker, what) => {
     if (this.#first !== undefined) return;
     const { trace, events } = this.#clock;
     trace.note('VIOLATION', checker);

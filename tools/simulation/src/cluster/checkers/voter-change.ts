@@ -2,10 +2,10 @@
 // after the previous one and an entry of its own term are committed (the correction of 2015).
 
 import { replicaName, VACANT_DIRECTORY, type VoterSet } from '@tidemark/raft';
-import { nameOf } from './log-history.ts';
+import { formatLogLink } from './log-history.ts';
 import { type Checker, type CheckerState } from './checker.ts';
 
-export function voterChange({ report }: CheckerState): Checker {
+export function voterChangeSafety({ report }: CheckerState): Checker {
   return {
     appending: (view, link) => {
       if (link.voters === undefined) return;
@@ -17,19 +17,19 @@ export function voterChange({ report }: CheckerState): Checker {
         Math.abs(old.length - link.voters.length),
       );
       if (difference > 1) {
-        report('voter-change', `${nameOf(link)} changes ${difference} voters at once`);
+        report('voter-change', `${formatLogLink(link)} changes ${difference} voters at once`);
       }
       // The first leader writes the initial voter set into the log, which changes nothing.
       if (view.role !== 'leader' || difference === 0) return;
       if (before !== undefined && before.endOffset > view.committed.endOffset) {
         report(
           'voter-change',
-          `${view.name} started voter change ${nameOf(link)} before ${nameOf(before)} was committed`,
+          `${view.name} started voter change ${formatLogLink(link)} before ${formatLogLink(before)} was committed`,
         );
       } else if (view.committed.term !== view.term) {
         report(
           'voter-change',
-          `${view.name} started voter change ${nameOf(link)} before an entry of its term ${view.term} was committed`,
+          `${view.name} started voter change ${formatLogLink(link)} before an entry of its term ${view.term} was committed`,
         );
       }
     },

@@ -48,8 +48,8 @@ function read(world: SimWorld, reader: string, node: SimulatedNode, replicas: Re
     for (let left = PUSHES_PER_PARTITION * backlogs.length; left > 0; left--) {
       const pushes = await session.next();
       if (pushes === undefined) return;
-      replicas.responseBudget.giveBack(pushes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
-      const turns = backlogs.map((backlog, at) => {
+      replicas.responseBudget.release(pushes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+      const progressList = backlogs.map((backlog, at) => {
         const push = pushes.find(({ positionId }) => positionId === at);
         // A partition with an error has left the stream.
         if (push !== undefined) backlog.offset = push.failure === undefined ? push.nextOffset : backlog.end;
@@ -60,7 +60,7 @@ function read(world: SimWorld, reader: string, node: SimulatedNode, replicas: Re
           isServed: push !== undefined,
         };
       });
-      fairness.response(turns);
+      fairness.response(progressList);
     }
   };
   void take();

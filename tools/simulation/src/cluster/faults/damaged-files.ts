@@ -16,19 +16,19 @@ const patterns = {
   checkpoints: /^[a-z-]+-checkpoint$/,
 } as const;
 
-export type DamagedKind = keyof typeof patterns;
-export const damagedKinds = Object.keys(patterns) as readonly DamagedKind[];
+export type DamagedFileKind = keyof typeof patterns;
+export const damagedFileKinds = Object.keys(patterns) as readonly DamagedFileKind[];
 
 /** These are restored from each other. */
-const COPIES: ReadonlySet<DamagedKind> = new Set(['manifests', 'topic-ids', 'checkpoints']);
+const COPIES: ReadonlySet<DamagedFileKind> = new Set(['manifests', 'topic-ids', 'checkpoints']);
 
 /** The damage to the disk of one machine. */
 export class DamagedFiles {
-  #next: { readonly kind: DamagedKind; readonly prng: SimPrng } | undefined;
+  #next: { readonly kind: DamagedFileKind; readonly prng: SimPrng } | undefined;
   #hasLostCopy = false;
 
   /** Takes effect before the next process starts. */
-  plan(kind: DamagedKind, prng: SimPrng): void {
+  plan(kind: DamagedFileKind, prng: SimPrng): void {
     this.#next = { kind, prng };
   }
 

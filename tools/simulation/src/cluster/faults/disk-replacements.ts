@@ -8,7 +8,7 @@ import type { SimPrng } from '../../ports/sim-prng.ts';
 import { RECORD_TOPIC } from '../checkers/replica-checks.ts';
 import type { SimHost } from '../nodes/sim-host.ts';
 import type { SimWorld } from '../nodes/sim-world.ts';
-import { shuffled } from '../shuffled.ts';
+import { shuffle } from '../shuffle.ts';
 import type { VoterChanges } from './voter-changes.ts';
 
 /** Interval of the supervisor's readiness probe, in milliseconds. */
@@ -51,7 +51,7 @@ export class DiskReplacements {
   /** Replaces the disks of all voters, one after another. */
   inTurn(prng: SimPrng): void {
     const voters = this.#world.hosts.filter((host) => this.#voters.isVoter(host));
-    this.#next(shuffled(voters, prng), prng);
+    this.#next(shuffle(voters, prng), prng);
   }
 
   #next(hosts: readonly SimHost[], prng: SimPrng): void {

@@ -1,16 +1,22 @@
 // The faults that a nemesis can inject, as data. A schedule is a list of faults. It is derived from a seed, shortened when a failure is
 // shrunk, and saved as JSON for regressions. `pick` seeds the choices made when the fault strikes: a node, victims, a direction.
 
-import { type DiskErrorCode } from '@tidemark/core';
-import { crashModes } from '../../ports/crash-survivors.ts';
-import { type DiskOperation } from '../../ports/disk-step.ts';
-import { type NetworkFaults } from '../../ports/sim-network.ts';
-import { type SimPrng } from '../../ports/sim-prng.ts';
-import { type EndMode, type HangScope, hangScopes } from '../nodes/sim-host.ts';
-import { damagedKinds, type DamagedKind } from './damaged-files.ts';
+import type { DiskErrorCode } from '@tidemark/core';
+import type { DiskOperation } from '../../ports/disk-step.ts';
+import type { NetworkFaults } from '../../ports/sim-network.ts';
+import type { SimPrng } from '../../ports/sim-prng.ts';
+import { crashModes } from '../../ports/state-after-crash.ts';
+import { type ProcessEndMode, type HangScope, hangScopes } from '../nodes/sim-host.ts';
+import { damagedFileKinds, type DamagedFileKind } from './damaged-files.ts';
 
-export type PartitionShape = 'halves' | 'isolate-leader' | 'isolate-one' | 'bridge' | 'one-way' | 'ring';
-export type Victims = 'one' | 'leader' | 'minority' | 'majority' | 'all';
+export type NetworkPartitionShape =
+  | 'halves'
+  | 'isolate-leader'
+  | 'isolate-one'
+  | 'bridge'
+  | 'one-way'
+  | 'ring';
+export type FaultTargets = 'one' | 'leader' | 'minority' | 'majority' | 'all';
 
 /** The time since the start of the fault phase, and the duration of the fault, in milliseconds. */
 interface Timed {
@@ -22,7 +28,7 @@ interface Timed {
 
 export type Fault = Timed &
   (
-    | { readonly type: 'partition'; readonly shape: PartitionShape }
+    | { readonly type: 'partition'; readonly shape: NetworkPartitionShape }
     | {
         readonly type: 'network';
         readonly dropOneIn: number;
@@ -30,9 +36,9 @@ export type Fault = Timed &
         readonly reorderOneIn: number;
       }
     | { readonly type: 'slow-link'; readonly delayFactor: number; readonly bytesPerMs: number }
-    | { readonly type: 'crash'; readonly victims: Victims; readonly mode: EndMode }
+    | { readonly type: 'crash'; readonly victims: FaultTargets; readonly mode: ProcessEndMode }
     /** A clean shutdown: the node hands over its leaderships and closes its log directory. `mode` may then add a power failure. */
-    | { readonly type: 'stop'; readonly mode: EndMode }
+    | { readonly type: 'stop'; readonly mode: ProcessEndMode }
     | {
         /**
          * A power failure right after the node has sent its nth message of this type. Everything that the message promised must be on disk.
@@ -45,7 +51,7 @@ export type Fault = Timed &
         /** Ends the leader first, to cause an election. */
         readonly election: boolean;
       }
-    | { readonly type: 'pause'; readonly victims: Victims }
+    | { readonly type: 'pause'; readonly victims: FaultTargets }
     | { readonly type: 'clock'; readonly rate: number; readonly wallJumpMs: number }
     | {
         readonly type: 'disk-fault';
@@ -58,7 +64,7 @@ export type Fault = Timed &
         /** A sync of records fails, and its data is lost. `forMs` later, processes end according to `mode`. */
         readonly type: 'failed-sync';
         readonly skip: number;
-        readonly mode: EndMode;
+        readonly mode: ProcessEndMode;
         readonly victims: 'itself' | 'all';
       }
     | {
@@ -77,9 +83,9 @@ export type Fault = Timed &
     | {
         /** Files that can be rebuilt are damaged while a node is down. `isClean`: it shuts down first. */
         readonly type: 'damaged-files';
-        readonly kind: DamagedKind;
+        readonly kind: DamagedFileKind;
         readonly isClean: boolean;
-        readonly mode: EndMode;
+        readonly mode: ProcessEndMode;
       }
     | { readonly type: 'disk-full'; readonly bytes: number }
     | { readonly type: 'short-writes'; readonly oneIn: number }
@@ -88,7 +94,7 @@ export type Fault = Timed &
         /** Operations do not return for `forMs` and `moreMs`, which is often long enough for the node to withdraw. */
         readonly type: 'hang-disk';
         readonly scope: HangScope;
-        readonly victims: Victims;
+        readonly victims: FaultTargets;
         readonly moreMs: number;
       }
     | { readonly type: 'transfer' }
@@ -111,7 +117,7 @@ export type Fault = Timed &
     | { readonly type: 'replace-disks' }
   );
 
-export interface Schedule {
+export interface FaultSchedule {
   /** Permanent network faults. Undefined: none. */
   readonly network?: NetworkFaults | undefined;
   readonly faults: readonly Fault[];
@@ -121,7 +127,7 @@ export interface Schedule {
 
 type Untimed = Fault extends infer F ? (F extends Fault ? Omit<F, keyof Timed> : never) : never;
 
-const SHAPES: readonly PartitionShape[] = [
+const SHAPES: readonly NetworkPartitionShape[] = [
   'halves',
   'isolate-leader',
   'isolate-one',
@@ -229,7 +235,7 @@ const kinds: readonly (readonly [weight: number, draw: (prng: SimPrng) => Untime
     14,
     (prng) => ({
       type: 'damaged-files',
-      kind: anyOf(prng, damagedKinds),
+      kind: anyOf(prng, damagedFileKinds),
       isClean: prng.below(3) > 0,
       mode: anyOf(prng, ['kill', ...crashModes]),
     }),
@@ -258,7 +264,7 @@ const kinds: readonly (readonly [weight: number, draw: (prng: SimPrng) => Untime
 ];
 
 /** A random schedule of `count` faults over `durationMs`. */
-export function drawSchedule(prng: SimPrng, count: number, durationMs: number): Schedule {
+export function randomFaultSchedule(prng: SimPrng, count: number, durationMs: number): FaultSchedule {
   const weights = kinds.reduce((sum, [weight]) => sum + weight, 0);
   const faults = Array.from({ length: count }, (): Fault => {
     let left = prng.below(weights);

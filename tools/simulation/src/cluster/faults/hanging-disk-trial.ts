@@ -3,12 +3,12 @@
 
 import { type NodeId } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';
-import { placesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
+import { partitionStatesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
 import { type RecordLoad } from '../loads/record-load.ts';
 import { type HangScope, type SimHost } from '../nodes/sim-host.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
 import { DISK_HANG_TIMEOUT_MS } from '../nodes/simulated-settings.ts';
-import { untilAllServe } from './reachability-trial.ts';
+import { waitUntilAllBrokersServe } from './reachability-trial.ts';
 
 /** Without `reads`: a node that reads nothing is right not to notice. */
 const SCOPES: readonly HangScope[] = ['syncs', 'writes', 'log', 'store', 'everything'];
@@ -53,7 +53,7 @@ export class HangingDiskTrial {
     });
     // Sessions that were not extended can still expire, and recent stalls are forgotten.
     await clock.advance(1_000);
-    if (this.#isGoing()) await untilAllServe(this.#world);
+    if (this.#isGoing()) await waitUntilAllBrokersServe(this.#world);
   }
 
   async #hangAll(): Promise<void> {
@@ -96,8 +96,8 @@ export class HangingDiskTrial {
   /** The active controller or the leader of a partition. Undefined if earlier faults have left too few voters to do without it. */
   #victim(): SimHost | undefined {
     const world = this.#world;
-    const [place] = placesOf(world, RECORD_TOPIC);
-    const victim = this.#prng.chance(2) ? world.leader() : world.host(place?.leader as NodeId);
+    const [partitionState] = partitionStatesOf(world, RECORD_TOPIC);
+    const victim = this.#prng.chance(2) ? world.leader() : world.host(partitionState?.leader as NodeId);
     const voters = world.voters();
     return voters.length > 2 || !voters.some(({ nodeId }) => nodeId === victim?.id) ? victim : undefined;
   }

@@ -1,15 +1,15 @@
 // Outages that outlast every retention and expiry time. Only runs with `OutageLoad` have them, because only there these times are short.
 
 import { type SimPrng } from '../../ports/sim-prng.ts';
-import { placesOf } from '../checkers/replica-checks.ts';
-import { TABLE } from '../checkers/table-checks.ts';
+import { partitionStatesOf } from '../checkers/replica-checks.ts';
+import { TABLE_TOPIC } from '../checkers/table-checks.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
-import { type Fault, type Schedule } from './faults.ts';
+import { type Fault, type FaultSchedule } from './faults.ts';
 
 const HOWS = ['kill', 'nothing', 'pause'] as const;
 
 /** Adds long outages to a schedule of more than 6 s. */
-export function withLongOutages(schedule: Schedule, prng: SimPrng): Schedule {
+export function withLongOutages(schedule: FaultSchedule, prng: SimPrng): FaultSchedule {
   const { faults, durationMs } = schedule;
   const outages = Array.from({ length: 1 + prng.below(2) }, (): Fault => ({
     type: 'long-outage',
@@ -24,7 +24,7 @@ export function withLongOutages(schedule: Schedule, prng: SimPrng): Schedule {
 
 /** Takes a replica of the compacted topic away. Returns a function that brings it back. */
 export function beginLongOutage(world: SimWorld, how: (typeof HOWS)[number], prng: SimPrng): () => void {
-  const replicas = placesOf(world, TABLE)[0]?.replicas;
+  const replicas = partitionStatesOf(world, TABLE_TOPIC)[0]?.replicas;
   const candidates = world.hosts.filter(({ id }) => replicas?.includes(id) ?? true);
   const host = prng.pick(candidates);
   if (how === 'pause') {

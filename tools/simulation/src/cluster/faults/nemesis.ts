@@ -4,21 +4,21 @@
 // because acknowledged data is synced.
 
 import { isInternalTopic, OFFSETS_TOPIC, type NodeId } from '@tidemark/core';
-import { type ReplicaKey } from '@tidemark/raft';
+import type { ReplicaKey } from '@tidemark/raft';
 import { noNetworkFaults } from '../../ports/sim-network.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
-import { Ambushes } from './ambushes.ts';
-import { DiskReplacements } from './disk-replacements.ts';
-import { type Fault, type Schedule, type Victims } from './faults.ts';
-import { beginLongOutage } from './long-outage.ts';
-import { cutNetwork } from './network-cut.ts';
 import { isClientTopic } from '../checkers/client-history.ts';
 import { RECORD_TOPIC } from '../checkers/replica-checks.ts';
-import { EXPIRING_TABLE, TABLE } from '../checkers/table-checks.ts';
-import { shuffled } from '../shuffled.ts';
-import { type SimHost } from '../nodes/sim-host.ts';
-import { type PartitionPlace, type SimulatedNode } from '../nodes/simulated-node.ts';
-import { type SimWorld } from '../nodes/sim-world.ts';
+import { EXPIRING_TABLE_TOPIC, TABLE_TOPIC } from '../checkers/table-checks.ts';
+import type { SimHost } from '../nodes/sim-host.ts';
+import type { SimWorld } from '../nodes/sim-world.ts';
+import type { PartitionMetadata, SimulatedNode } from '../nodes/simulated-node.ts';
+import { shuffle } from '../shuffle.ts';
+import { DiskReplacements } from './disk-replacements.ts';
+import type { Fault, FaultSchedule, FaultTargets } from './faults.ts';
+import { beginLongOutage } from './long-outage.ts';
+import { partitionNetwork } from './network-partition.ts';
+import { TargetedFaults } from './targeted-faults.ts';
 import { VoterChanges } from './voter-changes.ts';
 
 const COMMAND_TIMEOUT_MS = 1_000;
@@ -29,7 +29,7 @@ export class Nemesis {
   readonly #world: SimWorld;
   readonly #voters: VoterChanges;
   readonly #disks: DiskReplacements;
-  readonly #ambushes: Ambushes;
+  readonly #targetedFaults: TargetedFaults;
   #isHealing = false;
   #usualNetwork = noNetworkFaults;
 
@@ -37,11 +37,11 @@ export class Nemesis {
     this.#world = world;
     this.#voters = new VoterChanges(world);
     this.#disks = new DiskReplacements(world, this.#voters, (host) => this.#mayWipe(host));
-    this.#ambushes = new Ambushes(world);
+    this.#targetedFaults = new TargetedFaults(world);
   }
 
   /** Schedules all faults, relative to the current time. */
-  begin({ faults, network = noNetworkFaults }: Schedule): void {
+  begin({ faults, network = noNetworkFaults }: FaultSchedule): void {
     this.#usualNetwork = network;
     this.#world.network.faults = network;
     for (const fault of faults) {
@@ -59,10 +59,10 @@ export class Nemesis {
     this.#isHealing = true;
     this.#voters.stop();
     this.#disks.stop();
-    this.#ambushes.end();
+    this.#targetedFaults.end();
     this.#world.network.heal();
     for (const host of this.#world.hosts) {
-      host.mend();
+      host.clearFaults();
       host.resume();
       host.setClock(1, 0);
       host.start();
@@ -79,7 +79,7 @@ export class Nemesis {
     clock.trace.note('nemesis', fault.type);
     switch (fault.type) {
       case 'partition':
-        return cutNetwork(this.#world, fault.shape, prng);
+        return partitionNetwork(this.#world, fault.shape, prng);
       case 'network':
         return this.#disturbNetwork(fault);
       case 'slow-link': {
@@ -100,7 +100,7 @@ export class Nemesis {
       case 'damaged-files':
         return this.#damageFiles(fault, prng);
       case 'crash-after-send':
-        return this.#ambushes.crashAfterSend(fault);
+        return this.#targetedFaults.crashAfterSend(fault);
       case 'pause': {
         const victims = this.#victims(fault.victims, prng);
         for (const host of victims) host.pause();
@@ -115,27 +115,27 @@ export class Nemesis {
         const host = this.#any(prng);
         const { operation, error, skip, inStore } = fault;
         host.inject({ error, skip, ...(operation === undefined || inStore ? {} : { operation }) }, inStore);
-        return () => this.#mendAndRestart(host);
+        return () => this.#repairAndRestart(host);
       }
       case 'failed-sync':
-        this.#ambushes.failSync(fault, prng);
+        this.#targetedFaults.failSync(fault, prng);
         return undefined;
       case 'lonely-return': {
         const host = this.#any(prng);
         if (fault.how !== 'wipe') host.end(fault.how);
         else if (this.#mayWipe(host)) this.#disks.wipe(host, prng);
         else return undefined;
-        return () => this.#ambushes.returnAlone(host, fault.cutMs);
+        return () => this.#targetedFaults.returnAlone(host, fault.cutMs);
       }
       case 'long-outage':
         return beginLongOutage(this.#world, fault.how, prng);
       case 'late-snapshot':
-        this.#ambushes.lateSnapshot(this.#any(prng), fault.awayMs);
+        this.#targetedFaults.lateSnapshot(this.#any(prng), fault.awayMs);
         return undefined;
       case 'disk-full': {
         const host = this.#any(prng);
         host.fill(fault.bytes);
-        return () => this.#mendAndRestart(host);
+        return () => this.#repairAndRestart(host);
       }
       case 'short-writes': {
         const host = this.#any(prng);
@@ -150,16 +150,16 @@ export class Nemesis {
       case 'hang-disk':
         return this.#hangDisks(fault, prng);
       case 'transfer':
-        this.#ask(
+        this.#send(
           (host) => host.node!.transferLeadership(this.#transferTarget(prng), COMMAND_TIMEOUT_MS),
           prng,
         );
         return undefined;
       case 'elect-leaders':
-        this.#ask((host) => host.node!.electPreferred(COMMAND_TIMEOUT_MS), prng);
+        this.#send((host) => host.node!.electPreferred(COMMAND_TIMEOUT_MS), prng);
         return undefined;
       case 'reassign':
-        this.#ask((host) => this.#reassign(host.node!, prng), prng);
+        this.#send((host) => this.#reassign(host.node!, prng), prng);
         return undefined;
       case 'add-voter':
         void this.#voters.change(prng, 'add');
@@ -224,8 +224,8 @@ export class Nemesis {
   }
 
   /** A disk is only repaired after the process has ended. A running process must cope with its faults. */
-  #mendAndRestart(host: SimHost): void {
-    host.mend();
+  #repairAndRestart(host: SimHost): void {
+    host.clearFaults();
     host.start();
   }
 
@@ -233,10 +233,10 @@ export class Nemesis {
     return this.#world.hosts[prng.below(this.#world.hosts.length)]!;
   }
 
-  #victims(victims: Victims, prng: SimPrng): readonly SimHost[] {
+  #victims(victims: FaultTargets, prng: SimPrng): readonly SimHost[] {
     const { hosts } = this.#world;
     const leader = this.#world.leader();
-    const voters = shuffled(
+    const voters = shuffle(
       hosts.filter((host) => this.#voters.isVoter(host)),
       prng,
     );
@@ -258,7 +258,7 @@ export class Nemesis {
   // --- actions that require a working quorum ---
 
   /** Sends a request to any running node without waiting for the answer. */
-  #ask(question: (host: SimHost) => Promise<unknown>, prng: SimPrng): void {
+  #send(question: (host: SimHost) => Promise<unknown>, prng: SimPrng): void {
     const up = this.#world.hosts.filter(({ node, isPaused }) => node !== undefined && !isPaused);
     const host = up[prng.below(Math.max(1, up.length))];
     if (host === undefined) return;
@@ -270,13 +270,23 @@ export class Nemesis {
 
   /** Moves a partition of records or groups to random nodes. */
   async #reassign(node: SimulatedNode, prng: SimPrng): Promise<void> {
-    const places = placesIn(node);
-    const place = places[prng.below(Math.max(1, places.length))];
-    if (place === undefined) return;
-    const replicas = shuffled(this.#world.hosts, prng).slice(0, place.replicas.length >= 3 ? 3 : 1);
+    const partitionStates = placesIn(node);
+    const partitionState = partitionStates[prng.below(Math.max(1, partitionStates.length))];
+    if (partitionState === undefined) return;
+    const replicas = shuffle(this.#world.hosts, prng).slice(0, partitionState.replicas.length >= 3 ? 3 : 1);
     const ids = replicas.map(({ id }) => id as number);
-    const answer = await node.reassign(place.topic, place.partition, ids, COMMAND_TIMEOUT_MS);
-    this.#world.clock.trace.note('reassign', place.partition, ids.join(), answer.ok ? '' : answer.error);
+    const response = await node.reassign(
+      partitionState.topic,
+      partitionState.partition,
+      ids,
+      COMMAND_TIMEOUT_MS,
+    );
+    this.#world.clock.trace.note(
+      'reassign',
+      partitionState.partition,
+      ids.join(),
+      response.ok ? '' : response.error,
+    );
   }
 
   #transferTarget(prng: SimPrng): NodeId | undefined {
@@ -320,6 +330,8 @@ function isRegistered(node: SimulatedNode, { nodeId, directoryId }: ReplicaKey):
   return registered === undefined || registered === directoryId;
 }
 
-function placesIn(node: SimulatedNode): readonly PartitionPlace[] {
-  return [RECORD_TOPIC, OFFSETS_TOPIC, TABLE, EXPIRING_TABLE].flatMap((topic) => node.partitionsOf(topic));
+function placesIn(node: SimulatedNode): readonly PartitionMetadata[] {
+  return [RECORD_TOPIC, OFFSETS_TOPIC, TABLE_TOPIC, EXPIRING_TABLE_TOPIC].flatMap((topic) =>
+    node.partitionsOf(topic),
+  );
 }

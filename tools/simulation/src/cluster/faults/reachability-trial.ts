@@ -3,16 +3,16 @@
 
 import { type NodeId } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';
-import { placesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
+import { partitionStatesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
 import { type SimHost } from '../nodes/sim-host.ts';
 import { type SimulatedNode } from '../nodes/simulated-node.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
 
-export const troubles = ['frozen', 'isolated', 'cannot-receive', 'cannot-send'] as const;
-export type Trouble = (typeof troubles)[number];
+export const reachabilityFaults = ['frozen', 'isolated', 'cannot-receive', 'cannot-send'] as const;
+export type ReachabilityFault = (typeof reachabilityFaults)[number];
 
 /** Shorter than the timeout of every variant, including a round of probes in progress. */
-const LONGEST_PAUSE_MS = 250;
+const MAX_BACKOFF_MS = 250;
 const PAUSES = 4;
 const BETWEEN_PAUSES_MS = 150;
 /** Longer than the timeout, shorter than a session. */
@@ -26,11 +26,11 @@ const RETURN_MS = 10_000;
 export class ReachabilityTrial {
   readonly #world: SimWorld;
   readonly #prng: SimPrng;
-  readonly #trouble: Trouble;
+  readonly #trouble: ReachabilityFault;
   /** Time within which an unreachable leader must be replaced. */
   readonly #limitMs: number;
 
-  constructor(world: SimWorld, prng: SimPrng, trouble: Trouble, limitMs: number) {
+  constructor(world: SimWorld, prng: SimPrng, trouble: ReachabilityFault, limitMs: number) {
     this.#world = world;
     this.#prng = prng;
     this.#trouble = trouble;
@@ -40,7 +40,7 @@ export class ReachabilityTrial {
   async run(): Promise<void> {
     // A session whose heartbeats were lost in the last faults can still expire.
     await this.#world.clock.advance(REST_MS);
-    await untilAllServe(this.#world);
+    await waitUntilAllBrokersServe(this.#world);
     await this.#sparesTheHealthy();
     if (this.#world.violations.first === undefined) await this.#replacesTheUnreachable();
   }
@@ -52,7 +52,7 @@ export class ReachabilityTrial {
     for (let pause = 0; pause < PAUSES; pause++) {
       const host = hosts[this.#prng.below(hosts.length)]!;
       host.pause();
-      await clock.advance(50 + this.#prng.below(LONGEST_PAUSE_MS - 50));
+      await clock.advance(50 + this.#prng.below(MAX_BACKOFF_MS - 50));
       host.resume();
       await this.#watch(BETWEEN_PAUSES_MS);
     }
@@ -85,7 +85,7 @@ export class ReachabilityTrial {
     // Earlier faults may have left two voters. Without one of them there is no majority and no controller.
     const isSpare = (id: number): boolean =>
       voters.length > 2 || !voters.some(({ nodeId }) => (nodeId as number) === id);
-    const led = placesOf(this.#world, RECORD_TOPIC).filter(
+    const led = partitionStatesOf(this.#world, RECORD_TOPIC).filter(
       ({ leader, isr }) => leader > 0 && isr.length > 1 && isSpare(leader),
     );
     const victim = this.#world.host(led[this.#prng.below(led.length || 1)]?.leader as NodeId);
@@ -114,7 +114,7 @@ export class ReachabilityTrial {
     network.heal();
   }
 
-  #strike(victim: SimHost, trouble: Trouble): void {
+  #strike(victim: SimHost, trouble: ReachabilityFault): void {
     if (trouble === 'frozen') {
       victim.pause();
       return;
@@ -134,7 +134,7 @@ export class ReachabilityTrial {
 }
 
 /** A broker that failed or was stopped shortly before everything healed may still be starting or shutting down. */
-export async function untilAllServe(world: SimWorld): Promise<void> {
+export async function waitUntilAllBrokersServe(world: SimWorld): Promise<void> {
   const { clock, violations } = world;
   const startMs = clock.monotonicMs();
   for (;;) {

@@ -77,13 +77,13 @@ export class VoterChanges {
       if (type === 'remove') {
         const gone = voters[prng.below(voters.length)];
         if (gone === undefined || voters.length <= 2) return;
-        if (await this.#ask({ type, replica: { nodeId: gone.nodeId, directoryId: gone.directoryId } }))
+        if (await this.#send({ type, replica: { nodeId: gone.nodeId, directoryId: gone.directoryId } }))
           return;
       } else {
         const outside = this.#world.hosts.filter((host) => !this.isVoter(host));
         const host = outside[prng.below(Math.max(1, outside.length))];
         if (host === undefined) return;
-        if (await this.#ask({ type, voter: { ...host.key, endpoint: host.endpoint } })) return;
+        if (await this.#send({ type, voter: { ...host.key, endpoint: host.endpoint } })) return;
       }
       await this.#sleep(RETRY_MS);
     }
@@ -93,7 +93,7 @@ export class VoterChanges {
     for (let turn = 0; turn < CHANGE_TRIES && !this.isComplete && !this.#isStopped; turn++) {
       await this.#sleep(RETRY_MS);
       const replica = this.#lost;
-      if (replica !== undefined) await this.#ask({ type: 'remove', replica });
+      if (replica !== undefined) await this.#send({ type: 'remove', replica });
     }
     if (!this.isVoter(host)) await this.change(prng, 'add');
   }
@@ -102,21 +102,21 @@ export class VoterChanges {
     return this.#world.checks.committedVoters ?? this.#world.initialVoters;
   }
 
-  async #ask(change: Change): Promise<boolean> {
+  async #send(change: Change): Promise<boolean> {
     const host = this.#world.leader();
     if (host?.node === undefined || host.isPaused) return false;
     const { trace } = this.#world.clock;
-    const whom = replicaName(change.type === 'add' ? change.voter : change.replica);
-    trace.note('change voters', change.type, whom);
+    const target = replicaName(change.type === 'add' ? change.voter : change.replica);
+    trace.note('change voters', change.type, target);
     this.#underWay++;
     try {
       // A node that ends does not answer.
-      const answer = await Promise.race([
+      const response = await Promise.race([
         host.node.changeVoters(change, COMMAND_TIMEOUT_MS),
         this.#sleep(COMMAND_TIMEOUT_MS * 2).then(() => undefined),
       ]);
-      trace.note('voters', answer?.ok, answer?.ok === false ? answer.error : '');
-      return answer?.ok === true;
+      trace.note('voters', response?.ok, response?.ok === false ? response.error : '');
+      return response?.ok === true;
     } finally {
       this.#underWay--;
     }

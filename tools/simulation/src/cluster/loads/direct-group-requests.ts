@@ -1,7 +1,7 @@
 // Group requests that call the coordinator directly. Single requests and responses are delayed and lost.
 
 import type { GroupCoordinator } from '@tidemark/coordinators';
-import { OFFSETS_TOPIC, partitionFor, type PartitionIndex } from '@tidemark/core';
+import { OFFSETS_TOPIC, coordinatorPartitionFor, type PartitionIndex } from '@tidemark/core';
 import type { Generation, GroupId, InstanceId, MemberId } from '@tidemark/group';
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import type { SimWorld } from '../nodes/sim-world.ts';
@@ -9,12 +9,12 @@ import type { GroupClientOptions } from './group-client.ts';
 import {
   type GroupRequests,
   type GroupResponse,
-  type Joined,
+  type JoinResult,
   type Member,
   PROTOCOL,
   PROTOCOL_TYPE,
-  REBALANCE_MS,
-  SESSION_MS,
+  REBALANCE_TIMEOUT_MS,
+  SESSION_TIMEOUT_MS,
 } from './group-requests.ts';
 import { leaderOf } from './record-client.ts';
 
@@ -26,7 +26,7 @@ export class DirectGroupRequests implements GroupRequests {
   readonly #prng: SimPrng;
   /** The coordinator's leader epoch. The client does not return to an older coordinator. */
   #leaderEpoch = -1;
-  #isCalm = false;
+  #faultsStopped = false;
 
   constructor(world: SimWorld, options: GroupClientOptions, prng: SimPrng) {
     this.#world = world;
@@ -38,14 +38,14 @@ export class DirectGroupRequests implements GroupRequests {
     this.#leaderEpoch = -1;
   }
 
-  calm(): void {
-    this.#isCalm = true;
+  stopFaults(): void {
+    this.#faultsStopped = true;
   }
 
-  async join(memberId: string): Promise<GroupResponse<Joined>> {
+  async join(memberId: string): Promise<GroupResponse<JoinResult>> {
     const { group, instance } = this.#options;
-    const joined = await this.#call(2 * REBALANCE_MS, (groups) =>
-      groups.ask<'join'>({
+    const joined = await this.#call(2 * REBALANCE_TIMEOUT_MS, (groups) =>
+      groups.send<'join'>({
         type: 'join',
         groupId: group as GroupId,
         memberId: memberId as MemberId,
@@ -53,8 +53,8 @@ export class DirectGroupRequests implements GroupRequests {
         instanceId: instance as InstanceId | undefined,
         clientId: 'simulated',
         clientHost: '',
-        sessionTimeoutMs: SESSION_MS,
-        rebalanceTimeoutMs: REBALANCE_MS,
+        sessionTimeoutMs: SESSION_TIMEOUT_MS,
+        rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
         protocolType: PROTOCOL_TYPE,
         protocols: [PROTOCOL],
         reason: undefined,
@@ -70,8 +70,8 @@ export class DirectGroupRequests implements GroupRequests {
     member: Member,
     assignments: ReadonlyMap<string, Uint8Array>,
   ): Promise<GroupResponse<{ readonly assignment: Uint8Array }>> {
-    return this.#call(2 * REBALANCE_MS, (groups) =>
-      groups.ask<'sync'>({
+    return this.#call(2 * REBALANCE_TIMEOUT_MS, (groups) =>
+      groups.send<'sync'>({
         type: 'sync',
         ...this.#identity(member),
         protocolType: undefined,
@@ -83,7 +83,7 @@ export class DirectGroupRequests implements GroupRequests {
 
   heartbeat(member: Member): Promise<GroupResponse> {
     return this.#call(this.#options.link.timeoutMs, (groups) =>
-      groups.ask<'heartbeat'>({ type: 'heartbeat', ...this.#identity(member) }),
+      groups.send<'heartbeat'>({ type: 'heartbeat', ...this.#identity(member) }),
     );
   }
 
@@ -91,7 +91,7 @@ export class DirectGroupRequests implements GroupRequests {
     const { group, topic, link } = this.#options;
     const partitions = [{ topic, partition: partition as PartitionIndex }];
     const response = await this.#call(link.timeoutMs, (groups) => ({
-      answer: Promise.resolve(groups.fetchOffsets(group as GroupId, partitions)),
+      response: Promise.resolve(groups.fetchOffsets(group as GroupId, partitions)),
       cancel: () => undefined,
     }));
     return response?.ok === true ? { offset: response.offsets[0]!.committed?.offset ?? -1 } : response;
@@ -100,7 +100,7 @@ export class DirectGroupRequests implements GroupRequests {
   async commitOffset(member: Member, partition: number, offset: number): Promise<GroupResponse> {
     const { topic, link } = this.#options;
     const response = await this.#call(link.timeoutMs, (groups) =>
-      groups.ask<'commitOffsets'>({
+      groups.send<'commitOffsets'>({
         type: 'commitOffsets',
         ...this.#identity(member),
         offsets: [{ topic, partition: partition as PartitionIndex, offset, leaderEpoch: -1, metadata: '' }],
@@ -122,18 +122,23 @@ export class DirectGroupRequests implements GroupRequests {
   /** Returns undefined if no answer arrives in time or no coordinator is known. Later answers are discarded. */
   #call<R>(
     timeoutMs: number,
-    ask: (groups: GroupCoordinator) => { readonly answer: Promise<R>; cancel(): void },
+    send: (groups: GroupCoordinator) => { readonly response: Promise<R>; cancel(): void },
   ): Promise<R | undefined> {
     const { clock } = this.#world;
     const { group, coordinators, link } = this.#options;
-    const trouble = this.#isCalm ? 0 : link.trouble;
-    const found = leaderOf(this.#world, OFFSETS_TOPIC, partitionFor(group, coordinators), this.#prng);
+    const trouble = this.#faultsStopped ? 0 : link.trouble;
+    const found = leaderOf(
+      this.#world,
+      OFFSETS_TOPIC,
+      coordinatorPartitionFor(group, coordinators),
+      this.#prng,
+    );
     if (found === undefined || found.place.leaderEpoch < this.#leaderEpoch) return Promise.resolve(undefined);
     this.#leaderEpoch = found.place.leaderEpoch;
     const { host } = found;
     return new Promise((resolve) => {
       let cancel = (): void => undefined;
-      const giveUp = clock.after(timeoutMs, () => {
+      const deadlineTimer = clock.after(timeoutMs, () => {
         cancel();
         resolve(undefined);
       });
@@ -142,14 +147,14 @@ export class DirectGroupRequests implements GroupRequests {
         const { node, isPaused } = host;
         const groups = node?.groups;
         if (groups === undefined || isPaused) return;
-        const asking = ask(groups);
-        cancel = () => asking.cancel();
-        void asking.answer.then((answer) => {
+        const pending = send(groups);
+        cancel = () => pending.cancel();
+        void pending.response.then((response) => {
           // Answers of a node that has ended are lost.
           if (host.node !== node || this.#prng.chance(trouble)) return;
           clock.after(this.#delay(), () => {
-            giveUp.cancel();
-            resolve(answer);
+            deadlineTimer.cancel();
+            resolve(response);
           });
         });
       });

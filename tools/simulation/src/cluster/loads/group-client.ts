@@ -5,7 +5,7 @@
 import { NO_MEMBER_ID } from '@tidemark/group';
 import { type SimPrng } from '../../ports/sim-prng.ts';
 import { type GroupHistory } from '../checkers/group-history.ts';
-import { type GroupRequests, type Joined, type Member } from './group-requests.ts';
+import { type GroupRequests, type JoinResult, type Member } from './group-requests.ts';
 import { type ClientLink } from './record-client.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
 
@@ -21,7 +21,7 @@ export interface GroupClientOptions {
   readonly link: ClientLink;
 }
 
-const DEATHS_ONE_IN = 120;
+const CRASH_ONE_IN = 120;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -36,9 +36,9 @@ export class GroupClient {
   #generation = -1;
   /** The assigned partitions, and whether the committed offset of each is known. */
   #owned = new Map<number, boolean>();
-  #isCalm = false;
+  #faultsStopped = false;
   #isStopped = false;
-  /** Whether its generation was confirmed since `calm`. */
+  /** Whether its generation was confirmed since `stopFaults`. */
   #isConfirmed = false;
 
   constructor(
@@ -60,9 +60,9 @@ export class GroupClient {
   }
 
   /** Ends deaths and network faults. Fetches the committed offset of every partition again. */
-  calm(): void {
-    this.#isCalm = true;
-    this.#requests.calm();
+  stopFaults(): void {
+    this.#faultsStopped = true;
+    this.#requests.stopFaults();
     for (const partition of this.#owned.keys()) this.#owned.set(partition, false);
   }
 
@@ -71,7 +71,7 @@ export class GroupClient {
   }
 
   /** The generation and partitions of this member. Undefined until it has settled. */
-  get standing(): { readonly generation: number; readonly partitions: readonly number[] } | undefined {
+  get assignment(): { readonly generation: number; readonly partitions: readonly number[] } | undefined {
     if (!this.#isConfirmed || [...this.#owned.values()].includes(false)) return undefined;
     return { generation: this.#generation, partitions: [...this.#owned.keys()] };
   }
@@ -83,7 +83,7 @@ export class GroupClient {
   async #run(): Promise<void> {
     while (!this.#isStopped) {
       await this.#pause((this.#prng.below(2_000) * this.#options.pauseMs) / 1_000);
-      if (!this.#isCalm && this.#prng.chance(DEATHS_ONE_IN)) this.#die();
+      if (!this.#faultsStopped && this.#prng.chance(CRASH_ONE_IN)) this.#die();
       if (this.#generation < 0) await this.#join();
       else await this.#work();
     }
@@ -108,20 +108,20 @@ export class GroupClient {
     if (joined === undefined) return;
     if (joined.error !== undefined) {
       if (joined.error === 'MEMBER_ID_REQUIRED') this.#memberId = joined.memberId!;
-      else this.#refused(joined.error);
+      else this.#onRejected(joined.error);
       return;
     }
     this.#memberId = joined.memberId;
     await this.#sync(joined);
   }
 
-  async #sync(joined: Joined): Promise<void> {
+  async #sync(joined: JoinResult): Promise<void> {
     const { group, instance } = this.#options;
     const { memberId, generation, toAssign = [] } = joined;
     const synced = await this.#requests.sync(joined, this.#assign(toAssign));
     if (synced === undefined) return;
     if (synced.error !== undefined) {
-      this.#refused(synced.error);
+      this.#onRejected(synced.error);
       return;
     }
     const text = decoder.decode(synced.assignment);
@@ -154,24 +154,24 @@ export class GroupClient {
   }
 
   async #heartbeat(): Promise<void> {
-    const wasCalm = this.#isCalm;
-    const answer = await this.#requests.heartbeat(this.#member);
-    if (answer === undefined) return;
-    if (answer.error === undefined) this.#isConfirmed = wasCalm;
-    else this.#refused(answer.error);
+    const faultsWereStopped = this.#faultsStopped;
+    const response = await this.#requests.heartbeat(this.#member);
+    if (response === undefined) return;
+    if (response.error === undefined) this.#isConfirmed = faultsWereStopped;
+    else this.#onRejected(response.error);
   }
 
   async #fetch(partition: number): Promise<void> {
     const { group } = this.#options;
     const generation = this.#generation;
     const floor = this.#history.floor(group, partition, generation);
-    const answer = await this.#requests.fetchOffset(partition);
-    if (answer === undefined) return;
-    if (answer.error !== undefined) {
-      this.#refused(answer.error);
+    const response = await this.#requests.fetchOffset(partition);
+    if (response === undefined) return;
+    if (response.error !== undefined) {
+      this.#onRejected(response.error);
       return;
     }
-    this.#history.fetched(group, partition, answer.offset, generation, floor);
+    this.#history.fetched(group, partition, response.offset, generation, floor);
     if (this.#owned.has(partition)) this.#owned.set(partition, true);
   }
 
@@ -179,14 +179,14 @@ export class GroupClient {
     const { group } = this.#options;
     const generation = this.#generation;
     const offset = this.#history.sending(group, partition);
-    const toldBefore = this.#history.newestTold(group);
-    const answer = await this.#requests.commitOffset(this.#member, partition, offset);
-    if (answer === undefined) return;
-    if (answer.error !== undefined) this.#refused(answer.error);
-    else this.#history.acknowledged(group, partition, offset, generation, toldBefore);
+    const reportedBefore = this.#history.newestReported(group);
+    const response = await this.#requests.commitOffset(this.#member, partition, offset);
+    if (response === undefined) return;
+    if (response.error !== undefined) this.#onRejected(response.error);
+    else this.#history.acknowledged(group, partition, offset, generation, reportedBefore);
   }
 
-  #refused(error: string): void {
+  #onRejected(error: string): void {
     if (error === 'UNKNOWN_MEMBER_ID' || error === 'FENCED_INSTANCE_ID') {
       this.#memberId = NO_MEMBER_ID;
       this.#leave();

@@ -2,15 +2,15 @@
 // end every group must settle: one generation, one owner for each partition, and no committed offset lower than an acknowledged one.
 
 import { OFFSETS_TOPIC } from '@tidemark/core';
-import { type SimPrng } from '../../ports/sim-prng.ts';
+import type { SimPrng } from '../../ports/sim-prng.ts';
+import type { GroupHistory } from '../checkers/group-history.ts';
+import { RECORD_TOPIC } from '../checkers/replica-checks.ts';
+import type { SimWorld } from '../nodes/sim-world.ts';
 import { DirectGroupRequests } from './direct-group-requests.ts';
 import { GroupClient, type GroupClientOptions } from './group-client.ts';
-import { type GroupRequests } from './group-requests.ts';
-import { type GroupHistory } from '../checkers/group-history.ts';
-import { type ClientLink } from './record-client.ts';
-import { RECORD_TOPIC } from '../checkers/replica-checks.ts';
-import { type SimWorld } from '../nodes/sim-world.ts';
-import { attemptTopic } from './topic-attempt.ts';
+import type { GroupRequests } from './group-requests.ts';
+import type { ClientLink } from './record-client.ts';
+import { tryCreateTopic } from './try-create-topic.ts';
 
 export interface GroupLoadOptions {
   readonly groups: number;
@@ -45,11 +45,12 @@ export class GroupLoad {
       const group = `group-${number}`;
       const clients = Array.from({ length: membersPerGroup }, (_, member) => {
         const instance = prng.chance(3) ? `instance-${member}` : undefined;
-        const place = { ...each, group, instance, topic: RECORD_TOPIC, coordinators: COORDINATORS };
+        const partitionState = { ...each, group, instance, topic: RECORD_TOPIC, coordinators: COORDINATORS };
         const own = prng.fork(`${group} ${member}`);
         const requests =
-          requestsOf?.(`${group}-${member}`, place) ?? new DirectGroupRequests(world, place, own);
-        return new GroupClient(world, history, place, requests, own);
+          requestsOf?.(`${group}-${member}`, partitionState) ??
+          new DirectGroupRequests(world, partitionState, own);
+        return new GroupClient(world, history, partitionState, requests, own);
       });
       this.#clients.set(group, clients);
     }
@@ -60,9 +61,9 @@ export class GroupLoad {
   }
 
   /** Ends the faults of clients. */
-  calm(): void {
+  stopFaults(): void {
     this.#isStopped = true;
-    this.#each((client) => client.calm());
+    this.#each((client) => client.stopFaults());
   }
 
   stop(): void {
@@ -73,12 +74,12 @@ export class GroupLoad {
   get missing(): string | undefined {
     if (!this.#isCreated) return undefined;
     for (const [group, clients] of this.#clients) {
-      const standings = clients.map(({ standing }) => standing);
-      const generations = new Set(standings.map((standing) => standing?.generation));
+      const assignments = clients.map(({ assignment }) => assignment);
+      const generations = new Set(assignments.map((assignment) => assignment?.generation));
       if (generations.size > 1 || generations.has(undefined)) {
-        return `one generation of ${group}: ${standings.map((each) => each?.generation ?? '-').join()}`;
+        return `one generation of ${group}: ${assignments.map((each) => each?.generation ?? '-').join()}`;
       }
-      const owned = standings.flatMap((standing) => standing?.partitions ?? []);
+      const owned = assignments.flatMap((assignment) => assignment?.partitions ?? []);
       if (new Set(owned).size !== this.#options.partitions || owned.length !== this.#options.partitions) {
         return `an owner for each partition of ${group}: ${owned.join()}`;
       }
@@ -88,10 +89,10 @@ export class GroupLoad {
 
   /** Wait for both topics, because a coordinator deletes the offsets of topics that its metadata does not contain. */
   get #isCreated(): boolean {
-    return [OFFSETS_TOPIC, RECORD_TOPIC].every((topic) => this.#isThere(topic));
+    return [OFFSETS_TOPIC, RECORD_TOPIC].every((topic) => this.#isPresent(topic));
   }
 
-  #isThere(topic: string): boolean {
+  #isPresent(topic: string): boolean {
     return this.#world.hosts.some(({ node }) => (node?.partitionsOf(topic).length ?? 0) > 0);
   }
 
@@ -109,10 +110,10 @@ export class GroupLoad {
     if (this.#isStopped) return;
     const { node } = hosts[this.#prng.below(hosts.length)]!;
     const again = (): void => void clock.after(50, () => this.#create());
-    if (node?.holdsRecords !== true || this.#isThere(OFFSETS_TOPIC)) {
+    if (node?.holdsRecords !== true || this.#isPresent(OFFSETS_TOPIC)) {
       again();
       return;
     }
-    attemptTopic(clock, node, OFFSETS_TOPIC, COORDINATORS, again);
+    tryCreateTopic(clock, node, OFFSETS_TOPIC, COORDINATORS, again);
   }
 }

@@ -12,13 +12,13 @@ export type GroupResponse<Fields = object> =
   | { readonly error: string; readonly memberId?: string | undefined }
   | undefined;
 
-export interface Joined extends Member {
+export interface JoinResult extends Member {
   /** The members that need an assignment from this one. Undefined unless it is the leader and has to assign. */
   readonly toAssign: readonly string[] | undefined;
 }
 
 export interface GroupRequests {
-  join(memberId: string): Promise<GroupResponse<Joined>>;
+  join(memberId: string): Promise<GroupResponse<JoinResult>>;
   sync(
     member: Member,
     assignments: ReadonlyMap<string, Uint8Array>,
@@ -30,10 +30,10 @@ export interface GroupRequests {
   /** Another process takes over, and does not know the coordinator. */
   restart(): void;
   /** Ends network faults. */
-  calm(): void;
+  stopFaults(): void;
 }
 
-export const SESSION_MS = 500;
-export const REBALANCE_MS = 700;
+export const SESSION_TIMEOUT_MS = 500;
+export const REBALANCE_TIMEOUT_MS = 700;
 export const PROTOCOL_TYPE = 'simulated';
 export const PROTOCOL = { name: 'turns', metadata: new Uint8Array(4) };

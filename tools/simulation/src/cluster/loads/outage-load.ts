@@ -19,11 +19,11 @@ import { BatchBuilder, type BuildOptions, readBatchHeader } from '@tidemark/reco
 import type { ReplicaManager, TransactionPartition } from '@tidemark/replica';
 import type { TransactionalId } from '@tidemark/transaction';
 import type { SimPrng } from '../../ports/sim-prng.ts';
-import { placesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
-import { ABORTED, EXPIRING_TABLE, TABLE, TableChecks } from '../checkers/table-checks.ts';
+import { partitionStatesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
+import { ABORTED_VALUE, EXPIRING_TABLE_TOPIC, TABLE_TOPIC, TableChecks } from '../checkers/table-checks.ts';
 import type { SimWorld } from '../nodes/sim-world.ts';
 import { leaderOf } from './record-client.ts';
-import { attemptTopic } from './topic-attempt.ts';
+import { tryCreateTopic } from './try-create-topic.ts';
 
 export interface OutageLoadOptions {
   /** Average time between two records for a topic in milliseconds. */
@@ -42,8 +42,8 @@ const COMPACTED: Partial<LogConfig> = {
   producerIdExpirationMs: outageExpiry.afterMs,
 };
 const logConfigs: Readonly<Record<string, Partial<LogConfig>>> = {
-  [TABLE]: COMPACTED,
-  [EXPIRING_TABLE]: { ...COMPACTED, cleanupPolicy: 'compact,delete', retentionMs: 2_000 },
+  [TABLE_TOPIC]: COMPACTED,
+  [EXPIRING_TABLE_TOPIC]: { ...COMPACTED, cleanupPolicy: 'compact,delete', retentionMs: 2_000 },
   [OFFSETS_TOPIC]: COMPACTED,
   [TRANSACTIONS_TOPIC]: COMPACTED,
 };
@@ -69,7 +69,7 @@ export class OutageLoad {
   readonly #checks: TableChecks;
   readonly #builder = new BatchBuilder({ capacityBytes: 256 });
   /** The keys of each topic whose value is acknowledged and that are not being deleted. */
-  readonly #deletable = new Map([TABLE, EXPIRING_TABLE].map((topic) => [topic, [] as string[]]));
+  readonly #deletable = new Map([TABLE_TOPIC, EXPIRING_TABLE_TOPIC].map((topic) => [topic, [] as string[]]));
   #count = 0;
   #openTransactions = 0;
   #isStopped = false;
@@ -104,9 +104,9 @@ export class OutageLoad {
     const { clock, hosts } = this.#world;
     const { node } = hosts[this.#prng.below(hosts.length)]!;
     const again = (): void => void clock.after(50, () => this.#create(topic));
-    if (this.#isStopped || placesOf(this.#world, topic).length > 0) return;
+    if (this.#isStopped || partitionStatesOf(this.#world, topic).length > 0) return;
     if (node?.holdsRecords !== true) again();
-    else attemptTopic(clock, node, topic, 1, again);
+    else tryCreateTopic(clock, node, topic, 1, again);
   }
 
   #repeat(pauseMs: number, work: () => void): void {
@@ -160,7 +160,10 @@ export class OutageLoad {
       clock.after(this.#pauseMs, () => this.#transact(topic, producerId));
       return;
     }
-    const bytes = this.#batch(key, committed ? 'committed' : ABORTED, { ...producer, isTransactional: true });
+    const bytes = this.#batch(key, committed ? 'committed' : ABORTED_VALUE, {
+      ...producer,
+      isTransactional: true,
+    });
     partition.append(bytes, [{ at: 0, ...readBatchHeader(bytes) }]);
     this.#openTransactions += 1;
     const marker = { ...producer, committed, coordinatorEpoch: 0, transactionVersion: 0 } as const;
@@ -187,7 +190,7 @@ export class OutageLoad {
     for (const { node, isPaused } of this.#world.hosts) {
       const broker = node?.serving?.node.broker;
       if (broker === undefined || isPaused) continue;
-      broker.groups.ask<'commitOffsets'>({
+      broker.groups.send<'commitOffsets'>({
         type: 'commitOffsets',
         groupId: name as GroupId,
         memberId: NO_MEMBER_ID,
@@ -203,7 +206,7 @@ export class OutageLoad {
           },
         ],
       });
-      broker.transactions.ask<'initProducerId'>({
+      broker.transactions.send<'initProducerId'>({
         type: 'initProducerId',
         transactionalId: name as TransactionalId,
         timeoutMs: TIMEOUT_MS,

@@ -1,12 +1,12 @@
 // What a run spends its CPU time on. Metadata commands and probes cost several times as much as records, so only few seeds have many of them.
 // The others have a quiet controller, and use the time for more records and faults.
 
-import { type KafkaLoadOptions } from '../../kafka/kafka-load.ts';
-import { type FetchOptions } from '../../kafka/kafka-consumer.ts';
-import { type SimPrng } from '../../ports/sim-prng.ts';
-import { drawSchedule, type Schedule } from '../faults/faults.ts';
+import type { FetchOptions } from '../../kafka/kafka-consumer.ts';
+import type { KafkaLoadOptions } from '../../kafka/kafka-load.ts';
+import type { SimPrng } from '../../ports/sim-prng.ts';
+import { randomFaultSchedule, type FaultSchedule } from '../faults/faults.ts';
 import { withLongOutages } from '../faults/long-outage.ts';
-import { type Loads } from './loads.ts';
+import type { Workloads } from './workloads.ts';
 
 /**
  * - `metadata`: many metadata commands, and a little of everything else.
@@ -45,18 +45,22 @@ export function profileNamed(name: string): Profile {
 }
 
 /** The faults of a run. Those of profiles other than `metadata` and `outages` are more frequent and shorter. */
-export function drawProfileSchedule(prng: SimPrng, profile: Profile): Schedule {
+export function randomProfileSchedule(prng: SimPrng, profile: Profile): FaultSchedule {
   if (profile === 'metadata') {
     const durationMs = 2_500 + prng.below(4_000);
-    return drawSchedule(prng, 4 + prng.below(24), durationMs);
+    return randomFaultSchedule(prng, 4 + prng.below(24), durationMs);
   }
   if (profile === 'outages') {
     // Few other faults, because the cleaners need several undisturbed runs to remove a marker.
-    return withLongOutages(drawSchedule(prng, 8 + prng.below(32), 9_000 + prng.below(6_000)), prng);
+    return withLongOutages(randomFaultSchedule(prng, 8 + prng.below(32), 9_000 + prng.below(6_000)), prng);
   }
   const durationMs = profile === 'clients' ? 5_000 + prng.below(4_000) : 8_000 + prng.below(8_000);
   // Some faults, such as the loss of a disk, strike only a healthy cluster, so some runs have few faults per second.
-  const schedule = drawSchedule(prng, Math.round((durationMs / 1_000) * prng.pick([5, 9, 13])), durationMs);
+  const schedule = randomFaultSchedule(
+    prng,
+    Math.round((durationMs / 1_000) * prng.pick([5, 9, 13])),
+    durationMs,
+  );
   return {
     ...schedule,
     faults: schedule.faults.map((fault) => ({ ...fault, forMs: Math.ceil(0.4 * fault.forMs) })),
@@ -64,9 +68,9 @@ export function drawProfileSchedule(prng: SimPrng, profile: Profile): Schedule {
 }
 
 /** Changes the workloads, which are those of `metadata`, for the profile. */
-export function withProfile(loads: Loads, profile: Profile, prng: SimPrng): Loads {
+export function withProfile(loads: Workloads, profile: Profile, prng: SimPrng): Workloads {
   if (profile === 'metadata') return loads;
-  const quiet: Loads = {
+  const quiet: Workloads = {
     ...loads,
     commands: { ...loads.commands, clients: 1, pauseMs: 300 + prng.below(600), topicReplicas: 1 },
     upkeep: loads.upkeep && { ...loads.upkeep, pauseMs: 2 * loads.upkeep.pauseMs, compresses: true },

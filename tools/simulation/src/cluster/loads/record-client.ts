@@ -18,7 +18,7 @@ import type { SimPrng } from '../../ports/sim-prng.ts';
 import type { RecordHistory } from '../checkers/record-history.ts';
 import type { SimHost } from '../nodes/sim-host.ts';
 import type { SimWorld } from '../nodes/sim-world.ts';
-import type { PartitionPlace } from '../nodes/simulated-node.ts';
+import type { PartitionMetadata } from '../nodes/simulated-node.ts';
 import { batchOf } from './record-batch.ts';
 
 interface Batch {
@@ -45,12 +45,12 @@ export function leaderOf(
   topic: string,
   partition: number,
   prng: SimPrng,
-): { readonly host: SimHost; readonly place: PartitionPlace } | undefined {
+): { readonly host: SimHost; readonly place: PartitionMetadata } | undefined {
   const up = world.hosts.filter(({ node, isPaused }) => node !== undefined && !isPaused);
-  const asked = up[prng.below(Math.max(1, up.length))]?.node;
-  const place = asked?.partitionsOf(topic)[partition];
-  const host = world.hosts.find(({ id }) => (id as number) === place?.leader);
-  return host === undefined || place === undefined ? undefined : { host, place };
+  const requested = up[prng.below(Math.max(1, up.length))]?.node;
+  const partitionState = requested?.partitionsOf(topic)[partition];
+  const host = world.hosts.find(({ id }) => (id as number) === partitionState?.leader);
+  return host === undefined || partitionState === undefined ? undefined : { host, place: partitionState };
 }
 
 export class RecordProducer {
@@ -155,7 +155,7 @@ export class RecordProducer {
       if (outcome?.receipt === undefined) {
         if (at === 0) {
           this.#lastFailure = outcome?.failure?.message ?? 'no response in time';
-          this.#judge(outcome, batch);
+          this.#evaluate(outcome, batch);
         }
         isWell = false;
         continue;
@@ -171,7 +171,7 @@ export class RecordProducer {
   }
 
   /** All earlier batches are acknowledged, so the client cannot have caused a gap before the first one. */
-  #judge(outcome: ProduceOutcome | undefined, batch: Batch): void {
+  #evaluate(outcome: ProduceOutcome | undefined, batch: Batch): void {
     if (outcome?.failure?.error !== 'OUT_OF_ORDER_SEQUENCE_NUMBER') return;
     if (++this.#gaps < MAX_GAPS) return;
     this.#world.violations.report(
@@ -181,46 +181,51 @@ export class RecordProducer {
   }
 
   #send(
-    { host, place }: { readonly host: SimHost; readonly place: PartitionPlace },
+    { host, place }: { readonly host: SimHost; readonly place: PartitionMetadata },
     batch: Batch,
     at: number,
   ): Promise<ProduceOutcome | undefined> {
     const { clock } = this.#world;
     const { trouble, timeoutMs } = this.#link;
     return new Promise((resolve) => {
-      const giveUp = clock.after(timeoutMs, () => resolve(undefined));
-      const answer = (outcome: ProduceOutcome): void => {
+      const deadlineTimer = clock.after(timeoutMs, () => resolve(undefined));
+      const respond = (outcome: ProduceOutcome): void => {
         if (this.#prng.chance(trouble)) return;
         clock.after(this.#delay(), () => {
-          giveUp.cancel();
+          deadlineTimer.cancel();
           resolve(outcome);
         });
       };
-      const ask = (delayMs: number): void => {
-        clock.after(delayMs, () => this.#ask(host, place, batch, answer));
+      const send = (delayMs: number): void => {
+        clock.after(delayMs, () => this.#request(host, place, batch, respond));
       };
       // A connection preserves the order. Duplicates arrive at any time.
-      if (!this.#prng.chance(trouble)) ask(this.#delay() + at * MAX_DELAY_MS);
-      if (this.#prng.chance(trouble)) ask(this.#delay() * 20);
+      if (!this.#prng.chance(trouble)) send(this.#delay() + at * MAX_DELAY_MS);
+      if (this.#prng.chance(trouble)) send(this.#delay() * 20);
     });
   }
 
-  #ask(host: SimHost, place: PartitionPlace, batch: Batch, answer: (outcome: ProduceOutcome) => void): void {
+  #request(
+    host: SimHost,
+    partitionState: PartitionMetadata,
+    batch: Batch,
+    respond: (outcome: ProduceOutcome) => void,
+  ): void {
     const { node, isPaused } = host;
     const replicas = node?.replicas;
     if (replicas === undefined || isPaused) return;
     const address = {
-      topic: place.topic as TopicName,
-      topicId: place.topicId as TopicId,
-      partition: place.partition as PartitionIndex,
+      topic: partitionState.topic as TopicName,
+      topicId: partitionState.topicId as TopicId,
+      partition: partitionState.partition as PartitionIndex,
     };
     const partitions = [
-      { address, currentLeaderEpoch: place.leaderEpoch as LeaderEpoch, bytes: this.#build(batch) },
+      { address, currentLeaderEpoch: partitionState.leaderEpoch as LeaderEpoch, bytes: this.#build(batch) },
     ];
     const { outcomes } = replicas.produce({ acks: this.#acks, timeoutMs: this.#link.timeoutMs, partitions });
     void outcomes.then(([outcome]) => {
       // Answers of a node that has ended are lost.
-      if (host.node === node && outcome !== undefined) answer(outcome);
+      if (host.node === node && outcome !== undefined) respond(outcome);
     });
   }
 
@@ -269,11 +274,11 @@ export class RecordConsumer {
     if (place.leaderEpoch < this.#leaderEpoch) return;
     this.#leaderEpoch = place.leaderEpoch;
     this.#isBusy = true;
-    const giveUp = this.#world.clock.after(500, () => {
+    const deadlineTimer = this.#world.clock.after(500, () => {
       this.#isBusy = false;
     });
     const position = this.#position;
-    const { answer } = replicas.fetch({
+    const { response } = replicas.fetch({
       maxWaitMs: 100,
       minBytes: 1,
       maxBytes: 4096,
@@ -290,11 +295,11 @@ export class RecordConsumer {
         },
       ],
     });
-    void answer.then((fetched) => {
-      giveUp.cancel();
+    void response.then((fetched) => {
+      deadlineTimer.cancel();
       this.#isBusy = false;
       if (!('outcomes' in fetched)) return;
-      replicas.responseBudget.giveBack(fetched.outcomes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+      replicas.responseBudget.release(fetched.outcomes.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
       const outcome = fetched.outcomes[0];
       if (host.node !== node || outcome === undefined || this.#position !== position) return;
       if (outcome.failure?.error === 'OFFSET_OUT_OF_RANGE') {
@@ -309,7 +314,7 @@ export class RecordConsumer {
 
   #took(parts: readonly Uint8Array[]): void {
     const name = partitionName(this.#topic, this.#partition);
-    const { values, baseOffset, gapAt } = valuesIn(parts);
+    const { values, baseOffset, gapAt } = readRecordValues(parts);
     if (values.length === 0) return;
     if (gapAt !== undefined) {
       this.#world.violations.report(
@@ -330,7 +335,7 @@ export class RecordConsumer {
 }
 
 /** The records of whole batches, in order. `gapAt` is the first missing offset before a later record. */
-export function valuesIn(parts: readonly Uint8Array[]): {
+export function readRecordValues(parts: readonly Uint8Array[]): {
   readonly baseOffset: number;
   readonly values: readonly string[];
   readonly gapAt: number | undefined;

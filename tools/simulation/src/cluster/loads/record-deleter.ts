@@ -53,14 +53,14 @@ export class RecordDeleter {
     };
     this.#history.deleting(name, before);
     this.#isBusy = true;
-    const giveUp = this.#world.clock.after(2 * link.timeoutMs, () => {
+    const deadlineTimer = this.#world.clock.after(2 * link.timeoutMs, () => {
       this.#isBusy = false;
     });
     const deletion = { address, beforeOffset: before as Offset };
     void replicas.deleteRecords([deletion], link.timeoutMs).then(([outcome]) => {
       // Answers of a node that has ended are lost.
       if (host.node !== node) return;
-      giveUp.cancel();
+      deadlineTimer.cancel();
       this.#isBusy = false;
       if (outcome?.failure === undefined) this.#history.deleted(name, before);
     });

@@ -2,16 +2,16 @@
 // replicas must be identical and contain all records that must not be lost.
 
 import { partitionName, type Offset, type PartitionIndex } from '@tidemark/core';
-import { type PartitionLog } from '@tidemark/log';
+import type { PartitionLog } from '@tidemark/log';
 import { batchBaseOffset, batchLeaderEpoch, batchSizeBytes } from '@tidemark/record';
-import { type SimPrng } from '../../ports/sim-prng.ts';
-import { RecordConsumer, RecordProducer, valuesIn, type ClientLink } from './record-client.ts';
+import type { SimPrng } from '../../ports/sim-prng.ts';
+import type { RecordHistory } from '../checkers/record-history.ts';
+import { openReplicas, partitionStatesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
+import type { SimWorld } from '../nodes/sim-world.ts';
+import type { PartitionMetadata } from '../nodes/simulated-node.ts';
+import { RecordConsumer, RecordProducer, readRecordValues, type ClientLink } from './record-client.ts';
 import { RecordDeleter } from './record-deleter.ts';
-import { type RecordHistory } from '../checkers/record-history.ts';
-import { openReplicas, placesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
-import { type PartitionPlace } from '../nodes/simulated-node.ts';
-import { type SimWorld } from '../nodes/sim-world.ts';
-import { attemptTopic } from './topic-attempt.ts';
+import { tryCreateTopic } from './try-create-topic.ts';
 
 export interface RecordLoadOptions {
   readonly partitions: number;
@@ -60,7 +60,7 @@ export class RecordLoad {
       const isWeak = partition < weakPartitions;
       for (let each = isWeak ? -1 : 0; each < producersPerPartition; each++) {
         const acks = each < 0 ? 'leader' : 'all';
-        const place = {
+        const partitionState = {
           topic: RECORD_TOPIC,
           partition,
           id: ++id,
@@ -69,13 +69,15 @@ export class RecordLoad {
           batchRecords,
           compresses,
         } as const;
-        this.#producers.push(new RecordProducer(world, history, place, prng.fork(`producer ${id}`)));
+        this.#producers.push(new RecordProducer(world, history, partitionState, prng.fork(`producer ${id}`)));
       }
       const forked = prng.fork(`consumer ${partition}`);
       const consumer = new RecordConsumer(world, history, RECORD_TOPIC, partition, forked);
       this.#consumers.push(consumer);
-      const place = { topic: RECORD_TOPIC, partition, link, consumer };
-      this.#deleters.push(new RecordDeleter(world, history, place, prng.fork(`deleter ${partition}`)));
+      const partitionState = { topic: RECORD_TOPIC, partition, link, consumer };
+      this.#deleters.push(
+        new RecordDeleter(world, history, partitionState, prng.fork(`deleter ${partition}`)),
+      );
     }
   }
 
@@ -130,11 +132,12 @@ export class RecordLoad {
   get missing(): string | undefined {
     const { unacknowledged } = this;
     if (unacknowledged !== undefined) return unacknowledged;
-    for (const place of this.#places()) {
-      const name = partitionName(place.topic, place.partition);
-      if (place.isr.length < place.replicas.length) return `in-sync replicas of ${name}: ${place.isr.join()}`;
-      const replicas = openReplicas(this.#world, place);
-      if (replicas.length < place.replicas.length) return `a replica of ${name}`;
+    for (const partitionState of this.#partitionStates()) {
+      const name = partitionName(partitionState.topic, partitionState.partition);
+      if (partitionState.isr.length < partitionState.replicas.length)
+        return `in-sync replicas of ${name}: ${partitionState.isr.join()}`;
+      const replicas = openReplicas(this.#world, partitionState);
+      if (replicas.length < partitionState.replicas.length) return `a replica of ${name}`;
       const ends = replicas.map(({ log, highWatermark }) => `${log.logEndOffset}/${highWatermark}`);
       if (new Set(ends).size > 1 || replicas[0]!.highWatermark !== replicas[0]!.log.logEndOffset) {
         return `an end of ${name}: ${ends.join(' ')}`;
@@ -145,19 +148,19 @@ export class RecordLoad {
 
   /** The state of every replica. */
   describe(): string {
-    return this.#places()
-      .map((place) => this.#described(place))
+    return this.#partitionStates()
+      .map((partitionState) => this.#described(partitionState))
       .join('; ');
   }
 
   /** Call this when `missing` is undefined. */
   async check(): Promise<void> {
-    for (const place of this.#places()) {
-      const name = partitionName(place.topic, place.partition);
+    for (const partitionState of this.#partitionStates()) {
+      const name = partitionName(partitionState.topic, partitionState.partition);
       let first:
         | { readonly id: number; readonly bytes: string; readonly parts: readonly Uint8Array[] }
         | undefined;
-      const replicas = openReplicas(this.#world, place);
+      const replicas = openReplicas(this.#world, partitionState);
       // A failed leader's followers may have deleted records that its successor kept. That deletion was never acknowledged.
       const start = Math.max(...replicas.map(({ log }) => log.logStartOffset)) as Offset;
       // A duplicated request may still arrive and be appended during this read.
@@ -167,7 +170,7 @@ export class RecordLoad {
         const bytes = Buffer.concat(parts).toString('base64');
         if (first === undefined) {
           first = { id, bytes, parts };
-          const { values, baseOffset, gapAt } = valuesIn(parts);
+          const { values, baseOffset, gapAt } = readRecordValues(parts);
           if (gapAt !== undefined) {
             this.#world.violations.report('offset-gap', `${name}: offset ${gapAt} is missing on node ${id}`);
           }
@@ -183,23 +186,23 @@ export class RecordLoad {
     }
   }
 
-  #described({ topic, partition, leader, leaderEpoch, isr, replicas }: PartitionPlace): string {
+  #described({ topic, partition, leader, leaderEpoch, isr, replicas }: PartitionMetadata): string {
     const ends = this.#world.hosts.flatMap(({ id, node }) => {
       if (node === undefined) return [];
       const found = node.replicas?.partition(topic, partition as PartitionIndex)?.describe();
       if (found === undefined) return [`${id}: none`];
-      const { standing, logEndOffset, flushedOffset, highWatermark } = found;
-      const why = 'refusal' in standing ? (standing.refusal?.message ?? '') : '';
-      const state = standing.role === 'follower' ? standing.state : '';
+      const { roleState, logEndOffset, flushedOffset, highWatermark } = found;
+      const why = 'rejection' in roleState ? (roleState.rejection?.message ?? '') : '';
+      const state = roleState.role === 'follower' ? roleState.state : '';
       return [
-        `${id}: ${standing.role} ${state} ${found.leaderEpoch} ${logEndOffset}/${flushedOffset}/${highWatermark} ${why}`,
+        `${id}: ${roleState.role} ${state} ${found.leaderEpoch} ${logEndOffset}/${flushedOffset}/${highWatermark} ${why}`,
       ];
     });
     return `${partition}: leader ${leader} in ${leaderEpoch}, isr ${isr.join()} of ${replicas.join()}: ${ends.join(', ')}`;
   }
 
-  #places(): readonly PartitionPlace[] {
-    return placesOf(this.#world, RECORD_TOPIC);
+  #partitionStates(): readonly PartitionMetadata[] {
+    return partitionStatesOf(this.#world, RECORD_TOPIC);
   }
 
   /** Retries until the topic exists. Repeated creations are rejected. */
@@ -207,7 +210,7 @@ export class RecordLoad {
     const { clock, hosts } = this.#world;
     const { node } = hosts[this.#prng.below(hosts.length)]!;
     const again = (): void => void clock.after(50, () => this.#create());
-    if (this.#places().length > 0) {
+    if (this.#partitionStates().length > 0) {
       this.#isCreated = true;
       return;
     }
@@ -216,7 +219,7 @@ export class RecordLoad {
       again();
       return;
     }
-    attemptTopic(clock, node, RECORD_TOPIC, this.#options.partitions, again);
+    tryCreateTopic(clock, node, RECORD_TOPIC, this.#options.partitions, again);
   }
 
   #every(pauseMs: number, work: () => void): void {
@@ -260,5 +263,5 @@ function batchesIn(parts: readonly Uint8Array[]): readonly Uint8Array[] {
 
 function described(batch: Uint8Array | undefined): string {
   if (batch === undefined) return 'nothing';
-  return `${valuesIn([batch]).values.join(' ')} at ${batchBaseOffset(batch)} of epoch ${batchLeaderEpoch(batch)}`;
+  return `${readRecordValues([batch]).values.join(' ')} at ${batchBaseOffset(batch)} of epoch ${batchLeaderEpoch(batch)}`;
 }

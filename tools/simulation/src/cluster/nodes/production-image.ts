@@ -2,7 +2,7 @@
 
 import {
   type ImageDigester,
-  imageInvariants,
+  checkImageInvariants,
   type MetadataImage,
   type TopicImage,
 } from '@tidemark/controller';
@@ -11,7 +11,7 @@ import { type ImageView, type TopicView } from './simulated-node.ts';
 /** The topic config that stores a topic's value, because it accepts any number. */
 export const VALUE_CONFIG = 'retention.ms';
 
-export class ImageOf implements ImageView {
+export class ProductionImageView implements ImageView {
   readonly #image: MetadataImage;
   readonly #digester: ImageDigester;
 
@@ -38,7 +38,7 @@ export class ImageOf implements ImageView {
   }
 
   problems(previous: ImageView | undefined): readonly string[] {
-    return previous instanceof ImageOf ? imageInvariants(this.#image, previous.#image) : [];
+    return previous instanceof ProductionImageView ? checkImageInvariants(this.#image, previous.#image) : [];
   }
 }
 

@@ -14,38 +14,38 @@ import {
   TidemarkError,
 } from '@tidemark/core';
 import { DEFAULT_INLINE_BYTES } from '@tidemark/log';
-import { type NodeFailure, type NodeLog, openNode, StartupError } from '@tidemark/node';
+import { type FatalErrorHandler, type NodeLogger, openNode, StartupError } from '@tidemark/node';
 import { type MetadataNode, upgradeMetadata } from '@tidemark/quorum';
 import type { ReplicaManager } from '@tidemark/replica';
 import { SimBatchWorker } from '../../ports/sim-batch-worker.ts';
 import { simCodecs as codecs } from '../../ports/sim-codecs.ts';
-import type { Loads } from '../loads/loads.ts';
-import { drawnBy } from '../run-seed.ts';
-import { ImageOf, VALUE_CONFIG } from './production-image.ts';
-import { variantOf, type Variant } from './production-variant.ts';
+import type { Workloads } from '../loads/workloads.ts';
+import { scenarioForSeed } from '../run-seed.ts';
+import { ProductionImageView, VALUE_CONFIG } from './production-image.ts';
+import { clusterVariantOf, type ClusterVariant } from './production-variant.ts';
 import { pooledNetwork } from './sim-buffers.ts';
 import {
   type ImageView,
   kafkaListenerAt,
   type NodeEnv,
   type NodeFactory,
-  type PartitionPlace,
+  type PartitionMetadata,
   type ServingBroker,
   type SimulatedNode,
 } from './simulated-node.ts';
 import { simulatedSettings } from './simulated-settings.ts';
 
 /** The node factory for the simulated cluster of `seed` with its workloads. */
-export function productionNodes(seed: number, loads: Loads = drawnBy(seed).loads): NodeFactory {
-  return nodesOf(variantOf(seed, loads));
+export function productionNodes(seed: number, loads: Workloads = scenarioForSeed(seed).loads): NodeFactory {
+  return nodeFactoryFor(clusterVariantOf(seed, loads));
 }
 
-export function nodesOf(variant: Variant): NodeFactory {
+export function nodeFactoryFor(variant: ClusterVariant): NodeFactory {
   return (env) => open(env, variant);
 }
 
 /** Resolves when the node has joined the quorum. Its broker starts in the background, as in a server process. */
-function open(env: NodeEnv, variant: Variant): Promise<SimulatedNode> {
+function open(env: NodeEnv, variant: ClusterVariant): Promise<SimulatedNode> {
   const { clock, prng, disk, store, network, self, endpoint } = env;
   const settings = simulatedSettings(env, variant);
   const advertised: Listener = { name: 'PEER', kind: 'PEER', ...endpoint };
@@ -76,14 +76,14 @@ function open(env: NodeEnv, variant: Variant): Promise<SimulatedNode> {
           if (isWithdrawn) node?.serving?.disconnect?.();
         },
         onMetadata: (metadata) => {
-          metadata.onImage((image) => env.onImage(new ImageOf(image, variant.digester)));
+          metadata.onImage((image) => env.onImage(new ProductionImageView(image, variant.digester)));
           node = new ProductionNode(metadata, clock, variant.digester);
           join(node);
         },
         onBroker: (replicas, groups) => {
           node!.replicas = replicas;
           node!.groups = groups;
-          tellCommitted(env, replicas);
+          observeCommits(env, replicas);
         },
       },
     },
@@ -108,7 +108,7 @@ function rejectionIn(cause: unknown): TidemarkError | undefined {
   return cause instanceof TidemarkError && fencedErrors.has(cause.error) ? cause : undefined;
 }
 
-function failureOf({ onFenced, onFatal }: NodeEnv): NodeFailure & { raise(cause: unknown): void } {
+function failureOf({ onFenced, onFatal }: NodeEnv): FatalErrorHandler & { raise(cause: unknown): void } {
   let isRaised = false;
   return {
     get isRaised() {
@@ -124,7 +124,7 @@ function failureOf({ onFenced, onFatal }: NodeEnv): NodeFailure & { raise(cause:
 }
 
 /** Adds the process log to the trace. An error that does not come from the disk or the error table is a bug. */
-function logOf({ clock, self, onFatal }: NodeEnv): NodeLog {
+function logOf({ clock, self, onFatal }: NodeEnv): NodeLogger {
   const note = (fields: object, message: string): void => {
     const { err } = fields as { readonly err?: unknown };
     clock.trace.note(
@@ -150,23 +150,23 @@ const messageOf = (cause: unknown): string =>
   (cause as { readonly message?: string }).message ?? String(cause);
 
 /** Observes each partition from the first time that this node leads it. */
-function tellCommitted({ onCommitted }: NodeEnv, replicas: ReplicaManager): void {
+function observeCommits({ onCommitted }: NodeEnv, replicas: ReplicaManager): void {
   const watched = new WeakSet<object>();
   replicas.followLeaderships({
     began: (partition) => {
-      const tell = (): void => {
+      const notify = (): void => {
         if (partition.isLeader) onCommitted(partition.topic, partition.index);
       };
-      if (!watched.has(partition)) partition.watch({ progressed: tell, disturbed: tell });
+      if (!watched.has(partition)) partition.watch({ onHighWatermark: notify, onInvalidated: notify });
       watched.add(partition);
-      tell();
+      notify();
     },
     ended: () => undefined,
   });
 }
 
 /** Cache by topic image: this is needed after every change of a high watermark, and stays the same until the topic changes. */
-const placesOfTopic = new WeakMap<TopicImage, readonly PartitionPlace[]>();
+const partitionStatesOfTopic = new WeakMap<TopicImage, readonly PartitionMetadata[]>();
 
 class ProductionNode implements SimulatedNode {
   readonly holdsRecords = true;
@@ -184,24 +184,24 @@ class ProductionNode implements SimulatedNode {
   }
 
   get image(): ImageView {
-    return new ImageOf(this.#node.image, this.#digester);
+    return new ProductionImageView(this.#node.image, this.#digester);
   }
 
   get metadataVersion(): number {
     return this.#node.image.metadataVersion;
   }
 
-  partitionsOf(name: string): readonly PartitionPlace[] {
+  partitionsOf(name: string): readonly PartitionMetadata[] {
     const topic = this.#node.image.topicByName(name);
     if (topic === undefined) return [];
-    let places = placesOfTopic.get(topic);
-    if (places === undefined) {
-      places = topic.partitions.map(({ partition, leader, leaderEpoch, replicas, isr, elr }) => {
+    let partitionStates = partitionStatesOfTopic.get(topic);
+    if (partitionStates === undefined) {
+      partitionStates = topic.partitions.map(({ partition, leader, leaderEpoch, replicas, isr, elr }) => {
         return { topic: name, topicId: topic.id, partition, leader, leaderEpoch, replicas, isr, elr };
       });
-      placesOfTopic.set(topic, places);
+      partitionStatesOfTopic.set(topic, partitionStates);
     }
-    return places;
+    return partitionStates;
   }
 
   registeredDirectory(broker: number): string | undefined {
@@ -213,8 +213,8 @@ class ProductionNode implements SimulatedNode {
   }
 
   async electPreferred(timeoutMs: number): Promise<{ ok: true } | Failure> {
-    const answer = await this.#node.submit({ type: 'electLeaders', election: 'preferred' }, timeoutMs);
-    return isFailure(answer) ? answer : { ok: true };
+    const response = await this.#node.submit({ type: 'electLeaders', election: 'preferred' }, timeoutMs);
+    return isFailure(response) ? response : { ok: true };
   }
 
   async reassign(
@@ -224,11 +224,11 @@ class ProductionNode implements SimulatedNode {
     timeoutMs: number,
   ): Promise<{ ok: true } | Failure> {
     const partitions = [{ topic, partition, replicas }];
-    const answer = await this.#node.submit(
+    const response = await this.#node.submit(
       { type: 'reassignPartitions', partitions, allowReplicationFactorChange: false },
       timeoutMs,
     );
-    return isFailure(answer) ? answer : firstOf(answer.partitions);
+    return isFailure(response) ? response : firstOf(response.partitions);
   }
 
   get status() {
@@ -242,12 +242,12 @@ class ProductionNode implements SimulatedNode {
     timeoutMs: number,
   ): Promise<{ ok: true; id: string } | Failure> {
     const topic = { name, partitionCount, replicationFactor, assignments: [], configs: new Map() };
-    const answer = await this.#node.submit(
+    const response = await this.#node.submit(
       { type: 'createTopics', topics: [topic], validateOnly: false },
       timeoutMs,
     );
-    if (isFailure(answer)) return answer;
-    const created = answer.topics[0];
+    if (isFailure(response)) return response;
+    const created = response.topics[0];
     invariant(created !== undefined, 'each topic gets an answer');
     if (!created.ok) return created;
     return { ok: true, id: created.topicId ?? '' };
@@ -256,16 +256,16 @@ class ProductionNode implements SimulatedNode {
   async setValue(name: string, value: string, timeoutMs: number): Promise<{ ok: true } | Failure> {
     const resource = { type: 'topic', name } as const;
     const changes = [{ name: VALUE_CONFIG, value }];
-    const answer = await this.#node.submit(
+    const response = await this.#node.submit(
       { type: 'alterConfigs', resources: [{ resource, changes }], validateOnly: false },
       timeoutMs,
     );
-    return isFailure(answer) ? answer : firstOf(answer.resources);
+    return isFailure(response) ? response : firstOf(response.resources);
   }
 
   async deleteTopic(name: string, timeoutMs: number): Promise<{ ok: true } | Failure> {
-    const answer = await this.#node.submit({ type: 'deleteTopics', topics: [{ name }] }, timeoutMs);
-    return isFailure(answer) ? answer : firstOf(answer.topics);
+    const response = await this.#node.submit({ type: 'deleteTopics', topics: [{ name }] }, timeoutMs);
+    return isFailure(response) ? response : firstOf(response.topics);
   }
 
   readonly readBarrier: SimulatedNode['readBarrier'] = (timeoutMs) => this.#node.readBarrier(timeoutMs);
@@ -296,8 +296,8 @@ class ProductionNode implements SimulatedNode {
   }
 }
 
-function firstOf(answers: readonly ({ readonly ok: true } | Failure)[]): { readonly ok: true } | Failure {
-  const first = answers[0];
+function firstOf(responses: readonly ({ readonly ok: true } | Failure)[]): { readonly ok: true } | Failure {
+  const first = responses[0];
   if (first === undefined) return failure('UNKNOWN_SERVER_ERROR', 'no answer');
   return first.ok ? { ok: true } : first;
 }

@@ -10,7 +10,7 @@ import { defaultRaftLimits, type RaftLimits } from '@tidemark/raft';
 import type { ReplicationSettings, TopicSettings } from '@tidemark/replica';
 import type { ScheduleLoadOptions } from '../../clients/schedule-load.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
-import type { Loads } from '../loads/loads.ts';
+import type { Workloads } from '../loads/workloads.ts';
 
 const simulatedLimits: RaftLimits = {
   ...defaultRaftLimits,
@@ -20,7 +20,7 @@ const simulatedLimits: RaftLimits = {
 };
 
 /** The varying settings of a cluster. */
-export interface Variant {
+export interface ClusterVariant {
   /** `broker.unreachable.timeout.ms` */
   readonly unreachableMs: number;
   /** `broker.session.timeout.ms` */
@@ -37,7 +37,7 @@ export interface Variant {
   /** File descriptors for the log directory. Undefined: enough for all files. */
   readonly maxOpenFiles: number | undefined;
   /** Whether brokers run compaction and retention, at intervals suitable for a short run. */
-  readonly hasUpkeep: boolean;
+  readonly hasCleanup: boolean;
   /** Whether retention removes the jobs of `QueueLoad` as soon as they are finished. */
   readonly hasJobRetention: boolean;
   /** Whether brokers advertise a Kafka listener. */
@@ -55,7 +55,7 @@ export interface Variant {
 }
 
 /** The variant of the simulated cluster of `seed`. */
-export function variantOf(seed: number, loads: Loads): Variant {
+export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant {
   // Use a separate random stream, so that the other settings of existing seeds do not change.
   const unreachableMs = [0, 400, 400][new SimPrng(seed).fork('unreachable').below(3)]!;
   const prng = new SimPrng(seed).fork('variant');
@@ -68,7 +68,7 @@ export function variantOf(seed: number, loads: Loads): Variant {
     retentionBytes: segmentBytes,
     fileDeleteDelayMs: 500,
   };
-  const variant: Variant = {
+  const variant: ClusterVariant = {
     unreachableMs,
     sessionTimeoutMs: 1_000,
     log,
@@ -97,7 +97,7 @@ export function variantOf(seed: number, loads: Loads): Variant {
     // Shared by all nodes, which makes comparisons cheaper.
     digester: new ImageDigester(),
     maxOpenFiles: new SimPrng(seed).fork('descriptors').below(4) === 0 ? 8 : undefined,
-    hasUpkeep:
+    hasCleanup:
       loads.upkeep !== undefined ||
       loads.outages !== undefined ||
       loads.clients?.later?.hasRetention === true ||
@@ -117,7 +117,7 @@ export function variantOf(seed: number, loads: Loads): Variant {
  * Nodes probe each other once per second, and roll the metadata log and save snapshots less often. Sessions are shorter, so that a restarted
  * broker returns sooner, and the next fault finds a working cluster.
  */
-function leanVariant(variant: Variant): Variant {
+function leanVariant(variant: ClusterVariant): ClusterVariant {
   const { log, replication } = variant;
   return {
     ...variant,

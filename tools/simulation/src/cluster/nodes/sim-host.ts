@@ -11,20 +11,20 @@ import {
   type PeerEndpoint,
 } from '@tidemark/core';
 import { decodeMessage, type RaftObserver, type ReplicaKey } from '@tidemark/raft';
-import { type CrashMode } from '../../ports/crash-survivors.ts';
 import { DiskHang } from '../../ports/disk-hang.ts';
-import { type DiskOperation, type InjectedFault } from '../../ports/disk-step.ts';
+import type { DiskOperation, InjectedFault } from '../../ports/disk-step.ts';
 import { NodeSimClock } from '../../ports/node-sim-clock.ts';
 import { SimDisk, type SimDiskOptions } from '../../ports/sim-disk.ts';
 import { SimKeyValueStore, type SimKeyValueStoreOptions } from '../../ports/sim-key-value.ts';
-import { type SimPrng } from '../../ports/sim-prng.ts';
+import type { SimPrng } from '../../ports/sim-prng.ts';
+import type { CrashMode } from '../../ports/state-after-crash.ts';
 import { DamagedFiles } from '../faults/damaged-files.ts';
 import { simulatedBufferPool } from './sim-buffers.ts';
-import { type NodeEnv, type SimulatedNode } from './simulated-node.ts';
-import { type WorldParts } from './world-parts.ts';
+import type { NodeEnv, SimulatedNode } from './simulated-node.ts';
+import type { WorldContext } from './world-context.ts';
 
 /** How a process ends: by a kill, which does not affect the disk, or by a power failure, whose mode decides what survives. */
-export type EndMode = CrashMode | 'kill';
+export type ProcessEndMode = CrashMode | 'kill';
 
 /** What hangs: some operations of both the disk and the store, all operations of one of them, or everything. */
 export const hangScopes = ['syncs', 'writes', 'reads', 'log', 'store', 'everything'] as const;
@@ -36,7 +36,7 @@ const hangingOperations: Partial<Record<HangScope, readonly DiskOperation[]>> = 
   reads: ['read'],
 };
 
-export interface DiskTrouble {
+export interface HostDiskFault {
   /** The operations that fail. Undefined: only `capacityBytes` or `shortWriteOneIn` applies. */
   readonly fault?: InjectedFault;
   readonly inStore?: boolean;
@@ -60,7 +60,7 @@ const RESTART_MS = 100;
 export class SimHost {
   readonly id: NodeId;
   readonly endpoint: PeerEndpoint;
-  readonly #world: WorldParts;
+  readonly #world: WorldContext;
   readonly #prng: SimPrng;
   readonly #diskHang = new DiskHang();
   readonly #storeHang = new DiskHang();
@@ -79,7 +79,7 @@ export class SimHost {
   diskFactor = 1;
   readonly damagedFiles = new DamagedFiles();
 
-  constructor(world: WorldParts, id: NodeId, isFounder: boolean) {
+  constructor(world: WorldContext, id: NodeId, isFounder: boolean) {
     this.#world = world;
     this.id = id;
     this.endpoint = { host: `node-${id}`, port: 9_000 + id };
@@ -189,11 +189,11 @@ export class SimHost {
   }
 
   /** Ends the process, if there is one. */
-  end(mode: EndMode): void {
+  end(mode: ProcessEndMode): void {
     const incarnation = this.#current;
     if (incarnation === undefined) return;
     this.#world.clock.trace.note('end', this.id, mode);
-    this.#bury(incarnation);
+    this.#discardIncarnation(incarnation);
     if (mode === 'kill') return;
     this.#disk = this.#disk.fork(mode, incarnation.prng, this.#diskOptions(undefined));
     this.#store = this.#store.fork(mode, incarnation.prng, this.#storeOptions(undefined));
@@ -203,7 +203,7 @@ export class SimHost {
    * Starts a clean shutdown: the process hands over its leaderships and closes, then ends according to `mode`. Does nothing unless a
    * process is running.
    */
-  stop(mode: EndMode): void {
+  stop(mode: ProcessEndMode): void {
     const incarnation = this.#current;
     if (incarnation?.node === undefined || incarnation.isStopping) return;
     this.#world.clock.trace.note('stop', this.id, mode);
@@ -299,7 +299,7 @@ export class SimHost {
   }
 
   /** Ends all faults of the disk and the store. */
-  mend(): void {
+  clearFaults(): void {
     this.releaseDisk();
     this.#disk.clearFaults();
     this.#disk.capacityBytes = Infinity;
@@ -309,7 +309,7 @@ export class SimHost {
     this.diskFactor = 1;
   }
 
-  #bury(incarnation: Incarnation): void {
+  #discardIncarnation(incarnation: Incarnation): void {
     incarnation.isAlive = false;
     incarnation.node = undefined;
     incarnation.clock.kill();
@@ -331,7 +331,7 @@ export class SimHost {
     if (!this.#mayEnd(incarnation) || !isStorageError(cause)) {
       this.#world.violations.report('node-failed', `node ${this.id} ended: ${describe(cause)}`);
     }
-    this.#bury(incarnation);
+    this.#discardIncarnation(incarnation);
   }
 
   /** The process has ended itself and is restarted by its supervisor. If its disk fails, it restarts after the repair. */
@@ -339,14 +339,14 @@ export class SimHost {
     if (!incarnation.isAlive) return;
     this.#world.clock.trace.note('fenced', this.id, number, why);
     const trouble = this.#trouble;
-    this.#bury(incarnation);
+    this.#discardIncarnation(incarnation);
     if (trouble === 'none') this.#world.clock.after(RESTART_MS, () => this.start());
   }
 
   #threw(incarnation: Incarnation, cause: unknown): void {
     if (!incarnation.isAlive) return;
     this.#world.violations.report('node-failed', `node ${this.id} threw: ${describe(cause)}`);
-    this.#bury(incarnation);
+    this.#discardIncarnation(incarnation);
   }
 
   #watched(joined: NodeEnv['network'], incarnation: Incarnation): NodeEnv['network'] {

@@ -1,18 +1,18 @@
 // SimWorld: the machines, their network and all checks, in one process and controlled by one seed.
 
-import { type NodeId } from '@tidemark/core';
-import { type Voter, type VoterSet } from '@tidemark/raft';
+import type { NodeId } from '@tidemark/core';
+import type { Voter, VoterSet } from '@tidemark/raft';
 import { SimClock } from '../../ports/sim-clock.ts';
 import { SimNetwork } from '../../ports/sim-network.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
 import { Trace } from '../../ports/trace.ts';
 import { ClusterChecks } from '../checkers/cluster-checks.ts';
 import { ImageChecks } from '../checkers/image-checks.ts';
-import { SimHost } from './sim-host.ts';
-import { type ClusterTiming, type NodeFactory, type SimulatedNode } from './simulated-node.ts';
 import { Violations } from '../checkers/violations.ts';
-import { noWork } from '../work-done.ts';
-import { type WorldParts } from './world-parts.ts';
+import { emptyRunStats } from '../run-stats.ts';
+import { SimHost } from './sim-host.ts';
+import type { ClusterTiming, NodeFactory, SimulatedNode } from './simulated-node.ts';
+import type { WorldContext } from './world-context.ts';
 
 export interface SimWorldOptions {
   readonly seed: number;
@@ -42,7 +42,7 @@ export class SimWorld {
   readonly images: ImageChecks;
   readonly initialVoters: VoterSet;
   readonly hosts: readonly SimHost[];
-  readonly work = noWork();
+  readonly work = emptyRunStats();
 
   constructor({ seed, voters, observers, factory, timing, keptEvents = 200 }: SimWorldOptions) {
     this.prng = new SimPrng(seed);
@@ -62,7 +62,7 @@ export class SimWorld {
       report: this.violations.report,
       committedOffset: () => this.checks.committedOffset,
     });
-    const parts: WorldParts = {
+    const parts: WorldContext = {
       clock: this.clock,
       network: this.network,
       prng: this.prng,

@@ -4,7 +4,7 @@
 import type { BrokerConfig, Listener } from '@tidemark/config';
 import type { GroupCoordinator } from '@tidemark/coordinators';
 import type { BufferPool, Failure, Network, NodeId, Offset, Term, PeerEndpoint } from '@tidemark/core';
-import type { ClientServer, OpenNode } from '@tidemark/node';
+import type { ClientFacingServer, OpenNode } from '@tidemark/node';
 import type { RaftObserver, ReplicaKey, Role, Voter, VoterSet } from '@tidemark/raft';
 import type { ReplicaManager } from '@tidemark/replica';
 import type { NodeSimClock } from '../../ports/node-sim-clock.ts';
@@ -78,7 +78,7 @@ export interface NodeStatus {
 }
 
 /** A partition according to one node's metadata. */
-export interface PartitionPlace {
+export interface PartitionMetadata {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
@@ -104,7 +104,7 @@ export interface ServingBroker {
   readonly config: BrokerConfig;
   readonly node: OpenNode;
   /** Set by the first client that connects. */
-  clients: ClientServer | undefined;
+  clients: ClientFacingServer | undefined;
   /** Closes the connections of Kafka clients. Called when the node withdraws, as in a server process. */
   disconnect?: () => void;
 }
@@ -123,7 +123,7 @@ export interface SimulatedNode {
   /** The groups that the node coordinates. Undefined while `replicas` is, and for nodes without groups. */
   readonly groups?: GroupCoordinator | undefined;
   /** The topic's partitions according to this node's metadata. */
-  partitionsOf(topic: string): readonly PartitionPlace[];
+  partitionsOf(topic: string): readonly PartitionMetadata[];
   /** The directory id with which the broker registered, according to this node's metadata. Undefined if it never registered. */
   registeredDirectory(broker: NodeId): string | undefined;
   /** According to this node's metadata. Undefined if the broker never registered. */

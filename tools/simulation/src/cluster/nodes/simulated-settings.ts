@@ -14,10 +14,10 @@ import type { LogConfig } from '@tidemark/log';
 import { nodeSettings, type NodeSettings } from '@tidemark/node';
 import { topicSettings, type TopicSettings } from '@tidemark/replica';
 import { STUCK_JOB_GROUP, STUCK_JOB_LIMITS } from '../../clients/stuck-job-group.ts';
-import { JOB_TOPIC, JOB_GROUP, LATER_TOPIC_PREFIX } from '../checkers/client-history.ts';
+import { JOB_TOPIC, JOB_GROUP, SCHEDULE_TOPIC_PREFIX } from '../checkers/client-history.ts';
+import { cleanupConfig, cleanupIntervals } from '../loads/cleanup-load.ts';
 import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
-import { upkeepConfig, upkeepIntervals } from '../loads/upkeep-load.ts';
-import type { Variant } from './production-variant.ts';
+import type { ClusterVariant } from './production-variant.ts';
 import type { NodeEnv } from './simulated-node.ts';
 
 export const DISK_HANG_TIMEOUT_MS = 800;
@@ -25,7 +25,7 @@ const REQUEST_TIMEOUT_MS = 500;
 const RETRY_BACKOFF_MS = 30;
 const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
 
-export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings {
+export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSettings {
   const usual = nodeSettings(configOf(env, variant));
   const expiry = variant.hasOutages ? outageExpiry : undefined;
   return {
@@ -65,7 +65,7 @@ export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings 
         maxPartitionsPerStream: 100,
       },
       intervals: {
-        ...(variant.hasUpkeep ? upkeepIntervals : { retentionMs: 60_000, cleanMs: NO_LIMIT }),
+        ...(variant.hasCleanup ? cleanupIntervals : { retentionMs: 60_000, cleanMs: NO_LIMIT }),
         checkpointMs: 700,
         highWatermarkMs: variant.highWatermarkMs,
       },
@@ -121,7 +121,7 @@ export function simulatedSettings(env: NodeEnv, variant: Variant): NodeSettings 
 /** Enforces ACLs. Resources without ACLs are open to everyone. */
 function configOf(
   { self, initialVoters }: NodeEnv,
-  { unreachableMs, initialLevel, configs, later }: Variant,
+  { unreachableMs, initialLevel, configs, later }: ClusterVariant,
 ): BrokerConfig {
   let config = configs.get(self.nodeId);
   if (config !== undefined) return config;
@@ -155,13 +155,13 @@ const MIN_COORDINATOR_SEGMENT_BYTES = 8 * 1024;
  * returns a new object.
  */
 function topicSettingsOf(
-  variant: Variant,
+  variant: ClusterVariant,
   config: BrokerConfig,
   topic: string,
   overrides: ConfigOverrides,
 ): TopicSettings {
-  const upkeep = upkeepConfig(config, topic);
-  if (upkeep !== undefined) return simulated(variant, topicSettings(upkeep, PRODUCER_ID_EXPIRATION_MS), {});
+  const cleanup = cleanupConfig(config, topic);
+  if (cleanup !== undefined) return simulated(variant, topicSettings(cleanup, PRODUCER_ID_EXPIRATION_MS), {});
   // Every node has its own image, so compare the content.
   const key = JSON.stringify([...overrides]);
   let settings = variant.settings.get(key);
@@ -174,7 +174,7 @@ function topicSettingsOf(
     ? Math.max(variant.recordSegmentBytes, MIN_COORDINATOR_SEGMENT_BYTES)
     : variant.recordSegmentBytes;
   const outage = variant.hasOutages ? outageLogConfig(topic) : undefined;
-  if (variant.later?.hasRetention === true && topic.startsWith(LATER_TOPIC_PREFIX)) {
+  if (variant.later?.hasRetention === true && topic.startsWith(SCHEDULE_TOPIC_PREFIX)) {
     return simulated(variant, settings, { segmentBytes: 1_024, retentionMs: NO_LIMIT, retentionBytes: 1 });
   }
   if (variant.hasJobRetention && topic === JOB_TOPIC) {
@@ -189,7 +189,11 @@ function topicSettingsOf(
   });
 }
 
-function simulated(variant: Variant, settings: TopicSettings, more: Partial<LogConfig>): TopicSettings {
+function simulated(
+  variant: ClusterVariant,
+  settings: TopicSettings,
+  more: Partial<LogConfig>,
+): TopicSettings {
   const small = { segmentBytes: variant.recordSegmentBytes, fileDeleteDelayMs: 500 };
   return { ...settings, log: { ...settings.log, ...small, ...more } };
 }

@@ -1,0 +1,57 @@
+// The messages of authorization errors. They name the principal, the operation and the resource. They contain only names that the client has
+// sent or may describe.
+
+import type { AclOperation, AclResourceType } from '@tidemark/core';
+import { needsExactAcl } from './authorizer.ts';
+import type { Caller } from './caller.ts';
+
+const actions: Readonly<Record<AclOperation, string>> = {
+  all: 'use',
+  read: 'read',
+  write: 'write to',
+  create: 'create',
+  delete: 'delete',
+  alter: 'alter',
+  describe: 'describe',
+  'cluster-action': 'act as a broker of',
+  'describe-configs': 'describe the configuration of',
+  'alter-configs': 'alter the configuration of',
+  'idempotent-write': 'get producer IDs from',
+};
+
+/** Names of groups can be as long as a request. */
+const MAX_NAME_CHARACTERS = 249;
+
+/** For example `User:alice may not write to topic orders`. Without `resource`, the text refers to the cluster or to all of the type. */
+export function authorizationErrorMessage(
+  { principal }: Caller,
+  operation: AclOperation,
+  type: AclResourceType,
+  resource?: string,
+): string {
+  const text = `${principal} may not ${actions[operation]} ${resourceText(type, resource)}`;
+  if (!needsExactAcl(operation, type, resource ?? '')) return text;
+  return `${text}: an internal topic needs an ACL with its exact name`;
+}
+
+function resourceText(type: AclResourceType, name: string | undefined): string {
+  if (type === 'cluster') return 'the cluster';
+  const kind = type.replace('-', ' ');
+  if (name === undefined) return `any ${kind}`;
+  return `${kind} ${name.length > MAX_NAME_CHARACTERS ? `${name.slice(0, MAX_NAME_CHARACTERS)}…` : name}`;
+}
+
+/**
+ * The same for a topic. A request that contains only a topic ID must not reveal the name of a topic that the client may not describe.
+ * `isKnown` returns whether the client may describe a topic.
+ */
+export function topicAuthorizationErrorMessage(
+  caller: Caller,
+  operation: AclOperation,
+  topic: { readonly denied: string; readonly given: string; readonly topicId: string },
+  isKnown: (name: string) => boolean,
+): string {
+  const { denied, given, topicId } = topic;
+  const isSecret = denied !== given && !isKnown(denied);
+  return authorizationErrorMessage(caller, operation, 'topic', isSecret ? `with ID ${topicId}` : denied);
+}

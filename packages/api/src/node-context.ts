@@ -1,0 +1,55 @@
+// What request handlers know of their node: its running parts, and the ports through which they log and measure. Handlers use no
+// module-level state. The protocol adapters add a listener name for each listener.
+
+import type { BrokerConfig, ListenerKind } from '@tidemark/config';
+import type { BrokerId, Clock } from '@tidemark/core';
+import type { BrokerServices, DiskStatus } from '@tidemark/node';
+import type { MetadataNode } from '@tidemark/quorum';
+import type { Codecs } from '@tidemark/record';
+import type { ReplicaManager } from '@tidemark/replica';
+import type { Authorizer } from './access/authorizer.ts';
+import type { RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
+import type { ClientQuotas } from './quotas/client-quotas.ts';
+import type { FetchReaders } from './requests/log/fetch-readers.ts';
+import type { TrafficMeter } from './traffic/traffic-meter.ts';
+
+/** The context of a node in any role. */
+export interface NodeContext {
+  /** `node.id`. On a broker this is also the broker id. */
+  readonly self: BrokerId;
+  /** The listener on which the request arrived. Responses contain each broker's address for the listener of this name. */
+  readonly listenerName: string;
+  readonly listenerKind: ListenerKind;
+  readonly clusterId: string;
+  readonly version: string;
+  /** The node's static configuration: file, environment, flags. Dynamic overrides are in the metadata. */
+  readonly config: BrokerConfig;
+  readonly clock: Clock;
+  readonly metadata: MetadataNode;
+  /** Undefined on a node without the broker role. */
+  readonly replicas: ReplicaManager | undefined;
+  /** Undefined if the disk is not watched. */
+  readonly disk?: DiskStatus | undefined;
+  /** Checks ACLs. */
+  readonly authorizer: Authorizer;
+  /** Enforces client quotas. */
+  readonly quotas: ClientQuotas;
+  /** Measures produce and fetch traffic by partition and client. */
+  readonly traffic: TrafficMeter;
+  /** Undefined if the node has no real disk. Rejects with the file system's error. */
+  readonly logDirSpace?: (() => Promise<LogDirSpace>) | undefined;
+  /** Returns the address in the notation in which callers' addresses are compared with ACLs, or undefined if it is no IP address. */
+  readonly canonicalAddress: (address: string) => string | undefined;
+  readonly metrics: RequestMetrics;
+  readonly tracing: RequestTracing;
+  readonly log: RequestLogger;
+}
+
+export interface BrokerContext extends NodeContext, BrokerServices {
+  readonly codecs: Codecs;
+  readonly replicas: ReplicaManager;
+  readonly fetchReaders: FetchReaders;
+}
+
+export const isBrokerContext = (context: NodeContext): context is BrokerContext =>
+  context.replicas !== undefined;

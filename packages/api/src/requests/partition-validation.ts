@@ -1,0 +1,161 @@
+// Validates requests that name partitions. Invalid names, ids, indexes, numbers above 2^53 - 1 and duplicate partitions are rejected with
+// individual errors, so that the rest of the code only handles valid branded values.
+
+import type { BrokerConfig } from '@tidemark/config';
+import {
+  failure,
+  type Failure,
+  isFailure,
+  isTopicId,
+  isTopicName,
+  type LeaderEpoch,
+  type Offset,
+  type PartitionIndex,
+  type TopicId,
+  type TopicName,
+} from '@tidemark/core';
+import { MalformedRequest } from '@tidemark/messages';
+import type { PartitionAddress } from '@tidemark/replica';
+
+/** The identifying fields of every partition message. */
+export interface WirePartition {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+/** A small cluster still accepts requests of clients that remember deleted topics. */
+const MIN_PARTITION_LIMIT = 10_000;
+
+/** Throws `MalformedRequest` if a request names more partitions than the cluster can have. */
+export function checkPartitionCount(
+  config: BrokerConfig,
+  { partitions }: { readonly partitions: readonly unknown[] },
+): void {
+  const limit = Math.max(MIN_PARTITION_LIMIT, config.get('max.cluster.partitions'));
+  if (partitions.length <= limit) return;
+  throw new MalformedRequest(
+    `the request has ${partitions.length} partitions, above the limit of ${limit} (max.cluster.partitions)`,
+  );
+}
+
+export type CheckResult<T> = { readonly ok: true; readonly value: T } | Failure;
+
+export function checkTopicName(text: string): TopicName | Failure {
+  if (isTopicName(text)) return text;
+  const shown = JSON.stringify(text.length > 64 ? `${text.slice(0, 64)}...` : text);
+  return failure(
+    'INVALID_TOPIC_EXCEPTION',
+    `${shown} is not a topic name: use 1 to 249 of a-z A-Z 0-9 . _ - and neither "." nor ".."`,
+  );
+}
+
+export function checkTopicId(text: string): TopicId | Failure {
+  if (isTopicId(text)) return text;
+  return failure(
+    'INVALID_REQUEST',
+    'a topic ID must have 22 characters of base64url, as returned by CreateTopics',
+  );
+}
+
+export function checkPartitionAddress(wire: WirePartition): PartitionAddress | Failure {
+  if (wire.topic === '' && wire.topicId === '') {
+    return failure('INVALID_REQUEST', 'the partition has neither a topic name nor a topic ID');
+  }
+  const topic = wire.topic === '' ? undefined : checkTopicName(wire.topic);
+  if (typeof topic === 'object') return topic;
+  const topicId = wire.topicId === '' ? undefined : checkTopicId(wire.topicId);
+  if (typeof topicId === 'object') return topicId;
+  if (wire.partition < 0) {
+    return failure(
+      'INVALID_REQUEST',
+      `partition ${wire.partition} is negative; partitions are numbered from 0`,
+    );
+  }
+  return { topic, topicId, partition: wire.partition as PartitionIndex };
+}
+
+/** Validates an int64 field that contains an offset. */
+export function checkOffset(value: number, field: string): Offset | Failure {
+  if (Number.isSafeInteger(value) && value >= 0) return value as Offset;
+  return failure(
+    'INVALID_REQUEST',
+    `${field} is ${value < 0 ? value : 'beyond 2^53 - 1'}; an offset is 0 to 2^53 - 1`,
+  );
+}
+
+/** Validates an optional leader epoch. If it is absent or -1, it is not checked. */
+export function checkEpoch(value: number | undefined, field: string): LeaderEpoch | undefined | Failure {
+  if (value === undefined || value === -1) return undefined;
+  if (value >= 0) return value as LeaderEpoch;
+  return failure('INVALID_REQUEST', `${field} is ${value}; an epoch is 0 or more`);
+}
+
+/**
+ * Validates every partition of a request, passes the valid ones to `run` in one call, and returns all results in request order. `run` is
+ * called before the first `await` and must return its results in the given order. All occurrences of a duplicate partition are rejected,
+ * because it is unclear which one was intended.
+ */
+export async function handlePartitions<Wire extends WirePartition, Domain, Result, Response>(
+  wires: readonly Wire[],
+  check: (wire: Wire, address: PartitionAddress) => Domain | Failure,
+  run: (accepted: readonly Domain[]) => Promise<readonly Result[]> | readonly Result[],
+  respond: (wire: Wire, result: Result | Failure) => Response,
+): Promise<Response[]> {
+  const counts = mayRepeatPartition(wires) ? countByPartition(wires) : undefined;
+  const accepted: Domain[] = [];
+  const outcomes: (Failure | undefined)[] = [];
+  for (const wire of wires) {
+    const outcome = checkOne(wire, counts, check);
+    if (isFailure(outcome)) outcomes.push(outcome);
+    else {
+      outcomes.push(undefined);
+      accepted.push(outcome.value);
+    }
+  }
+  const results = accepted.length === 0 ? [] : await run(accepted);
+  let next = 0;
+  return wires.map((wire, at) => respond(wire, outcomes[at] ?? results[next++]!));
+}
+
+/** Up to this many partitions are compared in pairs, which is cheaper than building their keys. */
+const MAX_COMPARED = 16;
+
+const topicOf = ({ topic, topicId }: WirePartition): string => (topicId === '' ? topic : topicId);
+const keyOf = (wire: WirePartition): string => `${topicOf(wire)}/${wire.partition}`;
+
+/** False only if all partitions are different. Always true for long lists. */
+export function mayRepeatPartition(wires: readonly WirePartition[]): boolean {
+  if (wires.length > MAX_COMPARED) return true;
+  for (let at = 1; at < wires.length; at++) {
+    const wire = wires[at]!;
+    for (let before = 0; before < at; before++) {
+      if (wires[before]!.partition === wire.partition && topicOf(wires[before]!) === topicOf(wire))
+        return true;
+    }
+  }
+  return false;
+}
+
+function countByPartition(wires: readonly WirePartition[]): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const key of wires.map(keyOf)) counts.set(key, (counts.get(key) ?? 0) + 1);
+  return counts;
+}
+
+function checkOne<Wire extends WirePartition, Domain>(
+  wire: Wire,
+  counts: ReadonlyMap<string, number> | undefined,
+  check: (wire: Wire, address: PartitionAddress) => Domain | Failure,
+): CheckResult<Domain> {
+  const address = checkPartitionAddress(wire);
+  if ('ok' in address) return address;
+  if ((counts?.get(keyOf(wire)) ?? 1) > 1) {
+    return failure(
+      'INVALID_REQUEST',
+      `the request contains partition ${wire.partition} of ${wire.topic || wire.topicId} more than once`,
+    );
+  }
+  const value = check(wire, address);
+  return isFailure(value) ? value : { ok: true, value };
+}

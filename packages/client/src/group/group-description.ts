@@ -1,0 +1,23 @@
+// Asks the coordinator of a group for its state.
+import { TidemarkError } from '@tidemark/core';
+import { groupService } from '@tidemark/grpc';
+import type { GroupDescriptionOutput } from '@tidemark/messages';
+import type { CoordinatorCalls, CoordinatorCallOptions } from './coordinator-calls.ts';
+
+/** With the error of the group, unless it is retriable. Those errors are retried, see `CoordinatorCalls.call`. */
+export function fetchGroupDescription(
+  calls: CoordinatorCalls,
+  groupId: string,
+  options: CoordinatorCallOptions,
+): Promise<GroupDescriptionOutput> {
+  const method = {
+    ...groupService.DescribeGroups,
+    // Unwrap the single group, so that its error counts as the error of the call.
+    responseDeserialize: (bytes: Buffer): GroupDescriptionOutput => {
+      const [group] = groupService.DescribeGroups.responseDeserialize(bytes).groups;
+      if (group === undefined) throw new TidemarkError('UNKNOWN_SERVER_ERROR', 'the response is empty');
+      return group;
+    },
+  };
+  return calls.call(method, () => ({ groupIds: [groupId] }), options);
+}

@@ -1,0 +1,255 @@
+// Decides what happens to batches after a produce request: complete, fail, split or retry, with the same or new sequence numbers.
+// Synchronous and free of I/O.
+import { invariant, partitionName, TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
+import { failureFromDetail } from '@tidemark/grpc';
+import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
+import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
+import type { ProducerSettings } from '../settings/producer-settings.ts';
+import { sequenceAfter, type PartitionQueue } from './partition-queue.ts';
+import type { ProduceResponse } from './produce-connection.ts';
+import { classifyProduceError, type ProduceErrorAction } from './produce-errors.ts';
+import type { ProducerBatch } from './producer-batch.ts';
+import type { ProducerIdSource } from './producer-identity.ts';
+import type { ProducerMetrics } from './producer-metrics.ts';
+import type { BatchReceipt } from './receipt.ts';
+
+export interface ProduceResponseHandlerOptions {
+  readonly settings: ProducerSettings;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly metadata: ClusterMetadata;
+  /** Undefined without idempotence. */
+  readonly identity: ProducerIdSource | undefined;
+  readonly metrics: ProducerMetrics;
+  /** The batch is complete. Exactly one of receipt and error is given. */
+  readonly onSettled: (
+    batch: ProducerBatch,
+    receipt: BatchReceipt | undefined,
+    error: TidemarkError | undefined,
+  ) => void;
+  /** The batch has left the queue's window. Its memory can be reused. */
+  readonly onReleased: (batch: ProducerBatch) => void;
+  /** Splits a batch that is too large into two. */
+  readonly split: (batch: ProducerBatch) => readonly ProducerBatch[];
+  /** The queue has batches to retry. */
+  readonly onGivenBack: (queue: PartitionQueue) => void;
+}
+
+/** The batches of one partition in one request. They are appended and answered together. */
+export interface SentBatches {
+  readonly queue: PartitionQueue;
+  /** Contains more than one batch only if none of them was sent before. */
+  readonly batches: readonly ProducerBatch[];
+}
+
+interface SentBatch {
+  readonly queue: PartitionQueue;
+  readonly batch: ProducerBatch;
+}
+
+type PartitionResponse = ProduceResponse['results'][number];
+
+const WRITTEN: BatchReceipt = {
+  topicId: '',
+  baseOffset: -1,
+  logAppendTimeMs: -1,
+  leaderEpoch: -1,
+  inSyncReplicas: [],
+  onDisk: false,
+  duplicate: false,
+};
+
+export class ProduceResponseHandler {
+  readonly #options: ProduceResponseHandlerOptions;
+
+  constructor(options: ProduceResponseHandlerOptions) {
+    this.#options = options;
+  }
+
+  /** Handles the answer to a request. `response` is undefined with acks=0. */
+  onResponse(sent: readonly SentBatches[], response: ProduceResponse | undefined): void {
+    sent.forEach((entry, index) => {
+      if (response === undefined) this.#succeedAll(entry, WRITTEN);
+      else this.#handleResult(entry, resultFor(entry.batches[0]!, response, index));
+    });
+  }
+
+  /** Splits or fails the queue's next batch, which was never sent: its compressed size of `sizeBytes` exceeds max.request.size. */
+  tooLarge(queue: PartitionQueue, batch: ProducerBatch, sizeBytes: number): void {
+    const { settings, metrics, split, onSettled, onReleased } = this.#options;
+    if (batch.recordCount > 1) {
+      metrics.batchesSplit += 1;
+      queue.replaceNext(split(batch));
+    } else {
+      queue.replaceNext([]);
+      const { maxRequestBytes, compression } = settings;
+      const text = `a record for topic "${batch.topic}" has ${sizeBytes} bytes with compression.type=${compression}, above max.request.size (${maxRequestBytes})`;
+      onSettled(batch, undefined, new TidemarkError('MESSAGE_TOO_LARGE', text));
+    }
+    onReleased(batch);
+  }
+
+  /** Handles a request without an answer. The outcome of its batches is unknown. */
+  lost(sent: readonly SentBatches[], error: TidemarkError): void {
+    for (const entry of sent) this.#failedAll(entry, error, true);
+  }
+
+  /** The metadata now names a different leader than the broker that the queue's batches were sent to. */
+  leadsElsewhere(queue: PartitionQueue): boolean {
+    const leaderId = this.#options.metadata.partition(queue.topic, queue.partition)?.leaderId ?? -1;
+    return leaderId >= 0 && leaderId !== queue.leaderId;
+  }
+
+  #handleResult(entry: SentBatches, result: PartitionResponse | undefined): void {
+    const { metadata } = this.#options;
+    const { topic, partition } = entry.queue;
+    if (result === undefined) {
+      const text = `the response does not contain ${partitionName(topic, partition)}`;
+      this.#failedAll(entry, new TidemarkError('UNKNOWN_SERVER_ERROR', text), false);
+      return;
+    }
+    const failed = failureFromDetail(result.error);
+    if (failed === undefined) {
+      this.#succeedAll(entry, result, result.duplicateJobs);
+      return;
+    }
+    const hint = result.currentLeader;
+    const learned = hint !== null && metadata.learnLeader(result, hint);
+    this.#failedAll(entry, TidemarkError.from(failed), result.error?.retriable === true, learned);
+  }
+
+  /** The batches were appended consecutively. */
+  #succeedAll(
+    { queue, batches }: SentBatches,
+    receipt: BatchReceipt,
+    duplicateJobs: readonly number[] = [],
+  ): void {
+    const dropped = duplicateJobs.length === 0 ? undefined : new Set(duplicateJobs);
+    let { baseOffset } = receipt;
+    for (const batch of batches) {
+      // Read the count first: settling resets it.
+      const { recordCount } = batch;
+      const first = baseOffset - receipt.baseOffset;
+      const isDuplicateJob = dropped && ((index: number): boolean => dropped.has(first + index));
+      this.#succeed({ queue, batch }, { isDuplicateJob, ...receipt, baseOffset });
+      if (baseOffset >= 0) baseOffset += recordCount;
+    }
+  }
+
+  #failedAll(
+    { queue, batches }: SentBatches,
+    error: TidemarkError,
+    retriable: boolean,
+    atOnce = false,
+  ): void {
+    if (batches.length > 1 && !retriable && this.#options.identity?.hasFailed !== true) {
+      // Retry the batches one by one to find the one that failed.
+      for (const batch of batches) {
+        batch.lastError = error;
+        queue.reenqueue(batch);
+      }
+      this.#options.onGivenBack(queue);
+      return;
+    }
+    for (const batch of batches) this.#failed({ queue, batch }, error, retriable, atOnce);
+  }
+
+  #succeed({ queue, batch }: SentBatch, receipt: BatchReceipt): void {
+    if (receipt.duplicate) this.#options.metrics.duplicatesAnswered += 1;
+    queue.backoff.reset();
+    queue.stored(batch);
+    // The batch may have timed out earlier. Its callbacks have then already received an error.
+    if (!batch.settled) this.#options.onSettled(batch, receipt, undefined);
+    this.#options.onReleased(batch);
+  }
+
+  /** `atOnce` skips the pause before the next attempt, because it goes to another broker. */
+  #failed(entry: SentBatch, error: TidemarkError, retriable: boolean, atOnce = false): void {
+    const { queue, batch } = entry;
+    const { metadata, identity, metrics } = this.#options;
+    if (isStaleMetadataError(error.error)) metadata.refreshSoon();
+    batch.lastError = error;
+    const verdict = this.#verdict(entry, error.error, retriable);
+    if (verdict === 'stored') {
+      this.#succeed(entry, { ...WRITTEN, duplicate: true });
+      return;
+    }
+    if (identity !== undefined && !identity.isTransactional && verdict !== 'retry') {
+      if (leaveSequence(entry, verdict)) metrics.epochBumps += 1;
+    }
+    if (verdict === 'split') {
+      metrics.batchesSplit += 1;
+      const parts = this.#options.split(batch);
+      if (identity?.isTransactional === true) shareSequence(batch, parts);
+      queue.replace(batch, parts);
+      this.#options.onReleased(batch);
+      this.#options.onGivenBack(queue);
+    } else if (verdict === 'fail') {
+      queue.discard(batch);
+      if (!batch.settled) this.#options.onSettled(batch, undefined, error);
+      this.#options.onReleased(batch);
+    } else {
+      this.#pause(queue, atOnce || this.leadsElsewhere(queue));
+      queue.reenqueue(batch);
+      this.#options.onGivenBack(queue);
+    }
+  }
+
+  #pause(queue: PartitionQueue, atOnce: boolean): void {
+    const { settings, metadata } = this.#options;
+    if (atOnce) {
+      // Failures of the previous leader do not count for the new one. The new leader may not know about its election yet.
+      queue.backoff.cancel();
+      return;
+    }
+    queue.backoff.resetIfNewLeader(metadata.learnedAt(queue.topic, queue.partition));
+    queue.backoff.begin(settings.retryBackoff, this.#options);
+  }
+
+  #verdict({ queue, batch }: SentBatch, error: ErrorName, retriable: boolean): ProduceErrorAction {
+    const { settings, clock, identity } = this.#options;
+    const verdict = classifyProduceError(error, {
+      idempotent: identity !== undefined,
+      transactional: identity?.isTransactional === true,
+      isFirst: queue.isFirstUnsettled(batch),
+      recordCount: batch.recordCount,
+      retriable,
+    });
+    if (verdict === 'stored' || verdict === 'fail') return verdict;
+    const spent = clock.monotonicMs() - batch.createdAtMs >= settings.deliveryTimeoutMs;
+    const isPointless = batch.settled || spent || identity?.hasFailed === true;
+    return isPointless || batch.attempts > settings.retries ? 'fail' : verdict;
+  }
+}
+
+/**
+ * Releases the batch's sequence numbers, even if the batch failed: later batches would otherwise wait for them forever. Returns true if
+ * the producer epoch must be raised.
+ */
+function leaveSequence({ queue, batch }: SentBatch, verdict: ProduceErrorAction): boolean {
+  if (verdict === 'retry-new-id') return queue.forgetProducerId();
+  return verdict === 'fail' ? queue.abandonSequence(batch) : queue.resetSequence(batch);
+}
+
+/** The parts have as many records as the batch, so together they take its sequence numbers. */
+function shareSequence({ identity }: ProducerBatch, parts: readonly ProducerBatch[]): void {
+  if (identity === undefined) return;
+  let { baseSequence } = identity;
+  for (const part of parts) {
+    part.identify({ ...identity, baseSequence });
+    baseSequence = sequenceAfter(baseSequence, part.recordCount);
+  }
+}
+
+/** Brokers answer in request order. The search handles one that does not. */
+function resultFor(
+  batch: ProducerBatch,
+  response: ProduceResponse,
+  index: number,
+): PartitionResponse | undefined {
+  const isFor = (result: PartitionResponse | undefined): boolean =>
+    result?.topic === batch.topic && result.partition === batch.partition;
+  const expected = response.results[index];
+  invariant(batch.attempts > 0, 'an answered batch was sent');
+  return isFor(expected) ? expected : response.results.find(isFor);
+}

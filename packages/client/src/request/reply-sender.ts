@@ -1,0 +1,85 @@
+// Sends replies to requests. Created with the first reply, because most consumers send none.
+import { partitionName, TidemarkError } from '@tidemark/core';
+import type { ConsumerRecord } from '../consumer/consumer-record.ts';
+import type { LeaderCalls } from '../metadata/leader-calls.ts';
+import { recordHeaders, type HeadersInput } from '../producer/producer-record.ts';
+import { Producer } from '../producer/producer.ts';
+import type { Bytes } from '../serializers.ts';
+import { clockOf, sharedOptions, type ClientOptions } from '../settings/client-settings.ts';
+import { CORRELATION_ID, replyAddress, type ReplyAddress } from './request-headers.ts';
+import { RequesterLiveness } from './requester-liveness.ts';
+
+export interface ReplyOptions {
+  readonly headers?: HeadersInput | undefined;
+  /** Also sends it if the request has expired by this process's clock, which may be ahead. @internal */
+  readonly evenIfLate?: boolean;
+}
+
+type Requested = Pick<ConsumerRecord<unknown, unknown>, 'headers' | 'topic' | 'partition' | 'offset'>;
+
+export class ReplySender {
+  readonly #options: ClientOptions;
+  readonly #requesters: RequesterLiveness;
+  #producer: Producer | undefined;
+
+  constructor(options: ClientOptions, calls: LeaderCalls) {
+    this.#options = options;
+    this.#requesters = new RequesterLiveness(clockOf(options), calls);
+  }
+
+  /** See `Consumer.reply`. */
+  async send(
+    to: Requested,
+    value: Bytes | null,
+    { headers, evenIfLate = false }: ReplyOptions,
+  ): Promise<boolean> {
+    const address = addressOf(to);
+    requireBytes(value);
+    const isLate = this.#isLate(address);
+    if (isLate && !evenIfLate) return false;
+    // Asks meanwhile, so that the reply does not wait for the answer.
+    const isGone = this.#requesters.isGone(address);
+    const { topic, partition, correlationId } = address;
+    this.#producer ??= new Producer({ ...sharedOptions(this.#options), config: this.#config() });
+    const own = recordHeaders(headers);
+    await this.#producer.send({
+      topic,
+      partition,
+      value,
+      headers: [...own, { key: CORRELATION_ID, value: correlationId }],
+    });
+    return !isLate && !(await isGone);
+  }
+
+  /** See `Consumer.isAwaited`. */
+  async areAwaited(by: Requested): Promise<boolean> {
+    const address = addressOf(by);
+    return !this.#isLate(address) && !(await this.#requesters.isGone(address));
+  }
+
+  async close(timeoutMs: number): Promise<void> {
+    await this.#producer?.close({ timeoutMs });
+  }
+
+  #isLate({ expiresAtMs = Infinity }: ReplyAddress): boolean {
+    return clockOf(this.#options).wallMs() >= expiresAtMs;
+  }
+
+  #config(): ClientOptions['config'] {
+    return { ...sharedOptions(this.#options).config, 'linger.ms': 0 } as ClientOptions['config'];
+  }
+}
+
+/** JavaScript callers may pass anything. The producer's error would recommend a serializer, which consumers do not have. */
+function requireBytes(value: unknown): void {
+  if (value === undefined || value === null || typeof value === 'string' || ArrayBuffer.isView(value)) return;
+  const text = `the reply is of type ${typeof value}; pass text or bytes, for example JSON.stringify(value)`;
+  throw new TidemarkError('INVALID_RECORD', text);
+}
+
+function addressOf({ headers, topic, partition, offset }: Requested): ReplyAddress {
+  const address = replyAddress(headers);
+  if (address !== undefined) return address;
+  const name = `${partitionName(topic, partition)}@${offset}`;
+  throw new TidemarkError('INVALID_REQUEST', `${name} is not a request: it has no header for replies`);
+}

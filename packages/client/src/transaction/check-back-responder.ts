@@ -1,0 +1,198 @@
+// Ends prepared transactions that their producer has left behind, with the outcome that the application finds out. At the start, this is the
+// one of an earlier producer with the same transactional ID. For others, the coordinators decide when to ask, and which producer: this one
+// polls all brokers for questions.
+//
+// Contract: an answer that comes too late is reported and has no effect, because the coordinator accepts only the first decision.
+import { backoffMs, sleep, unlessAborted } from '@tidemark/async';
+import { TidemarkError } from '@tidemark/core';
+import { throwFromDetail, transactionService } from '@tidemark/grpc';
+import { callAllBrokers } from '../admin/call-all-brokers.ts';
+import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
+import type { TransactionalProducer } from '../producer/producer-identity.ts';
+import type { Wiring } from '../settings/client-settings.ts';
+import type { ProducerSettings } from '../settings/producer-settings.ts';
+import {
+  preparedTransactionToken,
+  type OutcomeCallback,
+  type PreparedOutcome,
+} from './prepared-transaction.ts';
+import { describeTransaction, endTransaction } from './transaction-calls.ts';
+import { findTransactionCoordinator } from './transaction-coordinator-client.ts';
+import { PreparedTransactionEnded } from './transaction-errors.ts';
+
+/** The coordinators pause for at least as long between two questions about the same transaction. */
+const POLL = { firstMs: 10_000, maxMs: 10_000 };
+/** Callbacks that run at the same time, because a database accepts only so many connections. */
+const MAX_CALLBACKS = 10;
+
+interface CheckBack extends TransactionalProducer {
+  readonly preparedTimestampMs: number;
+}
+
+export interface CheckBackResponderOptions {
+  readonly settings: ProducerSettings;
+  readonly wiring: Wiring;
+  readonly callback: OutcomeCallback | undefined;
+  /** Receives errors of the callback, and of answers to polled questions. */
+  readonly onError: (error: unknown) => void;
+}
+
+export class CheckBackResponder {
+  readonly #options: CheckBackResponderOptions;
+  readonly #closing = new AbortController();
+  /** The producer has its own epoch, so there is no prepared transaction of an earlier one. */
+  hasStarted = false;
+  #ending: Promise<string | undefined> | undefined;
+  /** By token. */
+  readonly #responding = new Map<string, Promise<boolean>>();
+
+  constructor(options: CheckBackResponderOptions) {
+    this.#options = options;
+    if (options.callback === undefined) return;
+    // Does not wait for the first transaction: its input may depend on offsets in the prepared one.
+    void this.#repeat(async () => (await this.#endEarlier()) === undefined);
+    if (options.settings.transactionalIdPrefix !== '') void this.#repeat(() => this.#respondToOthers());
+  }
+
+  /** Ends the prepared transaction of an earlier producer with this transactional ID. Rejects if its outcome is unknown. */
+  async endEarlier(): Promise<void> {
+    const { transactionalId } = this.#options.settings;
+    const token = await this.#endEarlier();
+    if (token === undefined) return;
+    const next =
+      this.#options.callback === undefined
+        ? `Pass onPreparedTransaction to the producer, or run \`tidemark transaction commit ${transactionalId}\` or \`abort\``
+        : 'onPreparedTransaction does not know its outcome yet. Try again later';
+    const text = `an earlier producer with transactional.id "${transactionalId}" has left the prepared transaction ${token}. ${next}`;
+    throw new TidemarkError('INVALID_TXN_STATE', text);
+  }
+
+  close(): void {
+    this.#closing.abort(new TidemarkError('INVALID_TXN_STATE', 'the producer is closed'));
+  }
+
+  /** Never rejects. Ends when the producer is closed, or when `attempt` returns true. */
+  async #repeat(attempt: () => Promise<boolean>): Promise<void> {
+    const { wiring, onError } = this.#options;
+    const { signal } = this.#closing;
+    for (let pauseMs = 0; ; pauseMs = backoffMs(POLL, 1, wiring.random)) {
+      try {
+        await sleep(wiring.clock, pauseMs, signal);
+        if (await attempt()) return;
+      } catch (error) {
+        if (signal.aborted) return;
+        onError(error);
+      }
+    }
+  }
+
+  /** Does not wait for the answers, so that one slow callback does not delay the questions about other transactions. */
+  async #respondToOthers(): Promise<boolean> {
+    const { signal } = this.#closing;
+    for (const checkBack of await this.#checkBacks()) {
+      while (this.#responding.size >= MAX_CALLBACKS)
+        await Promise.allSettled([Promise.race(this.#responding.values())]);
+      if (signal.aborted) break;
+      void this.#respond(checkBack).catch((error: unknown) => {
+        if (!signal.aborted) this.#options.onError(error);
+      });
+    }
+    return false;
+  }
+
+  /** Returns the token of the transaction if its outcome is unknown. Concurrent calls ask the application once. */
+  #endEarlier(): Promise<string | undefined> {
+    this.#ending ??= this.#findAndEnd().finally(() => {
+      this.#ending = undefined;
+    });
+    return this.#ending;
+  }
+
+  async #findAndEnd(): Promise<string | undefined> {
+    const { settings, wiring } = this.#options;
+    const { transactionalId, maxBlockMs } = settings;
+    const options = { deadlineMs: wiring.clock.monotonicMs() + maxBlockMs, signal: this.#closing.signal };
+    const described = await describeTransaction(this.#callsFor(transactionalId), transactionalId, options);
+    // A transaction of this producer is decided by its caller.
+    if (described?.state !== 'Prepared' || this.hasStarted) return undefined;
+    const { producerId, producerEpoch, preparedTimestampMs = 0 } = described;
+    const checkBack = { transactionalId, producerId, producerEpoch, preparedTimestampMs };
+    return (await this.#respond(checkBack))
+      ? undefined
+      : preparedTransactionToken(transactionalId, checkBack);
+  }
+
+  /** Brokers that do not answer keep their questions for the next poll. */
+  async #checkBacks(): Promise<readonly CheckBack[]> {
+    const { settings, wiring } = this.#options;
+    const timeoutMs = settings.requestTimeoutMs;
+    const checkBacks: CheckBack[] = [];
+    await wiring.metadata.refreshed(timeoutMs);
+    await callAllBrokers(wiring.connections, wiring.metadata.brokers, async (channel) => {
+      const request = { transactionalIdPrefix: settings.transactionalIdPrefix };
+      const response = await channel.unary(transactionService.PollPreparedTransactions, request, {
+        timeoutMs,
+      });
+      throwFromDetail(response.error);
+      checkBacks.push(...response.transactions);
+    });
+    return checkBacks;
+  }
+
+  /** Resolves with false if the outcome is unknown. Asks only once at a time about each transaction. */
+  #respond(checkBack: CheckBack): Promise<boolean> {
+    const token = preparedTransactionToken(checkBack.transactionalId, checkBack);
+    const current = this.#responding.get(token);
+    if (current !== undefined) return current;
+    const responding = this.#resolveAndEnd(token, checkBack).finally(() => this.#responding.delete(token));
+    this.#responding.set(token, responding);
+    return responding;
+  }
+
+  async #resolveAndEnd(token: string, checkBack: CheckBack): Promise<boolean> {
+    const { settings, wiring, onError } = this.#options;
+    const { transactionalId } = checkBack;
+    const outcome = await this.#lookUpOutcome(token, checkBack);
+    if (outcome !== 'commit' && outcome !== 'abort') return false;
+    const commit = outcome === 'commit';
+    const error = await endTransaction(this.#callsFor(transactionalId), checkBack, commit, {
+      deadlineMs: wiring.clock.monotonicMs() + settings.maxBlockMs,
+      signal: this.#closing.signal,
+    });
+    if (error !== undefined) onError(new PreparedTransactionEnded(token, commit, error));
+    return true;
+  }
+
+  /** Rejects if the callback takes longer than `max.block.ms`. Its late answer is ignored, and it is asked again. */
+  async #lookUpOutcome(
+    token: string,
+    { transactionalId, preparedTimestampMs }: CheckBack,
+  ): Promise<PreparedOutcome | undefined> {
+    const { callback, settings, wiring } = this.#options;
+    const late = new AbortController();
+    const timer = wiring.clock.setTimer(settings.maxBlockMs, () => {
+      const text = `onPreparedTransaction did not return within ${settings.maxBlockMs} ms (max.block.ms) for the prepared transaction ${token}. Set a timeout for its calls, for example to the database`;
+      late.abort(new TidemarkError('REQUEST_TIMED_OUT', text));
+    });
+    try {
+      const outcome = Promise.resolve(callback?.({ token, transactionalId, preparedTimestampMs }));
+      return await unlessAborted(outcome, AbortSignal.any([this.#closing.signal, late.signal]));
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  #callsFor(transactionalId: string): CoordinatorCalls {
+    const { settings, wiring } = this.#options;
+    const { requestTimeoutMs, retryBackoff } = settings;
+    return new CoordinatorCalls({
+      groupId: transactionalId,
+      find: findTransactionCoordinator,
+      transport: transportOf(wiring),
+      clock: wiring.clock,
+      random: wiring.random,
+      requestTimeoutMs,
+      retryBackoff,
+    });
+  }
+}

@@ -1,0 +1,97 @@
+// Background work of the active controller: fences brokers with expired sessions, continues changes that were too large for one command,
+// and periodically rebalances leaders. A pure function of the image, sessions and time. Reassignments and controlled shutdowns need no
+// work here, since they are completed by the commands that make their completion possible.
+//
+// The caller submits the commands like any others, and calls again after each change and at `nextAtMs`.
+
+import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
+import type { SessionsView } from './brokers/broker-sessions.ts';
+import { imbalancedBrokers } from './commands/balance-leaders.ts';
+import type { ControllerCommand } from './controller-command.ts';
+import type { MetadataImage } from './image/metadata-image.ts';
+import {
+  hasUnreconciledPartitions,
+  MAX_RECONCILED_PARTITIONS,
+} from './partitions/partition-reconciliation.ts';
+
+/** Passed from one call to the next while this controller is active. */
+export interface PeriodicTaskState {
+  /** When to check the leader balance next. Undefined before the first call. */
+  readonly balanceAtMs: number | undefined;
+}
+
+export const INITIAL_TASK_STATE: PeriodicTaskState = { balanceAtMs: undefined };
+
+export interface DueTasks {
+  readonly commands: readonly ControllerCommand[];
+  /** Latest time for the next call, even without changes. `nowMs` means as soon as the commands are processed. */
+  readonly nextAtMs: number;
+  readonly state: PeriodicTaskState;
+}
+
+/** Delay before the next leader balance check if one pass was not enough. */
+const BALANCE_AGAIN_MS = 1000;
+
+/**
+ * `nowMs` is monotonic. `config` is the controller's own. `image` should include uncommitted changes. Otherwise, pending commands are
+ * issued again, which is harmless.
+ */
+export function dueTasks(
+  image: MetadataImage,
+  sessions: SessionsView,
+  nowMs: number,
+  config: BrokerConfig,
+  state: PeriodicTaskState,
+): DueTasks {
+  const fencing = fencings(image, sessions, nowMs);
+  const settling: readonly ControllerCommand[] = hasUnreconciledPartitions(image, config)
+    ? [{ type: 'settlePartitions' }]
+    : [];
+  const balance = balancing(image, nowMs, config, state);
+  const next =
+    settling.length > 0 ? nowMs : Math.min(nextFencingMs(image, sessions, nowMs), balance.nextAtMs);
+  return {
+    commands: [...fencing, ...settling, ...balance.commands],
+    nextAtMs: next,
+    state: { balanceAtMs: balance.nextAtMs },
+  };
+}
+
+/** A broker without a session was neither heard from by this controller nor registered when it became active. */
+function fencings(image: MetadataImage, sessions: SessionsView, nowMs: number): readonly ControllerCommand[] {
+  return image
+    .brokers()
+    .filter(({ id, fenced }) => !fenced && (sessions.deadlineMs(id) ?? -Infinity) <= nowMs)
+    .map(({ id, epoch }) => ({ type: 'fenceBroker', brokerId: id, brokerEpoch: epoch }));
+}
+
+function nextFencingMs(image: MetadataImage, sessions: SessionsView, nowMs: number): number {
+  const deadlines = image
+    .brokers()
+    .filter(({ fenced }) => !fenced)
+    .map(({ id }) => sessions.deadlineMs(id) ?? Infinity);
+  return Math.min(...deadlines.filter((deadlineMs) => deadlineMs > nowMs), Infinity);
+}
+
+function balancing(
+  image: MetadataImage,
+  nowMs: number,
+  config: BrokerConfig,
+  { balanceAtMs }: PeriodicTaskState,
+): { readonly commands: readonly ControllerCommand[]; readonly nextAtMs: number } {
+  const now = brokerConfigWith(config, image.brokerConfigs(''), new Map());
+  if (!now.get('auto.leader.rebalance.enable')) return { commands: [], nextAtMs: Infinity };
+  const intervalMs = now.get('leader.imbalance.check.interval.seconds') * 1000;
+  if (balanceAtMs === undefined || balanceAtMs === Infinity) {
+    return { commands: [], nextAtMs: nowMs + intervalMs };
+  }
+  if (nowMs < balanceAtMs) return { commands: [], nextAtMs: balanceAtMs };
+  const imbalanced = imbalancedBrokers(image, now);
+  if (imbalanced.length === 0) return { commands: [], nextAtMs: nowMs + intervalMs };
+  const count = imbalanced.reduce((sum, id) => sum + image.replicaCounts(id).preferredNotLeading, 0);
+  const isOnePass = count <= MAX_RECONCILED_PARTITIONS;
+  return {
+    commands: [{ type: 'balanceLeaders' }],
+    nextAtMs: nowMs + (isOnePass ? intervalMs : Math.min(BALANCE_AGAIN_MS, intervalMs)),
+  };
+}

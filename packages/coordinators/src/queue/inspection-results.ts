@@ -1,0 +1,123 @@
+// What a share group needs to know about records before it can deliver them.
+
+import type { RecordFilter } from '@tidemark/filter';
+import type { InspectedRecords, OffsetRange } from '@tidemark/queue';
+import { murmur2, type RecordCursor } from '@tidemark/record';
+import { HeaderValueReader } from './header-value-reader.ts';
+import type { RecordExpiration } from './record-expiration.ts';
+
+/** What the records of a group are inspected for. */
+export interface InspectionRules {
+  /** Identifies the rules. */
+  readonly inspection: string;
+  readonly filter: RecordFilter | undefined;
+  /** Whether records with the same key are delivered one after the other. */
+  readonly isOrdered: boolean;
+  /** Undefined if records do not expire. */
+  readonly expiration: RecordExpiration | undefined;
+  /** How much older a record counts for each level of its priority, in ms. Undefined if priorities have no effect. */
+  readonly agingMs: number | undefined;
+}
+
+/** From 0 to 9. Records without it have priority 4, as in JMS. */
+const PRIORITY_HEADER = 'JMSPriority';
+
+const nothing = () => ({
+  skipped: [] as OffsetRange[],
+  keyed: { offsets: [] as number[], hashes: [] as number[] },
+  expiring: { offsets: [] as number[], timestampsMs: [] as number[] },
+  prioritized: {
+    offsets: [] as number[],
+    levels: [] as number[],
+    absent: [] as OffsetRange[],
+    timestampMs: -1,
+  },
+});
+
+export class InspectionResults {
+  /** Number of records that the filter passed over. */
+  filteredCount = 0;
+  readonly #rules: InspectionRules;
+  readonly #priority = new HeaderValueReader(PRIORITY_HEADER, 1);
+  #next: number;
+  /** The offset after the last record, whether it is delivered or not. */
+  #seenTo: number;
+  /** Since the last call of `take`. */
+  #found = nothing();
+
+  constructor(rules: InspectionRules, firstOffset: number) {
+    this.#rules = rules;
+    this.#next = firstOffset;
+    this.#seenTo = firstOffset;
+  }
+
+  /** Adds the current record of the cursor. */
+  add(cursor: RecordCursor): void {
+    const { filter, isOrdered, expiration, agingMs } = this.#rules;
+    const { offset } = cursor;
+    if (isOrdered) this.#addKey(offset, cursor.key());
+    if (expiration !== undefined) this.#addExpiration(offset, expiration.timestampOf(cursor));
+    if (agingMs !== undefined) this.#addPriority(offset, cursor);
+    if (filter?.matches(cursor) === false) {
+      this.filteredCount += 1;
+      this.#see(offset, offset);
+    } else this.deliver(offset, offset);
+  }
+
+  /** These records can be delivered. Those between delivered records are skipped. */
+  deliver(firstOffset: number, lastOffset: number): void {
+    this.#see(firstOffset, lastOffset);
+    this.#skipTo(firstOffset);
+    this.#next = lastOffset + 1;
+  }
+
+  /** Returns what was found since the last call, up to `endOffset`. */
+  take(endOffset: number): InspectedRecords {
+    this.deliver(endOffset, endOffset - 1);
+    const { inspection, isOrdered, expiration, agingMs } = this.#rules;
+    const { skipped, keyed, expiring, prioritized } = this.#found;
+    this.#found = nothing();
+    return {
+      inspection,
+      endOffset,
+      skipped,
+      keyed: isOrdered ? keyed : undefined,
+      expiring: expiration === undefined ? undefined : expiring,
+      prioritized: agingMs === undefined ? undefined : { agingMs, ...prioritized },
+    };
+  }
+
+  #skipTo(offset: number): void {
+    if (offset > this.#next) this.#found.skipped.push({ firstOffset: this.#next, lastOffset: offset - 1 });
+  }
+
+  #see(firstOffset: number, lastOffset: number): void {
+    if (firstOffset > this.#seenTo) {
+      this.#found.prioritized.absent.push({ firstOffset: this.#seenTo, lastOffset: firstOffset - 1 });
+    }
+    this.#seenTo = lastOffset + 1;
+  }
+
+  #addKey(offset: number, key: Uint8Array | null): void {
+    if (key === null) return;
+    const { offsets, hashes } = this.#found.keyed;
+    offsets.push(offset);
+    // 0 stands for no key.
+    hashes.push(murmur2(key) >>> 0 || 1);
+  }
+
+  #addExpiration(offset: number, timestampMs: number): void {
+    if (timestampMs === Infinity) return;
+    this.#found.expiring.offsets.push(offset);
+    this.#found.expiring.timestampsMs.push(timestampMs);
+  }
+
+  #addPriority(offset: number, cursor: RecordCursor): void {
+    const { prioritized } = this.#found;
+    if (prioritized.timestampMs < 0) prioritized.timestampMs = cursor.timestampMs;
+    const level = this.#priority.numberIn(cursor);
+    if (level < 0) return;
+    prioritized.offsets.push(offset);
+    prioritized.levels.push(level);
+  }
+}

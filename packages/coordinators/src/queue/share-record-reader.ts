@@ -1,0 +1,104 @@
+// Reads the log of a partition for one share group, and inspects the records if the group needs that.
+
+import type { Clock, Failure, Offset } from '@tidemark/core';
+import type { SharePartition } from '@tidemark/queue';
+import {
+  readPartition,
+  type Partition,
+  type FetchOutcome,
+  deliverableBatches,
+  type LogRead,
+  type ReadBatch,
+} from '@tidemark/replica';
+import type { RecordInspector } from './record-inspector.ts';
+import type { ShareGroupSettings } from './share-settings.ts';
+
+export interface ShareRecordReaderOptions {
+  readonly partition: Partition;
+  readonly clock: Clock;
+  readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
+  /** The current settings of the group. */
+  readonly settings: () => ShareGroupSettings;
+}
+
+/** With priorities, each request also looks for urgent records for this time, in ms. */
+const LOOK_AHEAD_MS = 20;
+
+export class ShareRecordReader {
+  readonly #options: ShareRecordReaderOptions;
+  /** Number of records that the filter of the group passed over. */
+  filteredCount = 0;
+
+  constructor(options: ShareRecordReaderOptions) {
+    this.#options = options;
+  }
+
+  get isCommitted(): boolean {
+    return this.#options.settings().isolationLevel === 'read_committed';
+  }
+
+  /** The offset after the last record that the group may get. */
+  get endOffset(): number {
+    const { partition } = this.#options;
+    return this.isCommitted ? partition.lastStableOffset : partition.highWatermark;
+  }
+
+  read(firstOffset: number, maxBytes: number): FetchOutcome | Promise<FetchOutcome> {
+    const { partition, settings } = this.#options;
+    return readPartition(partition, {
+      offset: firstOffset as Offset,
+      currentLeaderEpoch: undefined,
+      isolationLevel: settings().isolationLevel,
+      maxBytes,
+      atLeastOne: true,
+    });
+  }
+
+  /** Does nothing for groups that get all records. */
+  async inspect(records: SharePartition, read: LogRead): Promise<void> {
+    const { settings, inspector } = this.#options;
+    const { rules } = settings();
+    if (rules !== undefined) this.filteredCount += await inspector.inspect(records, rules, read);
+  }
+
+  /** See `RecordInspector.check`. */
+  check(batches: readonly ReadBatch[], offsets: readonly number[]): Promise<Failure | undefined> {
+    const { settings, inspector } = this.#options;
+    return inspector.check(settings().rules, batches, offsets);
+  }
+
+  /** With priorities, later records may have to be delivered first. */
+  lookAhead(records: SharePartition, maxBytes: number): Promise<void> {
+    return this.#inspectWhile(() => this.#options.settings().rules?.agingMs !== undefined, records, maxBytes);
+  }
+
+  /** Records expire only after they were inspected. */
+  findExpiring(records: SharePartition, maxBytes: number): Promise<void> {
+    const isNeeded = (): boolean =>
+      this.#options.settings().rules?.expiration !== undefined && records.canInspectAhead;
+    return this.#inspectWhile(isNeeded, records, maxBytes);
+  }
+
+  /** After a change of the leader or the settings, the records that the group has read before. */
+  inspectAgain(records: SharePartition, maxBytes: number): Promise<void> {
+    return this.#inspectWhile(() => !records.isInspected, records, maxBytes);
+  }
+
+  async #inspectWhile(isNeeded: () => boolean, records: SharePartition, maxBytes: number): Promise<void> {
+    const { partition, clock } = this.#options;
+    const endMs = clock.monotonicMs() + LOOK_AHEAD_MS;
+    while (isNeeded() && clock.monotonicMs() < endMs) {
+      const offset = records.inspectFrom;
+      if (offset === undefined || offset >= this.endOffset) return;
+      const outcome = await this.read(offset, maxBytes);
+      records.logStartMoved(partition.log.logStartOffset);
+      if (outcome.failure !== undefined) return;
+      await this.inspect(records, {
+        firstOffset: offset,
+        endOffset: outcome.nextOffset,
+        batches: deliverableBatches(outcome),
+      });
+      if (records.inspectFrom === offset) return;
+    }
+  }
+}

@@ -1,0 +1,320 @@
+// Sends the scheduled records of one partition to `__schedules` during one leadership, in the order of the log.
+
+import { retry, Sleeper } from '@tidemark/async';
+import {
+  type Failure,
+  failure,
+  isFailure,
+  type Offset,
+  partitionName,
+  type ProducerId,
+  type TimestampMs,
+  type TopicIdPartition,
+} from '@tidemark/core';
+import { batchBaseOffset, batchIsControl, isScheduledBatch, readBatchHeader } from '@tidemark/record';
+import {
+  type PartitionWatcher,
+  fetchedBatches,
+  readPartition,
+  type Partition,
+  type FetchOutcome,
+  AppendTimes,
+  type AppendedRange,
+} from '@tidemark/replica';
+import { readStagedRecords, type RequestedRecord } from '@tidemark/schedule';
+import { ScheduleAdmission, type ScheduleForwarderOptions } from './schedule-admission.ts';
+import type { ScheduleCallResponse, ForwardedScheduledRecord } from './schedule-messages.ts';
+
+const READ_BYTES = 512 * 1024;
+/**
+ * Limits of one request. A larger record is sent alone. The records of a request share a batch in `__schedules`, and a delivery reads the whole batch for
+ * each record.
+ */
+const MAX_RECORDS = 200;
+const MAX_BYTES = 64 * 1024;
+/** How often a request looks whether its record was accepted, which takes a few milliseconds. */
+const POLL_MS = 5;
+const RETRY = { firstMs: 10, maxMs: 1_000 };
+
+interface Marker {
+  readonly producerId: ProducerId;
+  /** A record of the transaction. */
+  readonly from: Offset;
+  readonly offset: Offset;
+  readonly timestampMs: TimestampMs;
+}
+
+export class PartitionScheduleForwarder implements PartitionWatcher {
+  readonly admission: ScheduleAdmission;
+  readonly #partition: Partition;
+  readonly #options: ScheduleForwarderOptions;
+  readonly #destination: TopicIdPartition;
+  readonly #sleeper: Sleeper;
+  /** Everything below is accepted. Undefined before the first answer. */
+  #from: Offset | undefined;
+  /** The offset of the next record, while its transaction is open. -1 otherwise. */
+  #undecided = -1;
+  /** The end of the last transaction with scheduled records. */
+  #marker: Marker | undefined;
+  #onProgress: () => void = () => undefined;
+  readonly #appends = new AppendTimes();
+  isRunning = false;
+  /** Why `__schedules` did not accept the last request. */
+  #error: Failure | undefined;
+
+  constructor(partition: Partition, options: ScheduleForwarderOptions) {
+    this.#partition = partition;
+    this.#options = options;
+    this.#destination = { topicId: partition.topicId, partition: partition.index };
+    this.#sleeper = new Sleeper(options.clock);
+    this.admission = new ScheduleAdmission(partition, options);
+  }
+
+  /** `__schedules` has all records below this offset, except those that do not count. */
+  get acceptedEnd(): number {
+    return this.#from ?? 0;
+  }
+
+  /** Called after each append of scheduled records, and when this broker becomes the leader of a log with some. See `AppendTimes.add`. */
+  wake(range: AppendedRange, appendedAtMs: number): void {
+    this.#appends.add(range, appendedAtMs);
+    if (this.isRunning) return;
+    // All earlier records were accepted, so none is lost if retention has deleted some since then.
+    if (this.#from !== undefined) {
+      this.#from = Math.max(this.#from, this.#partition.log.logStartOffset) as Offset;
+    }
+    this.#run().catch(this.#options.onFatal);
+  }
+
+  /** Resolves with true when everything below `endOffset` is accepted, or with false after `timeoutMs` or the end of the leadership. */
+  async accepted(endOffset: number, timeoutMs: number): Promise<boolean> {
+    const endMs = this.#options.clock.monotonicMs() + timeoutMs;
+    const isAccepted = (): boolean => {
+      const { log, lastStableOffset } = this.#partition;
+      const next = log.producers.scheduledFrom(Math.max(this.acceptedEnd, log.logStartOffset) as Offset);
+      // The control record of an open transaction can be below the last stable offset.
+      return next === undefined || endOffset <= Math.max(next, Math.min(this.#undecided, lastStableOffset));
+    };
+    while (!isAccepted()) {
+      if (this.#sleeper.isClosed || this.#options.clock.monotonicMs() >= endMs) return false;
+      await this.#sleeper.sleep(POLL_MS);
+    }
+    return true;
+  }
+
+  /** Why records are not accepted yet. */
+  get delay(): string {
+    return this.#error?.message ?? 'they were just sent, or an earlier transaction is open';
+  }
+
+  onHighWatermark(): void {
+    this.#onProgress();
+  }
+
+  onInvalidated(): void {
+    this.#onProgress();
+  }
+
+  close(): void {
+    this.#sleeper.close();
+    this.#onProgress();
+  }
+
+  async #run(): Promise<void> {
+    const partition = this.#partition;
+    this.isRunning = true;
+    partition.watch(this);
+    try {
+      while (!this.#sleeper.isClosed) {
+        this.#from ??= await this.#accepted();
+        this.#appends.forgetBelow(this.#from ?? (0 as Offset));
+        const next = this.#from === undefined ? undefined : partition.log.producers.scheduledFrom(this.#from);
+        if (next === undefined) {
+          this.admission.caughtUp();
+          return;
+        }
+        if (next < partition.log.logStartOffset) this.#lost(next);
+        else if (next < partition.highWatermark) await this.#forward(next);
+        else await this.#progress();
+      }
+    } finally {
+      partition.unwatch(this);
+      this.isRunning = false;
+    }
+  }
+
+  /** Records were deleted before they were sent. */
+  #lost(from: Offset): void {
+    const { log, topic, index } = this.#partition;
+    const message = `offsets ${from} to ${log.logStartOffset - 1} were deleted before __schedules had accepted their scheduled records, which are lost`;
+    this.#options.onError(
+      failure('OFFSET_OUT_OF_RANGE', message),
+      `storing the scheduled records of ${partitionName(topic, index)}`,
+    );
+    this.#from = log.logStartOffset;
+  }
+
+  /** The offset after the last accepted record. Undefined if the leadership has ended. */
+  async #accepted(): Promise<Offset | undefined> {
+    const response = await this.#accept([]);
+    if (response === undefined) return undefined;
+    const { log } = this.#partition;
+    const { leaderEpoch, offset } = response.accepted;
+    // After an unclean election, records of a later epoch can have lower offsets than the last accepted one.
+    const epochEnd = log.endOffsetForEpoch(leaderEpoch)?.endOffset ?? 0;
+    return Math.max(log.logStartOffset, Math.min(offset + 1, epochEnd)) as Offset;
+  }
+
+  /** Sends the records of the control batches from `from` on. */
+  async #forward(from: Offset): Promise<void> {
+    const { log } = this.#partition;
+    const read = await this.#read(from);
+    if (read === undefined) return;
+    let records: RequestedRecord[] = [];
+    let bytes = 0;
+    for (const batch of fetchedBatches(read)) {
+      if (!batchIsControl(batch) || !isScheduledBatch(readBatchHeader(batch))) continue;
+      const found = readStagedRecords(batch, this.#options.codecs);
+      if (isFailure(found)) {
+        if (records.length > 0 && (await this.#accept(records)) === undefined) return;
+        this.#from = Math.max(from, batchBaseOffset(batch)) as Offset;
+        this.#options.onError(found, `reading scheduled records of ${log.name}, which is retried`);
+        await this.#sleeper.sleep(RETRY.maxMs);
+        return;
+      }
+      for (const staged of found) {
+        if (staged.source.offset < from) continue;
+        const isFull =
+          records.length === MAX_RECORDS || (bytes > 0 && bytes + staged.payload.length > MAX_BYTES);
+        const mustWait = staged.offset >= this.#endFor(staged);
+        if (records.length > 0 && (isFull || mustWait)) {
+          if ((await this.#accept(records)) === undefined) return;
+          records = [];
+          bytes = 0;
+        }
+        if (records.length === 0) this.#from = staged.source.offset;
+        const record = await this.#committed(staged);
+        if (this.#sleeper.isClosed) return;
+        if (record === undefined) continue;
+        records.push(record);
+        bytes += record.payload.length;
+      }
+    }
+    if (records.length > 0 && (await this.#accept(records)) === undefined) return;
+    this.#from = read.nextOffset;
+  }
+
+  /** Waits until the outcome of a record is known. Returns undefined if it does not count. */
+  async #committed(record: RequestedRecord): Promise<RequestedRecord | undefined> {
+    const { log } = this.#partition;
+    const { offset, source, delayMs, transactionOf } = record;
+    for (;;) {
+      if (this.#sleeper.isClosed) return undefined;
+      const epoch = log.endOffsetForEpoch(source.leaderEpoch);
+      // The log was cut between the control record and its batch.
+      if (epoch?.epoch !== source.leaderEpoch || offset >= epoch.endOffset) return undefined;
+      if (offset < this.#endFor(record)) break;
+      if (transactionOf !== undefined) this.#undecided = offset;
+      await this.#progress();
+      this.#undecided = -1;
+    }
+    if (transactionOf === undefined) return record;
+    const aborted = await log.abortedTransactions(offset, (offset + 1) as Offset);
+    const isAborted = aborted.some(
+      ({ producerId, firstOffset, lastOffset }) =>
+        producerId === transactionOf && firstOffset <= offset && offset <= lastOffset,
+    );
+    if (isAborted) return undefined;
+    if (delayMs === undefined) return record;
+    const endMs = await this.#endOf(transactionOf, offset);
+    return endMs === undefined ? record : { ...record, dueMs: endMs + delayMs };
+  }
+
+  /** When the transaction with a record was committed. Undefined if its marker was deleted. */
+  async #endOf(producerId: ProducerId, recordOffset: Offset): Promise<TimestampMs | undefined> {
+    const known = this.#marker;
+    if (known?.producerId === producerId && known.from <= recordOffset && recordOffset < known.offset) {
+      return known.timestampMs;
+    }
+    let offset = recordOffset;
+    while (offset < this.#partition.highWatermark && !this.#sleeper.isClosed) {
+      const read = await this.#read(offset);
+      if (read === undefined) return undefined;
+      for (const batch of fetchedBatches(read)) {
+        if (!batchIsControl(batch)) continue;
+        const header = readBatchHeader(batch);
+        if (header.producerId !== producerId || isScheduledBatch(header)) continue;
+        const { lastOffset, maxTimestamp: timestampMs } = header;
+        this.#marker = { producerId, from: recordOffset, offset: lastOffset, timestampMs };
+        return timestampMs;
+      }
+      offset = read.nextOffset;
+    }
+    return undefined;
+  }
+
+  /** The outcome of records below this offset is known. */
+  #endFor({ transactionOf }: RequestedRecord): Offset {
+    const { highWatermark, lastStableOffset } = this.#partition;
+    return transactionOf === undefined ? highWatermark : lastStableOffset;
+  }
+
+  #progress(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onProgress = resolve;
+    });
+  }
+
+  /** Returns undefined after an error, so that the caller starts again. */
+  async #read(offset: Offset): Promise<FetchOutcome | undefined> {
+    const read = await readPartition(this.#partition, {
+      offset,
+      isolationLevel: undefined,
+      currentLeaderEpoch: undefined,
+      maxBytes: READ_BYTES,
+      atLeastOne: true,
+    });
+    if (read.failure === undefined) return read;
+    await this.#sleeper.sleep(RETRY.firstMs);
+    return undefined;
+  }
+
+  /** The part of a delay that has passed follows the monotonic clock, because the wall clock may have been set since the append. */
+  #sent(
+    { delayMs, dueMs, transactionOf, ...record }: RequestedRecord,
+    sentAtMs: TimestampMs,
+  ): ForwardedScheduledRecord {
+    const sinceAppendMs = this.#options.clock.monotonicMs() - this.#appends.of(record.offset);
+    // If another broker has appended the record, the difference between its clock and that of the coordinator is not known.
+    if (delayMs === undefined || sinceAppendMs === Infinity) return { ...record, isDelay: false, dueMs };
+    const longestMs = Math.floor(sinceAppendMs);
+    // In a transaction, the delay starts at the end.
+    const passedMs =
+      transactionOf === undefined
+        ? longestMs
+        : Math.min(longestMs, Math.max(0, sentAtMs - (dueMs - delayMs)));
+    return { ...record, isDelay: true, dueMs: sentAtMs + delayMs - passedMs };
+  }
+
+  /** Retries until the records are accepted. Returns undefined if the leadership has ended. */
+  async #accept(records: readonly RequestedRecord[]): Promise<ScheduleCallResponse<'accept'> | undefined> {
+    const { clock, schedules, onError } = this.#options;
+    const { topic, index } = this.#partition;
+    const attempt = async (): Promise<ScheduleCallResponse<'accept'> | Failure> => {
+      const sentAtMs = clock.wallMs();
+      const response = await schedules.send('accept', {
+        destination: this.#destination,
+        sentAtMs,
+        records: records.map((record) => this.#sent(record, sentAtMs)),
+        owners: records.map(({ owner }) => owner),
+      });
+      this.#error = isFailure(response) ? response : undefined;
+      return response;
+    };
+    if (this.#sleeper.isClosed) return undefined;
+    const onPersistentError = (error: Failure): void =>
+      onError(error, `storing the scheduled records of ${partitionName(topic, index)}, which is retried`);
+    const outcome = await retry(this.#sleeper, { ...RETRY, onPersistentError }, attempt);
+    return isFailure(outcome) ? undefined : outcome;
+  }
+}

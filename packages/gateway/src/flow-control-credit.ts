@@ -1,0 +1,55 @@
+// Flow control: decides whether a client gets another record. Both limits can be exceeded by one record, so that large ones are delivered.
+
+import { RetainedMemory, type RetainedRecord } from './retained-memory.ts';
+import { MEMORY_PER_STREAM_BYTES } from './stream-slots.ts';
+
+const MAX_HELD_BYTES = MEMORY_PER_STREAM_BYTES / 2;
+
+export class FlowControlCredit {
+  readonly #maxRecords: number;
+  readonly #memory = new RetainedMemory();
+  #records = 0;
+  #onSpaceAvailable: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(maxRecords: number) {
+    this.#maxRecords = maxRecords;
+  }
+
+  /** Resolves when there may be another record, or after `close`. Only one call may be pending. */
+  available(): Promise<void> {
+    if (this.#isClosed || this.#hasSpace) return Promise.resolve();
+    return new Promise((resolve) => (this.#onSpaceAvailable = resolve));
+  }
+
+  /** The client gets a record. Call `finished` when it is done with it, and `freed` when this process no longer needs its bytes. */
+  use(record: RetainedRecord): void {
+    this.#records += 1;
+    this.#memory.hold(record);
+  }
+
+  finished(records: number): void {
+    this.#records -= records;
+    this.#check();
+  }
+
+  freed(record: RetainedRecord): void {
+    this.#memory.release(record);
+    this.#check();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#check();
+  }
+
+  get #hasSpace(): boolean {
+    return this.#records < this.#maxRecords && this.#memory.bytes < MAX_HELD_BYTES;
+  }
+
+  #check(): void {
+    if (!this.#isClosed && !this.#hasSpace) return;
+    this.#onSpaceAvailable?.();
+    this.#onSpaceAvailable = undefined;
+  }
+}

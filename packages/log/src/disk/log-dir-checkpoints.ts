@@ -1,0 +1,189 @@
+// The checkpoint files of a log folder with Kafka's names and format: recovery points, log start offsets, high watermarks and the cleaner's
+// first dirty offsets, and in the same format the topic IDs of its partitions. Contract: files are replaced atomically. Concurrent saves are
+// combined, and each covers everything set before it was requested. Entries of partitions that are not open are kept.
+
+import { Mutex } from '@tidemark/async';
+import type { Disk, TopicId } from '@tidemark/core';
+import { readWholeFile, replaceFile } from './atomic-file.ts';
+import {
+  decodePartitionCheckpoint,
+  encodePartitionCheckpoint,
+  readNumber,
+  readTopicId,
+} from './checkpoint-file.ts';
+
+const MAX_FILE_BYTES = 256 * 1024 * 1024;
+
+export type OffsetCheckpoint = Checkpoint<number>;
+
+/** One checkpoint file with a value per partition. */
+class Checkpoint<V extends number | string> {
+  readonly #disk: Disk;
+  readonly #directory: string;
+  readonly #name: string;
+  readonly #values: Map<string, V>;
+  /** The file was unreadable and its contents are unknown. */
+  readonly isDamaged: boolean;
+  readonly #mutex = new Mutex();
+  #version = 0;
+  #savedVersion = 0;
+  /** The version of the last removal of an entry. */
+  #deletedVersion = 0;
+
+  constructor(disk: Disk, directory: string, name: string, values: Map<string, V> | undefined) {
+    this.isDamaged = values === undefined;
+    this.#disk = disk;
+    this.#directory = directory;
+    this.#name = name;
+    this.#values = values ?? new Map<string, V>();
+    // The next save replaces a damaged file.
+    if (this.isDamaged) this.#version += 1;
+  }
+
+  names(): Iterable<string> {
+    return this.#values.keys();
+  }
+
+  get(name: string): V | undefined {
+    return this.#values.get(name);
+  }
+
+  set(name: string, value: V): void {
+    if (this.#values.get(name) === value) return;
+    this.#values.set(name, value);
+    this.#version += 1;
+  }
+
+  delete(name: string): void {
+    if (this.#values.delete(name)) this.#deletedVersion = ++this.#version;
+  }
+
+  /** Resolves when the file is durable. Rejects with the disk's error and leaves the old file unchanged. */
+  save(): Promise<void> {
+    return this.#save(this.#version);
+  }
+
+  /** Like `save`, but only if the file may still have a deleted entry. */
+  saveDeleted(): Promise<void> {
+    return this.#save(this.#deletedVersion);
+  }
+
+  async #save(wanted: number): Promise<void> {
+    if (this.#savedVersion >= wanted) return;
+    await this.#mutex.run(async () => {
+      if (this.#savedVersion >= wanted) return;
+      const version = this.#version;
+      await replaceFile(this.#disk, this.#directory, this.#name, encodePartitionCheckpoint(this.#values));
+      this.#savedVersion = version;
+    });
+  }
+}
+
+const TOPIC_ID_FILE = 'topic-id-checkpoint';
+const RECOVERY_POINT_FILE = 'recovery-point-offset-checkpoint';
+const LOG_START_FILE = 'log-start-offset-checkpoint';
+const HIGH_WATERMARK_FILE = 'replication-offset-checkpoint';
+const CLEANER_FILE = 'cleaner-offset-checkpoint';
+
+/**
+ * Marks an unknown first dirty offset: the log may have been cleaned up to its end. The value is above every log end, so the cleaner treats
+ * the whole log as dirty, which is always safe.
+ */
+const UNKNOWN_FIRST_DIRTY = Number.MAX_SAFE_INTEGER;
+
+export class LogDirCheckpoints {
+  readonly recoveryPoints: OffsetCheckpoint;
+  readonly logStarts: OffsetCheckpoint;
+  readonly highWatermarks: OffsetCheckpoint;
+  /** The first offset that was never cleaned. */
+  readonly firstDirty: OffsetCheckpoint;
+  /** The partition directories that this folder has created. Kafka has no such file. */
+  readonly topicIds: Checkpoint<TopicId>;
+
+  private constructor(
+    files: Pick<
+      LogDirCheckpoints,
+      'recoveryPoints' | 'logStarts' | 'highWatermarks' | 'firstDirty' | 'topicIds'
+    >,
+  ) {
+    this.recoveryPoints = files.recoveryPoints;
+    this.logStarts = files.logStarts;
+    this.highWatermarks = files.highWatermarks;
+    this.firstDirty = files.firstDirty;
+    this.topicIds = files.topicIds;
+  }
+
+  /** An unreadable file has no entries, after a call to `onDamaged`. Each log then finds its values in its own directory. */
+  static async load(
+    disk: Disk,
+    directory: string,
+    onDamaged: (path: string) => void,
+  ): Promise<LogDirCheckpoints> {
+    const load = async <V extends number | string>(
+      name: string,
+      readValue: (text: string | undefined) => V | undefined,
+    ): Promise<Checkpoint<V>> => {
+      const path = `${directory}/${name}`;
+      const bytes = await readWholeFile(disk, path, MAX_FILE_BYTES);
+      const values = bytes === undefined ? new Map<string, V>() : decodePartitionCheckpoint(bytes, readValue);
+      if (values === undefined) onDamaged(path);
+      return new Checkpoint(disk, directory, name, values);
+    };
+    return new LogDirCheckpoints({
+      recoveryPoints: await load(RECOVERY_POINT_FILE, readNumber),
+      logStarts: await load(LOG_START_FILE, readNumber),
+      highWatermarks: await load(HIGH_WATERMARK_FILE, readNumber),
+      firstDirty: await load(CLEANER_FILE, readNumber),
+      topicIds: await load(TOPIC_ID_FILE, readTopicId),
+    });
+  }
+
+  /**
+   * Call this after loading. Marks the first dirty offset as unknown if it was unreadable, or if a cleaned log has lost its recovery point.
+   * Otherwise recovery would take the first gap in that log for a torn write and truncate there.
+   */
+  noteUnknown(names: Iterable<string>): void {
+    for (const name of names) {
+      const hasLostBound = this.mayBeCleaned(name) && this.recoveryPoints.get(name) === undefined;
+      if (this.firstDirty.isDamaged || hasLostBound) this.firstDirty.set(name, UNKNOWN_FIRST_DIRTY);
+    }
+  }
+
+  /** Makes recovery check the whole log and accept that records are missing anywhere in it. */
+  acceptLoss(name: string): void {
+    this.recoveryPoints.delete(name);
+    this.highWatermarks.delete(name);
+    this.firstDirty.set(name, UNKNOWN_FIRST_DIRTY);
+  }
+
+  /** Whether any part of the log may have been cleaned. */
+  mayBeCleaned(name: string): boolean {
+    return this.firstDirty.get(name) !== undefined;
+  }
+
+  /** Upper bound of the cleaned part above the recovery point. */
+  cleanedEndOf(name: string): number {
+    const firstDirty = this.firstDirty.get(name) ?? 0;
+    // Nothing is cleaned above a durable recovery point.
+    const isBounded = firstDirty === UNKNOWN_FIRST_DIRTY && this.recoveryPoints.get(name) !== undefined;
+    return isBounded ? 0 : firstDirty;
+  }
+
+  forget(name: string): void {
+    for (const checkpoint of this.#all) checkpoint.delete(name);
+  }
+
+  async save(): Promise<void> {
+    for (const checkpoint of this.#all) await checkpoint.save();
+  }
+
+  /** Resolves when no file has an entry that was forgotten. */
+  async saveForgotten(): Promise<void> {
+    for (const checkpoint of this.#all) await checkpoint.saveDeleted();
+  }
+
+  /** In the order of saving. Offsets never outlive the topic ID that they belong to. */
+  get #all(): readonly (OffsetCheckpoint | Checkpoint<TopicId>)[] {
+    return [this.firstDirty, this.recoveryPoints, this.logStarts, this.highWatermarks, this.topicIds];
+  }
+}

@@ -1,0 +1,221 @@
+// The shared `LogContext` of all partitions in a log folder. Also decides what happens when the disk fails. Contract: the folder goes
+// offline once and permanently, and all partitions and the owner are notified. Errors that do not come from the disk are bugs and are
+// rethrown.
+
+import { brokerConfigs } from '@tidemark/config';
+import {
+  BufferPool,
+  type Clock,
+  type Disk,
+  DiskError,
+  type Failure,
+  failure,
+  TidemarkError,
+} from '@tidemark/core';
+import type { Codecs } from '@tidemark/record';
+import { defaultCleanerSettings, type CleanerSettings } from './compaction/cleaner-settings.ts';
+import { isDiskFull, storageError } from './disk/disk-failure.ts';
+import type { LogDirCheckpoints, OffsetCheckpoint } from './disk/log-dir-checkpoints.ts';
+import { OpenFiles } from './disk/open-files.ts';
+import { SegmentIndexCache } from './index/segment-index-cache.ts';
+import type { LogContext, WriteLimits } from './log-context.ts';
+import type { BatchWorker } from './offload/batch-worker.ts';
+import { TailCacheBudget } from './read/tail-cache.ts';
+import { SearchIndexCache } from './search/search-index-cache.ts';
+
+const MIB = 1024 * 1024;
+/** Number of files that stay open for the next reader. */
+const MAX_IDLE_FILES = 256;
+
+export interface LogDirSettings {
+  /** Codecs for `offsetForTimestamp` in compressed batches. Without them the result is the first offset of the batch. */
+  readonly codecs?: Codecs | undefined;
+  /** For reads and for the tail cache. Default: a pool of its own. */
+  readonly buffers?: BufferPool | undefined;
+  /** Without it, large batches are compacted on the event loop. */
+  readonly batchWorker?: BatchWorker | undefined;
+  /** Memory for recently appended batches of all partitions, in bytes. Default: that of `log.tail.bytes`. 0 disables the cache. */
+  readonly tailBytes?: number | undefined;
+  /** Size at which a gathered write is closed, in bytes. Default: 8 MiB. */
+  readonly maxWriteBytes?: number | undefined;
+  /** Limit of unwritten bytes per partition. Default: 32 MiB. */
+  readonly maxPartitionPendingBytes?: number | undefined;
+  /** Limit of unwritten bytes for all partitions. Default: 256 MiB. */
+  readonly maxLogDirPendingBytes?: number | undefined;
+  /** Memory for indexes of rolled segments, in bytes. Default: 32 MiB. */
+  readonly indexCacheBytes?: number | undefined;
+  /** Memory for search indexes, in bytes. Nothing is used before the first search. Default: 64 MiB. */
+  readonly searchIndexCacheBytes?: number | undefined;
+  /** Maximum number of file descriptors, at least 4. Beyond it, the least recently used file is synced and closed. Default: 2,048. */
+  readonly maxOpenFiles?: number | undefined;
+  /** The partition whose disk operations do not queue behind those of the others. */
+  readonly urgentPartition?: string | undefined;
+  /** Maximum number of producer ids to remember per partition. Default: 100,000. */
+  readonly maxProducerIds?: number | undefined;
+  /** Whether to check the CRC of batches read from disk. Default: true. */
+  readonly verifyReads?: boolean | undefined;
+  /** Settings for cleaning compacted logs. */
+  readonly cleaner?: CleanerSettings | undefined;
+}
+
+export interface LogDirEvents {
+  /** Called once when a write or sync has failed. The process can no longer trust this disk. */
+  onOffline(cause: unknown): void;
+  /** Called for problems that were repaired or do not stop the log. */
+  onWarning?: ((message: string, cause?: unknown) => void) | undefined;
+  /** Called whenever a write fails because the disk is full. `hasSpace` shows whether there is space again. */
+  onDiskFull?: (() => void) | undefined;
+}
+
+export class LogDirContext implements LogContext {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly codecs: Codecs | undefined;
+  readonly buffers: BufferPool;
+  readonly batchWorker: BatchWorker | undefined;
+  readonly files: OpenFiles;
+  readonly indexes: SegmentIndexCache;
+  readonly searchIndexes: SearchIndexCache;
+  readonly tailBudget: TailCacheBudget;
+  readonly limits: WriteLimits;
+  readonly maxProducerIds: number;
+  readonly verifyReads: boolean;
+  readonly cleaner: CleanerSettings;
+  readonly checkpoints: LogDirCheckpoints;
+  pendingBytes = 0;
+  isCleaningStopped = false;
+  readonly #events: LogDirEvents;
+  readonly #abandonLogs: (cause: Failure) => void;
+  #offline: Failure | undefined;
+
+  constructor(
+    disk: Disk,
+    clock: Clock,
+    checkpoints: LogDirCheckpoints,
+    settings: LogDirSettings,
+    events: LogDirEvents,
+    abandonLogs: (cause: Failure) => void,
+  ) {
+    this.disk = disk;
+    this.clock = clock;
+    this.checkpoints = checkpoints;
+    this.codecs = settings.codecs;
+    this.batchWorker = settings.batchWorker;
+    this.files = new OpenFiles(disk, MAX_IDLE_FILES);
+    this.buffers = settings.buffers ?? new BufferPool();
+    this.tailBudget = new TailCacheBudget(
+      settings.tailBytes ?? Number(brokerConfigs.specs['log.tail.bytes'].default),
+      this.buffers,
+    );
+    this.limits = {
+      maxWriteBytes: settings.maxWriteBytes ?? 8 * MIB,
+      maxPartitionPendingBytes: settings.maxPartitionPendingBytes ?? 32 * MIB,
+      maxLogDirPendingBytes: settings.maxLogDirPendingBytes ?? 256 * MIB,
+    };
+    this.maxProducerIds = settings.maxProducerIds ?? 100_000;
+    this.verifyReads = settings.verifyReads ?? true;
+    this.cleaner = settings.cleaner ?? defaultCleanerSettings;
+    this.#events = events;
+    this.#abandonLogs = abandonLogs;
+    const { files } = this;
+    const warn = (message: string, cause?: unknown): void => this.warn(message, cause);
+    const cacheBytes = settings.indexCacheBytes ?? 32 * MIB;
+    const attempt = (what: string, save: () => Promise<void>): Promise<boolean> => this.attempt(what, save);
+    const searchIndexes = new SearchIndexCache(settings.searchIndexCacheBytes ?? 64 * MIB);
+    this.searchIndexes = searchIndexes;
+    this.indexes = new SegmentIndexCache({ disk, files, searchIndexes, warn, attempt }, cacheBytes);
+  }
+
+  get offline(): Failure | undefined {
+    return this.#offline;
+  }
+
+  goOffline(cause: unknown): void {
+    if (!(cause instanceof DiskError)) throw cause;
+    if (this.#offline !== undefined) return;
+    const message = `The log directory is offline: ${cause.message}. Acknowledged records are kept.`;
+    this.#offline = failure('KAFKA_STORAGE_ERROR', message);
+    this.#abandonLogs(this.#offline);
+    this.#events.onOffline(cause);
+  }
+
+  warn(message: string, cause?: unknown): void {
+    this.#events.onWarning?.(message, cause);
+  }
+
+  handleDiskError(error: unknown): 'full' | 'offline' {
+    if (this.#offline !== undefined) return 'offline';
+    if (isDiskFull(error)) {
+      this.#events.onDiskFull?.();
+      return 'full';
+    }
+    this.goOffline(error);
+    return 'offline';
+  }
+
+  async lowerRecoveryPoint(name: string, offset: number, end: number): Promise<void> {
+    const { recoveryPoints, firstDirty, highWatermarks } = this.checkpoints;
+    // Happens only after an unclean leader election. A restart would otherwise treat new records at these offsets as committed.
+    if ((highWatermarks.get(name) ?? 0) > end) highWatermarks.set(name, end);
+    await this.#save(highWatermarks);
+    if ((recoveryPoints.get(name) ?? 0) > offset) recoveryPoints.set(name, offset);
+    // Records appended above the truncation offset were never cleaned.
+    if ((firstDirty.get(name) ?? 0) > offset) firstDirty.set(name, offset);
+    await this.#save(firstDirty);
+    // Repeats a save that failed earlier. Nothing is written if the file is up to date.
+    await this.#save(recoveryPoints);
+  }
+
+  raiseRecoveryPoint(name: string, offset: number): void {
+    this.checkpoints.recoveryPoints.set(name, offset);
+  }
+
+  async durableRecoveryPoint(name: string): Promise<number> {
+    const { recoveryPoints } = this.checkpoints;
+    const offset = recoveryPoints.get(name) ?? 0;
+    await this.#save(recoveryPoints);
+    return offset;
+  }
+
+  firstDirtyOffset(name: string): number | undefined {
+    return this.checkpoints.firstDirty.get(name);
+  }
+
+  async saveFirstDirtyOffset(name: string, offset: number): Promise<void> {
+    this.checkpoints.firstDirty.set(name, offset);
+    await this.#save(this.checkpoints.firstDirty);
+  }
+
+  async saveLogStart(name: string, offset: number): Promise<void> {
+    this.setLogStart(name, offset);
+    await this.#save(this.checkpoints.logStarts);
+  }
+
+  setLogStart(name: string, offset: number): void {
+    this.checkpoints.logStarts.set(name, offset);
+  }
+
+  /** Saves checkpoints. If the disk is full, reports it and keeps the old files. Any other error takes the folder offline. */
+  async attempt(what: string, save: () => Promise<void>): Promise<boolean> {
+    if (this.#offline !== undefined) return false;
+    try {
+      await save();
+      return true;
+    } catch (error) {
+      this.handleDiskError(error);
+      this.warn(`${what} could not be written and will be retried.`, storageError(error));
+      return false;
+    }
+  }
+
+  /** Rejects if the disk is full; the caller decides what to do. Any other error also takes the folder offline. */
+  async #save(checkpoint: OffsetCheckpoint): Promise<void> {
+    if (this.#offline !== undefined) throw TidemarkError.from(this.#offline);
+    try {
+      await checkpoint.save();
+    } catch (error) {
+      this.handleDiskError(error);
+      throw error;
+    }
+  }
+}

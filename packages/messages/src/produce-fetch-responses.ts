@@ -1,0 +1,87 @@
+// The responses to produce and fetch requests, which are on the hot path. They refer to record batches as they are stored, so that adapters
+// can send the bytes without copying them.
+
+import type { ResponseError } from './errors.ts';
+
+/** The receipt for one partition. */
+export interface ProducePartitionResponse {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly error?: ResponseError;
+  readonly baseOffset: number;
+  readonly logAppendTimeMs: number;
+  readonly logStartOffset: number;
+  readonly leaderEpoch: number;
+  readonly inSyncReplicas: readonly number[];
+  readonly onDisk: boolean;
+  readonly duplicate: boolean;
+  /** The records that were dropped because their job ID is taken, by their index in the request. */
+  readonly duplicateJobs?: readonly number[];
+  /** The records for which the batch was rejected, by their index in it. Only Kafka's protocol reports them. */
+  readonly invalidRecords?: readonly number[];
+  readonly currentLeader?: LeaderHintData;
+}
+
+export interface LeaderHintData {
+  readonly leaderId: number;
+  readonly leaderEpoch: number;
+}
+
+export interface ProduceResponseData {
+  readonly results: readonly ProducePartitionResponse[];
+  readonly throttleMs: number;
+}
+
+export interface ProduceStreamResponseData {
+  readonly correlationId: number;
+  readonly response: ProduceResponseData;
+}
+
+export interface FetchedHeaderData {
+  readonly key: string;
+  readonly value: Uint8Array | null;
+}
+
+export interface FetchedRecordData {
+  readonly offset: number;
+  readonly timestampMs: number;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers: readonly FetchedHeaderData[];
+}
+
+export interface AbortedTransactionData {
+  readonly producerId: number;
+  readonly firstOffset: number;
+}
+
+/** The result for one partition. `parts` contains whole consecutive batches. `records` contains decoded records instead. */
+export interface FetchPartitionResponse {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly error?: ResponseError;
+  readonly highWatermark: number;
+  readonly lastStableOffset: number;
+  readonly logStartOffset: number;
+  readonly leaderEpoch: number;
+  readonly parts: readonly Uint8Array[];
+  readonly sizeBytes: number;
+  readonly records?: readonly FetchedRecordData[];
+  readonly currentLeader?: LeaderHintData;
+  readonly positionId: number;
+  /** Only for readers of committed data. */
+  readonly abortedTransactions: readonly AbortedTransactionData[];
+}
+
+export interface FetchResponseData {
+  readonly results: readonly FetchPartitionResponse[];
+  readonly throttleMs: number;
+}
+
+/**
+ * The correlation id of a message that does not answer a request. Its `throttleMs` replaces the throttle time that the client was told
+ * before. Older clients ignore the message, like any response to a request that they no longer wait for.
+ */
+export const THROTTLE_CORRELATION_ID = -1;

@@ -1,0 +1,53 @@
+// The responses to share group members (KIP-932). Like those to fetch requests, they refer to record batches as they are stored.
+
+import type { ResponseError } from './errors.ts';
+import type { LeaderHintData } from './produce-fetch-responses.ts';
+
+export interface ShareAcknowledgePartitionResponse {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly partition: number;
+  readonly error?: ResponseError;
+  readonly currentLeader?: LeaderHintData;
+}
+
+/** If the whole request is refused, there is an error instead of results. */
+export interface ShareAcknowledgeResponseData {
+  readonly error?: ResponseError;
+  readonly results?: ShareAcknowledgePartitionResponse[];
+  /** How long renewed records are locked, in ms. */
+  readonly lockDurationMs?: number;
+}
+
+export interface AcquiredRecordsData {
+  readonly firstOffset: number;
+  readonly lastOffset: number;
+  /** 1 for the first delivery. */
+  readonly deliveryCount: number;
+  readonly start?: 'report' | 'confirm' | 'alone' | undefined;
+}
+
+/** `parts` contains whole batches. Only the records in `acquired` are for the member. */
+export interface ShareFetchPartitionResponse extends ShareAcknowledgePartitionResponse {
+  readonly acquired: readonly AcquiredRecordsData[];
+  readonly parts: readonly Uint8Array[];
+  readonly sizeBytes: number;
+}
+
+/** If the whole request is refused, there is an error instead of results. */
+export interface ShareFetchResponseData {
+  readonly error?: ResponseError;
+  readonly results?: readonly ShareFetchPartitionResponse[];
+  /** How long the client should wait before its next request, in ms. */
+  readonly throttleMs?: number;
+  /** How long the records are locked, in ms. */
+  readonly lockDurationMs?: number;
+  readonly waitedMs?: number;
+  readonly rateLimited?: boolean;
+}
+
+/** Has the response to the request with this correlation ID. */
+export type ShareStreamResponseData = { readonly correlationId: number } & (
+  | { readonly fetch: ShareFetchResponseData; readonly acknowledge?: undefined }
+  | { readonly acknowledge: ShareAcknowledgeResponseData; readonly fetch?: undefined }
+);

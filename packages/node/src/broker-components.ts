@@ -1,0 +1,166 @@
+// Creates the parts that only a broker has, and reports their events to the process.
+
+import { TidemarkError, type BrokerEpoch, type BrokerId } from '@tidemark/core';
+import type { LogManager } from '@tidemark/log';
+import { BrokerLifecycle, ProducerIdManager, type MetadataNode, peerChannels } from '@tidemark/quorum';
+import { InternalProducer, ReplicaManager } from '@tidemark/replica';
+import { FullDiskHandler } from './disk/full-disk-handler.ts';
+import type { FeatureContext } from './features/feature.ts';
+import type { MetaProperties } from './meta-properties.ts';
+import type { NodePorts } from './node-ports.ts';
+import type { NodeSettings } from './node-settings.ts';
+import { StartupError } from './startup-error.ts';
+
+interface BrokerParts {
+  readonly self: BrokerId;
+  readonly metadata: MetadataNode;
+  readonly logManager: LogManager;
+  readonly lifecycle: BrokerLifecycle;
+  readonly epoch: BrokerEpoch;
+  readonly replicas: ReplicaManager;
+}
+
+export function createBrokerLifecycle(
+  { clock, prng, log, failure, advertised }: NodePorts,
+  { config, lifecycle }: NodeSettings,
+  {
+    metadata,
+    logManager,
+    identity: { clusterId, nodeId, directoryId },
+    wantsFence,
+    withdrawnUntilMs,
+  }: Pick<BrokerParts, 'metadata' | 'logManager'> & {
+    readonly identity: MetaProperties;
+    readonly wantsFence: () => boolean;
+    readonly withdrawnUntilMs: () => number;
+  },
+): BrokerLifecycle {
+  return new BrokerLifecycle({
+    ...lifecycle,
+    metadata,
+    clock,
+    prng,
+    wantsFence,
+    withdrawnUntilMs,
+    identity: {
+      clusterId,
+      brokerId: nodeId as BrokerId,
+      endpoints: advertised.map(({ name, host, port }) => ({ name, host, port })),
+      rack: config.get('broker.rack'),
+      hostId: config.get('host.id') || undefined,
+      directoryId,
+      previousBrokerEpoch: logManager.cleanShutdown?.brokerEpoch ?? -1,
+      flushPolicy: config.get('flush.policy'),
+    },
+    reachability: metadata.reachability,
+    onRetry: (cause, doing) => {
+      const what =
+        doing === 'register' ? 'the broker could not register' : 'a heartbeat to the controller failed';
+      log.warn({ cause: cause.message }, `${what}; retrying`);
+    },
+    onFenced: (cause) =>
+      failure.raise(TidemarkError.from(cause), 'this broker was replaced or removed; the process exits'),
+    onFatal: (cause) =>
+      failure.raise(cause, 'the heartbeat of the broker failed because of a bug; the process exits'),
+  });
+}
+
+export async function waitForRegistration(lifecycle: BrokerLifecycle): Promise<BrokerEpoch> {
+  try {
+    return await lifecycle.register();
+  } catch (cause) {
+    if (!(cause instanceof TidemarkError)) throw cause;
+    throw new StartupError(`the cluster rejected this node: ${cause.message}`, 'correct its configuration', {
+      cause,
+    });
+  }
+}
+
+export function createFullDiskHandler(
+  { clock, log, failure }: NodePorts,
+  {
+    self,
+    metadata,
+    logManager,
+    lifecycle,
+    onSpaceAvailable,
+  }: Pick<BrokerParts, 'self' | 'metadata' | 'logManager' | 'lifecycle'> & {
+    readonly onSpaceAvailable: () => void;
+  },
+): FullDiskHandler {
+  return new FullDiskHandler({
+    self,
+    clock,
+    onSpaceAvailable,
+    image: () => metadata.image,
+    hasSpace: () => logManager.hasSpace(),
+    onChange: () => lifecycle.onWantsFenceChanged(),
+    onFullChanged: (isFull) => {
+      if (isFull)
+        log.error(
+          {},
+          'the disk is full: the broker asks the controller to fence it, unless it is the only possible leader of a partition',
+        );
+      else log.info({}, 'the disk has free space again');
+    },
+    onFatal: (cause) =>
+      failure.raise(cause, 'the check for free disk space failed because of a bug; the process exits'),
+  });
+}
+
+export function createReplicaManager(
+  { clock, codecs, batchWorker, log, observer }: NodePorts,
+  settings: NodeSettings,
+  {
+    self,
+    metadata,
+    logManager,
+    lifecycle,
+    epoch,
+  }: Pick<BrokerParts, 'epoch' | 'logManager' | 'lifecycle' | 'metadata' | 'self'>,
+): ReplicaManager {
+  return new ReplicaManager({
+    ...settings.replicas,
+    self,
+    clock,
+    logManager,
+    metadata,
+    codecs,
+    batchWorker,
+    brokerEpoch: epoch,
+    peers: metadata.peerChannel(peerChannels.replica),
+    requests: metadata.peerRequests,
+    submit: (command, timeoutMs) => metadata.submit(command, timeoutMs),
+    isIsolated: () => lifecycle.isIsolated,
+    readBarrier: (timeoutMs) => metadata.readBarrier(timeoutMs),
+    observer: observer.replicas,
+    onError: (cause, doing) => log.error({ err: cause }, doing),
+  });
+}
+
+export function createFeatureContext(
+  { clock, codecs, failure, log, prng }: NodePorts,
+  { config, lifecycle: { requestTimeoutMs } }: NodeSettings,
+  { self, metadata, replicas, epoch }: Pick<BrokerParts, 'epoch' | 'metadata' | 'replicas' | 'self'>,
+): FeatureContext {
+  const calls = { self, clock, requests: metadata.peerRequests, image: () => metadata.image };
+  const readBarrier = () => metadata.readBarrier(requestTimeoutMs);
+  return {
+    clock,
+    codecs,
+    log,
+    prng,
+    config,
+    metadata,
+    replicas,
+    calls,
+    readBarrier,
+    producerIds: new ProducerIdManager(() =>
+      metadata.submit({ type: 'allocateProducerIds', brokerId: self, brokerEpoch: epoch }, requestTimeoutMs),
+    ),
+    internalProducer: new InternalProducer({ ...calls, replicas, readBarrier }),
+    onError: (cause, doing) => log.error({ err: cause }, doing),
+    fatalIn: (subject) => (cause) =>
+      failure.raise(cause, `${subject} failed because of a bug; the process exits`),
+  };
+}

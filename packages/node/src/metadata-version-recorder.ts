@@ -1,0 +1,58 @@
+// Keeps the level of `metadata.version` in `meta.properties` up to date. A version that does not support the level then refuses the
+// directory before it reads or repairs anything, instead of taking newer files for damaged ones.
+
+import { DiskError, METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
+import type { MetadataNode } from '@tidemark/quorum';
+import { writeMetaProperties, type MetaProperties } from './meta-properties.ts';
+import type { NodePorts } from './node-ports.ts';
+
+export class MetadataVersionRecorder {
+  readonly #ports: NodePorts;
+  readonly #unsubscribe: () => void;
+  #stored: MetaProperties;
+  #level = 0;
+  #writing: Promise<void> | undefined;
+
+  constructor(ports: NodePorts, identity: MetaProperties, metadata: Pick<MetadataNode, 'image' | 'onImage'>) {
+    this.#ports = ports;
+    this.#stored = identity;
+    this.#unsubscribe = metadata.onImage((image) => this.#follow(image.metadataVersion));
+    this.#follow(metadata.image.metadataVersion);
+  }
+
+  /** Resolves when no write is in progress. */
+  async close(): Promise<void> {
+    this.#unsubscribe();
+    await this.#writing;
+  }
+
+  #follow(level: number): void {
+    if (level > this.#level) {
+      this.#level = level;
+      this.#ports.log.info(
+        { metadataVersion: level, highestLevel: METADATA_VERSION_LEVEL },
+        level < METADATA_VERSION_LEVEL
+          ? `${METADATA_VERSION} is below the highest level of this node: when all nodes are upgraded, run \`tidemark cluster upgrade\``
+          : `${METADATA_VERSION} is at the highest level of this node`,
+      );
+    }
+    if (level <= this.#stored.metadataVersion) return;
+    this.#writing ??= this.#store().finally(() => (this.#writing = undefined));
+  }
+
+  async #store(): Promise<void> {
+    const { disk, failure } = this.#ports;
+    try {
+      while (this.#stored.metadataVersion < this.#level) {
+        const raised = { ...this.#stored, metadataVersion: this.#level };
+        await writeMetaProperties(disk, raised);
+        this.#stored = raised;
+      }
+    } catch (cause) {
+      // The next change of the metadata tries again.
+      if (cause instanceof DiskError && cause.code === 'ENOSPC') return;
+      this.#unsubscribe();
+      failure.raise(cause, 'the log directory has failed and cannot be written; the process exits');
+    }
+  }
+}

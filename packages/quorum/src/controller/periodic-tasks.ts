@@ -1,0 +1,187 @@
+// Runs the active controller's background duties when they are due. Contract: duties run only between `activate` and `deactivate`, one
+// round at a time, with sequential commands. A round starts when the metadata changes or the next due time is reached, at least
+// `MIN_TASK_INTERVAL_MS` after the previous one, and with backoff after a failure.
+
+import { Backoff, jitterFrom } from '@tidemark/async';
+import type { BrokerConfig } from '@tidemark/config';
+import {
+  INITIAL_TASK_STATE,
+  type ControllerCommand,
+  type DueTasks,
+  type PeriodicTaskState,
+  type MetadataImage,
+  type SessionsView,
+} from '@tidemark/controller';
+import {
+  type Clock,
+  errorTable,
+  type Failure,
+  isFailure,
+  MAX_TIMER_MS,
+  type Prng,
+  type Timer,
+} from '@tidemark/core';
+
+/** Returns the due commands and the time of the next check. Implemented by `periodicTasks` of the controller package. */
+export type DueTasksProvider = (
+  image: MetadataImage,
+  sessions: SessionsView,
+  nowMs: number,
+  config: BrokerConfig,
+  state: PeriodicTaskState,
+) => DueTasks;
+
+export interface PeriodicTasksOptions {
+  readonly periodicTasks: DueTasksProvider;
+  readonly config: BrokerConfig;
+  /** Must be reset before `activate`. */
+  readonly sessions: SessionsView;
+  /** The image with all decided records, committed or not. */
+  readonly image: () => MetadataImage;
+  /** Calls back after every committed change. Returns an unsubscribe function. */
+  readonly onImage: (listener: () => void) => () => void;
+  /** Submits to the controller on this node. */
+  readonly submit: (command: ControllerCommand) => Promise<object>;
+  readonly clock: Clock;
+  readonly prng: Prng;
+  readonly onFailure: (command: ControllerCommand, cause: Failure) => void;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+export const MIN_TASK_INTERVAL_MS = 5;
+const INITIAL_BACKOFF_MS = 20;
+const MAX_BACKOFF_MS = 1000;
+/** Limit of commands in one round. The next round handles the rest. */
+const MAX_COMMANDS = 1000;
+
+/** State between `activate` and `deactivate`. */
+interface ActiveState {
+  state: PeriodicTaskState;
+  isWorking: boolean;
+  /** The last round failed or had no effect. The next one waits for the backoff. */
+  isPausing: boolean;
+  /** Number of metadata changes and early session ends. */
+  changes: number;
+  requestedMs: number;
+  timer: Timer | undefined;
+  readonly stopListening: () => void;
+}
+
+export class PeriodicTasks {
+  readonly #options: PeriodicTasksOptions;
+  readonly #backoff: Backoff;
+  #active: ActiveState | undefined;
+
+  constructor(options: PeriodicTasksOptions) {
+    this.#options = options;
+    this.#backoff = new Backoff(
+      { firstMs: INITIAL_BACKOFF_MS, maxMs: MAX_BACKOFF_MS },
+      jitterFrom(options.prng),
+    );
+  }
+
+  get isActive(): boolean {
+    return this.#active !== undefined;
+  }
+
+  /** Called when this node becomes the active controller. `nowMs` is monotonic time. Restarts the duties if they were active. */
+  activate(nowMs: number): void {
+    this.deactivate();
+    this.#backoff.reset();
+    const active: ActiveState = {
+      state: INITIAL_TASK_STATE,
+      isWorking: false,
+      isPausing: false,
+      changes: 0,
+      requestedMs: -Infinity,
+      timer: undefined,
+      stopListening: this.#options.onImage(() => this.#processUpdates(active)),
+    };
+    this.#active = active;
+    this.#arm(active, nowMs);
+  }
+
+  /** Stops submitting commands. A command in flight may still take effect, as with a controller crash. */
+  deactivate(): void {
+    this.#active?.timer?.cancel();
+    this.#active?.stopListening();
+    this.#active = undefined;
+  }
+
+  /** Called when a session ended early. Starts the next round without waiting for its due time. */
+  runSoon(): void {
+    if (this.#active !== undefined) this.#processUpdates(this.#active);
+  }
+
+  #processUpdates(active: ActiveState): void {
+    active.changes += 1;
+    if (active === this.#active && !active.isWorking && !active.isPausing) {
+      this.#arm(active, active.requestedMs + MIN_TASK_INTERVAL_MS);
+    }
+  }
+
+  #arm(active: ActiveState, atMs: number): void {
+    active.timer?.cancel();
+    if (atMs === Infinity) return;
+    const delayMs = Math.min(Math.max(0, atMs - this.#options.clock.monotonicMs()), MAX_TIMER_MS);
+    active.timer = this.#options.clock.setTimer(delayMs, () => {
+      this.#round(active).catch(this.#options.onFatal);
+    });
+  }
+
+  async #round(active: ActiveState): Promise<void> {
+    const { periodicTasks, image, sessions, clock, config } = this.#options;
+    const before = image();
+    active.requestedMs = clock.monotonicMs();
+    const { changes } = active;
+    const { commands, nextAtMs, state } = periodicTasks(
+      before,
+      sessions,
+      active.requestedMs,
+      config,
+      active.state,
+    );
+    active.isWorking = true;
+    const areAllDone = await this.#submitAll(active, commands);
+    active.isWorking = false;
+    if (active !== this.#active) return;
+    const soonestMs = active.requestedMs + MIN_TASK_INTERVAL_MS;
+    // Without a backoff, commands that were rejected or had no effect would be retried immediately in an endless loop.
+    active.isPausing = !areAllDone || (commands.length > 0 && image() === before);
+    if (areAllDone) active.state = state;
+    if (active.isPausing) this.#arm(active, clock.monotonicMs() + this.#backoff.next());
+    else {
+      this.#backoff.reset();
+      this.#arm(active, active.changes > changes ? soonestMs : Math.max(soonestMs, nextAtMs));
+    }
+  }
+
+  /**
+   * Returns whether all commands succeeded. A failed command does not block the next ones, unless its error is retriable and so affects all
+   * of them.
+   */
+  async #submitAll(active: ActiveState, commands: readonly ControllerCommand[]): Promise<boolean> {
+    let areAllDone = commands.length <= MAX_COMMANDS;
+    for (const command of commands.slice(0, MAX_COMMANDS)) {
+      if (this.#isOvertaken(command)) continue;
+      const response = await this.#options.submit(command);
+      if (active !== this.#active) return false;
+      if (!isFailure(response)) continue;
+      areAllDone = false;
+      this.#options.onFailure(command, response);
+      if (errorTable[response.error].retriable) break;
+    }
+    return areAllDone;
+  }
+
+  /**
+   * The broker sent a heartbeat while earlier commands were being committed. After a pause of this process, heartbeats of all brokers
+   * arrive late.
+   */
+  #isOvertaken(command: ControllerCommand): boolean {
+    if (command.type !== 'fenceBroker') return false;
+    const { sessions, clock } = this.#options;
+    return (sessions.deadlineMs(command.brokerId) ?? -Infinity) > clock.monotonicMs();
+  }
+}

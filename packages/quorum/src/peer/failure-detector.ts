@@ -1,0 +1,182 @@
+// Measures how long each watched node has not answered probes. This detects frozen nodes and nodes that can send but not receive. Contract:
+// only time during which this process runs is counted, so its own pauses do not make other nodes look silent.
+
+import type { BrokerEpoch, Clock, NodeId, Timer } from '@tidemark/core';
+import type { PeerChannel } from './peer-router.ts';
+import { encodeReachabilityMessage } from './reachability-codec.ts';
+
+export interface FailureDetectorOptions {
+  readonly clock: Clock;
+  readonly channel: Pick<PeerChannel, 'sendPrefixed'>;
+  /** A node is lost after this time without an answer, in ms. */
+  readonly timeoutMs: number;
+  /** Called after every round of probes. */
+  readonly onRound: (nowMs: number) => void;
+  /** Called when this node gets answers again after it got none from any node for the whole timeout. */
+  readonly onReturn: () => void;
+}
+
+interface Peer {
+  /** Epoch of the broker on this node. A restarted broker may run a version without probes. */
+  readonly epoch: BrokerEpoch | undefined;
+  /** The node has sent or answered a probe, so its version supports them. */
+  hasProbes: boolean;
+  respondedMs: number;
+  silentMs: number;
+  /** True after a whole timeout without an answer, until the node has answered steadily for the same time. */
+  isLost: boolean;
+  steadyMs: number;
+}
+
+const PROBES_PER_TIMEOUT = 6;
+/** If two rounds are more than this many intervals apart, this process was paused or starved. */
+const LATE_INTERVALS = 2;
+/** After this many timeouts without an answer, a node is probed only once per timeout. */
+const SLOW_AFTER_TIMEOUTS = 2;
+/**
+ * Minimum number of nodes that must have stopped answering at about the same time before this node considers itself cut off. A single
+ * silent node may be down itself.
+ */
+const MIN_PEERS_TO_JUDGE_ITSELF = 2;
+
+export class FailureDetector {
+  readonly #options: FailureDetectorOptions;
+  readonly #intervalMs: number;
+  #peers = new Map<NodeId, Peer>();
+  #timer: Timer | undefined;
+  #rounds = 0;
+  #roundMs = -Infinity;
+  #wasLate = false;
+  /** Infinity: no answer yet, so nothing is known about this node's own connectivity. */
+  #lastResponseMs = Infinity;
+  #cutOffUntilMs = -Infinity;
+
+  constructor(options: FailureDetectorOptions) {
+    this.#options = options;
+    this.#intervalMs = Math.max(1, options.timeoutMs / PROBES_PER_TIMEOUT);
+  }
+
+  /** Whether no node is watched. No timer runs then. */
+  get isIdle(): boolean {
+    return this.#timer === undefined;
+  }
+
+  end(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** Sets the watched nodes. The state of a node is kept while its broker epoch stays the same. */
+  watch(nodes: ReadonlyMap<NodeId, BrokerEpoch | undefined>): void {
+    const peers = new Map<NodeId, Peer>();
+    for (const [node, epoch] of nodes) {
+      const known = this.#peers.get(node);
+      peers.set(
+        node,
+        known?.epoch === epoch && known !== undefined
+          ? known
+          : { epoch, hasProbes: false, respondedMs: -Infinity, silentMs: 0, isLost: false, steadyMs: 0 },
+      );
+    }
+    this.#peers = peers;
+    if (peers.size === 0) this.end();
+    else if (this.isIdle) {
+      this.#roundMs = this.#options.clock.monotonicMs();
+      this.#arm();
+    }
+  }
+
+  /** Called when the node has sent a probe. This shows that it supports probes but not that it receives messages. */
+  probed(from: NodeId): void {
+    const peer = this.#peers.get(from);
+    if (peer !== undefined) peer.hasProbes = true;
+  }
+
+  onResponse(from: NodeId): void {
+    const peer = this.#peers.get(from);
+    if (peer === undefined) return;
+    peer.hasProbes = true;
+    peer.silentMs = 0;
+    const nowMs = this.#options.clock.monotonicMs();
+    const wasCutOff = this.#isCutOff(nowMs);
+    this.#lastResponseMs = nowMs;
+    peer.respondedMs = nowMs;
+    if (!wasCutOff) return;
+    this.#cutOffUntilMs = nowMs;
+    this.#options.onReturn();
+  }
+
+  /** Time without an answer in ms; undefined if the node is not watched or may not support probes. */
+  silentMs(node: NodeId): number | undefined {
+    const peer = this.#peers.get(node);
+    return peer?.hasProbes === true ? peer.silentMs : undefined;
+  }
+
+  isLost(node: NodeId): boolean {
+    return this.#peers.get(node)?.isLost === true;
+  }
+
+  /** Nodes that have not answered for the whole timeout. */
+  get silent(): readonly NodeId[] {
+    const { timeoutMs } = this.#options;
+    return [...this.#peers.keys()].filter((node) => (this.silentMs(node) ?? 0) >= timeoutMs);
+  }
+
+  /** False right after a pause of this process, when messages that arrived in the meantime are still unread. */
+  isOnTime(nowMs: number): boolean {
+    return !this.#wasLate && nowMs - this.#roundMs <= this.#intervalMs * LATE_INTERVALS;
+  }
+
+  /**
+   * End of the last period in which no other node answered for the whole timeout, in ms: `nowMs` if it is ongoing, -Infinity if there was
+   * none. Pauses of this process count, because other nodes could not reach it and may have replaced it.
+   */
+  cutOffUntilMs(nowMs: number): number {
+    return this.#isCutOff(nowMs) ? nowMs : this.#cutOffUntilMs;
+  }
+
+  #isCutOff(nowMs: number): boolean {
+    const { timeoutMs } = this.#options;
+    if (nowMs - this.#lastResponseMs < timeoutMs) return false;
+    const together = [...this.#peers.values()].filter(
+      ({ respondedMs }) => this.#lastResponseMs - respondedMs < timeoutMs / 2,
+    );
+    return together.length >= MIN_PEERS_TO_JUDGE_ITSELF;
+  }
+
+  #arm(): void {
+    this.#timer = this.#options.clock.setTimer(this.#intervalMs, () => {
+      this.#arm();
+      this.#round();
+    });
+  }
+
+  #round(): void {
+    const { clock, channel, timeoutMs, onRound } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const elapsedMs = nowMs - this.#roundMs;
+    const isLate = elapsedMs > this.#intervalMs * LATE_INTERVALS;
+    this.#wasLate = isLate;
+    this.#roundMs = nowMs;
+    this.#rounds += 1;
+    // Answers that arrived during a pause of this process are read only after this round.
+    const countedMs = isLate ? this.#intervalMs : elapsedMs;
+    for (const [node, peer] of this.#peers) {
+      this.#count(peer, countedMs);
+      const isSlow = peer.silentMs >= timeoutMs * SLOW_AFTER_TIMEOUTS;
+      if (!isSlow || this.#rounds % PROBES_PER_TIMEOUT === 0) {
+        channel.sendPrefixed(node, encodeReachabilityMessage({ type: 'probe' }));
+      }
+    }
+    onRound(nowMs);
+  }
+
+  #count(peer: Peer, countedMs: number): void {
+    const { timeoutMs } = this.#options;
+    const isSteady = peer.silentMs < timeoutMs / 2;
+    peer.steadyMs = isSteady ? peer.steadyMs + countedMs : 0;
+    peer.silentMs += countedMs;
+    if (peer.hasProbes && peer.silentMs >= timeoutMs) peer.isLost = true;
+    else if (peer.steadyMs >= timeoutMs) peer.isLost = false;
+  }
+}

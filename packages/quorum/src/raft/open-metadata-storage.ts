@@ -1,0 +1,124 @@
+// Opens the stored metadata of a node and forms the initial quorum with the other controllers. Refuses data that was lost in part or that
+// belongs to another cluster, because the votes of this node may have counted on it.
+
+import type { MetadataImage } from '@tidemark/controller';
+import { failure, TidemarkError } from '@tidemark/core';
+import { EMPTY_LOG_POSITION } from '@tidemark/raft';
+import type { MetadataNodeOptions } from '../metadata-node-options.ts';
+import { peerChannels, PeerRouter } from '../peer/peer-router.ts';
+import { DiskSpaceGuard } from './disk-space-guard.ts';
+import { MetadataStore } from './metadata-store.ts';
+import { openReplica, type OpenedReplica } from './open-replica.ts';
+import { QuorumBootstrap, isAmongVoters } from './quorum-bootstrap.ts';
+import { excludedError, RecoveryFence } from './recovery-fence.ts';
+import { NEVER_RECOVERED, type RecoveryHistory } from './recovery-history.ts';
+
+/** The parts of a metadata node that exist before it joins its quorum. */
+export interface MetadataStorage {
+  readonly store: MetadataStore;
+  readonly diskSpace: DiskSpaceGuard;
+  readonly opened: OpenedReplica;
+  readonly router: PeerRouter;
+  readonly quorumBootstrap: QuorumBootstrap;
+  readonly fence: RecoveryFence;
+  /** This node has just formed the quorum and may lead it at once. */
+  readonly isFirstStart: boolean;
+}
+
+/**
+ * Stays pending while an initial formation waits for other nodes. Rejects with TidemarkError when the data on disk is unreadable, inconsistent
+ * or belongs to another quorum. `onDiskFull` is called when the disk is too full for metadata.
+ */
+export async function openMetadataStorage(
+  options: MetadataNodeOptions,
+  onDiskFull: () => void,
+): Promise<MetadataStorage> {
+  const { self, endpoint, clock, clusterId, configuredVoters, directory, onWaiting } = options;
+  const diskSpace = new DiskSpaceGuard({
+    clock,
+    hasSpace: options.hasSpace ?? (() => Promise.resolve(true)),
+    onFull: () => {
+      options.onDiskFull?.();
+      onDiskFull();
+    },
+  });
+  const store = new MetadataStore(options.store, diskSpace, options.hardStateCopy);
+  const router = new PeerRouter(options.network);
+  const quorumBootstrap = new QuorumBootstrap({
+    self,
+    endpoint,
+    clusterId,
+    nodes: configuredVoters.map(({ nodeId }) => nodeId),
+    channel: router.channel(peerChannels.quorumBootstrap),
+    clock,
+    onWaiting,
+    onPeer: (replica, at) => directory.heard(replica, at),
+  });
+  const fence = new RecoveryFence({
+    router,
+    store,
+    recoveries: await loadRecoveries(store, options),
+    peers: configuredVoters.map(({ nodeId }) => nodeId),
+    clock,
+    onJoined: (recoveries) => options.onRecovered?.(recoveries.at(-1)!.atMs),
+  });
+  const mayForm = options.isController && configuredVoters.some(({ nodeId }) => nodeId === self.nodeId);
+  let isFirstStart = false;
+  const isNew = (await store.loadHardState()) === undefined;
+  // A controller that is not in the configuration can be a voter too, because it may have been added later.
+  if (isNew && options.isController) rejectOldLog(options, mayForm);
+  if (!isNew && options.isController) rejectLostLog(options);
+  if (isNew && mayForm) {
+    const voters = await quorumBootstrap.form();
+    if (isAmongVoters(voters, self)) {
+      await store.saveBootstrap(voters);
+      isFirstStart = voters[0]!.nodeId === self.nodeId;
+    }
+  }
+  const opened = await openReplica(store, options.log);
+  checkClusterId(options, opened.image);
+  return { store, diskSpace, opened, router, quorumBootstrap, fence, isFirstStart };
+}
+
+/** Rejects if this node was excluded. Discards the metadata of a node that rejoins; a crash in between repeats that. */
+async function loadRecoveries(store: MetadataStore, { log }: MetadataNodeOptions): Promise<RecoveryHistory> {
+  const { recoveries, membership } = await store.loadRecoveryState();
+  if (membership === 'member') return recoveries;
+  if (membership === 'excluded') throw excludedError();
+  await log.truncateFullyAndStartAt(EMPTY_LOG_POSITION.endOffset);
+  await store.replaceImage([], { position: EMPTY_LOG_POSITION, voters: [] });
+  await store.saveRecoveryState(NEVER_RECOVERED);
+  return NEVER_RECOVERED.recoveries;
+}
+
+/** Throws INCONSISTENT_CLUSTER_ID if the metadata belongs to another cluster. */
+export function checkClusterId({ clusterId }: MetadataNodeOptions, image: MetadataImage): void {
+  if (image.clusterId === '' || image.clusterId === clusterId) return;
+  const message = `The voters belong to cluster ${image.clusterId}, but this node belongs to ${clusterId}. Correct cluster.id or controller.quorum.voters.`;
+  throw TidemarkError.from(failure('INCONSISTENT_CLUSTER_ID', message));
+}
+
+/**
+ * Other nodes counted entries in the lost log as persisted here, and a stored image can be older. Nodes that do not vote just receive the
+ * log again.
+ */
+function rejectLostLog({ isLogNew }: MetadataNodeOptions): void {
+  if (isLogNew !== true) return;
+  throw TidemarkError.from(
+    failure(
+      'KAFKA_STORAGE_ERROR',
+      'The data directory has the voting state of this controller but not its metadata log. Restore the log, or empty the directory so that this node joins the quorum again.',
+    ),
+  );
+}
+
+/** A log without a hard state was written when this node ran alone. Its votes then did not affect other nodes. */
+function rejectOldLog({ log, configuredVoters }: MetadataNodeOptions, mayForm: boolean): void {
+  if (log.nextOffset === 0 || (mayForm && configuredVoters.length === 1)) return;
+  throw TidemarkError.from(
+    failure(
+      'KAFKA_STORAGE_ERROR',
+      'The data directory has a metadata log but not the voting state of this node. Start the node once with only itself in controller.quorum.voters, or empty the directory so that it joins the quorum again.',
+    ),
+  );
+}

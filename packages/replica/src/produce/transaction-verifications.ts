@@ -1,0 +1,101 @@
+// Lets partitions join transactions before the first batch is appended (KIP-890). Contract: batches of a producer that arrive while its
+// partition joins share the outcome and are appended in the order of their arrival. Their bytes stay reserved in the request memory. Batches
+// of open transactions do not wait.
+
+import { failure, partitionName, type Failure, type ProducerEpoch, type ProducerId } from '@tidemark/core';
+import type { ValidatedBatch } from '@tidemark/record';
+import type { Partition } from '../partition.ts';
+import type { TransactionVerifier, TransactionMarker } from './transactions.ts';
+
+const OVERTAKEN = failure('INVALID_TXN_STATE', 'the transaction ended before the batch was appended');
+
+/** The fields of a produce request that concern its transaction. */
+export interface ProducingTransaction {
+  readonly transactionalId: string | undefined;
+  /** See `TransactionVerificationRequest`. */
+  readonly supportsJoin: boolean;
+}
+
+/** Call this in the turn of the append. Returns why the batch must be rejected. */
+export type VerificationGuard = () => Failure | undefined;
+
+interface Join {
+  readonly partition: Partition;
+  readonly producerId: ProducerId;
+  readonly producerEpoch: ProducerEpoch;
+  /** Its transaction has ended in the meantime. */
+  isEnded: boolean;
+}
+
+export class TransactionVerifications {
+  readonly #joining = new Map<string, { readonly join: Join; readonly joined: Promise<VerificationGuard> }>();
+  verifier: TransactionVerifier | undefined;
+
+  /** Returns undefined if the batches can be appended now. Otherwise the outcome of the join, after which the caller checks leadership again. */
+  admit(
+    partition: Partition,
+    batches: readonly ValidatedBatch[],
+    producing: ProducingTransaction,
+  ): Failure | Promise<VerificationGuard> | undefined {
+    const first = batches[0]!;
+    const { producerId, producerEpoch } = first;
+    const isOne = batches.every(
+      (batch) =>
+        batch.isTransactional && batch.producerId === producerId && batch.producerEpoch === producerEpoch,
+    );
+    if (!isOne) return failure('INVALID_RECORD', 'the batches of a request belong to several transactions');
+    if (this.verifier === undefined)
+      return failure('INVALID_RECORD', 'this broker has no transaction coordinator');
+    const { transactionalId } = producing;
+    if (transactionalId === undefined) {
+      const message = 'a transactional batch needs the transactional ID of its producer';
+      return failure('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message);
+    }
+    const key = `${partition.topicId}-${partition.index} ${producerId} ${producerEpoch}`;
+    const joining = this.#joining.get(key);
+    if (joining !== undefined) return joining.joined;
+    if (!partition.log.producers.beginsTransaction(first)) return undefined;
+    const gap = producing.supportsJoin ? this.#gap(partition, first) : undefined;
+    if (gap !== undefined) return gap;
+    const join = { partition, producerId, producerEpoch, isEnded: false };
+    const joined = this.#join(join, { ...producing, transactionalId }).then(
+      (failed): VerificationGuard =>
+        () =>
+          failed ?? (join.isEnded ? OVERTAKEN : undefined),
+    );
+    this.#joining.set(key, { join, joined });
+    // The batches that wait are appended in the same turn, before any later request.
+    const done = (): boolean => this.#joining.delete(key);
+    joined.then(done, done);
+    return joined;
+  }
+
+  /**
+   * Called before a marker is appended. The coordinator may have confirmed a join before it ended the transaction. A batch appended after the
+   * marker would begin a transaction that nothing ends.
+   */
+  ending(partition: Partition, { producerId, producerEpoch, transactionVersion }: TransactionMarker): void {
+    // With transaction version 2, the producer may already use the marker's epoch for its next transaction.
+    const lastEpoch = transactionVersion === 2 ? producerEpoch - 1 : producerEpoch;
+    for (const { join } of this.#joining.values()) {
+      if (join.partition !== partition || join.producerId !== producerId) continue;
+      if (join.producerEpoch <= lastEpoch) join.isEnded = true;
+    }
+  }
+
+  /** With `supportsJoin`, each transaction has its own epoch, so even a forgotten producer starts with sequence 0. */
+  #gap(partition: Partition, { producerId, baseSequence }: ValidatedBatch): Failure | undefined {
+    if (baseSequence <= 0 || partition.log.producers.get(producerId) !== undefined) return undefined;
+    const name = partitionName(partition.topic, partition.index);
+    const message = `Producer ${producerId} begins its transaction in ${name} with sequence ${baseSequence} instead of 0: earlier records of the transaction are missing. They were rejected, or the topic was deleted and created again. Abort the transaction and repeat it.`;
+    return failure('OUT_OF_ORDER_SEQUENCE_NUMBER', message);
+  }
+
+  #join(
+    { partition: { topic, topicId, index }, producerId, producerEpoch }: Join,
+    producing: ProducingTransaction & { readonly transactionalId: string },
+  ): Promise<Failure | undefined> {
+    const partition = { topic, topicId, partition: index };
+    return this.verifier!.join({ ...producing, producerId, producerEpoch, partition });
+  }
+}

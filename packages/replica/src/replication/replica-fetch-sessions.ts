@@ -1,0 +1,121 @@
+// All fetch sessions of one broker, as a follower and as a leader, over one channel between the nodes. Contract: one session per pair of
+// brokers and direction, regardless of the number of shared partitions.
+
+import {
+  type BrokerEpoch,
+  type BrokerId,
+  type BufferPool,
+  type Clock,
+  MAX_TIMER_MS,
+  type NodeId,
+  releaseBytes,
+  TidemarkError,
+} from '@tidemark/core';
+import type { PeerChannel } from '@tidemark/quorum';
+import { decodeSessionMessage, encodeSessionMessage, type SessionMessage } from '@tidemark/replication';
+import { FollowerFetchSession } from './follower-fetch-session.ts';
+import {
+  LeaderFetchSession,
+  type SessionEndpointOptions,
+  type LeaderLookup,
+} from './leader-fetch-session.ts';
+import type { ReplicationQuota } from './replication-quota.ts';
+import type { ReplicationSettings } from './replication-settings.ts';
+
+export interface ReplicaFetchSessionsOptions {
+  readonly brokerEpoch: BrokerEpoch;
+  readonly clock: Clock;
+  readonly buffers: BufferPool;
+  readonly channel: PeerChannel;
+  readonly settings: ReplicationSettings;
+  readonly find: LeaderLookup;
+  /** Quota for throttled followers. */
+  readonly quota: ReplicationQuota;
+  readonly onError: (cause: unknown, doing: string) => void;
+}
+
+export class ReplicaFetchSessions {
+  readonly #options: ReplicaFetchSessionsOptions;
+  /** `#followerSessions` by leader, `#leaderSessions` by follower. */
+  readonly #followerSessions = new Map<BrokerId, FollowerFetchSession>();
+  readonly #leaderSessions = new Map<BrokerId, LeaderFetchSession>();
+  #unreadable = 0;
+  #isClosed = false;
+
+  constructor(options: ReplicaFetchSessionsOptions) {
+    this.#options = options;
+    options.channel.onMessage(({ from, payload }) => this.#receive(from as number as BrokerId, payload));
+  }
+
+  /** Number of unreadable messages from other brokers. */
+  get unreadable(): number {
+    return this.#unreadable;
+  }
+
+  followerSession(leader: BrokerId): FollowerFetchSession {
+    let end = this.#followerSessions.get(leader);
+    if (end === undefined) {
+      const { brokerEpoch } = this.#options;
+      end = new FollowerFetchSession({ ...this.#endOptions(leader), brokerEpoch });
+      this.#followerSessions.set(leader, end);
+    }
+    return end;
+  }
+
+  /** Called when this broker may have become the leader of more partitions. Checks requests that arrived too early. */
+  rolesChanged(): void {
+    for (const end of this.#leaderSessions.values()) end.rolesChanged();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const end of this.#followerSessions.values()) end.close();
+    for (const end of this.#leaderSessions.values()) end.close();
+  }
+
+  #receive(from: BrokerId, payload: Uint8Array): void {
+    if (this.#isClosed) return;
+    const decoded = decodeSessionMessage(payload);
+    if (!decoded.ok) {
+      this.#unreadable += 1;
+      this.#options.onError(TidemarkError.from(decoded), `reading a message from broker ${from}`);
+      return;
+    }
+    const { message } = decoded;
+    if (message.type === 'follower') this.#leaderSession(from).receive(message);
+    else this.#followerSessions.get(from)?.receive(message);
+  }
+
+  #leaderSession(follower: BrokerId): LeaderFetchSession {
+    let end = this.#leaderSessions.get(follower);
+    if (end === undefined) {
+      const { find, quota } = this.#options;
+      end = new LeaderFetchSession({ ...this.#endOptions(follower), find, quota });
+      this.#leaderSessions.set(follower, end);
+    }
+    return end;
+  }
+
+  #send(peer: BrokerId, message: SessionMessage): boolean {
+    const { buffers, channel } = this.#options;
+    let fields!: Uint8Array;
+    const parts = encodeSessionMessage(message, 1, (bytes) => (fields = buffers.acquire(bytes)));
+    const isSent = channel.sendBulk(peer as number as NodeId, parts);
+    releaseBytes(fields);
+    return isSent;
+  }
+
+  #endOptions(peer: BrokerId): SessionEndpointOptions {
+    const { clock, settings, onError } = this.#options;
+    return {
+      peer,
+      settings,
+      clock: {
+        monotonicMs: () => clock.monotonicMs(),
+        setTimer: (delayMs, callback) => clock.setTimer(Math.min(delayMs, MAX_TIMER_MS), callback),
+      },
+      send: (message) => this.#send(peer, message),
+      onError,
+    };
+  }
+}

@@ -1,0 +1,132 @@
+// Three production brokers on simulated time, for tests of applications. Nothing fails unless the test says so.
+import { Admin, Consumer, stringDeserializer, type ConsumerRecord } from '@tidemark/client';
+import { ClientNetwork } from '../../src/clients/client-network.ts';
+import { ClientProcess } from '../../src/clients/client-process.ts';
+import { nodeFactoryFor } from '../../src/cluster/nodes/production-node.ts';
+import { clusterVariantOf } from '../../src/cluster/nodes/production-variant.ts';
+import type { SimHost } from '../../src/cluster/nodes/sim-host.ts';
+import { SimWorld } from '../../src/cluster/nodes/sim-world.ts';
+import { scenarioForSeed } from '../../src/cluster/run-seed.ts';
+
+const SEED = 1;
+
+export interface FixtureOptions {
+  /** Brokers run retention twice per second. They ignore `retention.ms`. */
+  readonly hasCleanup?: boolean;
+  /** Transactional IDs and offsets of empty groups expire within a second. */
+  readonly hasOutages?: boolean;
+  /** The cluster stays at `metadata.version` 1. */
+  readonly isLevel1?: boolean;
+}
+
+export class ClientFixture {
+  readonly #world: SimWorld;
+  readonly network: ClientNetwork;
+  /** The process of the test itself. */
+  readonly main: ClientProcess;
+  readonly admin: Admin;
+
+  private constructor({ hasCleanup = false, hasOutages = false, isLevel1 = false }: FixtureOptions) {
+    const { commands, records, groups } = scenarioForSeed(SEED).loads;
+    const variant = clusterVariantOf(SEED, { commands, records, groups });
+    const factory = nodeFactoryFor({
+      ...variant,
+      hasCleanup,
+      hasOutages,
+      initialLevel: isLevel1 ? 1 : variant.initialLevel,
+    });
+    this.#world = new SimWorld({ seed: SEED, voters: 3, observers: 0, factory });
+    this.network = new ClientNetwork(this.#world, this.#world.prng.fork('client network'));
+    this.main = this.process('main');
+    this.admin = new Admin(this.main.options);
+  }
+
+  static async run(
+    scenario: (fixture: ClientFixture) => Promise<void>,
+    options: FixtureOptions = {},
+  ): Promise<void> {
+    const fixture = new ClientFixture(options);
+    const { clock, hosts, violations } = fixture.#world;
+    for (const host of hosts) host.start();
+    await clock.advance(2_000);
+    await clock.settle(scenario(fixture), 100_000);
+    if (violations.first !== undefined) throw new Error(JSON.stringify(violations.first));
+  }
+
+  get nowMs(): number {
+    return this.#world.clock.monotonicMs();
+  }
+
+  get hosts(): readonly SimHost[] {
+    return this.#world.hosts;
+  }
+
+  process(name: string): ClientProcess {
+    return new ClientProcess(this.#world, this.network, name, this.#world.prng.fork(name));
+  }
+
+  /** Cuts a process off from all brokers, until `network.heal()`. */
+  isolate(name: string): void {
+    for (const address of this.network.addresses) this.network.cut(name, address);
+  }
+
+  /** Cuts a broker off from the other brokers, but not from clients. */
+  isolateBroker({ id }: SimHost): void {
+    for (const other of this.hosts.filter((host) => host.id !== id)) {
+      this.#world.network.block(id, other.id);
+      this.#world.network.block(other.id, id);
+    }
+  }
+
+  /** Kills all brokers at once, and starts them again. */
+  async restartBrokers(): Promise<void> {
+    for (const host of this.#world.hosts) host.end('kill');
+    await this.pause(100);
+    for (const host of this.#world.hosts) host.start();
+  }
+
+  /** Calls `listener` in the turn in which records of a partition are committed, before any response to them is sent. */
+  onCommitted(listener: (topic: string, partition: number) => void): void {
+    this.#world.onCommitted(listener);
+  }
+
+  pause(ms: number): Promise<void> {
+    return this.main.pause(ms);
+  }
+
+  async until(isTrue: () => unknown): Promise<void> {
+    const endMs = this.nowMs + 60_000;
+    while (!(await isTrue())) {
+      if (this.nowMs > endMs) throw new Error(`not within a minute: ${isTrue.toString()}`);
+      await this.pause(20);
+    }
+  }
+
+  async configureGroup(name: string, changes: Readonly<Record<string, string>>): Promise<void> {
+    const [altered] = await this.admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
+    if (altered?.error !== undefined) throw altered.error;
+  }
+
+  /** The committed records of a topic. */
+  async records(topic: string): Promise<readonly ConsumerRecord<Uint8Array, string>[]> {
+    const config = { 'isolation.level': 'read_committed', 'auto.offset.reset': 'earliest' } as const;
+    const consumer = new Consumer({ ...this.main.options, config, valueDeserializer: stringDeserializer });
+    await consumer.assignAll([topic]);
+    const records: ConsumerRecord<Uint8Array, string>[] = [];
+    for (;;) {
+      const polled = await consumer.poll({ timeoutMs: 500 });
+      if (polled.length === 0) break;
+      records.push(...polled);
+    }
+    await consumer.close();
+    return records;
+  }
+
+  async values(topic: string): Promise<readonly (string | null)[]> {
+    return (await this.records(topic)).map(({ value }) => value);
+  }
+}
+
+/** The text of the error with which the promise rejects. */
+export const failureOf = (promise: Promise<unknown>): Promise<string> =>
+  promise.then(() => 'no error', String);
