@@ -159,7 +159,7 @@ async function run() {
       shop = result.shop;
     }
   }
-  // This shop is not restarted. The coordinator asks another one.
+  // This shop is not restarted. The coordinator queries another one.
   const other = await startShop('shop-2');
   const id = 'shop gone for good after: database committed';
   shop.child.send({ order: { id, item: 'book' } });

@@ -15,7 +15,7 @@ const producer = new Producer({
   config: {
     'transactional.id': transactionalId,
     'transactional.id.prefix': 'shop-',
-    // Other processes of the shop are asked after this time. The default is a minute.
+    // Other processes of the shop are queried after this time. The default is a minute.
     'transaction.timeout.ms': 5_000,
   },
   onPreparedTransaction: async ({ token }) => {
@@ -26,7 +26,7 @@ const producer = new Producer({
   onError: (error) => process.stderr.write(`${error}\n`),
 });
 
-/** Tells the demo, and waits until it lets the process continue. */
+/** Notifies the demo, and waits until it lets the process continue. */
 const reached = (step) =>
   new Promise((resolve) => {
     process.once('message', () => resolve());

@@ -9,7 +9,7 @@ import { build } from 'esbuild';
 
 const BUILT = 'packages/cli/dist';
 const BUNDLE = `${BUILT}/bundle`;
-/** Native modules and those that load files of their own. */
+/** Native modules and modules that load files of their own. */
 const EXTERNAL = ['@bokuweb/zstd-wasm', '@node-rs/crc32', 'classic-level', 'lz4-napi', 'snappy', 'yaml'];
 const COMMON = { bundle: true, platform: 'node', logLevel: 'warning' };
 

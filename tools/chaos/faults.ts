@@ -222,7 +222,7 @@ const transferController: Fault = {
   isGentle: true,
   run: async ({ admin, shortMs }, notify) => {
     const { leaderId } = await insist(() => admin.describeQuorum());
-    // The answer may be lost with the old leader, so check first whether the leadership has already moved.
+    // The response may be lost with the old leader, so check first whether the leadership has already moved.
     const next = await insist(async () => {
       const known = (await admin.describeQuorum()).leaderId;
       return known === leaderId ? await admin.transferLeadership() : known;
@@ -245,7 +245,7 @@ const membership: Fault = {
     const [host, port] = node.peerAddress.split(':');
     const votes = async (): Promise<boolean> =>
       (await admin.describeQuorum()).voters.some((each) => each.nodeId === nodeId);
-    // An earlier attempt may have succeeded without an answer.
+    // An earlier attempt may have succeeded without a response.
     await eventually(`node ${nodeId} no voter`, 60_000, async () => {
       if (!(await votes())) return true;
       await admin.removeVoter({ nodeId, directoryId });

@@ -20,7 +20,7 @@ const byRpc = new Map<string, unknown>(
 export const requestOfRpc = (name: string): AnyRequest | undefined =>
   byRpc.get(name) as AnyRequest | undefined;
 
-/** Answers requests that other nodes forward while this node is the active controller. They have been authorized there. */
+/** Responds to requests that other nodes forward while this node is the active controller. They have been authorized there. */
 export function forwardedRequests(
   context: NodeContext,
 ): (name: string, request: Uint8Array) => Promise<Uint8Array> {

@@ -12,7 +12,7 @@ export interface ApiCall {
   readonly traceParent: string | undefined;
   /** Identifies the request in the log. */
   readonly requestId: string;
-  /** True if the client has disconnected or given up before the response. */
+  /** True if the client has disconnected or stopped waiting before the response. */
   readonly isClosed: boolean;
   /** Calls `listener` once, when the response has been sent or the client has disconnected. */
   onEnd(listener: () => void): void;

@@ -89,7 +89,7 @@ function hasError(response: object): boolean {
 
 const hasOwnError = (message: object): boolean => 'error' in message && message.error != null;
 
-// Some requests can only be answered by the active controller. If clients can reach it, they are redirected. If it has no client listener,
+// Some requests can only be served by the active controller. If clients can reach it, they are redirected. If it has no client listener,
 // because it is not a broker, this node forwards the request over the PEER listener (like KIP-590's envelope). As in Kafka, clients therefore
 // never need to connect to a dedicated controller.
 

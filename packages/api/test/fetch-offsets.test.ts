@@ -8,7 +8,7 @@ import type { BrokerContext, ApiCall } from '@tidemark/api';
 
 const request = { groupId: 'copy', memberId: '', partitions: [], allPartitions: true, requireStable: true };
 
-/** A broker that hears about the next coordinator only when it asks the controller. */
+/** A broker that hears about the next coordinator only when it queries the controller. */
 function replacedBroker(
   usesTransactions: boolean,
   controller: { readonly ok: true } | Failure = { ok: true },
@@ -38,12 +38,12 @@ describe('FetchOffsets at a broker that was replaced as coordinator', () => {
     expect(await replacedBroker(true)()).to.equal('NOT_COORDINATOR');
   });
 
-  it('fails if no controller answers', async () => {
+  it('fails if no controller responds', async () => {
     const response = await replacedBroker(true, failure('REQUEST_TIMED_OUT'))();
     expect(response).to.equal('COORDINATOR_NOT_AVAILABLE');
   });
 
-  it('does not ask the controller for other groups, or if the caller accepts offsets that may change', async () => {
+  it('does not query the controller for other groups, or if the caller accepts offsets that may change', async () => {
     expect(await replacedBroker(false)()).to.equal('ok');
     expect(await replacedBroker(true)({ requireStable: false })).to.equal('ok');
   });

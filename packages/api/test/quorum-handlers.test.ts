@@ -369,7 +369,7 @@ describe('DescribeClusterHealth', () => {
     expect(await send(follower(), true)).to.deep.include({ error: null, complete: false, nodeId: 2 });
   });
 
-  it('is answered by any node if there is no leader', async () => {
+  it('is served by any node if there is no leader', async () => {
     const response = await send(lost());
     expect(response).to.deep.include({ error: null, healthy: false, complete: false, controllerId: -1 });
     expect(response.reasons.map(({ what, severity }) => [what, severity])).to.deep.equal([

@@ -91,7 +91,7 @@ describe('CancelScheduledRecords', () => {
     expect([await cancel(0), await cancel(1)]).to.deep.equal(['ALREADY_DELIVERED', 'NOT_FOUND']);
   });
 
-  it('does not report a record as missing before a new leader has been asked', async () => {
+  it('does not report a record as missing before a new leader has been queried', async () => {
     const request = { records: [{ topic: 't', topicId: '', partition: 0, offset: 1 }] };
     const { results } = await cancelScheduledRecords.handle(brokerWith(10, true), request, {} as ApiCall);
     expect(results![0]!.error).to.include({ name: 'NOT_LEADER_OR_FOLLOWER' });

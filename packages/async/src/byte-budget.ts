@@ -33,14 +33,14 @@ export class ByteBudget {
     return this.#waiters.length;
   }
 
-  /** Takes the bytes immediately if they fit and the queue is empty. */
+  /** Acquires the bytes immediately if they fit and the queue is empty. */
   tryAcquire(bytes: number): boolean {
     if (this.#waiters.length > 0 || !this.#fits(bytes)) return false;
     this.#usedBytes += bytes;
     return true;
   }
 
-  /** Takes the bytes now or after queueing. Resolves with false when the queue is full or the budget is closed. */
+  /** Acquires the bytes now or after queueing. Resolves with false when the queue is full or the budget is closed. */
   acquire(bytes: number): Promise<boolean> {
     if (this.tryAcquire(bytes)) return Promise.resolve(true);
     if (this.#closed || this.#waiters.length >= this.#maxWaiters) return Promise.resolve(false);

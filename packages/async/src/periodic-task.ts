@@ -12,7 +12,7 @@ export class PeriodicTask {
   #running: Promise<void> = Promise.resolve();
   #closed = false;
 
-  /** If `intervalMs` is a function, it is called before each pause. */
+  /** If `intervalMs` is a function, it is called before each wait. */
   constructor(
     clock: Clock,
     intervalMs: number | (() => number),

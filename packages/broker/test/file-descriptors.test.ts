@@ -21,7 +21,7 @@ describe('file descriptors for clients', () => {
     expect(maxClientDescriptor(limits('20000'))).to.equal(19_000);
   });
 
-  it('are unlimited if the process has no limit or the system does not tell it', () => {
+  it('are unlimited if the process has no limit or the system does not report it', () => {
     expect(maxClientDescriptor(limits('unlimited'))).to.equal(Infinity);
     expect(maxClientDescriptor('')).to.equal(Infinity);
   });

@@ -86,7 +86,7 @@ describe('share groups over gRPC', () => {
     expect(await fetch('a')).to.equal('5-5 #1');
   });
 
-  it('answer the requests of a stream when they are done, and end them with the stream', async () => {
+  it('respond to the requests of a stream when they are done, and end them with the stream', async () => {
     await join('c');
     const member = { groupId: 'workers', memberId: 'c' };
     const waiting = { ...member, partitions: [orders], maxWaitMs: 60_000 };
@@ -147,7 +147,7 @@ describe('share groups over gRPC', () => {
       expect(rejected).to.include({ code: status.INVALID_ARGUMENT });
     }
   });
-  it('answer waiting requests of a stream before the broker stops', async () => {
+  it('respond to waiting requests of a stream before the broker stops', async () => {
     await join('d');
     const stream = broker.shareStream();
     const request = { groupId: 'workers', memberId: 'd', partitions: [orders], maxWaitMs: 60_000 };

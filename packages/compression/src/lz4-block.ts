@@ -4,7 +4,7 @@
 const MIN_MATCH = 4;
 /** Not exported, because V8 does not fold exported constants. */
 const COPY_STEP_BYTES = 16;
-/** The room that the output needs after its limit. */
+/** The free space that the output needs after its limit. */
 export const OUTPUT_SLACK_BYTES = COPY_STEP_BYTES;
 
 /** Decodes `input` from `start` to `end` into `output` from `first` on. Returns the end of the output, or -1 if it is invalid or exceeds `limit`. */

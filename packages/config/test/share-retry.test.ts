@@ -68,7 +68,7 @@ describe('the retry delays of a share group', () => {
     [{ 'backoff.max.ms': '8d' }, 'above the maximum of 604800000'],
   ];
   for (const [settings, reason] of wrong) {
-    it(`are refused: ${JSON.stringify(settings).slice(0, 60)}`, () => {
+    it(`are rejected: ${JSON.stringify(settings).slice(0, 60)}`, () => {
       const resolved = resolve(settings);
       expect(resolved.ok ? '' : describeProblems(resolved.problems)).to.contain(reason);
     });

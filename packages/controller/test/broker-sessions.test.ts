@@ -103,7 +103,7 @@ describe('broker sessions', () => {
     expect(cluster.image.broker(1)!.epoch).to.be.above(epoch);
   });
 
-  it('are not shortened by refusals if the timeout is 0, or by refusals before a reset', () => {
+  it('are not shortened by refused connections if the timeout is 0, or if they happened before a reset', () => {
     const cluster = TestCluster.withBrokers(1);
     const patient = new BrokerSessions(9000, 0);
     patient.reset(cluster.image, 0);

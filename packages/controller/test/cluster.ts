@@ -151,7 +151,7 @@ export class TestCluster {
     return result;
   }
 
-  /** Runs all pending duties. Returns the types of their commands. */
+  /** Runs all pending periodic tasks. Returns the types of their commands. */
   runDueTasks(limit = 100): string[] {
     const done: string[] = [];
     for (let round = 0; round < limit; round++) {
@@ -166,7 +166,7 @@ export class TestCluster {
     throw new Error(`duties do not end: ${done.slice(-5).join()}`);
   }
 
-  /** Advances the time while the brokers `ids` send heartbeats and duties are processed. */
+  /** Advances the time while the brokers `ids` send heartbeats and periodic tasks are processed. */
   pass(ms: number, ...ids: readonly number[]): void {
     const end = this.nowMs + ms;
     while (this.nowMs < end) {

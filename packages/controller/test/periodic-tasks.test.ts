@@ -12,7 +12,7 @@ function liveCluster(count: number): TestCluster {
 const send = (cluster: TestCluster, state = INITIAL_TASK_STATE) =>
   dueTasks(cluster.image, cluster.sessions, cluster.nowMs, cluster.config, state);
 
-describe('duties of the active controller', () => {
+describe('periodic tasks of the active controller', () => {
   it('fence a silent broker exactly when its session expires', () => {
     const cluster = liveCluster(3);
     cluster.nowMs += 1000;

@@ -78,7 +78,7 @@ describe('a coordinator with a shard of its own', () => {
     expect([after.seen, node.read('a')]).to.deep.equal([2, 2]);
   });
 
-  it('answers with an error after the commit timeout, and keeps the state', async () => {
+  it('responds with an error after the commit timeout, and keeps the state', async () => {
     node = await CounterNode.start(HELD);
     const late = node.add('a', 1);
     await node.clock.advance(COMMIT_TIMEOUT_MS + 1);

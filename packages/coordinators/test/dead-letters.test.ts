@@ -168,7 +168,7 @@ describe('dead letters of share groups', () => {
     expect(paused()).empty;
   });
 
-  it('with a key pass those that a compacted topic rejects, which are retried slowly and kept over a restart', async () => {
+  it('with a key pass records that a compacted topic rejects, which are retried slowly and kept over a restart', async () => {
     const topicId = await node.createTopic('dead', { configs: { 'cleanup.policy': 'compact' } });
     own(topicId);
     await node.say('x', 'reject', 0);

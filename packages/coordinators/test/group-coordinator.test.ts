@@ -334,7 +334,7 @@ describe('a broker that becomes group coordinator', () => {
     expect(waiting.of).to.equal('NOT_COORDINATOR');
     expect(await node.clock.settle(joining)).to.deep.include({ error: 'NOT_COORDINATOR' });
     expect(node.committed('g')).to.equal('NOT_COORDINATOR');
-    // This broker leads again. The unanswered commit is still in the log and is committed in the new epoch.
+    // This broker leads again. The unacknowledged commit is still in the log and is committed in the new epoch.
     node.decide({ leader: 1 });
     await node.clock.advance(10);
     expect(node.committed('g')).to.equal('COORDINATOR_LOAD_IN_PROGRESS');
@@ -421,7 +421,7 @@ describe('a broker that becomes group coordinator', () => {
     expect(node.groups.status.partitions.failed).to.equal(1);
   });
 
-  it('refuses offsets of a transaction that the group joined under an earlier leadership', async () => {
+  it('rejects offsets of a transaction that the group joined under an earlier leadership', async () => {
     node = await GroupNode.start(HELD);
     node.decide({ isr: [1] });
     await node.clock.advance(10);
@@ -443,7 +443,7 @@ describe('a broker that becomes group coordinator', () => {
     expect((await joined(() => undefined))?.error).to.equal('COORDINATOR_LOAD_IN_PROGRESS');
   });
 
-  it('refuses offsets of an older client whose transaction ended while the group joined it', async () => {
+  it('rejects offsets of an older client whose transaction ended while the group joined it', async () => {
     node = await GroupNode.start();
     const producerId = 7 as ProducerId;
     const joinedDuringMarker = async (transactionVersion: 0 | 2): Promise<unknown> => {

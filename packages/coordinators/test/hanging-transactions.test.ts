@@ -48,7 +48,7 @@ async function abort(other: number, released: Failure | undefined): Promise<read
 }
 
 describe('HangingTransactions', () => {
-  it('writes a marker only after every coordinator has answered that it cannot end the transaction', async () => {
+  it('writes a marker only after every coordinator has responded that it cannot end the transaction', async () => {
     expect(await abort(SELF, undefined)).to.deep.equal(['ok', 1]);
     expect(await abort(2, undefined), 'broker 2 does not answer').to.deep.equal(['NETWORK_EXCEPTION', 0]);
     expect(await abort(-1, undefined), 'no leader').to.deep.equal(['COORDINATOR_NOT_AVAILABLE', 0]);

@@ -131,7 +131,7 @@ describe('a share group', () => {
     expect(letters).deep.equal(['0', '2', '3']);
   });
 
-  it('gives up expired records without any member, also after a restart', async () => {
+  it('archives expired records without any member, also after a restart', async () => {
     configure(node, { 'share.expiration.enable': 'true' });
     const inMs = (ms: number) => ({ 'tidemark.expire.at': String(node.clock.wallMs() + ms) });
     await node.produce('t', records({}, inMs(5_000), inMs(60_000)));
@@ -163,7 +163,7 @@ describe('a share group', () => {
     expect(await startOffset()).equal(2);
   });
 
-  it('gives up records that are older than its limit', async () => {
+  it('archives records that are older than its limit', async () => {
     configure(node, { 'share.record.ttl.ms': '60000' });
     await node.produce('t', records({}));
     await node.clock.advance(50_000);
@@ -174,7 +174,7 @@ describe('a share group', () => {
     expect([...node.shares.countsByGroup('droppedCount')]).deep.equal([['g', 1]]);
   });
 
-  it('gives up records that are older than the limit of their topic, unless its own is lower', async () => {
+  it('archives records that are older than the limit of their topic, unless its own is lower', async () => {
     await node.produce('t', records({}));
     await node.produce('t', later(30_000, {}));
     await node.clock.advance(50_000);

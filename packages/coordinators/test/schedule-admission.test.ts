@@ -93,7 +93,7 @@ describe('a scheduled record', () => {
     return builder.build(options);
   }
 
-  it('is rejected at the limit, and accepted as soon as there is room', async () => {
+  it('is rejected at the limit, and accepted as soon as there is capacity', async () => {
     expect(await send(records('SS'))).to.equal(0);
     await node.clock.advance(100);
     const { failure: rejected } = await node.produce('t', records('SS'));
@@ -106,7 +106,7 @@ describe('a scheduled record', () => {
     expect(await send(records('S'))).to.equal(4);
   });
 
-  it('is rejected at the limit of its user, which leaves room for others', async () => {
+  it('is rejected at the limit of its user, which leaves capacity for others', async () => {
     node.change({ type: 'featureLevel', feature: 'metadata.version', level: 2 });
     const sendAs = async (principal: string): Promise<string | undefined> => {
       const partitions = [{ address: at('t'), currentLeaderEpoch: undefined, bytes: records('S') }];
@@ -193,7 +193,7 @@ describe('a scheduled record', () => {
       ]);
     });
 
-    it('is not called delivered after an abort, nor when the log can no longer tell', async () => {
+    it('is not called delivered after an abort, nor when the log can no longer show it', async () => {
       await end(false);
       const outcome = (offset: number) =>
         node.clock.settle(deliveryOutcome(partition().log, offset as Offset));

@@ -158,7 +158,7 @@ describe('a share group starts in a partition', () => {
   let requested: string[];
   let handler: PeerRequestHandler;
 
-  /** Broker 1 asks, and `leader` leads the partition, which has 100 records. One of them is at or after each time. */
+  /** Broker 1 sends the requests, and `leader` leads the partition, which has 100 records. One of them is at or after each time. */
   function starts(leader: number): ShareStartOffsetResolver {
     const clock = new ManualClock();
     Object.defineProperty(clock, 'wallMs', { value: () => NOW });

@@ -5,7 +5,7 @@ import { ManualClock } from '../../async/test/manual-clock.ts';
 import { SELF } from '../../replica/test/replica-node.ts';
 
 describe('the check whether a client is a member of its share group', () => {
-  it('asks the coordinator every few seconds, and trusts known members while it is away', async () => {
+  it('queries the coordinator every few seconds, and trusts known members while it is away', async () => {
     const clock = new ManualClock();
     let response: Failure | undefined;
     let requested = 0;

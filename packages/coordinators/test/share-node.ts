@@ -208,7 +208,7 @@ export class ShareNode extends ReplicaNode {
     return taking;
   }
 
-  /** Like `took`, for a member that gives up what it has received from the previous leader. */
+  /** Like `took`, for a member that discards what it has received from the previous leader. */
   async tookAgain(member: string): Promise<string | undefined> {
     const taking = this.take(member, { endsFormerLocks: true });
     await this.clock.advance(100);

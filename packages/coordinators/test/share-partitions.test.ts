@@ -69,7 +69,7 @@ describe('the leader of a partition with a share group', () => {
     expect(taking.text).equal('2-2 #1');
   });
 
-  it('answers in time while the state cannot be read', async () => {
+  it('responds in time while the state cannot be read', async () => {
     node.store(false);
     const taking = node.take('x', { maxWaitMs: 60_000 });
     await node.clock.advance(WRITE_TIMEOUT_MS);
@@ -197,7 +197,7 @@ describe('the leader of a partition with a share group', () => {
     expect(await node.took('y')).equal('1-1 #1');
   });
 
-  it('delivers finished records again to a group that asks for them, and keeps the locks of others', async () => {
+  it('delivers finished records again to a group that requests them, and keeps the locks of others', async () => {
     const redeliver = (...offsets: number[]): Promise<unknown> =>
       node.clock.settle(node.shares.redeliver('g', at('t'), offsets));
     expect(await node.took('x', 1)).equal('0-1 #1');
@@ -260,7 +260,7 @@ describe('the leader of a partition with a share group', () => {
     expect(await node.took('y')).equal('2-2 #1');
   });
 
-  it('counts records that the group gives up, also after it has lost the partition', async () => {
+  it('counts records that the group archives, also after it has lost the partition', async () => {
     await node.took('x');
     const rejection = { firstOffset: 0, lastOffset: 1, types: ['reject' as const] };
     await node.clock.settle(node.shares.acknowledge('g', 'x', at('t'), [rejection]));
@@ -302,7 +302,7 @@ describe('the leader of a partition with a share group', () => {
     expect(await node.took('x')).equal('6-6 #1');
   });
 
-  it('delivers new records after an unclean election has removed those that the group has finished', async () => {
+  it('delivers new records after an unclean election has removed records that the group has finished', async () => {
     await node.initialize(100, 2);
     expect(await node.took('x')).equal('');
     await node.write('d');

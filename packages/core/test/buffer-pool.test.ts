@@ -35,7 +35,7 @@ describe('a buffer pool', () => {
     }
   });
 
-  it('makes room for the sizes that are in demand', () => {
+  it('frees memory for the sizes that are in demand', () => {
     const pool = new BufferPool({ maxIdleBytes: 10 * SIZE });
     for (const bytes of Array.from({ length: 20 }, () => pool.acquire(SIZE))) releaseBytes(bytes);
     const large = pool.acquire(5 * SIZE);

@@ -40,7 +40,7 @@ import { and, not, or, UNKNOWN, type Predicate } from './three-valued-logic.ts';
 import type { TokenReader } from './token-reader.ts';
 import type { Token } from './tokens.ts';
 
-/** Stands for a part that was refused. The filter is refused, too, so it is never evaluated. */
+/** Stands for a part that was rejected. The filter is rejected, too, so it is never evaluated. */
 const REJECTED = { kind: 'condition', test: () => UNKNOWN } as const satisfies Operand;
 
 export class SelectorParser {

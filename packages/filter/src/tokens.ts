@@ -1,4 +1,4 @@
-// Splits a filter into tokens. Text that other languages would accept, such as `==`, is refused with the right form.
+// Splits a filter into tokens. Text that other languages would accept, such as `==`, is rejected with an error that shows the right form.
 
 import { parseNumber, type Numeric } from './numbers.ts';
 
@@ -105,7 +105,7 @@ function tokenAt(source: string, at: number): Token | LexerError {
   return { kind: 'mistake', at, reason: `${character} has no meaning here. Write text in single quotes` };
 }
 
-/** Refuses `my-prop`, which JMS reads as a subtraction, and words such as `10L`. */
+/** Rejects `my-prop`, which JMS reads as a subtraction, and words such as `10L`. */
 function misreadWord(source: string, at: number, read: string): LexerError | undefined {
   const word = matchAt(WORD, source, at).replace(/[-.:@]+$/, '');
   if (word.length <= read.length) return undefined;

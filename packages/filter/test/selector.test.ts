@@ -170,7 +170,7 @@ describe('selectors', () => {
   }
 
   for (const [selector, position, reason] of wrong) {
-    it(`are refused with the reason: ${selector}`, () => {
+    it(`are rejected with the reason: ${selector}`, () => {
       const parsed = parseSelector(selector);
       expect(parsed).to.include({ ok: false, position });
       if (!parsed.ok) expect(parsed.message).to.contain(reason);

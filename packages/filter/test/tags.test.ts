@@ -30,7 +30,7 @@ describe('tag lists', () => {
     ['|| paid', 1, 'A tag is missing'],
   ];
   for (const [list, position, reason] of wrong) {
-    it(`are refused with the reason: ${list}`, () => {
+    it(`are rejected with the reason: ${list}`, () => {
       const parsed = parseTags(list);
       expect(parsed).to.include({ ok: false, position });
       if (!parsed.ok) expect(parsed.message).to.contain(reason);

@@ -102,7 +102,7 @@ export class ShareGroupMember implements GroupMember {
     Object.assign(record, NO_CONTENT);
   }
 
-  /** `stored` resolves with false if others get the record. `onLate` then tells the client. */
+  /** `stored` resolves with false if others get the record. `onLate` then notifies the client. */
   #end(job: AnyJob, stored: Promise<boolean>, isWanted = true): void {
     const id = this.#jobs.get(job)!;
     this.#open.delete(id);

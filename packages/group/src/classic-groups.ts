@@ -141,7 +141,7 @@ export class ClassicGroups {
     this.#pendingAssignments = this.#pendingAssignments.filter(({ offset }) => offset < endOffset);
   }
 
-  /** Cancels generations that depended on these records. `hasMoved`: the group still has the new protocol. */
+  /** Cancels generations that depended on these records. `hasMoved`: the group still uses the consumer protocol. */
   writeFailed(
     records: readonly GroupRecord[],
     failed: Failure,

@@ -40,7 +40,7 @@ export interface DescribedMember {
 export interface DescribedConsumer {
   readonly epoch: number;
   readonly rack: string | undefined;
-  /** Without those that match the pattern. */
+  /** Without the topics that match the pattern. */
   readonly topics: readonly string[];
   readonly pattern: string | undefined;
   readonly assigned: readonly OffsetPartition[];

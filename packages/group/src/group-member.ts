@@ -17,7 +17,7 @@ export interface GroupMember {
   protocols: readonly GroupProtocol[];
   /** The committed assignment of the current generation. */
   assignment: Uint8Array;
-  /** The member's first join was not answered yet, so it cannot send heartbeats. */
+  /** The member's first join has no response yet, so it cannot send heartbeats. */
   isNew: boolean;
   /** When the session or the first join expires. */
   deadlineMs: number;
@@ -25,7 +25,7 @@ export interface GroupMember {
   parkedSync: RequestId | undefined;
 }
 
-/** A member that waits for an answer need not send heartbeats. A first join has a longer timeout. */
+/** A member that waits for a response need not send heartbeats. A first join has a longer timeout. */
 export function sessionDeadlineOf(member: GroupMember): number {
   const isParked = member.parkedJoin !== undefined || member.parkedSync !== undefined;
   return isParked && !member.isNew ? Infinity : member.deadlineMs;

@@ -122,7 +122,7 @@ export interface ChangeSharesRequest extends PendingRequest<'changeShares'> {
   readonly partitions: readonly ShareGroupTopic[];
 }
 
-/** Answers the waiting heartbeat of a member at once, because its client has sent another request. */
+/** Responds to the waiting heartbeat of a member at once, because its client has sent another request. */
 export interface EndWaitRequest extends PendingRequest<'endWait'> {
   readonly memberId: MemberId;
 }

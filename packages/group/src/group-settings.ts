@@ -19,7 +19,7 @@ export interface GroupSettings {
   readonly offsetsRetentionMs: number;
   /** `offsets.commit.timeout.ms`: when a member that waits for the assignment to be committed is told to retry. */
   readonly commitTimeoutMs: number;
-  /** Timeout of a member's first join. Clients cannot send heartbeats until it is answered. */
+  /** Timeout of a member's first join. Clients cannot send heartbeats until they have the response. */
   readonly newMemberJoinTimeoutMs: number;
   /** Maximum number of assigned but unused member ids per group. Beyond that, the oldest is dropped and its client must request another. */
   readonly maxPendingMembers: number;
@@ -30,7 +30,7 @@ export interface GroupSettings {
   readonly maxRecordsPerWrite: number;
   /** Number of rebalances remembered per group. */
   readonly maxRememberedRebalances: number;
-  /** Of groups with the new protocol (KIP-848). */
+  /** Of groups with the consumer protocol (KIP-848). */
   readonly consumer: ConsumerGroupSettings;
   /** Of share groups (KIP-932). */
   readonly share: MemberSettings;
@@ -52,7 +52,7 @@ export interface ConsumerGroupSettings extends MemberSettings {
   readonly migrationPolicy: MigrationPolicy;
 }
 
-/** Whether a group with members can change from the classic to the new protocol (upgrade) and back (downgrade). */
+/** Whether a group with members can change from the classic to the consumer protocol (upgrade) and back (downgrade). */
 export type MigrationPolicy = 'bidirectional' | 'upgrade' | 'downgrade' | 'disabled';
 
 /** Kafka's defaults where Kafka has the setting. */

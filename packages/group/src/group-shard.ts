@@ -1,6 +1,6 @@
 // The groups of one partition of `__consumer_offsets` while this broker leads it, and the entry point of this package.
 //
-// Contract: that of `Shard`. Before `activate`, requests are answered with COORDINATOR_LOAD_IN_PROGRESS, and after `resign` with
+// Contract: that of `Shard`. Before `activate`, requests fail with COORDINATOR_LOAD_IN_PROGRESS, and after `resign` with
 // NOT_COORDINATOR. Reads return committed state.
 
 import {
@@ -83,7 +83,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
   readonly #pendingOffsets = new PendingOffsets();
   readonly #newTopics: NewTopicTracker;
   readonly #classic: ClassicGroups;
-  /** Groups with the new protocol. A group is either here or above. */
+  /** Groups with the consumer protocol. A group is either here or above. */
   readonly #consumers: ConsumerGroups;
   #serving: Serving = 'loading';
   /** Topics of the offsets that were loaded, by id and name. */
@@ -231,7 +231,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
     return true;
   }
 
-  /** Groups whose last member with the new protocol has left return to the classic one. */
+  /** Groups whose last member with the consumer protocol has left return to the classic one. */
   #downgrade(context: GroupContext): void {
     const { migrationPolicy } = this.#settings.consumer;
     const mayDowngrade = migrationPolicy === 'bidirectional' || migrationPolicy === 'downgrade';
@@ -428,7 +428,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
     return live && checkConsumerFetch(live, memberId, memberEpoch);
   }
 
-  /** Whether this is a member that uses the new protocol (KIP-848). */
+  /** Whether this is a member that uses the consumer protocol (KIP-848). */
   hasEpoch(groupId: GroupId, memberId: MemberId): boolean {
     const member = this.#consumers.find(groupId)?.state.members.get(memberId);
     return member !== undefined && member.classic === undefined;

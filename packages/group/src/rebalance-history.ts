@@ -22,11 +22,11 @@ export type RebalanceCause =
   /** Members that did not request their assignment in time. */
   | { readonly type: 'syncTimedOut'; readonly members: readonly MemberId[] }
   | { readonly type: 'assignmentNotStored'; readonly detail: string }
-  /** The last member with the new protocol (KIP-848) has left. */
+  /** The last member with the consumer protocol (KIP-848) has left. */
   | { readonly type: 'groupDowngraded' }
-  // Only with the new protocol:
+  // Only with the consumer protocol:
   | { readonly type: 'subscriptionChanged'; readonly memberId: MemberId }
-  /** The member did not give up its partitions within its rebalance timeout. */
+  /** The member did not revoke its partitions within its rebalance timeout. */
   | { readonly type: 'revocationTimedOut'; readonly memberId: MemberId }
   /** Subscribed topics were created, deleted or extended. */
   | { readonly type: 'topicsChanged' }

@@ -1,7 +1,7 @@
 // The phases of a rebalance: prepare (members join), complete (the leader's assignment is stored), and early ends. Also handles timeouts;
 // requests are handled in `handlers/`.
 //
-// Contract: a waiting join or sync is answered exactly once, by the first of these events: the phase ends, the member is removed, the
+// Contract: a waiting join or sync is completed exactly once, by the first of these events: the phase ends, the member is removed, the
 // request times out, or the member repeats it. A generation starts when the join phase ends, and becomes valid once its assignment is
 // committed.
 
@@ -140,7 +140,7 @@ export function onAssignmentWriteFailed(group: ClassicGroup, failed: Failure, co
   prepareRebalance(group, { type: 'assignmentNotStored', detail: failed.message }, context);
 }
 
-/** Answers all waiting requests, because this broker no longer coordinates the group. */
+/** Responds to all waiting requests, because this broker no longer coordinates the group. */
 export function resignGroup(group: ClassicGroup, failed: Failure, context: GroupContext): void {
   failPendingRequests(group, failed, context);
   group.transition('Dead', context.time);
@@ -192,7 +192,7 @@ function failParkedSyncs(group: ClassicGroup, failed: Failure, context: GroupCon
   for (const member of group.members.values()) failSync(member, failed, context);
 }
 
-/** Answers the member's waiting sync with its assignment. */
+/** Responds to the member's waiting sync with its assignment. */
 export function respondToSync(group: ClassicGroup, member: GroupMember, context: GroupContext): void {
   const { protocolType, protocol } = group;
   const { assignment, parkedSync } = member;
@@ -203,7 +203,7 @@ export function respondToSync(group: ClassicGroup, member: GroupMember, context:
   member.deadlineMs = context.time.nowMs + member.sessionTimeoutMs;
 }
 
-/** Removes a member and answers its waiting requests. The caller decides whether a rebalance is needed. */
+/** Removes a member and responds to its waiting requests. The caller decides whether a rebalance is needed. */
 export function removeMember(
   group: ClassicGroup,
   member: GroupMember,

@@ -1,6 +1,6 @@
 // Encodes records of `__consumer_offsets` as in Kafka: OffsetCommitKey v0-v1 and value v0-v4, GroupMetadataKey v2 and value v0-v3.
-// `consumer/consumer-group-record-codec.ts` has the records of the new protocol, and `share/share-record-codec.ts` those of share groups. Returns
-// UNSUPPORTED_VERSION for other key versions, which belong to other protocols such as streams groups, and CORRUPT_MESSAGE for malformed
+// `consumer/consumer-group-record-codec.ts` has the records of the consumer protocol, and `share/share-record-codec.ts` those of share groups.
+// Returns UNSUPPORTED_VERSION for other key versions, which belong to other protocols such as streams groups, and CORRUPT_MESSAGE for malformed
 // records.
 
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';

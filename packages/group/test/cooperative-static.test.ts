@@ -137,7 +137,7 @@ describe('a static member with the cooperative protocol', () => {
       if (moves) scenario.move();
       const again = new Instance('A');
       scenario.join(again);
-      // A rebalance is required. Otherwise, the two partitions that A was about to give up would stay unassigned.
+      // A rebalance is required. Otherwise, the two partitions that A was about to revoke would stay unassigned.
       scenario.join(b);
       for (const { joined } of [again, b]) expect(joined?.generation).equals(3);
       scenario.sync(...[again, b].sort((one) => (one.joined!.leader === one.joined!.memberId ? -1 : 1)));

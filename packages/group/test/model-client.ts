@@ -1,4 +1,4 @@
-// A simulated consumer with the eager protocol: joins, syncs, and sends heartbeats and commits. It repeats unanswered requests and
+// A simulated consumer with the eager protocol: joins, syncs, and sends heartbeats and commits. It repeats requests that got no response and
 // handles errors like Kafka's consumer.
 
 import { type ErrorName, invariant, type TopicPartition } from '@tidemark/core';

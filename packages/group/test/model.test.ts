@@ -15,7 +15,7 @@ const RUNS = Number(process.env['GROUP_MODEL_RUNS'] ?? 25);
 const FIRST_SEED = Number(process.env['GROUP_MODEL_SEED'] ?? 1);
 
 describe('the group model with random faults', () => {
-  it('has one owner per partition and generation, loses no committed offset, answers all requests and becomes stable', () => {
+  it('has one owner per partition and generation, loses no committed offset, responds to all requests and becomes stable', () => {
     const total = { assignments: 0, commits: 0, staleCommits: 0, refused: 0, moves: 0 };
     for (let seed = FIRST_SEED; seed < FIRST_SEED + RUNS; seed++) {
       try {

@@ -87,7 +87,7 @@ export class GroupModel {
     const described = this.#coordinator.shard.describe(groupId);
     const state = described.ok ? described.group.state : described.error;
     if (alive.length > 0 && state !== 'Stable') throw new Error(`the group is ${state}`);
-    // All waiting requests must be answered even after the last client is gone.
+    // All waiting requests must get a response even after the last client is gone.
     for (const client of this.clients) client.crash(Infinity);
     for (let step = 0; step < 60_000 / STEP_MS; step++) this.#step();
     this.checker.checkAllResponded();

@@ -136,7 +136,7 @@ describe('a group whose topic is deleted', () => {
   });
 });
 
-describe('a group with the new protocol whose topic is deleted', () => {
+describe('a group with the consumer protocol whose topic is deleted', () => {
   it('reads the next topic with this name from its start', () => {
     const scenario = new ConsumerScenario({ orders: { partitions: 1 } });
     scenario.beat('a', 0);

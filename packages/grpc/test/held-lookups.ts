@@ -19,7 +19,7 @@ export class HeldLookups {
     return this.#held.length;
   }
 
-  /** Answers the oldest lookups. */
+  /** Completes the oldest lookups. */
   release(count: number): void {
     for (const respond of this.#held.splice(0, count)) respond();
   }

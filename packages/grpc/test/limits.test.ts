@@ -164,7 +164,7 @@ describe('listener limits', () => {
     expect(received.abandonedCount).to.equal(1);
     expect(received.usedBytes).to.be.within(100_000, 200_005);
     expect(modest!.closed).to.equal(false);
-    // A complete message is answered in the meantime and releases its memory.
+    // A complete message gets its response in the meantime and releases its memory.
     const whole = send(sessions[1]!);
     whole.end(Buffer.alloc(5));
     const [response] = (await once(whole, 'response')) as [Record<string, string>];

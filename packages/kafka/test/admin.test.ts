@@ -132,7 +132,7 @@ describe('the admin requests of the Kafka protocol', () => {
     expect(results[1]!.configs[0]).to.include({ name: 'num.partitions', configSource: 5, configType: 3 });
   });
 
-  it('tells the dynamic configs of all brokers from those of one', async () => {
+  it('distinguishes the dynamic configs of all brokers from those of one', async () => {
     const configs = [{ name: 'log.retention.ms', configOperation: 0, value: '700000' }];
     const resources = [{ resourceType: BROKER, resourceName: '', configs }];
     const altered = await client.send(apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
@@ -276,7 +276,7 @@ describe('the admin requests of the Kafka protocol', () => {
     expect(listed.configResources).to.deep.equal([{ resourceName: 'workers', resourceType: GROUP }]);
   });
 
-  it('describes the cluster, with the permitted operations if the client asks', async () => {
+  it('describes the cluster, with the permitted operations if the client requests them', async () => {
     const requested = {
       includeClusterAuthorizedOperations: true,
       endpointType: 1,
@@ -582,7 +582,7 @@ describe('the admin requests of the Kafka protocol', () => {
     expect(topics.configResources.some(({ resourceType }) => resourceType === TOPIC)).to.equal(true);
   });
 
-  it('answers every item with the error if the client may not alter the cluster', async () => {
+  it('returns the error for every item if the client may not alter the cluster', async () => {
     const stranger = { ...context, authorizer: { ...context.authorizer, allows: () => false } };
     const denied = await KafkaClient.connect(stranger);
     const topics = [newTopic('denied')];

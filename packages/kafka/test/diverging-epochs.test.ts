@@ -74,12 +74,12 @@ describe('a fetch that names the epoch of the last record read', () => {
     expect((await after(2, 7)).records).to.have.length(1);
   });
 
-  it('is told where the log diverges, instead of getting the records of another leader', async () => {
+  it('learns where the log diverges, instead of getting the records of another leader', async () => {
     expect(await after(0, 6)).to.deep.include(diverged);
     expect(await after(1, 4)).to.deep.include(diverged);
   });
 
-  it('is told so again in the next response of its session', async () => {
+  it('is notified again in the next response of its session', async () => {
     const { sessionId } = await after(0, 6);
     expect(await fetched([], sessionId, 1)).to.deep.include(diverged);
   });

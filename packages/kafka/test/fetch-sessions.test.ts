@@ -1,4 +1,4 @@
-// Fetch sessions (KIP-227): which partitions are read and returned, and which sessions are evicted when there is no room.
+// Fetch sessions (KIP-227): which partitions are read and returned, and which sessions are evicted when there is no capacity.
 
 import { expect } from 'chai';
 import type { FetchPartitionResponse, FetchPartitionOutput } from '@tidemark/messages';
@@ -154,7 +154,7 @@ describe('the cache of fetch sessions', () => {
     expect(idOf(poll(cache, [0, 0], partitionsUpTo(3)))).to.equal(0);
     expect(idOf(poll(cache, [0, 0], partitionsUpTo(6), { nowMs: 9 * MINUTE }))).to.equal(0);
     expect(cache.partitionCount).to.equal(3);
-    // The request is answered, but the session ends.
+    // The request gets a response, but the session ends.
     const grown = poll(cache, [id, 1], partitionsUpTo(6));
     expect(grown).to.include({ sessionId: 0 });
     expect(updatesIn(grown)).to.have.length(6);

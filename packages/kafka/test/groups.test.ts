@@ -333,7 +333,7 @@ describe('consumer groups over the Kafka protocol', () => {
     }
   });
 
-  describe('with the new protocol', () => {
+  describe('with the consumer protocol', () => {
     // Creates the topic of the coordinators.
     before(async () => {
       await (await connect()).send(messages.findCoordinator, 6, { keyType: 0, coordinatorKeys: ['new'] });
@@ -406,7 +406,7 @@ describe('consumer groups over the Kafka protocol', () => {
       ]);
     });
 
-    it('asks for heartbeats as rarely as the settings of the group say', async () => {
+    it('requests heartbeats as rarely as the settings of the group say', async () => {
       const client = await connect();
       expect(await beat(client, 'quiet', 0, { memberId: 'a' })).to.include({ heartbeatIntervalMs: 1_500 });
       const configs = [{ name: 'consumer.heartbeat.interval.ms', value: '10000', configOperation: 0 }];
@@ -444,7 +444,7 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(await topicCount('internal', 'orders|__consumer_.*')).to.equal(2);
     });
 
-    it('answers a waiting heartbeat when the client sends another request, and checks the epochs of offsets', async () => {
+    it('responds to a waiting heartbeat when the client sends another request, and checks the epochs of offsets', async () => {
       const client = await connect();
       const a = { memberId: 'a' };
       await beat(client, 'busy', 0, a);
@@ -585,7 +585,7 @@ describe('consumer groups over the Kafka protocol', () => {
     }
   });
 
-  it('shares the partitions of a topic with Tidemark’s own client, whoever leads the group', async () => {
+  it('shares the partitions of a topic with Tidemark’s own client, whichever of them leads the group', async () => {
     for (const [partition, value] of ['a', 'b', 'c', 'd'].entries()) {
       await broker.produce({ topic: 'orders', partition, batches: batchOf([value]) });
     }

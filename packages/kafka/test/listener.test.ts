@@ -80,7 +80,7 @@ describe('the Kafka listener', () => {
       ...rest,
     });
 
-  it('answers an unknown version of ApiVersions with its own versions, and goes on', async () => {
+  it('responds to an unknown version of ApiVersions with its own versions, and goes on', async () => {
     const client = await connected();
     // The body has fields that this broker does not know.
     client.sendFrame(Buffer.from('001200630000002a0001780001020304', 'hex'));
@@ -100,7 +100,7 @@ describe('the Kafka listener', () => {
     expect(unnamed.errorCode).to.equal(errorTable.INVALID_REQUEST.code);
   });
 
-  it('answers in the order of the requests, and not at all for acks=0', async () => {
+  it('responds in the order of the requests, and not at all for acks=0', async () => {
     const client = await connected();
     const sent = [produceTo(client, batchOf(['a'])), produceTo(client, batchOf(['b']))];
     produceTo(client, batchOf(['c']), 0);
@@ -352,7 +352,7 @@ describe('the Kafka listener', () => {
     }
   });
 
-  it('answers pending requests before it shuts down', async () => {
+  it('responds to pending requests before it shuts down', async () => {
     const other = await TestBroker.start({ listeners: LISTENERS });
     await other.createTopic('orders');
     const client = await connected(other);

@@ -1,4 +1,4 @@
-// A Kafka client that sends exactly what a test tells it, including requests that no real client sends.
+// A Kafka client that sends exactly what a test specifies, including requests that no real client sends.
 
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';

@@ -113,7 +113,7 @@ describe('SASL on a Kafka listener', () => {
       await client.closed;
     });
 
-    it('answers pending requests before it authenticates a client again', async () => {
+    it('responds to pending requests before it authenticates a client again', async () => {
       await secured.broker.createTopic('orders');
       const who = { principal: 'User:ann', resourceName: 'orders' };
       await secured.allow({ ...who, resourceType: 'topic', operation: 'read' });

@@ -70,7 +70,7 @@ describe('a message schema', () => {
 });
 
 describe('ApiVersions', () => {
-  it('lists the supported versions in a version 0 body, whatever was asked', () => {
+  it('lists the supported versions in a version 0 body, whatever version was requested', () => {
     const writer = new WireWriter();
     apiVersions.response.write(writer, 0, {
       errorCode: 35,

@@ -186,7 +186,7 @@ describe('share groups over the Kafka protocol', () => {
     expect(await a.take()).equal('SHARE_SESSION_NOT_FOUND');
   });
 
-  it('refuse an unexpected epoch without using it up', async () => {
+  it('reject an unexpected epoch without using it up', async () => {
     const a = await member('a');
     expect(await a.acknowledge()).equal('INVALID_SHARE_SESSION_EPOCH');
     await a.fetch({ maxRecords: 1 });
@@ -200,7 +200,7 @@ describe('share groups over the Kafka protocol', () => {
     expect(await a.acknowledge([0, 7, ACCEPT])).equal('ok');
   });
 
-  it('refuse clients that may not read the group, without touching the records of its members', async () => {
+  it('reject clients that may not read the group, without touching the records of its members', async () => {
     const authorizer = {
       ...context.authorizer,
       allows: (_: unknown, __: unknown, type: string) => type !== 'group',
@@ -214,7 +214,7 @@ describe('share groups over the Kafka protocol', () => {
     expect(await a.acknowledge([0, 11, ACCEPT])).equal('ok');
   });
 
-  it('refuse invalid group IDs', async () => {
+  it('reject invalid group IDs', async () => {
     expect(await (await member('a', '')).take()).equal('INVALID_GROUP_ID');
     expect(await (await member('a', 'g'.repeat(40_000))).take()).equal('INVALID_GROUP_ID');
   });

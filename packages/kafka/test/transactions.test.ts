@@ -223,7 +223,7 @@ describe('transactions over the Kafka protocol', () => {
     await producer.end('abort');
   });
 
-  it('tells a producer that the member of its consumer is outdated as in the classic protocol', async () => {
+  it('notifies a producer that the member of its consumer is outdated as in the classic protocol', async () => {
     const handler = handlers.get(messages.txnOffsetCommit.key)!;
     const STALE_MEMBER_EPOCH = { code: 113 };
     for (const failed of [{ error: STALE_MEMBER_EPOCH }, { results: [{ error: STALE_MEMBER_EPOCH }] }]) {

@@ -57,7 +57,7 @@ describe('a withdrawn node', () => {
   const { code } = errorTable.NOT_COORDINATOR;
   const member = { groupId: 'g', memberId: 'm' };
 
-  it('tells members of groups that it is not their coordinator', async () => {
+  it('notifies members of groups that it is not their coordinator', async () => {
     const versions = (await outcomeOf(encoded(apiVersions, 0, {}))) as WireReader;
     expect(apiVersions.response.read(versions, 0)).to.include({ errorCode: 0 });
     const beat = (await outcomeOf(encoded(heartbeat, 3, { ...member, generationId: 1 }))) as WireReader;

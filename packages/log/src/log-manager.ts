@@ -293,7 +293,7 @@ export class LogManager {
   }
 
   /**
-   * Cleans the log with the highest dirty ratio among those that are due. Returns the report, or undefined if none was due. Call it
+   * Cleans the log with the highest dirty ratio among the logs that are due. Returns the report, or undefined if none was due. Call it
    * sequentially: again immediately after a cleaning, otherwise after `log.cleaner.backoff.ms`. Rejects with KAFKA_STORAGE_ERROR if the
    * disk fails. A log that cannot be cleaned because of its contents is reported and skipped.
    */

@@ -145,7 +145,7 @@ describe('recovery after an unclean shutdown', () => {
     await world.logManager.close();
   });
 
-  it('refuses to open a log whose end is unknown because synced data is damaged', async () => {
+  it('does not open a log whose end is unknown because synced data is damaged', async () => {
     const disk = await crashed(30);
     const { path, bytes } = lastLog(disk);
     await patch(disk, path, bytes.length - SIZE + 8, new Uint8Array([0x7f]));
@@ -161,7 +161,7 @@ describe('recovery after an unclean shutdown', () => {
     await world.logManager.close();
   });
 
-  it('refuses to open a log that ends below the recovery point', async () => {
+  it('does not open a log that ends below the recovery point', async () => {
     const disk = await crashed(30);
     const { path, bytes } = lastLog(disk);
     await cut(disk, path, bytes.length - SIZE);

@@ -81,7 +81,7 @@ export interface FetchResponseData {
 }
 
 /**
- * The correlation id of a message that does not answer a request. Its `throttleMs` replaces the throttle time that the client was told
+ * The correlation id of a message that is not a response to a request. Its `throttleMs` replaces the throttle time that the client received
  * before. Older clients ignore the message, like any response to a request that they no longer wait for.
  */
 export const THROTTLE_CORRELATION_ID = -1;

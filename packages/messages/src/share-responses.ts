@@ -11,7 +11,7 @@ export interface ShareAcknowledgePartitionResponse {
   readonly currentLeader?: LeaderHintData;
 }
 
-/** If the whole request is refused, there is an error instead of results. */
+/** If the whole request is rejected, there is an error instead of results. */
 export interface ShareAcknowledgeResponseData {
   readonly error?: ResponseError;
   readonly results?: ShareAcknowledgePartitionResponse[];
@@ -34,7 +34,7 @@ export interface ShareFetchPartitionResponse extends ShareAcknowledgePartitionRe
   readonly sizeBytes: number;
 }
 
-/** If the whole request is refused, there is an error instead of results. */
+/** If the whole request is rejected, there is an error instead of results. */
 export interface ShareFetchResponseData {
   readonly error?: ResponseError;
   readonly results?: readonly ShareFetchPartitionResponse[];

@@ -121,7 +121,7 @@ export class ConnectionAcceptor {
     });
   }
 
-  /** Passes on all connections from now on, including those that have been waiting. */
+  /** Passes on all connections from now on, including connections that have been waiting. */
   serve(onConnection: OnConnection): void {
     this.#onConnection = onConnection;
     for (const [socket, peer] of this.#early) onConnection(socket, peer);

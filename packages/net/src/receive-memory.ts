@@ -22,7 +22,7 @@ class Holder<Key> {
     else this.of.delete(key);
   }
 
-  /** Returns the key with the most memory among those that match. */
+  /** Returns the key with the most memory among the matching keys. */
   largest(among: (key: Key) => boolean): Key | undefined {
     let found: Key | undefined;
     let most = 0;

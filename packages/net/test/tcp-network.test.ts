@@ -259,7 +259,7 @@ describe('TcpNetwork', () => {
     outbound[0]!.unpipe().resume();
     await sendUntilHeard(a, b, 2);
     expect(outbound.length).to.equal(2);
-    // The receiver also gives up the half-open connection.
+    // The receiver also abandons the half-open connection.
     await until(() => outbound[0]!.destroyed || outbound[0]!.readableEnded);
     for (const socket of outbound) socket.destroy();
   });
@@ -353,7 +353,7 @@ describe('a connection to a node is rejected', () => {
     it(name, async () => expect(await reasonFor(...data)).to.contain(reason));
   }
 
-  it('with an answer that names the node and its version', async () => {
+  it('with a response that names the node and its version', async () => {
     three = await ThreeNodes.start();
     expect(await responseTo(three.portOf(1), helloFrom(2, 9, 7))).to.deep.equal(helloFrom(1, 2));
   });

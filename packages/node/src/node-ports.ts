@@ -70,7 +70,7 @@ export interface DiskStatus {
   readonly problem: string | undefined;
   /** How long the disk has made no progress with its oldest operation, in ms. Measured in tenths of `disk.hang.timeout.ms`. */
   readonly stalledMs: number;
-  /** The node has given up its partitions and the controller role, because its disk hangs and other nodes can take over. */
+  /** The node has relinquished its partitions and the controller role, because its disk hangs and other nodes can take over. */
   readonly isWithdrawn: boolean;
   /** The nodes that have a `problem`, including this one. Only voters know all of them. */
   readonly hangingNodes: readonly NodeId[];

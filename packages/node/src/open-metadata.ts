@@ -60,7 +60,7 @@ export async function openMetadata(
   const isLogNew = !logManager.listPartitions().some(({ name }) => name === METADATA_LOG_NAME);
   const partition = await openMetadataLog(logManager, metadataLog, role.isController, log);
   const network = openNetwork(directory);
-  // The network must be open first: other nodes, and this one, ask it for its ID.
+  // The network must be open first: other nodes, and this one, query it for its ID.
   if (role.bootstrapServers.length > 0) {
     invariant(identifyPeer !== undefined, 'bootstrap servers need a way to identify peers');
     configuredVoters = await discoverVoters({

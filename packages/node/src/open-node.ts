@@ -4,7 +4,7 @@
 // -> on a broker: register (fenced) -> open the partitions -> send heartbeats until the controller unfences the broker, so that it becomes
 // leader only of partitions with open logs.
 //
-// Shutdown: transfer leaderships -> reject new requests -> answer pending requests -> transfer the quorum's leadership -> close partitions
+// Shutdown: transfer leaderships -> reject new requests -> respond to pending requests -> transfer the quorum's leadership -> close partitions
 // -> close metadata -> close the log directory, which writes the clean-shutdown marker last.
 
 import { nodeRole } from '@tidemark/config';

@@ -56,7 +56,7 @@ const noClients = { stop: () => undefined, drained: () => Promise.resolve() };
 
 describe('a node whose disk hangs', () => {
   for (const settings of ['', 'broker.unreachable.timeout.ms=0']) {
-    it(`gives up its roles within 10 s although it is idle, and returns (${settings || 'defaults'})`, async () => {
+    it(`relinquishes its roles within 10 s although it is idle, and returns (${settings || 'defaults'})`, async () => {
       const { clock, controller, fenced } = await startCluster(3, settings);
       const { node, hang, errors } = controller();
       hang.begin(syncs);
@@ -109,7 +109,7 @@ describe('a node whose disk hangs', () => {
     [3, 1_000],
     [1, 15_000],
   ] as const) {
-    it(`gives up its shutdown within ${withinMs} ms in a cluster of ${count}`, async () => {
+    it(`abandons its shutdown within ${withinMs} ms in a cluster of ${count}`, async () => {
       const { clock, controller } = await startCluster(count);
       const { node, hang } = controller();
       hang.begin(syncs);

@@ -15,7 +15,7 @@ export interface OperationContext {
   clientOptions(defaults: ClientConfig, required?: ClientConfig): ClientOptions;
 }
 
-/** Default timeout in ms. Brokers answer these requests from memory, so a slower one is frozen, disconnected or down. */
+/** Default timeout in ms. Brokers serve these requests from memory, so a slower one is frozen, disconnected or down. */
 export const RESPONSE_TIMEOUT_MS = 2_000;
 
 /** For details that complement other output, which must also be shown if they cannot be read. */

@@ -61,7 +61,7 @@ describe('restart check', () => {
     expect(ready(restartRows([1], [], { leaderId: 1, voters: [voter(1)] }))).to.deep.equal([1]);
   });
 
-  it('tells downtime that cannot be avoided from a replica that is behind', () => {
+  it('distinguishes downtime that cannot be avoided from a replica that is behind', () => {
     const permanent = (rows: ReturnType<typeof restartRows>) =>
       rows.filter(({ isPermanent }) => isPermanent).map(({ nodeId }) => nodeId);
     expect(permanent(restartRows([1, 2, 3], [partition([1, 3])], quorum))).to.deep.equal([]);

@@ -20,7 +20,7 @@ export interface Acknowledgement extends OffsetRange {
   readonly types: readonly AcknowledgeType[];
   /** For `fail`: the delay until the next delivery in ms, instead of that of the group. */
   readonly retryDelayMs?: number | undefined;
-  /** The delivery that is acknowledged, if the member tells it. It may have received the records again since. */
+  /** The delivery that is acknowledged, if the member specifies it. It may have received the records again since. */
   readonly deliveryCount?: number | undefined;
   /** For `fail` and `reject`: why, for the dead letter. It is forgotten if the leader changes before that is written. */
   readonly reason?: string | undefined;

@@ -1,4 +1,4 @@
-// Records that expire at a time of their own. Those that no member holds are given up then. A member that has received a record can still accept
+// Records that expire at a time of their own. Records that no member holds are archived then. A member that has received a record can still accept
 // it, but it is not delivered again.
 
 import type { ShardTime } from '@tidemark/core';

@@ -64,7 +64,7 @@ export class KeyOrder {
     }
   }
 
-  /** The records have become available. Blocks those that have to wait. */
+  /** The records have become available. Blocks the records that have to wait. */
   returned(first: number, last: number): void {
     for (let offset = first; offset <= last; offset++) {
       if (this.#previous.get(offset) !== undefined) this.#change(offset, BLOCKED);

@@ -69,7 +69,7 @@ export class MergedStateBatches {
     return this.#batches.length === 0;
   }
 
-  /** Whether only the priority of this record can tell if it is finished. */
+  /** Whether only the priority of this record shows if it is finished. */
   includes(offset: number): boolean {
     return this.#batches.some(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset);
   }

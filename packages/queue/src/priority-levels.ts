@@ -1,7 +1,7 @@
 // Finds the available record with the highest priority without looking at each record. Counts by level and block of offsets lead to it.
 //
 // With aging, a record counts as older by a fixed time for each level, and the oldest one is first. So a record with a low priority waits only
-// for those that arrive during a limited time. The age is known for blocks of 1024 offsets, not for each record.
+// for records that arrive during a limited time. The age is known for blocks of 1024 offsets, not for each record.
 
 import { mergeRuns, type MergedRun } from './merged-runs.ts';
 import { DEFAULT_PRIORITY, PRIORITY_LEVELS, type PrioritizedRecords } from './prioritized-records.ts';

@@ -1,7 +1,7 @@
 // The records of one partition for one share group: which ones can be delivered, who has locked them, and which are finished (KIP-932).
 //
-// Contract: the caller reads records from `nextOffset` and passes what it has read to `acquireRecords`. Before it answers a request, it stores what
-// `takeChanges` returns. It calls `tick` at `nextDeadlineMs`. After each call, `nextOffset` may have changed.
+// Contract: the caller reads records from `nextOffset` and passes what it has read to `acquireRecords`. Before it responds to a request, it stores
+// what `takeChanges` returns. It calls `tick` at `nextDeadlineMs`. After each call, `nextOffset` may have changed.
 
 import { failure, type Failure, type ShardTime } from '@tidemark/core';
 import { checkAcknowledgements, type Acknowledgement, type AcknowledgeType } from './acknowledgement.ts';
@@ -53,7 +53,7 @@ export interface SharePartitionStatus {
 /**
  * How a member has gone.
  * - `lost`: it may have crashed. Only deliveries that it has started count, and its records become suspects. An expired lock has the same effect.
- * - `closed`: it has given up its records, and all these deliveries count, as on Kafka.
+ * - `closed`: it has released its records, and all these deliveries count, as on Kafka.
  */
 export type MemberLeaveReason = 'lost' | 'closed';
 
@@ -125,7 +125,7 @@ export class SharePartition {
 
   /**
    * Whether the caller has to inspect the priorities of records, also if the group does not use them any more. The state that was loaded needs
-   * them to tell which records are finished.
+   * them to determine which records are finished.
    */
   get needsPriorities(): boolean {
     return !this.#inspection.joined.isEmpty;
@@ -136,7 +136,7 @@ export class SharePartition {
     return Math.max(this.#inspection.endOffset, this.#states.start) >= this.#states.end;
   }
 
-  /** Number of records that were given up without a dead letter. */
+  /** Number of records that were archived without a dead letter. */
   get droppedCount(): number {
     return this.#dead.droppedCount;
   }
@@ -222,7 +222,7 @@ export class SharePartition {
   }
 
   /**
-   * Records from this offset on are not inspected, delivered or given up as expired. Each of these changes can divide a batch of the stored state,
+   * Records from this offset on are not inspected, delivered or archived as expired. Each of these changes can divide a batch of the stored state,
    * and a state that does not fit into a record would stop the partition for ever.
    */
   get #changeableTo(): number {
@@ -238,7 +238,7 @@ export class SharePartition {
   }
 
   /**
-   * Tells what the caller has found out about records from `inspectFrom` on. Returns false if it is outdated, because the group has to inspect
+   * Reports what the caller has found out about records from `inspectFrom` on. Returns false if it is outdated, because the group has to inspect
    * its records for something else now.
    */
   inspected(found: InspectedRecords, time: ShardTime): boolean {
@@ -278,7 +278,7 @@ export class SharePartition {
     const [only] = acquired;
     const isSingle =
       acquired.length === 1 && only!.firstOffset === only!.lastOffset && read.hasOthers !== true;
-    // Such a member is taken to start a record if it gets no other one.
+    // Such a member is assumed to start a record if it gets no other one.
     if (isSingle && read.reportsStarts !== true)
       this.#start(this.#states.runAt(only!.firstOffset, only!.lastOffset));
     this.#advance();
@@ -329,7 +329,7 @@ export class SharePartition {
     this.#advance();
   }
 
-  /** Ends expired locks and delays, and gives up expired records. */
+  /** Ends expired locks and delays, and archives expired records. */
   tick({ nowMs }: Pick<ShardTime, 'nowMs'>): void {
     for (let hold = this.#locks.takeDue(nowMs); hold !== undefined; hold = this.#locks.takeDue(nowMs)) {
       this.#end(hold, 'lost');
@@ -353,7 +353,7 @@ export class SharePartition {
     this.#states.skipTo(logStartOffset);
   }
 
-  /** The records that were given up since the last call, or since the state was loaded. */
+  /** The records that were archived since the last call, or since the state was loaded. */
   takeDeadLetters(): readonly DeadLetter[] {
     return this.#dead.take();
   }
@@ -453,7 +453,7 @@ export class SharePartition {
     return { startOffset: states.start, completeCount };
   }
 
-  /** What has to be stored before any answer that depends on it is sent. Undefined if nothing has changed since the last call. */
+  /** What has to be stored before any response that depends on it is sent. Undefined if nothing has changed since the last call. */
   takeChanges(time: ShardTime): ShareStateChange | undefined {
     return this.#changed.take(time);
   }

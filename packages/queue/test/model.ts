@@ -1,5 +1,5 @@
 // Members that fetch and acknowledge at random, and a simple model of what each record must be. The model follows what the share partition
-// answers, and fails if an answer contradicts the rules.
+// returns, and fails if a result contradicts the rules.
 
 import { expect } from 'chai';
 import type { ShardTime } from '@tidemark/core';
@@ -199,7 +199,7 @@ export class ShareModel {
     }
   }
 
-  /** Gives up expired records that no member holds. */
+  /** Archives expired records that no member holds. */
   #expire(): void {
     for (const record of this.#records.values()) {
       if (record.expiresAtMs > this.#nowMs) continue;

@@ -46,7 +46,7 @@ describe('a share partition', () => {
     expect(fixture.fetch('b')).equal('0-0 #3');
   });
 
-  it('delivers the records of an expired lock to others, and tells the late member', () => {
+  it('delivers the records of an expired lock to others, and notifies the late member', () => {
     const fixture = new Fixture();
     fixture.fetch('a');
     fixture.pass(29_999);
@@ -71,7 +71,7 @@ describe('a share partition', () => {
     expect(fixture.say('a', 'accept', 0, 4)).equal('ok');
   });
 
-  it('refuses to renew locks if the group does not allow it', () => {
+  it('rejects lock renewals if the group does not allow them', () => {
     const fixture = new Fixture({ canRenew: false });
     fixture.fetch('a');
     expect(fixture.say('a', 'renew', 0, 4)).equal('INVALID_RECORD_STATE');
@@ -87,7 +87,7 @@ describe('a share partition', () => {
     expect(fixture.say('b', 'accept', 10, 19)).equal('ok');
   });
 
-  it('refuses acknowledgements of records that were not delivered, and applies none of a refused request', () => {
+  it('rejects acknowledgements of records that were not delivered, and applies none of a rejected request', () => {
     const fixture = new Fixture();
     fixture.fetch('a');
     expect(fixture.say('a', 'accept', 5, 10)).equal('INVALID_REQUEST');

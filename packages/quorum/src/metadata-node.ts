@@ -1,5 +1,5 @@
 // One node's metadata replica and its client for the active controller. The rest of the node uses it in the same way on voters, observers
-// and the leader: commands go to the active controller, and reads are answered from the local image.
+// and the leader: commands go to the active controller, and reads are served from the local image.
 
 import { dueTasks, type ControllerCommand, type MetadataImage, type ResponseTo } from '@tidemark/controller';
 import {
@@ -90,7 +90,7 @@ export class MetadataNode {
     this.#router = router;
     this.#parts = parts;
     const { clock, prng } = options;
-    // A fatal error stops the replica first, so that it sends nothing more and pending requests are given up.
+    // A fatal error stops the replica first, so that it sends nothing more and pending requests are abandoned.
     const onFatal = (cause: unknown): void => this.#quorum.fail(cause);
     this.#quorum = new RaftQuorum({
       raft: this.#raftOptions(opened),
@@ -275,7 +275,7 @@ export class MetadataNode {
     return this.#directory.addressOf(node);
   }
 
-  /** Submits a command to the controller on this node, without forwarding. For the active controller's own duties. */
+  /** Submits a command to the controller on this node, without forwarding. For the active controller's own periodic tasks. */
   submitHere<C extends ControllerCommand>(command: C): Promise<ResponseTo<C> | Failure> {
     return this.#active.submit(command);
   }
@@ -352,7 +352,7 @@ export class MetadataNode {
     return this.#toController.forward(method, request, timeoutMs, () => this.#handleLocally(method, request));
   }
 
-  /** Answers a forwarded request if this node has become the leader in the meantime. */
+  /** Responds to a forwarded request if this node has become the leader in the meantime. */
   async #handleLocally(method: string, request: Uint8Array): Promise<ForwardedResponse | Failure> {
     const respond = this.#handleForwarded;
     if (respond === undefined) return failure('NOT_CONTROLLER', 'This node is starting.');
@@ -370,7 +370,7 @@ export class MetadataNode {
   }
 
   /**
-   * Stops deciding commands, answers those already decided and leaves the quorum. Rejects when the image cannot be stored; nothing is lost
+   * Stops deciding commands, responds to the ones already decided and leaves the quorum. Rejects when the image cannot be stored; nothing is lost
    * then because the log contains it. The caller closes the store, log and network.
    */
   async close(): Promise<void> {
@@ -381,7 +381,7 @@ export class MetadataNode {
     this.reachability.end();
     this.#isClosing = true;
     if (this.#diskSpace.isFull) this.#onDiskFull();
-    // A leader without a majority resigns after a while and gives up pending commands, so this terminates.
+    // A leader without a majority resigns after a while and abandons pending commands, so this terminates.
     await this.#active.close();
     this.#requests.close();
     this.#leader.close();

@@ -18,7 +18,7 @@ function world() {
   const fenced: string[] = [];
   const fatal: unknown[] = [];
   const requested = { fence: false };
-  /** Whether other nodes answer this one. */
+  /** Whether other nodes respond to this one. */
   const others = { cutOffUntilMs: -Infinity, returned: (): void => undefined };
   const broker = (seed = 1, hostId?: string): BrokerLifecycle =>
     new BrokerLifecycle({
@@ -445,7 +445,7 @@ describe('broker heartbeats', () => {
 });
 
 describe('broker shutdown', () => {
-  it('waits until the controller allows it, and asks often (rule 13)', async () => {
+  it('waits until the controller allows it, and polls often (rule 13)', async () => {
     const { clock, controller, broker } = await running();
     const requestedMs = clock.monotonicMs();
     controller.heartbeat = (command) => {

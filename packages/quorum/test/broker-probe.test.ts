@@ -46,7 +46,7 @@ describe('probes of the active controller', () => {
     probe.end();
   });
 
-  it('are not sent if refusals are ignored', async () => {
+  it('are not sent if refused connections are ignored', async () => {
     const { clock, refused, probe } = activeController(() => [2], Infinity);
     probe.begin();
     await clock.advance(10_000);

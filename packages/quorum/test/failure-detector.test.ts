@@ -7,7 +7,7 @@ import { decodeReachabilityMessage, encodeReachabilityMessage } from '../src/pee
 const TIMEOUT_MS = 1_200;
 const node = (id: number): NodeId => id as NodeId;
 
-/** Nodes 2 and 3 answer immediately unless they are in `deaf`. */
+/** Nodes 2 and 3 respond immediately unless they are in `deaf`. */
 class Fixture {
   readonly clock = new ManualClock();
   readonly deaf = new Set<number>();

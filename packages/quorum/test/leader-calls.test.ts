@@ -41,7 +41,7 @@ describe('a controller command', () => {
   });
 
   for (const command of [creation('new'), deletion('old')]) {
-    it(`is not sent again after its client has given up: ${command.type}`, async () => {
+    it(`is not sent again after its client has stopped waiting: ${command.type}`, async () => {
       const group = await three();
       await group.createTopic(1, 'old');
       const [follower] = await group.followers();
@@ -173,7 +173,7 @@ describe('a leader that closes', () => {
 });
 
 describe('a paused leader', () => {
-  it('neither decides commands nor answers reads with outdated state when it resumes', async () => {
+  it('neither decides commands nor serves reads with outdated state when it resumes', async () => {
     const group = await three();
     await group.createTopic(1, 'old');
     const leader = await leaderOf(group);

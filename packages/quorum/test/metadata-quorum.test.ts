@@ -42,7 +42,7 @@ describe('the metadata quorum', () => {
     for (const id of [1, 2, 3]) expect(group.topics(id)).to.deep.equal(['after', 'before']);
   });
 
-  it('executes no commands and answers no reads without a majority', async () => {
+  it('executes no commands and serves no reads without a majority', async () => {
     const group = await QuorumGroup.withBroker({ voters: 3 });
     await group.clock.settle(group.stop(2));
     await group.clock.settle(group.stop(3));

@@ -39,7 +39,7 @@ const registration = (id: number): MetadataRecord => ({
   fenced: false,
 });
 
-/** The environment of an active controller. `plan` returns its duties. */
+/** The environment of an active controller. `plan` returns its periodic tasks. */
 function world(plan: DueTasksProvider) {
   const clock = new SimClock();
   const sessions = new BrokerSessions(9000);
@@ -244,7 +244,7 @@ describe('PeriodicTasks', () => {
     expect(all.requestedMs.length - requested, 'over ten seconds of changes').to.be.within(8, 18);
   });
 
-  it('reports a bug in the duties to the process', async () => {
+  it('reports a bug in the periodic tasks to the process', async () => {
     const all = world(() => {
       throw new Error('a bug');
     });
@@ -253,7 +253,7 @@ describe('PeriodicTasks', () => {
     expect(String(all.fatal)).to.equal('Error: a bug');
   });
 
-  it('fences a broker exactly when its session expires, with the real duties', async () => {
+  it('fences a broker exactly when its session expires, with the real periodic tasks', async () => {
     const all = world(dueTasks);
     all.change(registration(1), registration(2));
     all.sessions.reset(all.image, 0);

@@ -169,7 +169,7 @@ describe('the formation of a quorum', () => {
     for (const id of [2, 3] as NodeId[]) forming.wipe(id);
     forming.start(2 as NodeId);
     forming.start(3 as NodeId);
-    // The other nodes keep asking during this time.
+    // The other nodes keep sending requests during this time.
     forming.start(1 as NodeId, { readMs: 5_000 });
     await forming.clock.advance(10_000);
     expect(forming.agreed).to.deep.equal([formed]);

@@ -90,7 +90,7 @@ describe('a voter with an empty disk', () => {
     expect(findVoter(group.node(3).quorum.voters, old)).not.to.equal(undefined);
   });
 
-  it('gives the vote back if the old disk returns in its place', async () => {
+  it('restores the vote if the old disk returns in its place', async () => {
     const group = await QuorumGroup.withBroker({ voters: 3 });
     const [old, disk, store] = [group.key(3), group.disk(3), group.store(3)];
     await replaceDisk(group, 3);

@@ -10,7 +10,7 @@ import type { ReplicaState } from './replica-state.ts';
 export interface ElectionsContext {
   /** A majority has voted for this replica. */
   won(nowMs: number): void;
-  /** No known voter answered the previous campaign. */
+  /** No known voter responded to the previous campaign. */
   onNoVoterReachable(): void;
   /** `to` campaigns although there is a leader. */
   hint(to: VoteRequest['from']): void;

@@ -41,7 +41,7 @@ export class Follower {
       return;
     }
     this.#acknowledgeWhenWritten(this.#respond(message, matchOffset));
-    // Answer heartbeats while the disk is slow, so that the leader does not consider this follower dead.
+    // Respond to heartbeats while the disk is slow, so that the leader does not consider this follower dead.
     if (entries.length === 0) {
       outbox.messages.push(this.#respond(message, log.stableOffset));
     }

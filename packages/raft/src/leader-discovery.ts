@@ -1,5 +1,5 @@
-// Finds the leader when this replica hears none. It asks the nodes it knows in turn for the log. The leader sends it; other nodes answer
-// with a hint. A hint only contains the next node to ask.
+// Finds the leader when this replica hears none. It requests the log from each known node in turn. The leader sends it; other nodes respond
+// with a hint. A hint only contains the next node to query.
 
 import type { NodeId } from '@tidemark/core';
 import type { LeaderHint } from './message.ts';
@@ -17,7 +17,7 @@ export class LeaderDiscovery {
     this.#state = state;
   }
 
-  /** Becomes an observer without a leader and asks the next node. */
+  /** Becomes an observer without a leader and tries the next node. */
   join(nowMs: number): void {
     this.#state.electionMs = this.#state.drawRetry(nowMs);
     this.#state.changeRole('observer', undefined);

@@ -1,4 +1,4 @@
-// The leader's duties: replicate the log, advance the commit offset, confirm that it still leads, change voters and transfer leadership.
+// The leader's responsibilities: replicate the log, advance the commit offset, confirm that it still leads, change voters and transfer leadership.
 // There is one instance per term as leader.
 
 import { failure, invariant, type Failure, type NodeId, type Offset, type Term } from '@tidemark/core';
@@ -32,7 +32,7 @@ export interface LeadershipContext {
   readonly voters: VoterSet;
   committed(offset: Offset): void;
   readConfirmed(offset: Offset): void;
-  /** A majority of the voters has not answered in time. */
+  /** A majority of the voters has not responded in time. */
   resign(nowMs: number): void;
 }
 
@@ -260,7 +260,7 @@ export class Leadership {
       progress.become('probing', snapshot.id.endOffset);
       return;
     }
-    // An answer to an earlier piece, which arrived late.
+    // A response to an earlier piece, which arrived late.
     if (snapshot.sent?.round !== message.round) return;
     const expected = snapshot.position + snapshot.sent.bytes;
     snapshot.sent = undefined;
@@ -269,7 +269,7 @@ export class Leadership {
     else progress.beginSnapshot();
   }
 
-  /** An observer asks for the log. */
+  /** An observer requests the log. */
   joined({ from, last }: JoinRequest, nowMs: number): void {
     const known = this.#progress.get(replicaName(from));
     if (known === undefined && this.#progress.size >= this.#context.limits.maxObservers) return;
@@ -311,7 +311,7 @@ export class Leadership {
     }
     if (chunk.position !== snapshot.position) return;
     snapshot.id = chunk.snapshot;
-    // Each piece has its own round, which distinguishes its answer from an answer to an earlier piece.
+    // Each piece has its own round, which distinguishes its response from a response to an earlier piece.
     snapshot.sent = { atMs: nowMs, round: ++this.#round, bytes: chunk.bytes.length };
     outbox.messages.push({ type: 'snapshot', from: self, to, term, round: this.#round, ...chunk });
   }
@@ -347,7 +347,7 @@ export class Leadership {
     return progress;
   }
 
-  /** The most up-to-date voter among those that answer, or node `to` if it answers. */
+  /** The most up-to-date responsive voter, or node `to` if it responds. */
   #furthest(nowMs: number, to?: NodeId): Progress | undefined {
     const { self, voters, timing } = this.#context;
     return voters
@@ -358,7 +358,7 @@ export class Leadership {
   }
 
   /**
-   * Asks the voter with the longest log to campaign, although it does not answer. It may still receive this leader's messages and would
+   * Asks the voter with the longest log to campaign, although it does not respond. It may still receive this leader's messages and would
    * otherwise wait for another election timeout.
    */
   #requestFromFurthest(): void {
@@ -388,7 +388,7 @@ export class Leadership {
     if (progress.state === 'snapshot') return;
     if (previous.endOffset <= progress.matchOffset) {
       // The follower has confirmed this position. Either the response is late, or the follower has lost its log since, for example because
-      // it was restored from a copy. A probe at the confirmed offset tells which.
+      // it was restored from a copy. A probe at the confirmed offset shows which.
       progress.become('probing', progress.matchOffset);
       progress.lostLog();
       return;
@@ -478,7 +478,7 @@ export class Leadership {
     const { timing, limits, outbox } = this.#context;
     const { sent } = snapshot;
     if (sent !== undefined && nowMs - sent.atMs < timing.electionTimeoutMs) return;
-    // Do not resend to a silent replica. It answers heartbeats when it returns, and meanwhile the snapshot kept for it may be deleted.
+    // Do not resend to a silent replica. It responds to heartbeats when it returns, and meanwhile the snapshot kept for it may be deleted.
     if (sent !== undefined && lastContactMs < sent.atMs) return;
     snapshot.isReading = true;
     outbox.snapshotReads.push({
@@ -490,7 +490,7 @@ export class Leadership {
   }
 
   /**
-   * Sends a message to every replica, even without new entries. It keeps followers from campaigning, and the voters' answers confirm reads.
+   * Sends a message to every replica, even without new entries. It keeps followers from campaigning, and the voters' responses confirm reads.
    * A round that only confirms reads skips observers.
    */
   #broadcast(to: 'all' | 'voters'): void {

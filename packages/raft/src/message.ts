@@ -39,9 +39,9 @@ export interface AppendRequest extends Envelope {
 export interface AppendResponse extends Envelope {
   readonly type: 'appendResponse';
   readonly round: number;
-  /** The follower's log matches the leader's up to here and is on disk. Undefined when the request was refused. */
+  /** The follower's log matches the leader's up to here and is on disk. Undefined when the request was rejected. */
   readonly matchOffset: Offset | undefined;
-  /** When refused: `previous` of the request, and the end of the largest term in the follower's log that does not exceed its term. */
+  /** When rejected: `previous` of the request, and the end of the largest term in the follower's log that does not exceed its term. */
   readonly rejection: { readonly previous: LogPosition; readonly conflict: LogPosition } | undefined;
 }
 
@@ -73,14 +73,14 @@ export interface SnapshotResponse extends Envelope {
   readonly round: number;
 }
 
-/** A replica without a leader asks for the log. Repeated until the leader answers. */
+/** A replica without a leader requests the log. Repeated until the leader responds. */
 export interface JoinRequest extends Envelope {
   readonly type: 'join';
   readonly last: LogPosition;
   readonly endpoint: PeerEndpoint;
 }
 
-/** Names the known leader. Answers a join request to a replica that does not lead, and a vote request while there is a leader. */
+/** Names the known leader. The response to a join request if the replica does not lead, and to a vote request while there is a leader. */
 export interface LeaderHint extends Envelope {
   readonly type: 'leaderHint';
   readonly leader: ReplicaKey | undefined;

@@ -12,7 +12,7 @@ export interface RaftTiming {
   readonly electionTimeoutMs: number;
   /** The leader sends a message to every replica at least this often. */
   readonly heartbeatIntervalMs: number;
-  /** The leader resigns if a majority has not answered for this long. */
+  /** The leader resigns if a majority has not responded for this long. */
   readonly checkQuorumMs: number;
   /** How long a new entry waits for more entries. It only waits while earlier entries are in flight. */
   readonly lingerMs: number;
@@ -60,7 +60,7 @@ export interface RaftOptions {
   /** The voters in effect at `log.base`. Empty if they are not known yet. */
   readonly voters: VoterSet;
   readonly log: RaftLogState;
-  /** Nodes to ask for the leader, in addition to the known voters. */
+  /** Nodes to query for the leader, in addition to the known voters. */
   readonly bootstrapNodes: readonly NodeId[];
   /** This node leads whenever it is a voter that keeps up: other leaders transfer leadership to it (like DLedger's preferred leader). */
   readonly preferredLeader?: NodeId | undefined;

@@ -52,12 +52,12 @@ export class Progress {
     this.lastContactMs = nowMs;
   }
 
-  /** Whether the window has room for another message. */
+  /** Whether the window has capacity for another message. */
   hasSpace(maxBytes: number, maxMessages: number): boolean {
     return this.#inFlight.length < maxMessages && this.#inFlightBytes < maxBytes;
   }
 
-  /** While probing, `nextOffset` does not advance, because a refusal must name it to count. */
+  /** While probing, `nextOffset` does not advance, because a rejection must name it to count. */
   sent(endOffset: Offset, bytes: number): void {
     if (this.state === 'probing') {
       this.isProbeSent = true;

@@ -1,5 +1,5 @@
 // Linearizable reads without a log write (Raft thesis, 6.4). A read waits for a round of messages that starts after it and that a majority
-// answers. This proves that no other replica led when the read arrived, so the leader's commit offset covers everything committed by then.
+// acknowledges. This proves that no other replica led when the read arrived, so the leader's commit offset covers everything committed by then.
 // One round is in flight at a time. Reads that arrive meanwhile share the next one.
 
 import { failure, invariant, type Failure, type Offset } from '@tidemark/core';
@@ -43,7 +43,7 @@ export class QuorumReads {
     this.#round = round;
   }
 
-  /** A majority has answered `round`. Returns the number of reads that this confirms. */
+  /** A majority has acknowledged `round`. Returns the number of reads that this confirms. */
   confirm(round: number, offset: Offset): number {
     if (this.#underWay.length === 0 || round < this.#round) return 0;
     const confirmed = this.#underWay;

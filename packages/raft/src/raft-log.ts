@@ -137,7 +137,7 @@ export class RaftLog {
     this.#cache.clear();
     this.#uncommittedBytes = 0;
     this.#commitOffset = snapshot.endOffset;
-    // The driver has not written the snapshot yet. A heartbeat answered meanwhile must not confirm that it is on disk.
+    // The driver has not written the snapshot yet. A heartbeat response sent meanwhile must not confirm that it is on disk.
     this.#stableOffset = 0 as Offset;
     this.#end = snapshot;
   }

@@ -223,13 +223,13 @@ export class Raft {
     return this.#leadership.transferTo(to, nowMs) ?? { ok: true };
   }
 
-  /** The answer to an `EntryRead`. Pass no entries if they could not be read. */
+  /** The result of an `EntryRead`. Pass no entries if they could not be read. */
   entriesRead(to: ReplicaKey, from: Offset, entries: readonly Entry[]): void {
     this.#state.isDirty = true;
     this.#leadership?.entriesRead(to, from, entries);
   }
 
-  /** The answer to a `SnapshotRead`. Pass undefined if that snapshot no longer exists. */
+  /** The result of a `SnapshotRead`. Pass undefined if that snapshot no longer exists. */
   snapshotChunk(to: ReplicaKey, chunk: SnapshotChunk | undefined, nowMs: number): void {
     this.#state.isDirty = true;
     this.#leadership?.snapshotChunk(to, chunk, nowMs);
@@ -366,7 +366,7 @@ export class Raft {
     return type === 'vote' || type === 'join' || type === 'leaderHint';
   }
 
-  /** Tells an outdated leader the current term, so that it resigns. */
+  /** Sends an outdated leader the current term, so that it resigns. */
   #sendCurrentTerm({ from, round }: AppendRequest | SnapshotRequest): void {
     this.#state.outbox.messages.push({
       ...this.#state.envelope(from),

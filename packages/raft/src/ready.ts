@@ -8,7 +8,7 @@
 //
 // The next `Ready` may be taken after step 2, and its steps 1 and 2 may run while 3 is in progress. A slow disk then does not silence the
 // replica. Steps 3 and 4 must run in the order in which the `Ready` objects were taken, and so must step 5. A driver that takes one `Ready`
-// at a time calls `Raft.takeUrgent` for messages that need not wait for 3: heartbeats, their answers and entries for other replicas.
+// at a time calls `Raft.takeUrgent` for messages that need not wait for 3: heartbeats, their responses and entries for other replicas.
 // `reads`, `snapshotReads` and read results may be handled in any order.
 //
 // If 1 or 3 fails, the driver must not retry or send anything more, and the process must end. A full disk is not a failure: the driver may
@@ -33,7 +33,7 @@ export interface InstallSnapshot {
   readonly chunks: readonly Uint8Array[];
 }
 
-/** Requests entries from disk for a lagging replica. Answer with `Raft.entriesRead`. */
+/** Requests entries from disk for a lagging replica. Pass the result to `Raft.entriesRead`. */
 export interface EntryRead {
   readonly to: ReplicaKey;
   readonly from: Offset;
@@ -42,7 +42,7 @@ export interface EntryRead {
   readonly maxBytes: number;
 }
 
-/** Requests a piece of a snapshot for a replica whose next entries were deleted. Answer with `Raft.snapshotChunk`. */
+/** Requests a piece of a snapshot for a replica whose next entries were deleted. Pass the result to `Raft.snapshotChunk`. */
 export interface SnapshotRead {
   readonly to: ReplicaKey;
   /** The snapshot being sent. Undefined: start with the newest one. */
@@ -53,7 +53,7 @@ export interface SnapshotRead {
 
 export interface ConfirmedRead {
   readonly id: number;
-  /** Apply everything below this offset before answering the read. */
+  /** Apply everything below this offset before serving the read. */
   readonly offset: Offset;
 }
 

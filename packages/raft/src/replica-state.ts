@@ -36,7 +36,7 @@ export class ReplicaState {
   #term: Term;
   #role: Role;
   #leader: ReplicaKey | undefined;
-  /** When the leader was last heard. Votes are refused for an election timeout after that. */
+  /** When the leader was last heard. Votes are denied for an election timeout after that. */
   #leaderContactMs = -Infinity;
   /** The last other replica known to have led, whether or not it still leads. */
   heardLeader: LastLeaderContact | undefined;
@@ -128,7 +128,7 @@ export class ReplicaState {
     return nowMs + timing.electionTimeoutMs + prng.below(timing.electionTimeoutMs);
   }
 
-  /** A shorter random delay after a lost election or an unanswered request, because the cluster has no leader. */
+  /** A shorter random delay after a lost election or a request without a response, because the cluster has no leader. */
   drawRetry(nowMs: number): number {
     const { timing, prng } = this.options;
     const fifth = Math.max(1, Math.floor(timing.electionTimeoutMs / 5));

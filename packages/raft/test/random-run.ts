@@ -1,5 +1,5 @@
 // Runs a group with random faults derived from a seed: lost, duplicated and reordered messages, crashes during writes, one-way link
-// failures and voter changes. After the faults end, the replicas must agree, accept proposals and answer reads.
+// failures and voter changes. After the faults end, the replicas must agree, accept proposals and serve reads.
 
 import { invariant, type NodeId } from '@tidemark/core';
 import type { RaftMessage, ReplicaKey } from '@tidemark/raft';
@@ -203,7 +203,7 @@ export class RandomRun {
     }
   }
 
-  /** Within a minute all replicas must agree on a leader that accepts proposals and answers reads. */
+  /** Within a minute all replicas must agree on a leader that accepts proposals and serves reads. */
   settleDown(): void {
     const { group } = this;
     const untilMs = group.nowMs + 60_000;

@@ -422,7 +422,7 @@ export class ReplicaGroup {
     }
   }
 
-  /** Answers the oldest request for entries or a snapshot piece. Returns false if there was none. */
+  /** Serves the oldest request for entries or a snapshot piece. Returns false if there was none. */
   serveRead(node: number): boolean {
     const member = this.member(node);
     const next = member.reads.shift();

@@ -9,7 +9,7 @@
 //   deliver 1>2 [type] | lose 1>2 [type] | repeat 1>2 [type]     applies to messages in flight; `*` matches any node
 //   waiting                                        lists messages in flight
 //   cut 1>2 ... | isolate N | mend                 messages on these links are lost on arrival
-//   hold N | write N [steps] | serve N | release N    holds the disk, performs steps, answers a read, resumes immediate writes
+//   hold N | write N [steps] | serve N | release N    holds the disk, performs steps, serves a read, resumes immediate writes
 //   propose N text [x5] | read N | crash N | restart N | wipe N | observer N | compact N | snapshot N
 //   add N M | remove N M | transfer N M | status | logs
 

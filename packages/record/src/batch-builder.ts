@@ -155,7 +155,7 @@ export class BatchBuilder {
     this.#maxTimestamp = -1;
   }
 
-  /** Leaves room for the header in front of the compressed records. Keeps the uncompressed records for another `build`. */
+  /** Leaves space for the header in front of the compressed records. Keeps the uncompressed records for another `build`. */
   #compress(compression: Exclude<CompressionType, 'none'>, codecs: Codecs | undefined): Uint8Array {
     invariant(codecs !== undefined, 'compression needs codecs', { compression });
     const packed = codecs[compression].compress(

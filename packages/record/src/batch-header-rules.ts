@@ -103,7 +103,7 @@ function spaceFault(batch: BatchHeader): BatchValidationError | undefined {
   );
 }
 
-/** Leaves room for the difference to the current time, relative to which compaction stores the timestamps of a batch. */
+/** Leaves a margin for the difference to the current time, relative to which compaction stores the timestamps of a batch. */
 const MIN_TIMESTAMP = -(2 ** 52);
 
 /** Checks that a timestamp can be stored. The limits of the topic apply to the records, not to the header. */

@@ -32,7 +32,7 @@ describe('the headers of a scheduled record', () => {
     expect(delayLevels.size).to.equal(18);
   });
 
-  it('are refused with a reason if they are not valid', () => {
+  it('are rejected with a reason if they are not valid', () => {
     const rejected: readonly (readonly [readonly (readonly [string, string])[], string])[] = [
       [[['tidemark.delay.ms', '1.5']], 'is "1.5", but must be a whole number'],
       [[['tidemark.delay.ms', '-1']], 'must be a whole number'],

@@ -78,7 +78,7 @@ export class HostedPartitions {
   readonly #options: HostedPartitionsOptions;
   readonly #topics = new Map<TopicId, HostedTopic>();
   readonly #steps = new Map<string, Promise<void>>();
-  /** Failures that are retried: when the disk has room, or periodically if the operating system rejected the operation. */
+  /** Failures that are retried: when the disk has free space, or periodically if the operating system rejected the operation. */
   readonly #openable = new Map<Failure, ReopenCondition>();
   /** The failures of logs that have lost records. */
   readonly #damaged = new WeakSet<Failure>();
@@ -195,7 +195,7 @@ export class HostedPartitions {
   }
 
   /**
-   * Whether a damaged replica can give up its log. It must not have fetched in the leader epoch of `image`. The leader could otherwise add it
+   * Whether a damaged replica can discard its log. It must not have fetched in the leader epoch of `image`. The leader could otherwise add it
    * to the ISR on the basis of records that it no longer has.
    */
   #isRepairDue(open: Partition, image: PartitionImage): boolean {

@@ -4,7 +4,7 @@
 // A new leader epoch ends the current role immediately. The next role begins once the log has no writes or truncation in progress, because
 // either could still change the log end offset at which the role starts.
 //
-// An isolated leader is one whose controller has not answered its broker for broker.session.timeout.ms. It may have been replaced without
+// An isolated leader is one whose controller has not responded to its broker for broker.session.timeout.ms. It may have been replaced without
 // knowing. It continues to serve reads below its high watermark, because that data is committed and the next leader has it. It rejects
 // everything else with NOT_LEADER_OR_FOLLOWER, which makes clients look for the leader: new records with any acks, pending commits (with an
 // unknown outcome), acks=1 for records written in the meantime, DeleteRecords, log end offset requests and long polls. The guarantee of

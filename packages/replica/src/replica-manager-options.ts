@@ -65,7 +65,7 @@ export interface ReplicaManagerOptions {
     command: C,
     timeoutMs: number,
   ) => Promise<ResponseTo<C> | Failure>;
-  /** Whether the controller has not answered for a whole session timeout. Other brokers may lead by now. */
+  /** Whether the controller has not responded for a whole session timeout. Other brokers may lead by now. */
   readonly isIsolated: () => boolean;
   readonly readBarrier: ReadBarrier;
   readonly logManager: LogManager;

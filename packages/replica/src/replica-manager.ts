@@ -93,7 +93,7 @@ export class ReplicaManager implements TransactionPartitions {
   #isClosed = false;
   /** Reserved by the network layer when it reads produce requests, before passing them to `produce`. */
   readonly requestBudget: ByteBudget;
-  /** Reserved by fetches. The code that sends the response gives the bytes back. */
+  /** Reserved by fetches. The code that sends the response releases the bytes. */
   readonly responseBudget: ByteBudget;
   /** What retention, compaction and DeleteRecords must keep. */
   readonly floors: RetentionFloors;
@@ -250,7 +250,7 @@ export class ReplicaManager implements TransactionPartitions {
     });
   }
 
-  /** The image that the partitions have applied. Requests are answered from it. */
+  /** The image that the partitions have applied. Requests are served from it. */
   get image(): MetadataImage {
     return this.#hosted.image;
   }
@@ -270,7 +270,7 @@ export class ReplicaManager implements TransactionPartitions {
     this.#joins.verifier = verifier;
   }
 
-  /** From now on, records with a schedule are hidden. */
+  /** From now on, records with a schedule are staged. */
   useSchedules(schedules: ScheduledRecordSink): void {
     this.#produce.schedules = schedules;
   }
@@ -332,7 +332,7 @@ export class ReplicaManager implements TransactionPartitions {
     return requests.map((each) => endOfEpoch(this.#hosted.find(each.address), each));
   }
 
-  /** The idempotent producers of a partition. Any replica can answer. */
+  /** The idempotent producers of a partition. Any replica can respond. */
   producers(address: PartitionAddress): Partition['log']['producers']['all'] | Failure {
     const partition = this.#hosted.find(address);
     return isFailure(partition) ? partition : partition.log.producers.all;
@@ -346,7 +346,7 @@ export class ReplicaManager implements TransactionPartitions {
     return Promise.all(requests.map((each) => deleteRecords(this.#hosted.find(each.address), each, limit)));
   }
 
-  /** Whether the controller has not answered this broker for a whole session timeout. The image may then be outdated. */
+  /** Whether the controller has not responded to this broker for a whole session timeout. The image may then be outdated. */
   get isIsolated(): boolean {
     return this.#options.isIsolated();
   }
@@ -390,7 +390,7 @@ export class ReplicaManager implements TransactionPartitions {
     return [...this.#hosted.unopened()].filter(({ topic }) => topics === undefined || topics.has(topic));
   }
 
-  /** Called when a full disk has room again. Retries logs that could not be opened because of it. */
+  /** Called when a full disk has free space again. Retries logs that could not be opened because of it. */
   onDiskSpaceAvailable(): void {
     this.#hosted.openAgain('space-available');
   }

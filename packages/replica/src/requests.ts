@@ -194,7 +194,7 @@ export interface LeaderDescription {
   readonly role: 'leader';
   /** Log end offset at the start of this leadership. Records below it were appended by earlier leaders. */
   readonly epochStartOffset: Offset;
-  /** The controller has not answered for a whole session timeout. The leader accepts and acknowledges nothing. */
+  /** The controller has not responded for a whole session timeout. The leader accepts and acknowledges nothing. */
   readonly isIsolated: boolean;
   readonly followers: readonly FollowerDescription[];
   /** Why acks=all would currently be rejected. */

@@ -136,7 +136,7 @@ describe('the first batches of a producer', () => {
       expect(await sent(6)).equal('ok');
     });
 
-    it('can continue when the rejected one was given up', async () => {
+    it('can continue when the rejected one was abandoned', async () => {
       expect(await sent(4, { valueBytes: 2_000 })).equal('MESSAGE_TOO_LARGE');
       await node.clock.advance(120_000);
       expect(await sent(6)).equal('ok');

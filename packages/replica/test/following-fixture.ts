@@ -1,4 +1,4 @@
-// A follower of one partition on a simulated disk, and a leader's log that answers its requests.
+// A follower of one partition on a simulated disk, and a leader's log that responds to its requests.
 
 import { expect } from 'chai';
 import {
@@ -88,7 +88,7 @@ export class FollowingFixture {
     });
   }
 
-  /** Answers the follower's last request from the leader's log. Returns whether the position was accepted. */
+  /** Responds to the follower's last request from the leader's log. Returns whether the position was accepted. */
   async respond(replica: FollowingReplica, leader: PartitionLog): Promise<boolean> {
     const requested = this.requested.at(-1)!.position;
     const decision = validateFetchPosition(requested, leader);

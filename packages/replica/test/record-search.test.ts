@@ -63,7 +63,7 @@ describe('a search for records', () => {
     expect(await found({ from: 3, max: 2 }, ann)).equal('3 > 5');
   });
 
-  it('skips deleted records, and refuses a range that cannot be read yet', async () => {
+  it('skips deleted records, and rejects a range that cannot be read yet', async () => {
     await node.clock.settle(
       node.replicas.deleteRecords([{ address: at('t'), beforeOffset: 2 as Offset }], 1_000),
     );

@@ -191,7 +191,7 @@ describe('a leader whose controller session has expired (rule 10)', () => {
     session.close();
   });
 
-  it('redirects clients that ask for an offset above its log, because the next leader may have it', async () => {
+  it('redirects clients that request an offset above its log, because the next leader may have it', async () => {
     await committed();
     const sendRequest = async (): Promise<unknown> =>
       (await node.clock.settle(node.poll([from('t', 5)], 60_000))).outcomes[0]?.failure?.error;

@@ -266,7 +266,7 @@ export class ReplicaNode {
     return (await production.outcomes)[0]!;
   }
 
-  /** Starts a long poll. The promise resolves as the clock advances. Gives the response memory back. */
+  /** Starts a long poll. The promise resolves as the clock advances. Releases the response memory. */
   async poll(
     partitions: readonly FetchPartition[],
     maxWaitMs: number,

@@ -180,7 +180,7 @@ describe('a search with indexes', () => {
     expect(last.skippedBytes).above(MIB);
   });
 
-  it('are refused by a former leader, although its indexes rule out all records', async () => {
+  it('are rejected by a former leader, although its indexes rule out all records', async () => {
     for (let number = 0; number < 250; number++) await write([{ key: `k${number}` }]);
     await find("JMSXGroupID = 'x'");
     await indexed();

@@ -142,7 +142,7 @@ describe('a partition in a transaction (KIP-890)', () => {
     expect(coordinator.joins).to.deep.equal([]);
   });
 
-  it('answers a repeated batch without joining again', async () => {
+  it('responds to a repeated batch without joining again', async () => {
     await begin('a');
     expect(outcomeOf(await node.clock.settle(node.beginTransactional('t', written('a'))))).to.equal(0);
     await mark();

@@ -258,7 +258,7 @@ export class LeaderSession<P> {
   }
 
   /**
-   * Completes a read with an error that makes the follower ask again, e.g. OFFSET_OUT_OF_RANGE. Returns whether this ends the slot. It is
+   * Completes a read with an error that makes the follower retry, e.g. OFFSET_OUT_OF_RANGE. Returns whether this ends the slot. It is
    * false if the slot had ended before; the follower may have a new slot for the partition by now.
    */
   readFailed(order: LogReadRequest<P>, response: SlotEnd): boolean {

@@ -33,7 +33,7 @@ export interface FetchedBatches extends LeaderProgress {
   readonly lastEpoch: LeaderEpoch;
   /** False if a length, count or CRC is invalid. Nothing is appended then. */
   readonly isIntact: boolean;
-  /** A lower bound of the first gap in the batches. Only needed if the leader may be of a version that never answers `copyAgain`. */
+  /** A lower bound of the first gap in the batches. Only needed if the leader may be of a version that never responds with `copyAgain`. */
   readonly firstGap?: number | undefined;
 }
 

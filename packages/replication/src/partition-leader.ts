@@ -93,7 +93,7 @@ export class PartitionLeader {
   #logEndOffset: Offset;
   #acknowledgeable: Offset;
   #highWatermark: Offset;
-  /** Records below this offset are deleted, and clients may have been told so. A replica that still has them cannot join the ISR. */
+  /** Records below this offset are deleted, and clients may have been notified. A replica that still has them cannot join the ISR. */
   #deletedBefore: Offset;
   #eligible: readonly BrokerId[] = [];
   #isIsolated = false;
@@ -231,7 +231,7 @@ export class PartitionLeader {
     );
   }
 
-  /** Removes lagging followers from the ISR, stops waiting for slow ones, and repeats unanswered proposals. */
+  /** Removes lagging followers from the ISR, stops waiting for slow ones, and repeats proposals that got no response. */
   tick(nowMs: number): LeaderOutput {
     return this.#output(nowMs);
   }
@@ -277,7 +277,7 @@ export class PartitionLeader {
   }
 
   /**
-   * Isolated means that the controller has not answered for longer than the session timeout. Another broker may lead by now, so this leader
+   * Isolated means that the controller has not responded for longer than the session timeout. Another broker may lead by now, so this leader
    * accepts and acknowledges nothing (rule 10).
    */
   setIsolated(isIsolated: boolean, nowMs: number): LeaderOutput {

@@ -8,7 +8,7 @@ import type { FollowerLog } from './partition-view.ts';
 
 /**
  * Returns an upper bound of the common prefix of the two logs, at most the follower's log end offset. If the follower does not have the
- * epoch in the response, it truncates to the end of its next lower epoch, unless the leader's epoch ends earlier. It then asks again from
+ * epoch in the response, it truncates to the end of its next lower epoch, unless the leader's epoch ends earlier. It then fetches again from
  * there.
  */
 export function truncationPoint(

@@ -27,7 +27,7 @@ interface Request {
   readonly brokerEpoch: number;
   readonly leader: PartitionLeader;
   readonly proposal: IsrProposal;
-  /** The leader was told that the outcome is unknown. */
+  /** The leader was notified that the outcome is unknown. */
   isGivenUp: boolean;
 }
 

@@ -67,7 +67,7 @@ describe('truncation by leader epochs, never by the high watermark (rule 1)', ()
     expect(follower.transcript).to.deep.equal([
       'asks from 12, epoch 4',
       'response: epoch 3 ends at 10',
-      // The follower has no epoch 3, so it truncates to the end of its next lower epoch and asks again.
+      // The follower has no epoch 3, so it truncates to the end of its next lower epoch and fetches again.
       'truncates to 9',
       'asks from 9, epoch 2',
       'response: epoch 1 ends at 4',

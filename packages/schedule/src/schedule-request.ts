@@ -76,7 +76,7 @@ interface Requests {
   readonly forget: { readonly destination: TopicIdPartition };
   /** The records of this delivery are committed in the log of the topic. */
   readonly delivered: { readonly destination: TopicIdPartition } & DeliveryId;
-  /** The log of the topic has lost earlier deliveries, and refuses this one with OUT_OF_ORDER_SEQUENCE_NUMBER. */
+  /** The log of the topic has lost earlier deliveries, and rejects this one with OUT_OF_ORDER_SEQUENCE_NUMBER. */
   readonly restartSequence: { readonly destination: TopicIdPartition } & DeliveryId;
 }
 

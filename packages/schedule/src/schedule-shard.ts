@@ -49,7 +49,7 @@ export interface ScheduleEvents {
   readonly onDeliver: (delivery: ScheduledDelivery) => void;
   /**
    * A recurring record is next. The caller must decide promptly, outside this call, whether it may be written, and send `admit` once. A delivery
-   * that has begun cannot be given up, because an earlier attempt may still arrive and use its sequence.
+   * that has begun cannot be abandoned, because an earlier attempt may still arrive and use its sequence.
    */
   readonly onRecurringDue: (destination: TopicIdPartition, record: RecurringRecord) => void;
 }

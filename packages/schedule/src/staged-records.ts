@@ -51,7 +51,7 @@ export interface StagedBatches {
   readonly batches: readonly Uint8Array[];
   /** Number of offsets before those of the producer's records. */
   readonly shift: number;
-  /** Number of hidden records. */
+  /** Number of staged records. */
   readonly count: number;
   /** Their size before compression, which is how they are stored and delivered. */
   readonly payloadBytes: number;
@@ -164,7 +164,7 @@ export function stageScheduledRecords(
     }
     first += header.lastOffsetDelta + 1;
   }
-  // Some clients, such as kafkajs 2.2.4, ask for the offset after the last record again and again. A control record lets them continue.
+  // Some clients, such as kafkajs 2.2.4, request the offset after the last record again and again. A control record lets them continue.
   if (endsWithGap) batches.push(endOfGap(nowMs));
   if (apart.length === 0) return { ok: true, batches, shift: 0, count, payloadBytes };
   const { length: shift } = apart;

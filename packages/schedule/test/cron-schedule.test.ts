@@ -85,7 +85,7 @@ describe('a cron schedule', () => {
     });
   }
 
-  it('refuses what Quartz refuses, and what never fires', () => {
+  it('rejects what Quartz rejects, and what never fires', () => {
     const rejected: readonly (readonly [string, string])[] = [
       ['0 0 12 * * *', 'must have ? in either'],
       ['0 0 12 ? * ?', 'must have ? in either'],

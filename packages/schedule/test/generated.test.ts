@@ -132,7 +132,7 @@ class Run {
     const found = new Set(records.map(({ text }) => text));
     invariant(found.size === records.length, 'a record was delivered twice');
     for (const [text, sent] of byText) {
-      // The outcome of a cancellation without a response is learned by asking again.
+      // The outcome of a cancellation without a response is learned by repeating the request.
       const isCancelled = this.#schedules.cancel(sent.offset) === 'CANCELLED';
       invariant(isCancelled || !sent.isCancelled, 'a cancellation was forgotten', { text });
       invariant(

@@ -100,7 +100,7 @@ describe('recurring records', () => {
     expect(schedules.shard.listRecurring(orders)).to.deep.equal([]);
   });
 
-  it('are refused if their expression never fires, or without a valid name', () => {
+  it('are rejected if their expression never fires, or without a valid name', () => {
     expect(new Schedules().repeat('never', '0 0 12 30 2 ?')).to.equal('INVALID_REQUEST');
     expect(new Schedules().repeat('', '0 0 12 * * ?')).to.equal('INVALID_REQUEST');
     expect(new Schedules().repeat('x'.repeat(250), '0 0 12 * * ?')).to.equal('INVALID_REQUEST');

@@ -72,7 +72,7 @@ describe('records of __schedules', () => {
     }
   });
 
-  it('are refused if they are cut off', () => {
+  it('are rejected if they are cut off', () => {
     for (const record of records) {
       const { key, value } = encodeScheduleRecord(record);
       expect(decodeScheduleRecord(key.subarray(0, -1), value)).to.include({ error: 'CORRUPT_MESSAGE' });
@@ -81,7 +81,7 @@ describe('records of __schedules', () => {
     }
   });
 
-  it('of a newer version are refused', () => {
+  it('of a newer version are rejected', () => {
     for (const record of records) {
       const { key, value } = encodeScheduleRecord(record);
       if (value !== null) value[0] = 9;

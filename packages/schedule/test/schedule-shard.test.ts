@@ -133,7 +133,7 @@ describe('scheduled records', () => {
       schedules.accept(record(4, 10));
       schedules.commitsAtOnce = false;
       schedules.pass(10);
-      // The delivery may still be lost, so the answer waits for it.
+      // The delivery may still be lost, so the response waits for it.
       expect(schedules.cancel(4)).to.equal(undefined);
       schedules.fail();
       expect(schedules.cancel(4)).to.equal(undefined);
@@ -278,7 +278,7 @@ describe('scheduled records', () => {
     expect(schedules.stored).to.have.length(1);
   });
 
-  it('are delivered later if the log of __schedules refuses writes', () => {
+  it('are delivered later if the log of __schedules rejects writes', () => {
     const schedules = new Schedules();
     schedules.accept(record(4, 10));
     schedules.isFull = true;

@@ -92,7 +92,7 @@ export class Schedules {
   nextDeadlineMs = Infinity;
   /** Whether the high watermark advances with each write. */
   commitsAtOnce = true;
-  /** Whether the log refuses writes. */
+  /** Whether the log rejects writes. */
   isFull = false;
   /** Decides on due recurring records. */
   pauseOf: (record: RecurringRecord) => RecurringPause | undefined = () => undefined;
@@ -249,7 +249,7 @@ export class Schedules {
     if (this.isFull) {
       const failed = failure('COORDINATOR_NOT_AVAILABLE');
       this.#reply(failedReplies(output.replies, failed) as readonly ScheduleReply[]);
-      // The runtime pauses before the next attempt.
+      // The runtime backs off before the next attempt.
       this.shard.writeFailed(output.records, failed, this.#time);
       this.nextDeadlineMs = this.nowMs + 1_000;
       return;

@@ -47,7 +47,7 @@ export function prepareCommitOrAbort(
 
 /**
  * Aborts an open transaction for another producer or because it timed out. The epoch rises for every client, which fences the producer.
- * `isOwn`: the producer itself asked for it, and may therefore repeat its request with the old epoch.
+ * `isOwn`: the producer itself requested it, and may therefore repeat its request with the old epoch.
  */
 export function prepareCoordinatorAbort(current: Transaction, isOwn: boolean, time: ShardTime): Transaction {
   const { nextProducerId } = current;

@@ -1,7 +1,7 @@
 // Which prepared transactions the coordinator asks live producers about. Their own producer has `transaction.timeout.ms` to end them.
-// Afterwards, the coordinator asks with increasing pauses, one producer at a time. It gives up by age, not by the number of questions.
+// Afterwards, the coordinator asks with increasing backoff, one producer at a time. It gives up by age, not by the number of questions.
 //
-// Only in memory: a new coordinator starts with the shortest pause.
+// Only in memory: a new coordinator starts with the shortest backoff.
 
 import type { Transaction, TransactionalId } from './transaction.ts';
 
@@ -22,7 +22,7 @@ export class TransactionCheckBacks {
   }
 
   /**
-   * Returns prepared transactions whose question is due. The next question about each of them follows after a pause. `latest` returns
+   * Returns prepared transactions whose question is due. The next question about each of them follows after a backoff. `latest` returns
    * the current state of a transactional ID.
    */
   take(

@@ -219,7 +219,7 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
 
   /**
    * Returns prepared transactions whose producer has not ended them in time, to ask another producer about their outcome. Each one is
-   * returned again after a pause, until it has ended. `nowMs` is monotonic.
+   * returned again after a backoff, until it has ended. `nowMs` is monotonic.
    */
   pollCheckBacks(
     nowMs: number,

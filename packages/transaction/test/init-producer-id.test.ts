@@ -59,7 +59,7 @@ describe('InitProducerId', () => {
     expect(coordinator.responseText(init(producer(3)))).to.deep.equal(producer(4));
   });
 
-  it('answers a repeated request with the same epoch, also after a change of coordinator', () => {
+  it('responds to a repeated request with the same epoch, also after a change of coordinator', () => {
     const coordinator = started();
     expect(coordinator.responseText(init(producer(3)))).to.deep.equal(producer(4));
     expect(coordinator.responseText(init(producer(3)))).to.deep.equal(producer(4));

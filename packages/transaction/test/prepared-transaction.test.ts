@@ -59,7 +59,7 @@ describe('a prepared transaction', () => {
     expect(coordinator.responseText(end(producer(0), 'commit'))).to.equal('PRODUCER_FENCED');
   });
 
-  it('is kept for a new producer that asks for it, and otherwise aborted', () => {
+  it('is kept for a new producer that requests it, and otherwise aborted', () => {
     const coordinator = prepared();
     expect(coordinator.responseText(init(undefined, TIMEOUT_MS, true))).to.equal(INVALID);
     expect(coordinator.responseText(init(producer(0), TIMEOUT_MS, true))).to.equal(INVALID);
@@ -99,7 +99,7 @@ describe('a prepared transaction', () => {
     expect(coordinator.responseText(end(producer(0), 'commit'))).to.equal(INVALID);
   });
 
-  it('is not aborted as soon as a new coordinator starts, because the application could not tell the outcome before', () => {
+  it('is not aborted as soon as a new coordinator starts, because the application could not report the outcome before', () => {
     const dayMs = 24 * 3_600_000;
     const next = new Coordinator(prepared().log, 0, EPOCH_MS + 2 * dayMs);
     next.pass(3_600_000 - 1);
@@ -111,7 +111,7 @@ describe('a prepared transaction', () => {
 });
 
 describe('questions about prepared transactions', () => {
-  it('begin after the timeout of the producer, pause longer each time, and end with the transaction', () => {
+  it('begin after the timeout of the producer, back off longer each time, and end with the transaction', () => {
     const coordinator = prepared();
     const requestedAt: number[] = [];
     for (let second = 0; second < 1_000; second++) {

@@ -98,7 +98,7 @@ describe('tidemark group and consume -g', function () {
     expect(await cli(['group', 'alter', 'workers', '--set', `${name}=none`])).to.include({ code: 1 });
   });
 
-  it('consumes a topic as a queue, and shows the records that the group has given up', async () => {
+  it('consumes a topic as a queue, and shows the records that the group has archived', async () => {
     const brokers = [server.address];
     await admin.createTopic({ name: 'orders-dead' });
     const changes = {

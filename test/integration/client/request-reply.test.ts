@@ -28,7 +28,7 @@ describe('requests and replies', function () {
   });
   after(() => server.dispose());
 
-  it('reach the instance that has asked, also if others use the same topic', async () => {
+  it('reach the instance that has sent the request, also if others use the same topic', async () => {
     const worker = opened(
       new Consumer({ brokers, groupId: 'shop', config: { 'auto.offset.reset': 'earliest' } }),
     );
@@ -69,7 +69,7 @@ describe('requests and replies', function () {
     expect(seen).not.to.include('late');
   });
 
-  it('tell workers when the requester is gone', async () => {
+  it('notify workers when the requester is gone', async () => {
     const consumer = opened(new Consumer({ brokers }));
     consumer.assign([{ topic: 'prices', partition: 0, position: 'end' }]);
     await consumer.position({ topic: 'prices', partition: 0 });

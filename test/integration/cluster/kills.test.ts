@@ -1,5 +1,5 @@
 // Three nodes, each both broker and controller, with default timeouts and continuous writes. A killed broker is fenced long before its
-// session expires, because its host refuses connections, and a frozen one because it does not answer other nodes.
+// session expires, because its host refuses connections, and a frozen one because it does not respond to other nodes.
 import { expect } from 'chai';
 import { Producer, type Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';

@@ -123,7 +123,7 @@ describe('Kafka clients', function () {
     });
     await consumer.disconnect();
     expect(values).to.deep.equal(['now', 'later', 'last']);
-    // It waits at the control records instead of asking for them again and again.
+    // It waits at the control records instead of requesting them again and again.
     expect(fetches).to.be.below(50);
     if (!hasKcat) return;
     const read = await run('kcat', ['-b', address, '-C', '-t', topic, '-o', 'beginning', '-e', '-q']);
@@ -139,7 +139,7 @@ describe('Kafka clients', function () {
     });
 
     for (const mechanism of ['plain', 'scram-sha-256', 'scram-sha-512'] as const) {
-      it(`kafkajs authenticates with ${mechanism}, and is refused with a wrong one`, async () => {
+      it(`kafkajs authenticates with ${mechanism}, and is rejected with a wrong one`, async () => {
         const login = async (password: string): Promise<number> => {
           const admin = kafkajs({ mechanism, username: 'ann', password }).admin();
           try {

@@ -59,7 +59,7 @@ describe('RecordService', function () {
   }
 
   describe('ProduceRecords', () => {
-    it('answers every request in order, with a receipt for each record', async () => {
+    it('responds to every request in order, with a receipt for each record', async () => {
       await broker.broker.createTopic(`${topic}-wide`, 8);
       const stream = producing(client());
       const key = Buffer.from('ann');

@@ -137,7 +137,7 @@ describe('transactions in a cluster', function () {
     expect(String(again)).to.include('Only prepared transactions can be committed without their producer');
   });
 
-  it('tell their application if an operator has aborted them although they were prepared', async () => {
+  it('notify their application if an operator has aborted them although they were prepared', async () => {
     const client = new TidemarkProducer({
       brokers: cluster.addresses(),
       config: { 'transactional.id': 'shop' },

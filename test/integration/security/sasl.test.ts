@@ -103,7 +103,7 @@ describe('a cluster with SASL users', function () {
     const rejected = await asAnn(['produce', 'orders'], 'a\n');
     expect(rejected.code).to.equal(1);
     expect(rejected.stderr).to.contain('TOPIC_AUTHORIZATION_FAILED: User:ann may not describe topic orders');
-    // Without permission to write, the brokers refuse a producer ID. The records must not wait for it.
+    // Without permission to write, the brokers reject the request for a producer ID. The records must not wait for it.
     await must(['acl', 'add', '--allow', 'User:ann', '--topic', 'orders', '--operation', 'read']);
     const startedMs = performance.now();
     const reader = await asAnn(['produce', 'orders'], 'a\n');

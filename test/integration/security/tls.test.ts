@@ -50,7 +50,7 @@ async function failureOf(address: string, credentials?: ChannelCredentials): Pro
   }
 }
 
-/** Connects like a node, and begins the handshake of nodes as node 1. Returns the first bytes of the answer. */
+/** Connects like a node, and begins the handshake of nodes as node 1. Returns the first bytes of the response. */
 function poseAsNode(address: string, to: number, files?: TlsFiles): Promise<string> {
   const [host, port] = address.split(':') as [string, string];
   return new Promise((resolve) => {

@@ -17,7 +17,7 @@ import { MIB, running, tcp, type Target, type Timed } from './target.ts';
 
 const REQUEST_BYTES = 12 * MIB;
 
-/** Waits until the socket has sent everything, has answered, or is closed. Limited, because the broker may not read. */
+/** Waits until the socket has sent everything, has responded, or is closed. Limited, because the broker may not read. */
 const settled = async (socket: Socket, event: 'data' | 'drain', untilMs: number): Promise<void> => {
   if (socket.destroyed) return;
   const over = new AbortController();
@@ -47,7 +47,7 @@ const connections =
     await Promise.all(Array.from({ length: parallel }, worker));
   };
 
-/** Sends the same request again and again, each after the answer to the previous one. */
+/** Sends the same request again and again, each after the response to the previous one. */
 const requests = (parallel: number, request: () => Buffer): Timed =>
   connections(parallel, async (socket, untilMs) => {
     while (running(untilMs) && !socket.destroyed) {
@@ -97,7 +97,7 @@ const large = lazily(() => {
 });
 const crowd = requests(64, large);
 
-/** A hundred thousand topics in a request: few bytes on the wire, many objects in memory, and an answer for each. */
+/** A hundred thousand topics in a request: few bytes on the wire, many objects in memory, and a response for each. */
 const manyTopics = lazily(() =>
   encoded(metadata, 9, {
     topics: Array.from({ length: 100_000 }, (_, at) => ({ name: `x${at}`, topicId: '' })),
@@ -131,14 +131,14 @@ const everything = lazily(() =>
   } as never),
 );
 
-/** Asks for large responses and does not read them. */
+/** Requests large responses and does not read them. */
 const slowReader = connections(200, async (socket, untilMs) => {
   socket.pause();
   for (let at = 0; at < 20; at++) socket.write(everything());
   while (running(untilMs) && !socket.destroyed) await pause(50);
 });
 
-/** Sends requests without waiting for the answers, and does not read those. */
+/** Sends requests without waiting for the responses, and does not read those. */
 const pipeline = connections(20, async (socket, untilMs) => {
   socket.pause();
   const many = Buffer.concat(Array.from({ length: 1_000 }, () => encoded(apiVersions, 0, {})));

@@ -47,7 +47,7 @@ export class PeerCalls {
     this.address = own && hostAndPort(own.host, own.port);
   }
 
-  /** Starts to answer calls of other nodes. */
+  /** Starts to respond to calls of other nodes. */
   serve(services: readonly ServiceRegistration[]): void {
     const { config, listeners } = this.#options;
     const limits = {
@@ -59,7 +59,7 @@ export class PeerCalls {
     this.#server = new CallServer(limits, listeners.received.CLIENT, services);
   }
 
-  /** Answers the calls on a connection from another node. */
+  /** Responds to the calls on a connection from another node. */
   accept(socket: Socket): void {
     const { remoteAddress } = socket;
     if (this.#server === undefined || remoteAddress === undefined) socket.destroy();

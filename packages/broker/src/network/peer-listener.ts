@@ -30,7 +30,7 @@ export class PeerListener {
     return this.#acceptor.listen(host, port);
   }
 
-  /** Passes on all connections from now on, including those that have been waiting. */
+  /** Passes on all connections from now on, including connections that have been waiting. */
   serve(onConnection: (socket: Socket, peer: PeerConnection) => void): void {
     this.#acceptor.serve(onConnection);
   }

@@ -70,7 +70,7 @@ export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirector
   return network;
 }
 
-/** Asks other nodes for their IDs, with the same security as other connections to them. */
+/** Queries other nodes for their IDs, with the same security as other connections to them. */
 export function peerIdentifier(
   options: Pick<PeerNetworkOptions, 'config' | 'clock' | 'listeners'>,
 ): NodePorts['identifyPeer'] {

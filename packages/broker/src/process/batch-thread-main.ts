@@ -1,4 +1,4 @@
-// The entry point of the thread of `ThreadBatchWorker`. It answers tasks in the order of their arrival.
+// The entry point of the thread of `ThreadBatchWorker`. It responds to tasks in the order of their arrival.
 
 import { nodeCodecs } from '@tidemark/compression';
 import { runBatchTask, type BatchTask } from '@tidemark/record';

@@ -14,7 +14,7 @@ export class RejectionLog {
   #quietUntilMs = 0;
   #unreported = 0;
 
-  /** `onRefused` is called for every rejection, including those that are not logged. */
+  /** `onRefused` is called for every rejection, including unlogged ones. */
   constructor(clock: Clock, log: Logger, what: string, onRefused: () => void = () => undefined) {
     this.#clock = clock;
     this.#log = log;

@@ -23,7 +23,7 @@ export interface SaslMechanismsOptions {
 /** RFC 4616 has no limit. Names and passwords in SCRAM messages have this one, too. */
 const MAX_PLAIN_BYTES = 4096;
 const NOTHING = new Uint8Array(0);
-/** Tells an OAUTHBEARER client that its token is not accepted. The client answers with one more message before the exchange fails. */
+/** Notifies an OAUTHBEARER client that its token is not accepted. The client responds with one more message before the exchange fails. */
 const INVALID_TOKEN = Buffer.from('{"status":"invalid_token"}');
 
 export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
@@ -98,7 +98,7 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
   };
 }
 
-/** Throws the error of a refused login. */
+/** Throws the error of a rejected login. */
 function accepted<Step extends object>(step: Step | FailedLogin): Step {
   if ('error' in step) throw errorOf(step);
   return step;

@@ -1,4 +1,4 @@
-// Tokens of authenticated clients. Those that the broker issues are random, valid only in this process, and expire after their lifetime or
+// Tokens of authenticated clients. Tokens that the broker issues are random, valid only in this process, and expire after their lifetime or
 // when their credential is changed or removed. JWTs that the broker has verified are remembered until they expire. Tokens are looked up by
 // their hash, so that the lookup time reveals nothing about them.
 

@@ -8,9 +8,9 @@ export interface ClusterDescription {
   /** The active controller; -1 if unknown. */
   readonly controllerId: number;
   readonly brokers: readonly BrokerInfo[];
-  /** Offset of the metadata log that the answer reflects. */
+  /** Offset of the metadata log that the response reflects. */
   readonly metadataOffset: number;
-  /** Version of the broker that answered. */
+  /** Version of the broker that responded. */
   readonly version: string;
   readonly topicCount: number;
   readonly partitionCount: number;
@@ -23,7 +23,7 @@ export interface ClusterDescription {
   /** All brokers and controllers. */
   readonly nodes: readonly NodeInfo[];
   readonly features: readonly FeatureInfo[];
-  /** Why the quorum could not confirm the answer. The other fields then show the metadata of a single node. */
+  /** Why the quorum could not confirm the response. The other fields then show the metadata of a single node. */
   readonly stale?: TidemarkError | undefined;
 }
 
@@ -203,7 +203,7 @@ export interface RetentionGroupInfo {
   readonly reason: string;
 }
 
-/** A broker that did not answer or returned an error. */
+/** A broker that did not respond or returned an error. */
 export interface UnreachableBroker {
   readonly brokerId: number;
   readonly error: TidemarkError;
@@ -211,7 +211,7 @@ export interface UnreachableBroker {
 
 export interface ReplicasDescription {
   readonly replicas: readonly ReplicaInfo[];
-  /** Brokers that did not answer. Their replicas are missing above. */
+  /** Brokers that did not respond. Their replicas are missing above. */
   readonly unreachable: readonly UnreachableBroker[];
 }
 
@@ -253,8 +253,8 @@ export interface DeletedRecords extends TopicPartition {
 
 export interface TopicReadOptions {
   /**
-   * Wait for metadata that is at least as recent, up to `default.api.timeout.ms`. Any broker may answer, also one that lags behind. With
-   * the offset from `describeCluster`, the answer includes every change that was acknowledged before.
+   * Wait for metadata that is at least as recent, up to `default.api.timeout.ms`. Any broker may respond, also one that lags behind. With
+   * the offset from `describeCluster`, the response includes every change that was acknowledged before.
    */
   readonly minMetadataOffset?: number | undefined;
   /** Report missing topics as unknown, even if `auto.create.topics.enable` would create them. Default: false. */

@@ -1,5 +1,5 @@
 // Admin client: inspects and changes the cluster. Reads are retried on other brokers after retriable errors. Changes are sent once, to a
-// broker that has just answered, because their outcome is unknown after a broken connection. Both follow the controller address in
+// broker that has just responded, because their outcome is unknown after a broken connection. Both follow the controller address in
 // NOT_CONTROLLER.
 // Methods for one item throw its error. Methods for many items return an error for each.
 import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
@@ -93,7 +93,7 @@ export interface AdminOptions extends ClientOptions {
   readonly config?: AdminConfigOptions | undefined;
 }
 
-/** Pause before another broker is asked for more recent metadata. */
+/** Backoff before another broker is queried for more recent metadata. */
 const LAGGING_PAUSE_MS = 20;
 
 export interface ChangeOptions {
@@ -156,14 +156,14 @@ export class Admin {
   }
 
   /**
-   * Describes brokers, controllers and partition counts. If the quorum does not answer in time, returns one node's metadata with the
+   * Describes brokers, controllers and partition counts. If the quorum does not respond in time, returns one node's metadata with the
    * reason in `stale`.
    */
   describeCluster(options: AdminReadOptions = {}): Promise<ClusterDescription> {
     return this.#quorum.describeCluster(options);
   }
 
-  /** Lists problems of the cluster and suggested fixes. Throws only if no node answers. */
+  /** Lists problems of the cluster and suggested fixes. Throws only if no node responds. */
   clusterHealth(options: AdminReadOptions = {}): Promise<ClusterHealth> {
     return this.#quorum.clusterHealth(options);
   }
@@ -262,7 +262,7 @@ export class Admin {
     return this.#topics({ topics: names.map((name) => ({ name })), skipTopicCreation }, options);
   }
 
-  /** Asks one broker after the other until the metadata of one is recent enough. */
+  /** Queries one broker after the other until the metadata of one is recent enough. */
   async #topics(
     request: GetMetadataRequest,
     { minMetadataOffset = -1 }: TopicReadOptions,
@@ -589,7 +589,7 @@ export class Admin {
   }
 
   /**
-   * Delivers records again that the share group has finished or given up, and only to this group. Throws the first error: OFFSET_OUT_OF_RANGE if a
+   * Delivers records again that the share group has finished or archived, and only to this group. Throws the first error: OFFSET_OUT_OF_RANGE if a
    * record is not in its topic any more, INVALID_RECORD_STATE if it has expired or does not match the group's filter, POLICY_VIOLATION if the group
    * has too many separate unfinished records in the partition, RESOURCE_NOT_FOUND if it does not read the partition.
    */

@@ -1,6 +1,6 @@
-// Requests that any broker can answer or redirect: NOT_CONTROLLER names the active controller and means that nothing was changed. Reads
-// are retried on other brokers after retriable errors. A slow broker does not block a read, because further brokers are asked in
-// parallel. A change is sent to a broker that has just answered a read. It is retried only after NOT_CONTROLLER, because its outcome is
+// Requests that any broker can serve or redirect: NOT_CONTROLLER names the active controller and means that nothing was changed. Reads
+// are retried on other brokers after retriable errors. A slow broker does not block a read, because further brokers are queried in
+// parallel. A change is sent to a broker that has just responded to a read. It is retried only after NOT_CONTROLLER, because its outcome is
 // unknown after a broken connection.
 import { Backoff, Sleeper } from '@tidemark/async';
 import { hostAndPort } from '@tidemark/config';
@@ -11,7 +11,7 @@ import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 
-/** An answer and the broker that sent it. It may carry an error if the time ran out. */
+/** A response and the broker that sent it. It may carry an error if the time ran out. */
 export interface BrokerResponse<Response> {
   readonly address: string;
   readonly response: Response;
@@ -50,9 +50,9 @@ export class AnyBroker {
     const { clock, metadata, random } = this.#wiring;
     const startedMs = clock.monotonicMs();
     const deadlineMs = startedMs + totalMs;
-    /** The controller's address according to the last answer. */
+    /** The controller's address according to the last response. */
     let hinted: string | undefined;
-    /** The last answer, even if it was an error: it is more useful to the caller than a timeout or a connection error. */
+    /** The last response, even if it was an error: it is more useful to the caller than a timeout or a connection error. */
     let lastResponse: BrokerResponse<Response> | undefined;
     const sleeper = new Sleeper(clock);
     const backoff = new Backoff(this.#settings.retryBackoff, random);
@@ -78,7 +78,7 @@ export class AnyBroker {
         if (mode === 'change' && respondedMs + pauseMs + (respondedMs - sentMs) >= deadlineMs)
           return lastResponse;
         const next = controllerAddress(error);
-        // Follow the first redirect at once. Pause before further ones, since nodes may disagree about the controller.
+        // Follow the first redirect at once. Back off before further ones, since nodes may disagree about the controller.
         const isNew = next !== undefined && next !== lastResponse.address && hinted === undefined;
         hinted = next === lastResponse.address ? undefined : next;
         if (isNew) continue;
@@ -96,7 +96,7 @@ export class AnyBroker {
   }
 
   /**
-   * Resolves with the first successful answer. Asks one more address every `SLOW_RESPONSE_MS` until then. Errors count only when no request
+   * Resolves with the first successful response. Queries one more address every `SLOW_RESPONSE_MS` until then. Errors count only when no request
    * is pending, so that a slow controller takes precedence over another node's NOT_CONTROLLER.
    */
   #readFrom<Request, Response>(
@@ -162,7 +162,7 @@ export class AnyBroker {
     if (unreachable !== undefined) throw unreachable;
   }
 
-  /** Rejects unless the broker answers. */
+  /** Rejects unless the broker responds. */
   async #reach(address: string, deadlineMs: number): Promise<void> {
     await this.#send('read', address, clusterService.DescribeCluster, { allowStale: true }, deadlineMs);
   }

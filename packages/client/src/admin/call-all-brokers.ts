@@ -8,7 +8,7 @@ import type { UnreachableBroker } from './admin-types.ts';
 
 const CONCURRENCY = 8;
 
-/** Returns the brokers that failed to answer. `send` must set a deadline. A TidemarkError from `send` counts as no answer. */
+/** Returns the brokers that failed to respond. `send` must set a deadline. A TidemarkError from `send` counts as no response. */
 export async function callAllBrokers(
   connections: Connections,
   brokers: readonly BrokerInfo[],

@@ -14,7 +14,7 @@ export type GroupStateName =
   | 'Dead'
   | (string & {});
 
-/** `consumer` is the new group protocol (KIP-848). Members of a `share` group can read the same partitions (KIP-932). */
+/** `consumer` is the protocol of KIP-848. Members of a `share` group can read the same partitions (KIP-932). */
 export type GroupType = 'classic' | 'consumer' | 'share' | (string & {});
 
 export interface GroupListing {
@@ -30,7 +30,7 @@ export interface GroupListing {
 
 export interface GroupList {
   readonly groups: readonly GroupListing[];
-  /** Brokers that failed to answer or reported an error. Their groups may be missing above. */
+  /** Brokers that failed to respond or reported an error. Their groups may be missing above. */
   readonly incomplete: readonly { readonly brokerId: number; readonly error: TidemarkError }[];
 }
 
@@ -52,7 +52,7 @@ export interface GroupMemberInfo {
   readonly consumer?: {
     /** -2 if a static member has left for a restart. */
     readonly memberEpoch: number;
-    /** The partitions that the member will have when all others have given them up. */
+    /** The partitions that the member will have when all others have revoked them. */
     readonly target: readonly TopicPartition[];
   };
 }

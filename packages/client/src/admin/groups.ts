@@ -57,7 +57,7 @@ export class GroupCalls {
     this.#settings = settings;
   }
 
-  /** Asks each broker for the groups it coordinates. While coordinators move, a group may be reported by two brokers or by none. */
+  /** Queries each broker for the groups it coordinates. While coordinators move, a group may be reported by two brokers or by none. */
   async list(
     brokers: readonly BrokerInfo[],
     states: readonly GroupStateName[],

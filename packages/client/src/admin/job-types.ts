@@ -9,7 +9,7 @@ export const jobStates = ['waiting', 'delayed', 'active', 'retrying', 'dead'] as
  * - `delayed`: added with a delay, and not due yet. A cron schedule is not a job until it is due.
  * - `active`: locked by a worker.
  * - `retrying`: an attempt has failed. The job waits for its backoff or for a worker.
- * - `dead`: given up, and neither resent nor discarded.
+ * - `dead`: failed permanently, and neither resent nor discarded.
  */
 export type JobState = (typeof jobStates)[number];
 
@@ -50,7 +50,7 @@ export interface StoredJob {
   readonly worker: JobWorker | undefined;
   /** Why the last attempt has failed. For a job that is not dead, it is undefined after its partition has got a new leader. */
   readonly lastError: string | undefined;
-  /** The time since the job was added or became due. For a dead job, the time since it was given up. 0 for a delayed one. */
+  /** The time since the job was added or became due. For a dead job, the time since it failed permanently. 0 for a delayed one. */
   readonly ageMs: number;
   /** When a delayed job is due, or the backoff of a retrying one ends. */
   readonly dueAt: Date | undefined;

@@ -1,4 +1,4 @@
-// A snapshot of a partition: its metadata and the answer, or error, of each broker that should have a replica. Pure.
+// A snapshot of a partition: its metadata and the response, or error, of each broker that should have a replica. Pure.
 import { partitionName } from '@tidemark/core';
 import type {
   ConfigDescription,
@@ -11,7 +11,7 @@ import type { BrokerInfo } from '../metadata/cluster-info.ts';
 
 export type ReplicaAnswer =
   | { readonly kind: 'described'; readonly brokerId: number; readonly replica: ReplicaInfo }
-  /** The broker answers, but does not have the replica (yet). */
+  /** The broker responds, but does not have the replica (yet). */
   | { readonly kind: 'absent'; readonly brokerId: number }
   /** The broker has the replica, but cannot open its log. */
   | { readonly kind: 'unopened'; readonly brokerId: number; readonly cause: string }

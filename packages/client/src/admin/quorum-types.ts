@@ -58,7 +58,7 @@ export interface QuorumReplicaInfo {
 }
 
 export interface QuorumDescription {
-  /** The node that answered: the leader, unless `allowStale` is set. */
+  /** The node that responded: the leader, unless `allowStale` is set. */
   readonly nodeId: number;
   readonly role: QuorumRoleName;
   /** -1 if unknown. */
@@ -107,9 +107,9 @@ export interface ClusterHealth {
   readonly healthy: boolean;
   /** Stopped nodes first, then their consequences, the critical ones first. */
   readonly reasons: readonly HealthReasonInfo[];
-  /** False if the active controller did not answer. Checks that need its state were skipped then. */
+  /** False if the active controller did not respond. Checks that need its state were skipped then. */
   readonly complete: boolean;
-  /** The node that answered. */
+  /** The node that responded. */
   readonly nodeId: number;
   /** -1 if unknown. */
   readonly controllerId: number;

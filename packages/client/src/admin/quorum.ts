@@ -115,7 +115,7 @@ export class QuorumCalls {
       return await this.#health(options);
     } catch (error) {
       if (!(error instanceof TidemarkError) || !error.retriable) throw error;
-      // If no node answers, this call throws: that differs from an unhealthy cluster.
+      // If no node responds, this call throws: that differs from an unhealthy cluster.
       const reported = await this.#health({ ...options, allowStale: true });
       if (reported.controllerId < 0) return reported;
       const unreachable: HealthReasonInfo = {

@@ -32,7 +32,7 @@ export async function describeReplicasOf(
     );
     for (const replica of response.replicas) {
       const key = `${partitionName(replica.topic, replica.partition)}@${replica.brokerId}`;
-      // Prefer the answer of the broker that hosts the replica.
+      // Prefer the response of the broker that hosts the replica.
       if (replica.brokerId !== id && replicas.has(key)) continue;
       replicas.set(key, replicaInfo(replica));
     }

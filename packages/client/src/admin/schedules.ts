@@ -1,4 +1,4 @@
-// Implements `Admin.schedules`: records that are delivered later. The leader of each partition answers.
+// Implements `Admin.schedules`: records that are delivered later. The leader of each partition responds.
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';

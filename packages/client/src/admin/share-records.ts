@@ -1,4 +1,4 @@
-// Asks the leader of a partition for the state of a record in a share group.
+// Queries the leader of a partition for the state of a record in a share group.
 import { logService, throwFromDetail } from '@tidemark/grpc';
 import type { ShareDescribeRecordsResultOutput, ShareRecordState as WireState } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -10,7 +10,7 @@ import type { LeaderCalls } from '../metadata/leader-calls.ts';
  * - `waiting`: the last attempt has failed; delivered again after a delay.
  * - `blocked`: waits for an earlier record with the same key.
  * - `acknowledged`: accepted by a member, or passed over by the group's filter.
- * - `archived`: given up. The record can have a dead letter.
+ * - `archived`: the group has stopped delivering it. The record can have a dead letter.
  * - `passed`: before the start offset of the group: acknowledged, archived, or written before the group began.
  */
 export type ShareRecordState =

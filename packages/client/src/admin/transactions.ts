@@ -41,7 +41,7 @@ export interface TransactionListing {
 
 export interface TransactionList {
   readonly transactions: readonly TransactionListing[];
-  /** Brokers that failed to answer or reported an error. Their transactions may be missing above. */
+  /** Brokers that failed to respond or reported an error. Their transactions may be missing above. */
   readonly incomplete: readonly UnreachableBroker[];
 }
 

@@ -55,7 +55,7 @@ export interface TrafficOptions {
 export interface TrafficDescription<Entry extends TrafficRates> {
   /** Summed over all brokers, highest traffic first. */
   readonly entries: readonly Entry[];
-  /** Brokers that did not answer. Their traffic is missing above. */
+  /** Brokers that did not respond. Their traffic is missing above. */
   readonly unreachable: readonly UnreachableBroker[];
 }
 
@@ -71,6 +71,6 @@ export interface LogDirInfo {
 
 export interface LogDirsDescription {
   readonly logDirs: readonly LogDirInfo[];
-  /** Brokers that did not answer. Their directories are missing above. */
+  /** Brokers that did not respond. Their directories are missing above. */
   readonly unreachable: readonly UnreachableBroker[];
 }

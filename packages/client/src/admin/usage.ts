@@ -1,4 +1,4 @@
-// Collects traffic and log directories from all brokers and merges the answers.
+// Collects traffic and log directories from all brokers and merges the responses.
 import { adminService, errorFromDetail } from '@tidemark/grpc';
 import type { TrafficEntryOutput } from '@tidemark/messages';
 import type { Connections } from '../connection/connections.ts';

@@ -1,4 +1,4 @@
-// The dead letter of a record that a processor of a topic has given up. Its headers have the names of those of share groups.
+// The dead letter of a record that a processor of a topic has failed to process. Its headers have the names of those of share groups.
 import { encodeUtf8, EXPIRATION_HEADER, REPLY_TOPIC_HEADER } from '@tidemark/core';
 import {
   DEAD_LETTER_HEADER_PREFIX as PREFIX,

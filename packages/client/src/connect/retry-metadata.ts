@@ -1,4 +1,4 @@
-// What a processor of a topic tells the next owner of a partition, in the metadata of the committed offset. The next commit replaces it.
+// What a processor of a topic passes to the next owner of a partition, in the metadata of the committed offset. The next commit replaces it.
 //
 // A note for every record would double the commits. So a worker only notes its first round in a partition. If the next owner finds that note, the round
 // has not ended, and one of its records may crash the process. These suspects are processed one by one, and each attempt is noted before it begins.

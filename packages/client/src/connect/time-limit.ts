@@ -1,4 +1,4 @@
-// Gives up handlers that take too long. JavaScript cannot stop them, so the worker only stops waiting: one that never returns would otherwise occupy
+// Abandons handlers that take too long. JavaScript cannot stop them, so the worker only stops waiting: one that never returns would otherwise occupy
 // it until the process ends.
 import { DeadlineTimer, TidemarkError, type Clock } from '@tidemark/core';
 import { durationMs, type Duration } from './duration.ts';

@@ -5,7 +5,7 @@ import { FirstContact } from './first-contact.ts';
 import type { Connection, Transport } from './transport.ts';
 
 /**
- * If a broker has not answered after this time, the client also asks others. Longer than an append on several disks takes, but shorter than
+ * If a broker has not responded after this time, the client also queries others. Longer than an append on several disks takes, but shorter than
  * a broker's session timeout.
  */
 export const SLOW_RESPONSE_MS = 1_500;
@@ -52,7 +52,7 @@ export class Connections {
   }
 
   /**
-   * Sends a request that any broker can answer. Rejects with `BrokersUnreachable` if the client has found that it cannot reach any
+   * Sends a request that any broker can serve. Rejects with `BrokersUnreachable` if the client has found that it cannot reach any
    * broker.
    */
   async ask<Request, Answer>(

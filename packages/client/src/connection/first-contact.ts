@@ -1,4 +1,4 @@
-// Detects that no broker can be reached. After the first answer from a broker, the client waits through outages. Before that, a wrong
+// Detects that no broker can be reached. After the first response from a broker, the client waits through outages. Before that, a wrong
 // address is more likely than an outage: if no address in `brokers` accepts a gRPC connection, all waiting calls fail with the cause for
 // each address. An address that accepts connections but is slow is never reported.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
@@ -78,7 +78,7 @@ export class FirstContact {
     return this.#state === 'made';
   }
 
-  /** Sends a request to a broker. An answer counts as first contact. Rejects early with `BrokersUnreachable`. */
+  /** Sends a request to a broker. A response counts as first contact. Rejects early with `BrokersUnreachable`. */
   async attempt<T>(
     address: string,
     call: (signal: AbortSignal) => Promise<T>,

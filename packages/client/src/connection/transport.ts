@@ -21,7 +21,7 @@ export interface CallStream<Request, Answer> {
   on(event: 'end', listener: () => void): unknown;
   /** `taken` is called once the transport has accepted the message, but not after the stream has ended. */
   write(message: Request, taken?: () => void): unknown;
-  /** Ends the request side. Answers still arrive. */
+  /** Ends the request side. Responses still arrive. */
   end(): unknown;
   /** Ends the stream at once. */
   cancel(): void;
@@ -30,7 +30,7 @@ export interface CallStream<Request, Answer> {
 export interface Connection {
   /** `host:port`. */
   readonly address: string;
-  /** Sends one request and returns its answer. Rejects with REQUEST_TIMED_OUT at the deadline, and with the signal's reason on abort. */
+  /** Sends one request and returns its response. Rejects with REQUEST_TIMED_OUT at the deadline, and with the signal's reason on abort. */
   unary<Request, Answer>(
     method: CallDefinition<Request, Answer>,
     request: Request,

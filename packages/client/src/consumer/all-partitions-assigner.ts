@@ -61,7 +61,7 @@ export class AllPartitionsAssigner {
     this.#unauthorized = new UnauthorizedTopics(options.directory, options.onRefused);
   }
 
-  /** Resolves when the current partitions are assigned. Rejects if no broker answers. */
+  /** Resolves when the current partitions are assigned. Rejects if no broker responds. */
   async begin(): Promise<void> {
     const { wanted, directory, timeoutMs } = this.#options;
     const which = this.#pattern === undefined ? 'tracked' : 'all';

@@ -218,7 +218,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     this.#unknown.want(topics);
   }
 
-  /** Gives up all partitions and leaves the group. */
+  /** Revokes all partitions and leaves the group. */
   async unsubscribe({
     timeoutMs = CLOSE_TIMEOUT_MS,
     leaveGroup = false,
@@ -291,7 +291,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
    * Assigns all partitions of these topics, given by name or pattern, including partitions and topics created later. Use it for consumers that
    * each read everything. Starts at the given position or as `auto.offset.reset` says; new partitions are read from their start. With a group id,
    * reading starts at the committed offsets, as with `assign`. Replaces the previous assignment. Resolves with the current partitions. Rejects if
-   * no broker answers within `request.timeout.ms`. Rejects with INVALID_REQUEST if the consumer has subscribed.
+   * no broker responds within `request.timeout.ms`. Rejects with INVALID_REQUEST if the consumer has subscribed.
    */
   async assignAll(
     wanted: readonly string[] | RegExp,
@@ -428,7 +428,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   }
 
   /**
-   * Commits processed records (with `enable.auto.commit`), gives up the group's partitions, leaves the group, ends all iterations and
+   * Commits processed records (with `enable.auto.commit`), revokes the group's partitions, leaves the group, ends all iterations and
    * closes the connections. Records that the application is still processing are not committed; call `commit()` first to include them.
    * Idempotent.
    */

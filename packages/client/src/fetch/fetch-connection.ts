@@ -29,7 +29,7 @@ export interface FetchConnectionOptions {
   readonly onResult: (result: FetchPartitionResultOutput) => void;
   /** Called after each message, including empty ones, when its results were handled. */
   readonly onHeard: () => void;
-  /** Called repeatedly while the broker does not answer probes. */
+  /** Called repeatedly while the broker does not respond to probes. */
   readonly onSilent: () => void;
   /** The stream has failed and must be replaced. */
   readonly onBroken: (error: TidemarkError) => void;
@@ -37,7 +37,7 @@ export interface FetchConnectionOptions {
 
 /** After this period of silence, the broker is probed. */
 const SILENT_MS = 1_500;
-/** How long the broker may take to answer a probe. */
+/** How long the broker may take to respond to a probe. */
 const PROBE_RESPONSE_MS = 500;
 
 interface Reference {
@@ -159,7 +159,7 @@ export class FetchConnection {
 
   #probe(): void {
     const { clock, onSilent } = this.#options;
-    // Do not send another probe while one is unanswered.
+    // Do not send another probe while one is outstanding.
     if (this.#probedMs <= this.#heardMs) this.#stream?.write({ probe: true });
     this.#probedMs = clock.monotonicMs();
     this.#timer = clock.setTimer(PROBE_RESPONSE_MS, () => {

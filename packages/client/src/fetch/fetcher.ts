@@ -415,7 +415,7 @@ export class Fetcher {
       channel: connections.channel(address),
       windowBytes: settings.windowBytes,
       beginsWithBytes: window.freeBytes,
-      // A push has room for several partitions, and the window for several pushes.
+      // A push has space for several partitions, and the window for several pushes.
       maxMessageBytes: Math.min(
         settings.windowBytes,
         Math.max(settings.partitionMaxBytes, Math.floor(settings.windowBytes / 4)),
@@ -458,7 +458,7 @@ export class Fetcher {
       connection.grantCredit(batches.length);
       partition.detach();
       const learned = hint !== null && metadata.learnLeader(result, hint);
-      // The metadata change has triggered `reconcile`, which asks the new leader at once.
+      // The metadata change has triggered `reconcile`, which queries the new leader at once.
       if (learned) return;
       // As in Kafka, CORRUPT_MESSAGE stops the fetch despite its retriable code, because reading damaged data again does not help.
       if (failed.error === 'OFFSET_OUT_OF_RANGE' || failed.error === 'CORRUPT_MESSAGE') {
@@ -515,7 +515,7 @@ export class Fetcher {
     this.schedule();
   }
 
-  /** Retries the partition after a pause. Non-retriable errors are also reported, since their cause may be fixed later. */
+  /** Retries the partition after a backoff. Non-retriable errors are also reported, since their cause may be fixed later. */
   #backOff(partition: ConsumerPartition, thrown: unknown): void {
     const { settings, metadata } = this.#options;
     const error = TidemarkError.wrap(thrown);

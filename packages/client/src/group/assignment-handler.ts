@@ -20,12 +20,12 @@ export interface AssignmentHandler {
   revokeOnClose(partitions: readonly TopicPartition[], signal: AbortSignal): Promise<void>;
   /** Resolves when the application has released all records. */
   whenReleased(signal: AbortSignal): Promise<void>;
-  /** Resolves when the application asks for more records. */
+  /** Resolves when the application requests more records. */
   whenHere(signal: AbortSignal): Promise<void>;
 }
 
 /**
- * Waits for `ended`, the end of the member's other work, and gives up all partitions. After `timeoutMs` it resolves anyway, and uncommitted
+ * Waits for `ended`, the end of the member's other work, and revokes all partitions. After `timeoutMs` it resolves anyway, and uncommitted
  * records are read again.
  */
 export async function revokeAll(

@@ -1,4 +1,4 @@
-// Commits processed records at a fixed interval. Records count as processed when the application asks for more. If it fails before that,
+// Commits processed records at a fixed interval. Records count as processed when the application requests more. If it fails before that,
 // the partition's next owner reads them again.
 import type { Clock, Timer } from '@tidemark/core';
 import type { OffsetToCommit } from './offset-commits.ts';

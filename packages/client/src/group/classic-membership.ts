@@ -32,7 +32,7 @@ export interface GroupMembership {
   /** The application has exceeded max.poll.interval.ms. The member rejoins when the application reads again. */
   applicationIsLate(): void;
   /**
-   * Gives up all partitions without waiting for the application to release its records, then leaves the group. Without `isFinal`, a static
+   * Revokes all partitions without waiting for the application to release its records, then leaves the group. Without `isFinal`, a static
    * member stays until its session ends, because it may come back. Idempotent.
    */
   close(reason: string, timeoutMs: number, isFinal?: boolean): Promise<void>;
@@ -52,7 +52,7 @@ export interface MembershipOptions {
 
 interface RoundResult {
   readonly assigned: readonly AssignedPartition[];
-  /** False while other members use the new protocol (KIP-848). The coordinator then assigns the partitions. */
+  /** False while other members use the consumer protocol (KIP-848). The coordinator then assigns the partitions. */
   readonly hasLeader: boolean;
 }
 
@@ -144,7 +144,7 @@ export class ClassicMembership implements GroupMembership {
   }
 
   /**
-   * Gives up all partitions without waiting for the application to release its records, then leaves the group. Static members do not
+   * Revokes all partitions without waiting for the application to release its records, then leaves the group. Static members do not
    * leave. Idempotent.
    */
   async close(reason: string, timeoutMs: number, isFinal = false): Promise<void> {
@@ -231,7 +231,7 @@ export class ClassicMembership implements GroupMembership {
     await holder.assign(added, this.#identity.generation);
   }
 
-  /** Revokes the partitions that must be given up before joining. */
+  /** Revokes the partitions that the member must release before joining. */
   async #prepare(signal: AbortSignal): Promise<void> {
     const { holder, settings } = this.#options;
     const subscription = this.#subscription;

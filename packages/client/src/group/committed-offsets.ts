@@ -104,7 +104,7 @@ export class CommittedOffsets {
     return found;
   }
 
-  /** Brokers reject the whole request if the client may not describe one of the topics. Ask for each topic separately in that case. */
+  /** Brokers reject the whole request if the client may not describe one of the topics. Query each topic separately in that case. */
   async #queryEach(
     partitions: readonly OffsetPartition[],
   ): Promise<Map<string, CommittedOffsetOutput | TidemarkError>> {

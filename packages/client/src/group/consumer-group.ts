@@ -224,7 +224,7 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
     this.#refresh.start();
   }
 
-  /** The application asks for more, so it has processed all previous records. */
+  /** The application requests more, so it has processed all previous records. */
   enter(): void {
     this.inFlight.releaseAll();
     this.#pollInterval.enter();
@@ -328,7 +328,7 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
     }
   }
 
-  /** Gives up all partitions and leaves the group. A static member only leaves with `isFinal`. */
+  /** Revokes all partitions and leaves the group. A static member only leaves with `isFinal`. */
   async unsubscribe(reason: string, timeoutMs: number, isFinal: boolean): Promise<void> {
     const membership = this.#membership;
     if (membership === undefined) return;

@@ -1,4 +1,4 @@
-// A group member with the new protocol (KIP-848): the coordinator assigns the partitions, and the member only sends heartbeats. One loop sends
+// A group member with the consumer protocol (KIP-848): the coordinator assigns the partitions, and the member only sends heartbeats. One loop sends
 // them. Another one brings the partitions of the consumer in line with the assignment, which may have to wait for the application.
 //
 // Contract: that of `ClassicMembership`. A response can take as long as the heartbeat interval of the broker, unless the assignment changes.
@@ -27,7 +27,7 @@ export class ConsumerMembership implements GroupMembership {
   #subscription: Subscription;
   #identity: MemberIdentity = NO_MEMBER;
   #epoch = JOIN_EPOCH;
-  /** All partitions that the member should have. Undefined until the coordinator has answered. */
+  /** All partitions that the member should have. Undefined until the coordinator has responded. */
   #target: readonly TopicPartition[] | undefined;
   /**
    * What the coordinator knows of this member. Undefined if the next heartbeat must contain everything. `owned` is undefined after a new assignment,
@@ -38,7 +38,7 @@ export class ConsumerMembership implements GroupMembership {
   #lost: string | undefined;
   #isWaitingForApplication = false;
   #isClosed = false;
-  /** Ends the current heartbeat, or the pause after it. */
+  /** Ends the current heartbeat, or the wait after it. */
   #beat = new AbortController();
   /** Ends the current step of the other loop. */
   #step = new AbortController();
@@ -277,7 +277,7 @@ export class ConsumerMembership implements GroupMembership {
       await this.#quiet(signal);
       return;
     }
-    // Others may be waiting for what this member has given up.
+    // Others may be waiting for what this member has revoked.
     if (this.#hasUpdates()) this.#beat.abort(new Interrupted());
   }
 

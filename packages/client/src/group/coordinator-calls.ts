@@ -1,5 +1,5 @@
-// Sends requests to the coordinator of a group or a transactional ID. Finds the coordinator through any broker, and again when it has moved or does not answer.
-// Retriable errors are retried with backoff until the deadline or abort. All other answers are returned to the caller.
+// Sends requests to the coordinator of a group or a transactional ID. Finds the coordinator through any broker, and again when it has moved or does
+// not respond. Retriable errors are retried with backoff until the deadline or abort. All other responses are returned to the caller.
 import { type BackoffRange, retryOnThrow } from '@tidemark/async';
 import { TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
 import { errorFromDetail, groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
@@ -31,7 +31,7 @@ export function transportOf({ connections, metadata }: Wiring): GroupTransport {
   };
 }
 
-/** Asks the broker at this address for the coordinator of `key`. Undefined if the response is empty. */
+/** Queries the broker at this address for the coordinator of `key`. Undefined if the response is empty. */
 export type FindCoordinator = (
   transport: GroupTransport,
   address: string,
@@ -99,12 +99,12 @@ export class CoordinatorCalls {
     return this.#coordinator;
   }
 
-  /** The coordinator does not answer. The next call looks it up again. */
+  /** The coordinator does not respond. The next call looks it up again. */
   forget(): void {
     this.#coordinator = undefined;
   }
 
-  /** Returns the answer unless its error is retriable. Rejects with the last retriable error at the deadline. */
+  /** Returns the response unless its error is retriable. Rejects with the last retriable error at the deadline. */
   async call<Request, Response extends GroupResponse>(
     method: CallDefinition<Request, Response>,
     request: () => Request,

@@ -1,4 +1,4 @@
-// Asks the coordinator of a group for its state.
+// Queries the coordinator of a group for its state.
 import { TidemarkError } from '@tidemark/core';
 import { groupService } from '@tidemark/grpc';
 import type { GroupDescriptionOutput } from '@tidemark/messages';

@@ -1,4 +1,4 @@
-// A member's current id and generation, sent with each request. Answers to requests of an earlier identity are ignored.
+// A member's current id and generation, sent with each request. Responses to requests of an earlier identity are ignored.
 
 import { type ErrorName, topicIdFromBytes } from '@tidemark/core';
 
@@ -11,7 +11,7 @@ export interface MemberIdentity {
 
 export const NO_MEMBER: MemberIdentity = { memberId: '', generation: -1 };
 
-/** With the new group protocol, members create their own ID: 16 random bytes in Kafka's notation for UUIDs. */
+/** With the consumer protocol, members create their own ID: 16 random bytes in Kafka's notation for UUIDs. */
 export const newMemberId = (random: () => number): string =>
   topicIdFromBytes(Uint8Array.from({ length: 16 }, () => Math.floor(random() * 256)));
 

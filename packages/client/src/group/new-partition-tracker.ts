@@ -5,7 +5,7 @@
 // topics with those it has seen since it subscribed. For earlier changes, e.g. while the group was restarted, it uses the committed
 // offsets: members commit their start positions, so a partition without an offset is new if other partitions of the topic have one.
 //
-// A group has no leader if any of its members uses the new protocol. Each member then decides for itself, with either protocol.
+// A group has no leader if any of its members uses the consumer protocol. Each member then decides for itself, with either protocol.
 import type { TidemarkError } from '@tidemark/core';
 import type { TopicInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import { topicPartitionKey } from './assignment.ts';

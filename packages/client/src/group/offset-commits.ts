@@ -108,7 +108,7 @@ type Commit = Pick<PendingRequest, 'deadlineMs' | 'due' | 'producer' | 'signal'>
 /** Maximum number of partitions in a merged request, far below the coordinator's limit. */
 const MAX_TOGETHER = 1_000;
 /**
- * How long a closing member waits for a rebalance to complete before it gives up a commit. The members that should complete it may be
+ * How long a closing member waits for a rebalance to complete before it abandons a commit. The members that should complete it may be
  * closing too. Uncommitted records are read again.
  */
 const CLOSING_MS = 1_000;
@@ -184,7 +184,7 @@ export class OffsetCommits {
     this.#isWorking = false;
   }
 
-  /** Takes the next commit and those that can share its request. */
+  /** Takes the next commit and all others that can share its request. */
   #take(): readonly PendingRequest[] {
     let count = 0;
     let partitions = 0;

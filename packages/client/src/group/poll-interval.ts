@@ -43,7 +43,7 @@ export class PollInterval {
     this.#timer.cancel();
   }
 
-  /** The application asks for more records. */
+  /** The application requests more records. */
   enter(): void {
     this.#inside += 1;
     this.#awaySinceMs = undefined;

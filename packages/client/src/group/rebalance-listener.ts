@@ -7,7 +7,7 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 export interface RebalanceListener {
   /** Called with new partitions before any of their records are delivered. The callback can use `seek` to set the start position. */
   readonly onAssigned?: (partitions: readonly TopicPartition[]) => HandlerResult;
-  /** Called before partitions are given up. Processed records can still be committed. */
+  /** Called before partitions are revoked. Processed records can still be committed. */
   readonly onRevoked?: (partitions: readonly TopicPartition[]) => HandlerResult;
   /** Called when other members may already own the partitions, so that commits would fail. Default: `onRevoked`, as in Kafka. */
   readonly onLost?: (partitions: readonly TopicPartition[]) => HandlerResult;

@@ -70,7 +70,7 @@ export class Subscription {
 
   /**
    * Finds out which topics exist. The first assignment may take seconds, and topics created until then are new to the group. If no broker
-   * answers, `lead` reports the error.
+   * responds, `lead` reports the error.
    */
   async #lookUp(names: readonly string[]): Promise<void> {
     const { directory, timeoutMs } = this.#options;
@@ -97,7 +97,7 @@ export class Subscription {
 
   /**
    * Refreshes the metadata for a pattern before each join, since the leader may have discovered a topic first. Rejects if no broker
-   * answers.
+   * responds.
    */
   async ready(): Promise<void> {
     const { directory, timeoutMs } = this.#options;
@@ -135,7 +135,7 @@ export class Subscription {
     return counts;
   }
 
-  /** With the new group protocol, every member evaluates its own pattern, and learns of new topics as soon as a broker does. */
+  /** With the consumer protocol, every member evaluates its own pattern, and learns of new topics as soon as a broker does. */
   watch(): void {
     if (this.#pattern !== undefined) this.#stopWatching ??= this.#options.directory.watchTopics('all');
   }
@@ -150,7 +150,7 @@ export class Subscription {
     const topics = this.topics();
     directory.track(topics);
     await directory.refreshed(timeoutMs);
-    // The coordinator may know a partition before the broker that this client has asked. Check this first, because the partition may appear in
+    // The coordinator may know a partition before the broker that this client has queried. Check this first, because the partition may appear in
     // the metadata while `among` waits for the offsets.
     const unknown = new Set(
       added.filter(({ topic, partition }) => partition >= (directory.topic(topic)?.partitions.length ?? 0)),

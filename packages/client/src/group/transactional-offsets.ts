@@ -22,7 +22,7 @@ export interface TransactionalOffsetsOptions {
 export class TransactionalOffsets {
   readonly #options: TransactionalOffsetsOptions;
   /**
-   * Partitions that were given up although offsets of delivered records were not committed. Other members read these records again, so a
+   * Partitions that were revoked although offsets of delivered records were not committed. Other members read these records again, so a
    * transaction that contains their results must not be committed.
    */
   readonly #abandoned = new Map<string, OffsetToCommit>();
@@ -67,7 +67,7 @@ export class TransactionalOffsets {
     };
   }
 
-  /** These partitions are being given up. */
+  /** These partitions are being revoked. */
   abandon(partitions: readonly ConsumerPartition[]): void {
     if (this.#options.autoCommit) return;
     const given = new Set(partitions.map(({ name }) => name));

@@ -1,8 +1,8 @@
-// The addresses of brokers, in the order in which to ask them. Brokers that recently failed to answer are asked last.
+// The addresses of brokers, in the order in which to query them. Brokers that recently failed to respond are queried last.
 import type { Clock } from '@tidemark/core';
 import type { BrokerInfo } from './cluster-info.ts';
 
-/** How long a broker that failed to answer is asked only after all others. */
+/** How long a broker that failed to respond is queried only after all others. */
 const SUSPECT_MS = 10_000;
 
 export class BrokerAddresses {
@@ -28,7 +28,7 @@ export class BrokerAddresses {
     return [...new Set([...known, ...this.#bootstrap])];
   }
 
-  /** Without brokers that recently failed to answer. */
+  /** Without brokers that recently failed to respond. */
   get trusted(): readonly string[] {
     const nowMs = this.#clock.monotonicMs();
     return this.all.filter((address) => (this.#suspectedUntil.get(address) ?? -Infinity) <= nowMs);

@@ -1,6 +1,6 @@
 // The client's view of the cluster: brokers, topics and leaders. Refreshed on errors that prove it stale, after metadata.max.age.ms, and
 // for unknown topics. Only one refresh runs at a time; requests made meanwhile wait for the next one. While a leader is in doubt, the
-// client also watches one broker for changes and polls the others. Brokers that recently failed to answer are asked last. A partition
+// client also watches one broker for changes and polls the others. Brokers that recently failed to respond are queried last. A partition
 // never returns to an older leader epoch (KIP-320).
 import { backoffMs, type BackoffRange } from '@tidemark/async';
 import { partitionName, TidemarkError, type Clock, type Timer } from '@tidemark/core';
@@ -47,7 +47,7 @@ interface Waiter {
   readonly resolve: (info: TopicInfo) => void;
   readonly reject: (error: Error) => void;
   readonly timers: readonly Timer[];
-  /** A broker asked after the wait began has answered that the topic does not exist. */
+  /** A broker queried after the wait began has responded that the topic does not exist. */
   isUnknown: boolean;
   /** `unknownTopicTimeoutMs` have elapsed. */
   isLate: boolean;
@@ -73,7 +73,7 @@ export class ClusterMetadata {
   readonly #listeners = new Set<() => void>();
   readonly #waiters = new Set<Waiter>();
   readonly #watch: MetadataWatch;
-  /** `metadataOffset` of the last answer to `#watch`. */
+  /** `metadataOffset` of the last response to `#watch`. */
   #watchedOffset = -1;
   #clusterId = '';
   #controllerId = -1;
@@ -272,7 +272,7 @@ export class ClusterMetadata {
     });
   }
 
-  /** Applies a leader hint from an answer. Returns true if the hint is newer than the metadata and the leader's address is known. */
+  /** Applies a leader hint from a response. Returns true if the hint is newer than the metadata and the leader's address is known. */
   learnLeader(answered: AnsweredPartition, hint: LeaderHint): boolean {
     if (!this.#topics.learnLeader(answered, hint)) return false;
     this.#notify();
@@ -294,7 +294,7 @@ export class ClusterMetadata {
     // Keep the backoff after failed refreshes. The timer is already set.
     if (this.#failures > 0 && this.#timer !== undefined) return;
     const { clock, retryBackoff } = this.#options;
-    // Wait before asking again: the leader is probably still missing, and a live watch reports changes anyway.
+    // Wait before querying again: the leader is probably still missing, and a live watch reports changes anyway.
     const { isLive, isWanted } = this.#watch;
     const leastMs = isLive && isWanted ? WATCHED_POLL_MS : retryBackoff.firstMs;
     const waitMs = this.#refreshedMs + leastMs - clock.monotonicMs();
@@ -302,7 +302,7 @@ export class ClusterMetadata {
     else void this.#refresh();
   }
 
-  /** The broker does not answer. Ask others for the current leaders and watch another broker. */
+  /** The broker does not respond. Query others for the current leaders and watch another broker. */
   doubt(brokerId: number): void {
     const address = this.address(brokerId);
     if (address !== undefined) {
@@ -312,7 +312,7 @@ export class ClusterMetadata {
     this.refreshSoon();
   }
 
-  /** The address does not answer. Prefer other brokers for some time. */
+  /** The address does not respond. Prefer other brokers for some time. */
   avoid(address: string): void {
     this.#addresses.avoid(address);
   }
@@ -323,7 +323,7 @@ export class ClusterMetadata {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** A broker address for requests that any broker can answer. Rotates with each call and avoids brokers that recently failed to answer. */
+  /** A broker address for requests that any broker can serve. Rotates with each call and avoids brokers that recently failed to respond. */
   anyAddress(): string {
     return this.#addresses.next();
   }
@@ -353,7 +353,7 @@ export class ClusterMetadata {
     for (const { fail } of this.#fresh.splice(0)) fail(error);
   }
 
-  /** One refresh: asks each address once until one answers. Never rejects. */
+  /** One refresh: queries each address once until one responds. Never rejects. */
   async #refresh(): Promise<void> {
     const { clock, maxAgeMs, retryBackoff, random, skipTopicCreation = false } = this.#options;
     this.#refreshing = true;
@@ -377,7 +377,7 @@ export class ClusterMetadata {
     const before = this.#topics.leadersLearned;
     if (response !== undefined) {
       this.#noteUnknown(waiting, response);
-      // The watch would not repeat what an older answer replaces.
+      // The watch would not repeat what an older response replaces.
       const isOutdated = this.#watch.covers(all) && response.metadataOffset < this.#watchedOffset;
       if (isOutdated) this.#settleWaiters();
       else this.#learn(response, all);
@@ -390,7 +390,7 @@ export class ClusterMetadata {
     // A leader is still in doubt. Usually the watch reports the new leader, but the watched broker may not know it either.
     const wasFruitless = this.#watch.isWanted && this.#topics.leadersLearned === before;
     this.#fruitlessRefreshes = wasFruitless ? this.#fruitlessRefreshes + 1 : 0;
-    // A refresh requested during this one must still run, since this answer may predate the change.
+    // A refresh requested during this one must still run, since this response may predate the change.
     const soon = !settled || (wasFruitless && !this.#watch.isLive) || this.#wantsMore();
     const attempts = Math.max(this.#failures, this.#fruitlessRefreshes);
     const nextMs = soon
@@ -401,7 +401,7 @@ export class ClusterMetadata {
     this.#refreshIn(nextMs);
   }
 
-  /** Asks one address after another until one answers. A slow broker keeps its chance while the next one is asked. */
+  /** Queries one address after another until one responds. A slow broker keeps its chance while the next one is queried. */
   #send(request: RequestOf<typeof clusterService.GetMetadata>): Promise<MetadataResponse | undefined> {
     const { connections, clock, requestTimeoutMs } = this.#options;
     const addresses = this.#addresses.roundRobin();
@@ -505,7 +505,7 @@ export class ClusterMetadata {
 
   /**
    * The error for a topic or partition that is still unknown after `waitedMs`: UNKNOWN_TOPIC_OR_PARTITION, or REQUEST_TIMED_OUT if no
-   * broker answered. Partition -1 refers to the topic.
+   * broker responded. Partition -1 refers to the topic.
    */
   missingError({ topic: name, partition }: TopicPartition, waitedMs: number): TidemarkError {
     const info = this.#topics.get(name);

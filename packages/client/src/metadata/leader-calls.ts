@@ -1,4 +1,4 @@
-// Requests that only a partition's leader can answer: offset lookups, epoch end offsets and record deletion. Groups partitions by leader
+// Requests that only a partition's leader can serve: offset lookups, epoch end offsets and record deletion. Groups partitions by leader
 // and retries with backoff on retriable errors until the timeout. When a new leader becomes known, the client retries at once and no
 // longer waits for the old leader, which may be frozen.
 import { Backoff, type BackoffRange } from '@tidemark/async';
@@ -44,7 +44,7 @@ export class LeaderCalls {
   }
 
   /**
-   * Returns the answers in the order of `targets`. Rejects with the first non-retriable error, or with REQUEST_TIMED_OUT after
+   * Returns the responses in the order of `targets`. Rejects with the first non-retriable error, or with REQUEST_TIMED_OUT after
    * `timeoutMs`.
    */
   async call<T extends TopicPartition, A extends PartitionAnswer>(
@@ -63,7 +63,7 @@ export class LeaderCalls {
       const { leadersLearned } = metadata;
       const isCutOff = deadlineMs - clock.monotonicMs() < SLOW_RESPONSE_MS;
       const error = await this.#round(open, request, responses, deadlineMs);
-      // If the deadline has ended the request, an earlier answer says more.
+      // If the deadline has ended the request, an earlier response says more.
       if (!(isCutOff && error?.error === 'REQUEST_TIMED_OUT')) lastError = error ?? lastError;
       else lastError ??= error;
       if (responses.size === targets.length) return targets.map((target) => responses.get(target)!);
@@ -93,7 +93,7 @@ export class LeaderCalls {
     return response!;
   }
 
-  /** Resolves after the pause, or earlier if a new leader of an unanswered partition becomes known. */
+  /** Resolves after the backoff, or earlier if a new leader of a pending partition becomes known. */
   #pause<T extends TopicPartition, A>(
     pauseMs: number,
     targets: readonly T[],
@@ -167,7 +167,7 @@ export class LeaderCalls {
     return retriableError;
   }
 
-  /** Returns the answer, but rejects if the broker is slow and no longer leads any of the partitions. */
+  /** Returns the response, but rejects if the broker is slow and no longer leads any of the partitions. */
   #whileLed<A>(leaderId: number, group: readonly TopicPartition[], requested: Promise<A>): Promise<A> {
     const { metadata, clock } = this.#options;
     return new Promise((resolve, reject) => {

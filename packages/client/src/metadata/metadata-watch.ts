@@ -44,7 +44,7 @@ export class MetadataWatch {
   #holders = 0;
   #holdersOfAll = 0;
   #failures = 0;
-  /** For the end of the watch, the first answer or the next attempt. */
+  /** For the end of the watch, the first response or the next attempt. */
   #timer: Timer | undefined;
   #live = false;
   #closed = false;
@@ -149,7 +149,7 @@ export class MetadataWatch {
     this.#timer = clock.setTimer(FIRST_RESPONSE_MS, ended);
   }
 
-  /** Tries the next address at once. Pauses when all addresses have failed. */
+  /** Tries the next address at once. Backs off when all addresses have failed. */
   #failed(): void {
     const { clock, random, addressCount } = this.#options;
     this.#drop();

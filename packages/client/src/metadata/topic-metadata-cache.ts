@@ -1,4 +1,4 @@
-// The topics in the client's metadata, and the errors of those that brokers do not describe. A partition never returns to an older leader
+// The topics in the client's metadata, and the errors of topics that brokers do not describe. A partition never returns to an older leader
 // epoch (KIP-320). Synchronous.
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, type clusterService, type ResponseOf } from '@tidemark/grpc';
@@ -6,7 +6,7 @@ import type { TopicInfo } from './cluster-info.ts';
 
 export type TopicMetadataResponse = ResponseOf<typeof clusterService.GetMetadata>['topics'][number];
 
-/** The partition that an answer refers to. `topicId` is empty if the answer lacks it. */
+/** The partition that a response refers to. `topicId` is empty if the response lacks it. */
 export interface AnsweredPartition {
   readonly topic: string;
   readonly topicId: string;
@@ -58,7 +58,7 @@ export class TopicMetadataCache {
     this.#errors.delete(name);
     const last = this.#topics.get(name);
     const known = last?.id === id ? last.partitions : [];
-    // The partition count only grows. An answer with fewer partitions comes from a broker that lags behind.
+    // The partition count only grows. A response with fewer partitions comes from a broker that lags behind.
     const partitions = [...known];
     for (const heard of topic.partitions) {
       const before = known[heard.partition];

@@ -5,7 +5,7 @@ import type { ClusterMetadata } from './cluster-metadata.ts';
 
 export interface UnknownTopicsOptions {
   readonly metadata: Pick<ClusterMetadata, 'waitForTopic'>;
-  /** Timeout of one lookup, which is repeated until a broker answers. */
+  /** Timeout of one lookup, which is repeated until a broker responds. */
   readonly requestTimeoutMs: number;
   readonly reportError: (error: TidemarkError) => void;
 }
@@ -35,7 +35,7 @@ export class UnknownTopics {
         if (!(error instanceof TidemarkError)) throw error;
         if (this.#wanted !== wanted) return;
         if (error.error === 'UNKNOWN_TOPIC_OR_PARTITION') reportError(error);
-        // Other errors are reported when the topic is read. Without an answer from a broker, try again.
+        // Other errors are reported when the topic is read. Without a response from a broker, try again.
         if (error.error !== 'REQUEST_TIMED_OUT' && error.error !== 'NETWORK_EXCEPTION') return;
       }
     }

@@ -6,11 +6,11 @@ export interface ExplainedReplica {
   readonly role: 'leader' | 'follower' | 'changing' | 'absent' | 'unopened' | 'unknown';
   readonly membership: 'in-sync' | 'eligible' | 'out-of-sync';
   readonly fenced: boolean;
-  /** -1 if unknown. For a replica that does not answer, the values come from the leader. */
+  /** -1 if unknown. For a replica that does not respond, the values come from the leader. */
   readonly logStartOffset: number;
   readonly highWatermark: number;
   readonly logEndOffset: number;
-  /** The offset that the replica has acknowledged to the leader. -1 for the leader itself, or if it does not answer. */
+  /** The offset that the replica has acknowledged to the leader. -1 for the leader itself, or if it does not respond. */
   readonly acknowledgedOffset: number;
   readonly flushedOffset: number;
   readonly leaderEpoch: number;
@@ -23,7 +23,7 @@ export interface ExplainedReplica {
   readonly note: string;
 }
 
-/** The highest high watermark among the answers. Without the leader's answer, the actual value may be higher. */
+/** The highest high watermark among the responses. Without the leader's response, the actual value may be higher. */
 export interface KnownHighWatermark {
   readonly offset: number;
   readonly brokerId: number;

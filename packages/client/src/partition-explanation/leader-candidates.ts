@@ -69,7 +69,7 @@ export function leaderCandidatesOf(
     });
 }
 
-/** If an in-sync replica is missing on its broker, it was either just created or its disk was lost. The metadata cannot tell which. */
+/** If an in-sync replica is missing on its broker, it was either just created or its disk was lost. The metadata does not show which. */
 function cleanLoss({ role }: ExplainedReplica): CandidateLoss {
   const text =
     role === 'absent'
@@ -123,7 +123,7 @@ function lossOf(
 }
 
 /**
- * The offset below which the replica certainly has all records. For a replica that does not answer, this is what it has acknowledged to
+ * The offset below which the replica certainly has all records. For a replica that does not respond, this is what it has acknowledged to
  * the leader. -1 if unknown.
  */
 function durableEnd({ role, logEndOffset, acknowledgedOffset }: ExplainedReplica): number {

@@ -1,5 +1,5 @@
 // Explains a partition's state to an operator: whether it is writable, which replicas can become leader, what would be lost, and what to
-// do next. Pure. Reports missing information as unknown and makes no assumptions about brokers that do not answer. Candidates are in the
+// do next. Pure. Reports missing information as unknown and makes no assumptions about brokers that do not respond. Candidates are in the
 // controller's order (packages/controller/src/partitions/partition-change.ts).
 import type { PartitionSituation } from '../admin/partition-situation.ts';
 import {

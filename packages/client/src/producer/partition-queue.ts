@@ -1,8 +1,8 @@
 // The batches of one partition, from closing to completion. Only this class determines their order. Synchronous and without a clock.
 //
-// After a failure, the queue sends nothing until all in-flight batches are answered or their connection is lost. It then resends the
+// After a failure, the queue sends nothing until all in-flight batches have a response or their connection is lost. It then resends the
 // returned batches in order with their original sequence numbers. Batches therefore never overtake each other, and the leader sees no
-// temporary gaps. If sequence numbers become unusable, because a batch was given up or the leader lost its producer state, the queue
+// temporary gaps. If sequence numbers become unusable, because a batch was abandoned or the leader lost its producer state, the queue
 // raises the partition's producer epoch and restarts at sequence 0. This fences requests that are still in transit (KIP-360). The queue
 // does not raise the epoch while a sent batch may have been stored without an acknowledgement, since it would then be stored twice.
 // Batches before the failed one are resent first. Batches after it keep their sequence numbers, so that the leader can detect a gap.
@@ -167,7 +167,7 @@ export class PartitionQueue {
   }
 
   /**
-   * Gives up a batch that may have been stored. Batches sent after it may have been stored too, and a new epoch would store them twice.
+   * Abandons a batch that may have been stored. Batches sent after it may have been stored too, and a new epoch would store them twice.
    * They are therefore resent unchanged, and the sequence is reset only if the leader reports a gap. If no batch was sent after it, the
    * sequence is reset now, because the batch's sequence numbers may be missing forever. Returns true if this started a reset.
    */
@@ -225,7 +225,7 @@ export class PartitionQueue {
     return all;
   }
 
-  /** Expired batches that are in flight. They stay until they are answered. */
+  /** Expired batches that are in flight. They stay until they get a response. */
   overdue(isOld: (batch: ProducerBatch) => boolean): ProducerBatch[] {
     return this.#inFlight.filter((batch) => !batch.settled && isOld(batch));
   }

@@ -1,5 +1,5 @@
-// The produce stream to one broker, with a limited number of requests in flight. Answers are matched by correlation id. If the stream
-// breaks or an answer times out, the stream is closed and all in-flight requests fail, oldest first, with an unknown outcome. A closed
+// The produce stream to one broker, with a limited number of requests in flight. Responses are matched by correlation id. If the stream
+// breaks or a response times out, the stream is closed and all in-flight requests fail, oldest first, with an unknown outcome. A closed
 // stream sends nothing more.
 import { TidemarkError, type BufferPool, type Clock, type Timer } from '@tidemark/core';
 import {
@@ -20,7 +20,7 @@ type Stream = CallStream<ProduceStreamMessage, StreamResponse>;
 export interface ProduceConnectionOptions<Request> {
   readonly channel: Connection;
   readonly clock: Clock;
-  /** For the frames of requests that get an answer. */
+  /** For the frames of requests that get a response. */
   readonly frames: BufferPool;
   readonly requestTimeoutMs: number;
   /** Maximum number of requests in flight. */
@@ -166,7 +166,7 @@ export class ProduceConnection<Request> {
     this.#options.onBroken(requests, error);
   }
 
-  /** Uses a single timer for the oldest request. It checks again when it fires, since answers may arrive out of order. */
+  /** Uses a single timer for the oldest request. It checks again when it fires, since responses may arrive out of order. */
   #watch(): void {
     if (this.#timer !== undefined) return;
     const [oldest] = this.#pending.values();

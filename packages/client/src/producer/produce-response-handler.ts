@@ -35,7 +35,7 @@ export interface ProduceResponseHandlerOptions {
   readonly onGivenBack: (queue: PartitionQueue) => void;
 }
 
-/** The batches of one partition in one request. They are appended and answered together. */
+/** The batches of one partition in one request. They are appended and acknowledged together. */
 export interface SentBatches {
   readonly queue: PartitionQueue;
   /** Contains more than one batch only if none of them was sent before. */
@@ -66,7 +66,7 @@ export class ProduceResponseHandler {
     this.#options = options;
   }
 
-  /** Handles the answer to a request. `response` is undefined with acks=0. */
+  /** Handles the response to a request. `response` is undefined with acks=0. */
   onResponse(sent: readonly SentBatches[], response: ProduceResponse | undefined): void {
     sent.forEach((entry, index) => {
       if (response === undefined) this.#succeedAll(entry, WRITTEN);
@@ -89,7 +89,7 @@ export class ProduceResponseHandler {
     onReleased(batch);
   }
 
-  /** Handles a request without an answer. The outcome of its batches is unknown. */
+  /** Handles a request without a response. The outcome of its batches is unknown. */
   lost(sent: readonly SentBatches[], error: TidemarkError): void {
     for (const entry of sent) this.#failedAll(entry, error, true);
   }
@@ -163,7 +163,7 @@ export class ProduceResponseHandler {
     this.#options.onReleased(batch);
   }
 
-  /** `atOnce` skips the pause before the next attempt, because it goes to another broker. */
+  /** `atOnce` skips the backoff before the next attempt, because it goes to another broker. */
   #failed(entry: SentBatch, error: TidemarkError, retriable: boolean, atOnce = false): void {
     const { queue, batch } = entry;
     const { metadata, identity, metrics } = this.#options;
@@ -241,7 +241,7 @@ function shareSequence({ identity }: ProducerBatch, parts: readonly ProducerBatc
   }
 }
 
-/** Brokers answer in request order. The search handles one that does not. */
+/** Brokers respond in request order. The search handles one that does not. */
 function resultFor(
   batch: ProducerBatch,
   response: ProduceResponse,

@@ -40,7 +40,7 @@ export interface ProducerIdentityOptions {
   readonly retryBackoff: BackoffRange;
   /** A producer id is available. */
   readonly onReady: () => void;
-  /** The brokers refuse to assign an id, e.g. because the client is not authorized. Records must not wait for one. */
+  /** The brokers reject the request for an id, e.g. because the client is not authorized. Records must not wait for one. */
   readonly onRefused: (error: TidemarkError) => void;
 }
 

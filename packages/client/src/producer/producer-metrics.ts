@@ -11,7 +11,7 @@ export interface ProducerMetrics {
   batchesRetried: number;
   /** Batches split because they exceeded max.request.size after compression or the broker's limit. */
   batchesSplit: number;
-  /** Answers that reported a batch as a duplicate. */
+  /** Responses that reported a batch as a duplicate. */
   duplicatesAnswered: number;
   /** Number of times a partition's producer epoch was raised. */
   epochBumps: number;
@@ -25,7 +25,7 @@ export interface ProducerMetrics {
   bufferedBytes: number;
   /** Gauge: records waiting for memory or metadata. */
   recordsWaiting: number;
-  /** Gauge: requests waiting for an answer. */
+  /** Gauge: requests waiting for a response. */
   requestsInFlight: number;
 }
 

@@ -1,5 +1,5 @@
-// Sends queued batches, using one stream per leader. `ProduceResponseHandler` handles the answers. Event-driven: new batches, answers, metadata
-// changes and expired pauses call `wake`, and a single pass then sends everything that may be sent. A new leader ends the backoff of its
+// Sends queued batches, using one stream per leader. `ProduceResponseHandler` handles the responses. Event-driven: new batches, responses, metadata
+// changes and expired backoffs call `wake`, and a single pass then sends everything that may be sent. A new leader ends the backoff of its
 // partition and of the leading broker.
 import { BufferPool, DeadlineTimer, TidemarkError, type Timer } from '@tidemark/core';
 import { encodeProduceStreamRequest, type ProduceEntry } from '@tidemark/grpc';
@@ -35,14 +35,14 @@ interface Broker {
   stuckAtMs: number;
   /** Maximum request size that the broker accepts: `max.request.size`, or less after it has rejected a request. */
   maxRequestBytes: number;
-  /** Runs while the broker has unanswered batches of partitions that it no longer leads. */
+  /** Runs while the broker has in-flight batches of partitions that it no longer leads. */
   deposedTimer: Timer | undefined;
 }
 
 /** Limit for the unused request frames that a producer keeps, in bytes. */
 const MAX_IDLE_FRAME_BYTES = 4 * 1024 * 1024;
 /**
- * How long a former leader may take to answer for its batches. A live broker rejects them as soon as it learns about the election. A
+ * How long a former leader may take to respond for its batches. A live broker rejects them as soon as it learns about the election. A
  * frozen or disconnected one would hold them until request.timeout.ms.
  */
 const DEPOSED_RESPONSE_MS = 500;
@@ -218,7 +218,7 @@ export class ProducerSender {
       metadata.refreshSoon();
       return undefined;
     }
-    // Wait for the old leader's answers. Otherwise, a batch that it still appends could be stored after a later one.
+    // Wait for the old leader's responses. Otherwise, a batch that it still appends could be stored after a later one.
     if (queue.inFlight > 0 && queue.leaderId !== leader.id) return undefined;
     const broker = this.#broker(leader);
     broker.backoff.resetIfNewLeader(learnedAt);
@@ -265,7 +265,7 @@ export class ProducerSender {
 
   /**
    * Takes the next batch and those behind it that fit into the request. They are appended, replicated and synced together. A batch that
-   * was sent before goes alone, because a leader that already has it answers only for that batch.
+   * was sent before goes alone, because a leader that already has it responds only for that batch.
    */
   #take(
     queue: PartitionQueue,
@@ -362,7 +362,7 @@ export class ProducerSender {
     const { metrics, clock, settings, metadata } = this.#options;
     metrics.connectionsLost += 1;
     metrics.requestsInFlight -= requests.length;
-    // The throttle time belonged to the failed stream, which can no longer deliver quota changes. The next answer contains a new one.
+    // The throttle time belonged to the failed stream, which can no longer deliver quota changes. The next response contains a new one.
     broker.throttledUntilMs = 0;
     stuck(broker, clock.monotonicMs());
     broker.backoff.begin(settings.reconnectBackoff, this.#options);

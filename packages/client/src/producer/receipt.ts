@@ -1,4 +1,4 @@
-// The result of a record: its offset, and how durable it was when the leader answered.
+// The result of a record: its offset, and how durable it was when the leader responded.
 import type { TidemarkError } from '@tidemark/core';
 
 export interface Receipt {
@@ -12,11 +12,11 @@ export interface Receipt {
   readonly timestampMs: number;
   /** -1 with acks=0. */
   readonly leaderEpoch: number;
-  /** In-sync replicas when the leader answered. Empty with acks=0. */
+  /** In-sync replicas when the leader responded. Empty with acks=0. */
   readonly inSyncReplicas: readonly number[];
   /** True if the leader had synced the record to disk, false if it was only in the page cache. */
   readonly onDisk: boolean;
-  /** The leader already had the record: an earlier attempt succeeded, but its answer was lost. */
+  /** The leader already had the record: an earlier attempt succeeded, but its response was lost. */
   readonly duplicate: boolean;
   /** Set if the record was dropped because its job ID (header `tidemark.job.id`) is taken. No record has its offset then. */
   readonly isDuplicateJob?: true;

@@ -1,5 +1,5 @@
 // Fails batches that cannot be delivered: after delivery.timeout.ms, without a producer ID, or because their transaction is aborted. Batches
-// in flight keep their memory and position until they are answered, because they may still be on the wire.
+// in flight keep their memory and position until they get a response, because they may still be on the wire.
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import type { Clock } from '@tidemark/core';
 import type { PartitionQueue } from './partition-queue.ts';
@@ -38,7 +38,7 @@ export class UndeliveredBatches {
     this.#timer.setAt(Math.max(now, this.#deadlineMs(oldestMs)));
   }
 
-  /** Fails all records that are not in flight, including those that wait for memory or metadata. */
+  /** Fails all records that are not in flight, including records that wait for memory or metadata. */
   failAll(error: TidemarkError): void {
     this.#options.accumulator.failWaiting(error);
     this.failBatches(() => error);

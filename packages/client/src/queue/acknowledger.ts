@@ -54,7 +54,7 @@ export class Acknowledger {
   readonly #options: AcknowledgerOptions;
   /** What is not sent yet, by partition. */
   readonly #waiting = new Map<string, Acknowledgement[]>();
-  /** Brokers with a request in flight, or with a pause after an error. */
+  /** Brokers with a request in flight, or with a backoff after an error. */
   readonly #busy = new Set<number>();
   /** By ID, for the brokers whose last request failed. */
   readonly #backoffs = new Map<number, Backoff>();
@@ -110,16 +110,16 @@ export class Acknowledger {
     });
   }
 
-  /** Tells these brokers that the member reads no more, so that others get its records at once instead of when their locks expire. */
+  /** Notifies these brokers that the member reads no more, so that others get its records at once instead of when their locks expire. */
   async leave(addresses: Iterable<string>, timeoutMs: number): Promise<void> {
     const { calls, settings } = this.#options;
     const request = { groupId: settings.groupId, memberId: this.#memberId, leaving: true };
-    // A broker that does not answer would only delay the end of the application.
+    // A broker that does not respond would only delay the end of the application.
     const limitMs = Math.max(1, Math.min(timeoutMs, SLOW_RESPONSE_MS));
     await Promise.allSettled([...addresses].map((address) => calls.acknowledge(address, request, limitMs)));
   }
 
-  /** Gives up what is not stored yet. Call it after the connections are closed. */
+  /** Abandons what is not stored yet. Call it after the connections are closed. */
   close(): void {
     this.#closing.abort();
     this.#flush();

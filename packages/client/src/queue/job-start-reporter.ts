@@ -1,4 +1,4 @@
-// Tells the brokers which records the application has started, because only these count as attempts if the consumer crashes.
+// Reports to the brokers which records the application has started, because only these count as attempts if the consumer crashes.
 //
 // Contract: a job that is soon finished costs no request. If the consumer crashes before it has reported a start, its records become suspects.
 // These are started only after the broker has stored that, so a record that always crashes its consumer runs out of attempts.
@@ -32,7 +32,7 @@ const REPORT_MS = 100;
 /** How long a confirmed suspect waits for the application, which may have turned to something else, in ms. */
 const TAKE_MS = 100;
 
-/** A suspect that has run for this part of the lock time without a crash is taken to be a long job, and the next one starts beside it. */
+/** A suspect that has run for this part of the lock time without a crash is assumed to be a long job, and the next one starts beside it. */
 const ALONE_PART = 1 / 3;
 
 export class JobStartReporter<K, V> {
@@ -59,7 +59,7 @@ export class JobStartReporter<K, V> {
     return this.#starting === undefined ? 0 : 1;
   }
 
-  /** The application has asked for a job and is about to get a suspect. If it got another job first, the suspect would count without running. */
+  /** The application has requested a job and is about to get a suspect. If it got another job first, the suspect would count without running. */
   get isConfirming(): boolean {
     return this.#starting?.isConfirmed === false && this.#nowMs < this.#starting.untilMs;
   }

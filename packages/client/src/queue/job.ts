@@ -51,7 +51,7 @@ const LOCK_MARGIN = 0.05;
  */
 export class Job<K, V> {
   readonly record: ConsumerRecord<K, V>;
-  /** 1 for the first attempt. After `share.delivery.count.limit` attempts, the group gives the record up. */
+  /** 1 for the first attempt. After `share.delivery.count.limit` attempts, the group archives the record. */
   readonly deliveryCount: number;
   readonly #context: JobContext<K, V>;
   readonly #locked: LockedRecords;

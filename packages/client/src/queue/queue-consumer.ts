@@ -241,7 +241,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     this.#acknowledger.close();
   }
 
-  /** Joins the group when the application asks for the first job, and again after an error. */
+  /** Joins the group when the application requests the first job, and again after an error. */
   #join(): void {
     if (this.#membership !== undefined || this.#failure !== undefined) return;
     const { topics } = this.#options;

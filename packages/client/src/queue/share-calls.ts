@@ -1,7 +1,7 @@
 // Sends the requests of a queue consumer to brokers. Those to the same broker share a stream, because a call of its own costs several times as much
 // as a message.
 //
-// Contract: every call settles. If a response is late, the stream is closed, so that the broker locks no records for a call that was given up. The
+// Contract: every call settles. If a response is late, the stream is closed, so that the broker locks no records for a call that was abandoned. The
 // other calls to the broker then fail with NETWORK_EXCEPTION, and their outcome is unknown.
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import { errorFromStatus, logService } from '@tidemark/grpc';

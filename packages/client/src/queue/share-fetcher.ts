@@ -1,7 +1,7 @@
 // Fetches records of a share group ahead of the application, with one long poll to each broker that leads assigned partitions.
 //
 // Contract: records that the application does not take within half of their lock time, or with a `JobPrefetchWindow` within moments, are returned to
-// the group. Nothing is fetched then until the application asks again.
+// the group. Nothing is fetched then until the application requests more.
 import { Backoff, settledWithin, sleep } from '@tidemark/async';
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail } from '@tidemark/grpc';
@@ -54,7 +54,7 @@ export class ShareFetcher<K, V> {
   readonly #starts: JobStartReporter<K, V>;
   /** The long polls, by broker. */
   readonly #polls = new Map<number, Promise<void>>();
-  /** Partitions with an error, and when to ask for them again. */
+  /** Partitions with an error, and when to fetch them again. */
   readonly #pausedUntilMs = new Map<string, number>();
   readonly #reportedErrors = new Map<string, string>();
   readonly #closing = new AbortController();
@@ -65,7 +65,7 @@ export class ShareFetcher<K, V> {
   readonly usedAddresses = new Set<string>();
   #memberId = '';
   #partitions: readonly TopicPartition[] = [];
-  /** The application does not ask for records. */
+  /** The application does not request records. */
   #isPaused = false;
   #leaderCount = 0;
   readonly #backoff: Backoff;
@@ -113,7 +113,7 @@ export class ShareFetcher<K, V> {
     return undefined;
   }
 
-  /** A job is acknowledged or lost. With an exact limit, there may be room for another record. */
+  /** A job is acknowledged or lost. With an exact limit, there may be capacity for another record. */
   jobEnded(): void {
     this.#starts.jobEnded();
     if (this.#options.settings.isExact && this.#polls.size < this.#leaderCount) this.#poll();

@@ -37,7 +37,7 @@ export class ReplySender {
     requireBytes(value);
     const isLate = this.#isLate(address);
     if (isLate && !evenIfLate) return false;
-    // Asks meanwhile, so that the reply does not wait for the answer.
+    // Checks meanwhile, so that the reply does not wait for the response.
     const isGone = this.#requesters.isGone(address);
     const { topic, partition, correlationId } = address;
     this.#producer ??= new Producer({ ...sharedOptions(this.#options), config: this.#config() });

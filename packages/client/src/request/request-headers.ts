@@ -1,5 +1,5 @@
-// The headers of requests and replies. Those of Spring for Apache Kafka, so that its listeners can answer requests (`@SendTo`), and
-// `Consumer.reply` answers those of its ReplyingKafkaTemplate.
+// The headers of requests and replies. Those of Spring for Apache Kafka, so that its listeners can respond to requests (`@SendTo`), and
+// `Consumer.reply` responds to those of its ReplyingKafkaTemplate.
 import { Buffer } from 'node:buffer';
 import { EXPIRATION_HEADER, REPLY_TOPIC_HEADER } from '@tidemark/core';
 import type { RecordHeader } from '@tidemark/record';

@@ -9,10 +9,10 @@ interface Response {
   readonly isGone: Promise<boolean>;
 }
 
-/** An answer is used for this long, so that a requester with many requests costs one question per second. */
+/** A response is used for this long, so that a requester with many requests costs one lookup per second. */
 const FRESH_MS = 1_000;
 const TIMEOUT_MS = 1_000;
-/** The oldest answers are forgotten. */
+/** The oldest responses are forgotten. */
 const MAX_RESPONSES = 1_000;
 
 export class RequesterLiveness {
@@ -25,7 +25,7 @@ export class RequesterLiveness {
     this.#calls = calls;
   }
 
-  /** Never rejects. False if no broker has answered, and for requesters of other clients. */
+  /** Never rejects. False if no broker has responded, and for requesters of other clients. */
   isGone({ topic, partition, requesterId }: ReplyAddress): Promise<boolean> {
     if (!requesterId || partition === undefined) return Promise.resolve(false);
     const known = this.#responses.get(requesterId);

@@ -20,7 +20,7 @@ import { describeTransaction, endTransaction } from './transaction-calls.ts';
 import { findTransactionCoordinator } from './transaction-coordinator-client.ts';
 import { PreparedTransactionEnded } from './transaction-errors.ts';
 
-/** The coordinators pause for at least as long between two questions about the same transaction. */
+/** The coordinators wait for at least as long between two questions about the same transaction. */
 const POLL = { firstMs: 10_000, maxMs: 10_000 };
 /** Callbacks that run at the same time, because a database accepts only so many connections. */
 const MAX_CALLBACKS = 10;
@@ -122,7 +122,7 @@ export class CheckBackResponder {
       : preparedTransactionToken(transactionalId, checkBack);
   }
 
-  /** Brokers that do not answer keep their questions for the next poll. */
+  /** Brokers that do not respond keep their questions for the next poll. */
   async #checkBacks(): Promise<readonly CheckBack[]> {
     const { settings, wiring } = this.#options;
     const timeoutMs = settings.requestTimeoutMs;

@@ -69,7 +69,7 @@ export class TransactionManager implements ProducerIdSource {
   #isPrepared = false;
   /** Requests with offsets that may be part of the transaction. */
   #offsetRequests = 0;
-  /** Tell consumers that the offsets they have sent were not committed. */
+  /** Notify consumers that the offsets they have sent were not committed. */
   #onOffsetsAborted: (() => void)[] = [];
   /** Settles with the offsets that are being sent. */
   #offsets: Promise<unknown> = Promise.resolve();
@@ -294,7 +294,7 @@ export class TransactionManager implements ProducerIdSource {
 
   async #end(commit: boolean): Promise<void> {
     const { coordinator, maxBlockMs } = this.#options;
-    // The coordinator does not know the transaction and would refuse to commit it.
+    // The coordinator does not know the transaction and would reject the commit.
     if (!this.#hasRecords && this.#offsetRequests === 0) {
       this.#state = { name: 'none' };
       return;

@@ -1,4 +1,4 @@
-// Tests the admin client against nodes with scripted answers: redirects to the controller, which requests are retried, and how answers
+// Tests the admin client against nodes with scripted responses: redirects to the controller, which requests are retried, and how responses
 // are converted.
 import { Server, ServerCredentials, status, type UntypedServiceImplementation } from '@grpc/grpc-js';
 import { expect } from 'chai';
@@ -8,7 +8,7 @@ import { adminService, clusterService, quorumService } from '@tidemark/grpc';
 import { TestClock, quiet, seededRandom, until } from '../fakes/test-clock.ts';
 import { rejection } from '../fixture.ts';
 
-/** A node's answer, sent at once or later. A number is a gRPC status. */
+/** A node's response, sent at once or later. A number is a gRPC status. */
 type Response = (request: Record<string, unknown>) => object | number | Promise<object>;
 
 class FakeNode {
@@ -119,7 +119,7 @@ describe('admin requests to the controller', () => {
     await until(() => one.requested.length === 1);
     clock.advance(1500);
     expect((await read).nodeId).to.equal(2);
-    // The unresponsive node is asked last for a while.
+    // The unresponsive node is queried last for a while.
     for (let reads = 0; reads < 3; reads++) expect((await both.describeQuorum()).nodeId).to.equal(2);
     expect(one.requested).to.have.length(1);
     await both.close();
@@ -160,7 +160,7 @@ describe('admin requests to the controller', () => {
     const error = await rejection(admin.describeQuorum({ timeoutMs: 10_000 }));
     expect(error.error).to.equal('NOT_CONTROLLER');
     const calls = one.requested.length + two.requested.length;
-    // The pauses grow to a maximum of one second.
+    // The backoff grows to a maximum of one second.
     expect(calls).to.be.above(4).and.below(40);
     expect(clock.monotonicMs() - startedMs).to.be.above(8_000);
   });
@@ -230,7 +230,7 @@ describe('admin requests to an unhealthy cluster', () => {
   it('keep the response of one node if the others are down', async () => {
     node.responses['DescribeCluster'] = () => ({ error: detail('NOT_CONTROLLER'), clusterId: 'c' });
     node.responses['CreateTopics'] = () => ({ results: [{ name: 't', error: detail('NOT_CONTROLLER') }] });
-    // Port 1 is reserved, so nothing listens there. The other node's answer must win in either order.
+    // Port 1 is reserved, so nothing listens there. The other node's response must win in either order.
     for (const brokers of [
       [node.address, '127.0.0.1:1'],
       ['127.0.0.1:1', node.address],

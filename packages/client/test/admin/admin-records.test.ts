@@ -32,7 +32,7 @@ describe('deleteRecords', () => {
     expect(cluster.deletions).to.deep.equal([2, 2, 2]);
   });
 
-  it('reports the last answer, even if the timeout ends a later request', async () => {
+  it('reports the last response, even if the timeout ends a later request', async () => {
     const { cluster, clock } = fixture;
     cluster.addTopic('orders', 1);
     const endMs = clock.monotonicMs() + 60_000;

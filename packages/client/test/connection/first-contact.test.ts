@@ -47,7 +47,7 @@ describe('a client that cannot reach any broker', () => {
     return admin;
   }
 
-  /** Advances time in steps, so that probes can be answered. */
+  /** Advances time in steps, so that probes can complete. */
   async function pass(ms: number): Promise<void> {
     for (let leftMs = ms; leftMs > 0; leftMs -= 1000) {
       await quiet();

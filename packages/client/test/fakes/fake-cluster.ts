@@ -51,17 +51,17 @@ import type { FakeCoordinator } from './fake-coordinator.ts';
 import { FakeTransactions } from './fake-transactions.ts';
 
 export type Fault =
-  /** Store and answer. */
+  /** Store and respond. */
   | 'store'
-  /** Store, but do not answer. */
+  /** Store, but do not respond. */
   | 'lose-answer'
-  /** Neither store nor answer. */
+  /** Neither store nor respond. */
   | 'lose-request'
   /** Store, then close the stream with an error. */
   | 'store-and-cut'
   /** Close the stream with an error. */
   | 'cut'
-  /** Answer with this error without storing. */
+  /** Respond with this error without storing. */
   | ErrorName;
 
 export interface ProduceAttempt {
@@ -588,7 +588,7 @@ function batchesIn(bytes: Uint8Array): readonly Uint8Array[] {
   return batches;
 }
 
-/** Fails the call like a broken transport, with an error and without an answer. */
+/** Fails the call like a broken transport, with an error and without a response. */
 function cut(call: { emit(event: 'error', error: Error): boolean }): void {
   call.emit('error', Object.assign(new Error('cut'), { code: 14, details: 'cut' }));
 }
@@ -616,7 +616,7 @@ export class FakeCluster {
   readonly epochErrors: ErrorName[] = [];
   /** Leader epochs in ListOffsets and OffsetForLeaderEpoch requests. */
   readonly lookupEpochs: (number | null | undefined)[] = [];
-  /** Whether WatchMetadata is answered. */
+  /** Whether WatchMetadata is served. */
   watchable = true;
   /** Decides what happens to an incoming batch. */
   onProduce: (attempt: ProduceAttempt) => Fault = () => 'store';
@@ -634,9 +634,9 @@ export class FakeCluster {
   /** Fetch streams fail as if the client's login was rejected. */
   rejectsLogins = false;
   hintLeaders = true;
-  /** Called before each partition of ListOffsets is answered. */
+  /** Called before the response for each partition of ListOffsets. */
   onListOffset: () => void = () => undefined;
-  /** Called before OffsetForLeaderEpoch is answered. */
+  /** Called before the response to OffsetForLeaderEpoch. */
   onEpochEnd: () => void = () => undefined;
   /** End offsets of all requested deletions. */
   readonly deletions: number[] = [];
@@ -690,7 +690,7 @@ export class FakeCluster {
     for (const broker of this.brokers) broker.announce();
   }
 
-  /** Sends the held answers in the given order. */
+  /** Sends the held responses in the given order. */
   releaseResponses(order?: readonly number[]): void {
     const held = this.heldResponses.splice(0);
     const turns = order ?? held.map((_, index) => index);

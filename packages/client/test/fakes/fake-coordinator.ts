@@ -88,11 +88,11 @@ export class FakeCoordinator {
   readonly requests: PendingRequest[] = [];
   /** The broker that coordinates all groups. */
   brokerId = 1;
-  /** The answer to FindCoordinator. Default: the current coordinator. */
+  /** The response to FindCoordinator. Default: the current coordinator. */
   locate: () => { readonly nodeId: number; readonly host: string; readonly port: number };
-  /** Called before each request except FindCoordinator. Returns an error to send instead, or 'lose' to send no answer. */
+  /** Called before each request except FindCoordinator. Returns an error to send instead, or 'lose' to send no response. */
   onRequest: (requested: PendingRequest) => ErrorName | 'lose' | undefined = () => undefined;
-  /** The topics of the cluster, for groups with the new protocol. */
+  /** The topics of the cluster, for groups with the consumer protocol. */
   topics: () => Iterable<{ readonly name: string; readonly id: TopicId; readonly partitionCount: number }> =
     () => [];
   #knownTopics = '';
@@ -300,7 +300,7 @@ export class FakeCoordinator {
     };
   }
 
-  /** Tells the groups about new, deleted and extended topics. */
+  /** Notifies the groups about new, deleted and extended topics. */
   #checkTopics(): void {
     const topics = [...this.topics()];
     const known = JSON.stringify(topics);

@@ -87,7 +87,7 @@ describe('consumer group member', () => {
     expect(await scenario.read(two, 8)).to.have.length(8);
   });
 
-  it('finishes and commits its current records before it gives up a partition', async () => {
+  it('finishes and commits its current records before it revokes a partition', async () => {
     for (const partition of [0, 1, 2, 3]) scenario.place(partition, ...numbered(2, `p${partition}-`));
     const [one, two] = [scenario.member(), scenario.member()];
     one.subscribe(['orders']);
@@ -302,7 +302,7 @@ describe('consumer group member', () => {
     expect(scenario.committed(2)).to.equal(6);
   });
 
-  it('auto-commits processed records, and again before it gives up a partition', async () => {
+  it('auto-commits processed records, and again before it revokes a partition', async () => {
     scenario.place(0, 'a', 'b');
     const one = scenario.member({ 'max.poll.records': 1 });
     one.subscribe(['orders']);

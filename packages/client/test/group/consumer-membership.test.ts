@@ -1,4 +1,4 @@
-// Members with the new group protocol (KIP-848), against the state machine of the coordinator.
+// Members with the consumer protocol (KIP-848), against the state machine of the coordinator.
 
 import { expect } from 'chai';
 import { until } from '../fakes/test-clock.ts';
@@ -7,7 +7,7 @@ import { GroupScenario, partitionsOf, valuesOf } from './group-scenario.ts';
 
 const consumer = { 'group.protocol': 'consumer' };
 
-describe('a consumer with the new group protocol', () => {
+describe('a consumer that uses the consumer protocol', () => {
   let fixture: Fixture;
   let scenario: GroupScenario;
   beforeEach(async () => {
@@ -41,7 +41,7 @@ describe('a consumer with the new group protocol', () => {
     expect(fixture.coordinator.describe('billing')).to.include({ type: 'consumer', protocol: 'uniform' });
   });
 
-  it('finishes its records before it gives up a partition, and commits them', async () => {
+  it('finishes its records before it revokes a partition, and commits them', async () => {
     scenario.place(3, ...numbered(2));
     const [one, two] = [scenario.member(consumer), scenario.member(consumer)];
     one.subscribe(['orders']);
@@ -79,7 +79,7 @@ describe('a consumer with the new group protocol', () => {
     expect(one.events.some(({ type }) => type === 'lost')).to.equal(true);
   });
 
-  it('joins again if the coordinator has removed it while it gives up partitions', async () => {
+  it('joins again if the coordinator has removed it while it revokes partitions', async () => {
     scenario.place(3, ...numbered(2));
     const [one, two] = [scenario.member(consumer), scenario.member(consumer)];
     one.subscribe(['orders']);
@@ -157,7 +157,7 @@ describe('a consumer with the new group protocol', () => {
     expect(one.assignment).to.have.length(6);
   });
 
-  it('tells the coordinator its rack', async () => {
+  it('reports its rack to the coordinator', async () => {
     const one = scenario.member({ ...consumer, 'client.rack': 'eu-1a' });
     one.subscribe(['orders']);
     await scenario.settles(one);

@@ -8,7 +8,7 @@ import { quiet } from '../fakes/test-clock.ts';
 import { numbered, rejection, startFixture, type Fixture } from '../fixture.ts';
 import { GroupScenario, valuesOf, type Member } from './group-scenario.ts';
 
-/** With the new protocol, the coordinator detects new topics (see the tests of `group`). */
+/** With the consumer protocol, the coordinator detects new topics (see the tests of `group`). */
 const latest = { 'auto.offset.reset': 'latest', 'group.protocol': 'classic' };
 
 const topic = (name: string, count: number, id = name) => ({

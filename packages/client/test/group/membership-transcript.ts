@@ -1,5 +1,5 @@
 // Transcripts of group members: each block has commands, `----` and the output. Only `after` advances the time. The coordinator is the
-// state machine of `group`, and requests and answers pass through their codecs. Partitions and the application are simulated.
+// state machine of `group`, and requests and responses pass through their codecs. Partitions and the application are simulated.
 //
 //   topic NAME COUNT|none              sets the number of partitions
 //   member NAME topics=A,B|pattern=RE [strategy=A,B] [instance=ID] [poll=MS]
@@ -9,7 +9,7 @@
 //   away NAME / here NAME              the application is outside of, or inside, a consumer call
 //   slow NAME MS                       sets the duration of the application's callbacks
 //   move BROKER                        moves the coordinator
-//   answer METHOD ERROR [COUNT]        sets the answer to the next requests; `lose` sends none
+//   answer METHOD ERROR [COUNT]        sets the response to the next requests; `lose` sends none
 //   close NAME
 //   describe
 import { TidemarkError, type ErrorName } from '@tidemark/core';

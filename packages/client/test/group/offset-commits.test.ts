@@ -14,7 +14,7 @@ const settings = {
   retryBackoff: { firstMs: 100, maxMs: 1_000 },
 } as GroupSettings;
 
-/** A group that waits for its leader's assignment, so that the coordinator answers REBALANCE_IN_PROGRESS. */
+/** A group that waits for its leader's assignment, so that the coordinator returns REBALANCE_IN_PROGRESS. */
 function betweenGenerations(isClosing: boolean): {
   readonly clock: TestClock;
   readonly commits: OffsetCommits;
@@ -73,7 +73,7 @@ describe('a commit during a rebalance', () => {
 describe('a pending commit of a member that loses its partitions', () => {
   const at = { topic: 'orders', partition: 0 };
 
-  /** A coordinator that answers on the test's command. */
+  /** A coordinator that responds on the test's command. */
   function slow() {
     const clock = new TestClock();
     const requested: {
@@ -97,7 +97,7 @@ describe('a pending commit of a member that loses its partitions', () => {
         const fail = (): void => reject(new TidemarkError('NETWORK_EXCEPTION', 'no answer'));
         const succeed = (): void => resolve({ error: null, results: [{ error: null }] } as never);
         const { offset } = offsets[0]!;
-        // The second coordinator answers at once.
+        // The second coordinator responds at once.
         if (requested.push({ generationId, offset, fail, succeed }) > 1) succeed();
       });
     };

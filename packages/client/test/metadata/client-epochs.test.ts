@@ -1,4 +1,4 @@
-// Leader epochs in clients (KIP-320): requests carry the known leader epoch, answers under another epoch are rejected, and truncations
+// Leader epochs in clients (KIP-320): requests carry the known leader epoch, responses under another epoch are rejected, and truncations
 // are reported.
 import { expect } from 'chai';
 import {

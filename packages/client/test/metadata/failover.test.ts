@@ -25,7 +25,7 @@ describe('client failover', () => {
   };
   const send = (producer: Producer<string, string>, value = 'a'): Promise<Receipt> =>
     producer.send({ topic: 'orders', value });
-  /** Stops time. A pause that is not ended by an event lasts forever. */
+  /** Stops time. A backoff that is not ended by an event lasts forever. */
   const stopTime = async (): Promise<number> => {
     fixture.clock.hurryMs = 0;
     await quiet();
@@ -85,7 +85,7 @@ describe('client failover', () => {
     expect(fixture.clock.monotonicMs() - stoppedMs).to.equal(0);
   });
 
-  it('pauses briefly if the new leader does not know about its election yet', async () => {
+  it('backs off briefly if the new leader does not know about its election yet', async () => {
     const producer = await started();
     const { sent, stoppedMs } = await attemptInVain(producer);
     fixture.cluster.onProduce = () => 'UNKNOWN_LEADER_EPOCH';
@@ -95,7 +95,7 @@ describe('client failover', () => {
     await until(() => fixture.cluster.attempts.length > tries);
     await quiet();
     fixture.cluster.onProduce = () => 'store';
-    // The first pause (retry.backoff.ms of 100 ms plus 20 %), not the one after ten failures.
+    // The first backoff (retry.backoff.ms of 100 ms plus 20 %), not the one after ten failures.
     fixture.clock.advance(120);
     expect((await sent).leaderEpoch).to.equal(1);
     expect(fixture.clock.monotonicMs() - stoppedMs).to.equal(120);
@@ -108,7 +108,7 @@ describe('client failover', () => {
     const sent = send(producer);
     await until(() => fixture.cluster.heldResponses.length === 1);
     fixture.cluster.holdResponses = false;
-    // The answer names broker 2 and its third epoch, and arrives after the client has learned about the new topic.
+    // The response names broker 2 and its third epoch, and arrives after the client has learned about the new topic.
     const remade = fixture.cluster.remakeTopic('orders').partitions[0]!;
     fixture.clock.advance(1_500);
     await until(() => fixture.cluster.brokers.some(({ watches }) => watches.size > 0));
@@ -145,7 +145,7 @@ describe('client failover', () => {
     const sent = numbered(3).map((value) => send(producer, value));
     await until(() => log.endOffset === 4);
     await quiet();
-    // Without news, the client asks other brokers once an answer is late, and starts to watch.
+    // Without news, the client queries other brokers once a response is late, and starts to watch.
     fixture.clock.advance(1_500);
     await until(() => fixture.cluster.brokers.some(({ watches }) => watches.size > 0));
     await quiet();
@@ -165,7 +165,7 @@ describe('client failover', () => {
     expect(log.values()).to.deep.equal(['first', ...numbered(3)]);
   });
 
-  it('gives a responsive former leader 500 ms to answer pending requests', async () => {
+  it('gives a responsive former leader 500 ms to respond to pending requests', async () => {
     const other = fixture.cluster.addTopic('payments', 1).partitions[0]!;
     const producer = await started();
     await producer.send({ topic: 'payments', value: 'first' });
@@ -232,7 +232,7 @@ describe('client failover', () => {
     expect(consumer.metrics.connectionsLost).to.equal(0);
   });
 
-  it('asks other brokers if the watched one does not learn about a leader', async () => {
+  it('queries other brokers if the watched one does not learn about a leader', async () => {
     const producer = await started();
     const { sent } = await attemptInVain(producer);
     // The watched broker is cut off from the controllers, but the others are not.

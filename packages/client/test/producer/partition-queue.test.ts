@@ -1,4 +1,4 @@
-// The order of batches in a partition. The leader checks sequences like Kafka, and answers are lost, late or out of order.
+// The order of batches in a partition. The leader checks sequences like Kafka, and responses are lost, late or out of order.
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { BatchBuilder } from '@tidemark/record';
@@ -242,7 +242,7 @@ describe('PartitionQueue', () => {
               if (flying.length > 0) respond(flying[0]!);
               return;
             case 'answer late': {
-              // The leader stores batches in order, but the second answer arrives first.
+              // The leader stores batches in order, but the second response arrives first.
               const [first, second] = flying;
               if (first === undefined || second === undefined) return;
               const stored = [first, second].map((batch) => leader.append(batch.bytes));

@@ -74,7 +74,7 @@ describe('ProduceConnection', () => {
     }
   }
 
-  it('reuses the frame of a request after its answer', async () => {
+  it('reuses the frame of a request after its response', async () => {
     const call = await sendAll(1);
     await expectIntact(call);
     expect([frames.usedCount, frames.idleBytes]).to.deep.equal([IDS.length, 0]);

@@ -419,7 +419,7 @@ describe('producer fault handling', () => {
   it('stores the batches behind an expired one exactly once', async () => {
     const producer = fixture.producer({ config: { ...oneByOne, 'linger.ms': 0 } });
     await producer.send({ topic: 'orders', value: 'first' });
-    // The leader appends the batch, but cannot confirm that it was replicated. No answers arrive for more than two minutes.
+    // The leader appends the batch, but cannot confirm that it was replicated. No responses arrive for more than two minutes.
     fixture.cluster.onProduce = () => 'lose-answer';
     const early = rejection(producer.send({ topic: 'orders', value: 'early' }));
     await until(() => log().endOffset === 2);

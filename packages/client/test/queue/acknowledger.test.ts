@@ -1,4 +1,4 @@
-// Acknowledgements against brokers that refuse some of them.
+// Acknowledgements against brokers that reject some of them.
 import { expect } from 'chai';
 import type { ErrorName } from '@tidemark/core';
 import { errorDetail, type ShareAcknowledgeRequest } from '@tidemark/messages';
@@ -114,7 +114,7 @@ describe('acknowledgements of a queue consumer', () => {
     expect(fixture.requests).to.deep.equal(['broker-1 0: 0-0 ACCEPT', 'broker-2 0: 0-0 ACCEPT']);
   });
 
-  it('settle when the lock expires while no broker answers', async () => {
+  it('settle when the lock expires while no broker responds', async () => {
     const fixture = new Fixture();
     fixture.reject = () => 'REQUEST_TIMED_OUT';
     const sent = fixture.acknowledger.send(fixture.locked(0), 'accept');

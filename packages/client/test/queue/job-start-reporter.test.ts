@@ -1,4 +1,4 @@
-// What a queue consumer tells the broker about the jobs that it starts, and when it starts suspects.
+// What a queue consumer reports to the broker about the jobs that it starts, and when it starts suspects.
 import { expect } from 'chai';
 import { TidemarkError } from '@tidemark/core';
 import type { LockedRecords } from '../../src/queue/locked-records.ts';

@@ -1,4 +1,4 @@
-// A requester whose broker accepts connections, but does not answer.
+// A requester whose broker accepts connections, but does not respond.
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect } from 'chai';
 import { Requester } from '@tidemark/client';

@@ -167,7 +167,7 @@ describe('a transactional producer', () => {
     await failed.send({ topic: 'orders', value: 'a' });
     const { transactions } = fixture.cluster;
     const next = producer();
-    // The coordinator answers the first request with a retriable error and aborts the transaction.
+    // The coordinator responds to the first request with a retriable error and aborts the transaction.
     await until(() => transactions.requests.length === 3);
     expect((await rejection(failed.commitTransaction())).error).to.equal('PRODUCER_FENCED');
     await next.transaction(write('b'));

@@ -1,5 +1,5 @@
 // The listeners of a node. A configuration written for Kafka has other names, which are mapped to Tidemark's: the controller listener is
-// PEER, and a client listener such as PLAINTEXT is KAFKA_PLAINTEXT. Brokers register these names, so each one tells its protocol.
+// PEER, and a client listener such as PLAINTEXT is KAFKA_PLAINTEXT. Brokers register these names, so each one identifies its protocol.
 
 import type { BrokerConfig } from './broker-configs.ts';
 import {

@@ -1,4 +1,4 @@
-// The broker settings of Kafka 4.3 that Tidemark does not implement. Those that only tune Kafka are ignored. The others are accepted only
+// The broker settings of Kafka 4.3 that Tidemark does not implement. Settings that only tune Kafka are ignored. The others are accepted only
 // with values that describe what Tidemark does anyway, such as Kafka's defaults. Contract: nothing that affects security or durability is
 // ignored.
 

@@ -1,14 +1,14 @@
 // Broker sessions of the active controller (KIP-631). They are soft state and not part of the metadata log. A newly active controller
 // starts with `reset`, which grants each broker a full session.
 //
-// The owner calls `touch` for each accepted registration and heartbeat, and `onConnectionRefused` for each refused connection. Handlers and duties
-// only read. A session that expires too early only causes a leader change, because broker epochs and leader epochs fence the broker.
+// The owner calls `touch` for each accepted registration and heartbeat, and `onConnectionRefused` for each refused connection. Handlers and periodic
+// tasks only read. A session that expires too early only causes a leader change, because broker epochs and leader epochs fence the broker.
 
 import type { BrokerEpoch, BrokerId, Offset } from '@tidemark/core';
 import type { OfflineReplica } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 
-/** Read access to the sessions for handlers and duties. */
+/** Read access to the sessions for handlers and periodic tasks. */
 export interface SessionsView {
   /**
    * Whether the broker has a valid session and has not refused a connection since it was last heard from. Otherwise, a new incarnation
@@ -127,7 +127,7 @@ export class BrokerSessions implements SessionsView {
 
   /**
    * Records a refused connection. The session ends if connections are refused for the whole timeout without a message from the broker. A
-   * single refusal only allows another incarnation to register. Returns true if this call has ended the session.
+   * single refused connection only allows another incarnation to register. Returns true if this call has ended the session.
    */
   onConnectionRefused(id: BrokerId, nowMs: number): boolean {
     const session = this.#sessions.get(id);
@@ -216,7 +216,7 @@ export class BrokerSessions implements SessionsView {
 }
 
 /**
- * Refused connections seen by an inactive controller, in case it becomes active. Refusals of a broker form a series as long as the gaps
+ * Refused connections seen by an inactive controller, in case it becomes active. Refused connections to a broker form a series as long as the gaps
  * are shorter than the timeout. Older ones are irrelevant, since the broker may be listening again.
  */
 export class RefusedConnections {
@@ -233,7 +233,7 @@ export class RefusedConnections {
     this.#refused.set(id, { sinceMs, lastMs: nowMs });
   }
 
-  /** The first and last refusal of the current series. */
+  /** The first and last refused connection of the current series. */
   of(id: BrokerId, nowMs: number): { readonly sinceMs: number; readonly lastMs: number } | undefined {
     const refused = this.#refused.get(id);
     return refused !== undefined && nowMs - refused.lastMs < this.#refusedTimeoutMs ? refused : undefined;

@@ -1,15 +1,15 @@
-// Decides which brokers to fence before their session expires, because other nodes get no answers from them. This is soft state like the
+// Decides which brokers to fence before their session expires, because other nodes get no responses from them. This is soft state like the
 // sessions. A wrong decision moves leaders, but loses no data.
 //
-// A broker is unreachable if most of its witnesses, and at least two, have had no answer from it for `broker.unreachable.timeout.ms`. The
-// controller's own node is one of the witnesses. A witness only counts while it answers the controller. A node that is cut off itself
+// A broker is unreachable if most of its witnesses, and at least two, have had no response from it for `broker.unreachable.timeout.ms`. The
+// controller's own node is one of the witnesses. A witness only counts while it responds to the controller. A node that is cut off itself
 // therefore cannot accuse others, and in a cluster of two brokers only the session decides. Each host has one vote.
 
 import { hostOf, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import { isWitness } from './broker-witnesses.ts';
 
-/** A broker that has not answered a witness for the whole timeout. */
+/** A broker that has not responded to a witness for the whole timeout. */
 export interface UnresponsiveBroker {
   readonly brokerId: BrokerId;
   readonly brokerEpoch: BrokerEpoch;
@@ -17,7 +17,7 @@ export interface UnresponsiveBroker {
 
 /** Measurements of the controller's own node. */
 export interface LocalProbeResults {
-  /** How long the broker has not answered, in ms. Undefined if it is not probed or its version does not support probes. */
+  /** How long the broker has not responded, in ms. Undefined if it is not probed or its version does not support probes. */
   silentMs(id: BrokerId): number | undefined;
 }
 
@@ -33,7 +33,7 @@ interface Hold {
   readonly holdMs: number;
 }
 
-/** Fraction of the timeout within which a witness must have answered the controller. Reports are valid for the same time. */
+/** Fraction of the timeout within which a witness must have responded to the controller. Reports are valid for the same time. */
 const FRESH_PART = 0.5;
 /** The hold time is reset if the broker has served for this multiple of its last hold without becoming unreachable. */
 const FORGIVEN_AFTER_HOLDS = 10;

@@ -1,4 +1,4 @@
-// Heartbeat: a broker reports its applied metadata offset and its wishes, and receives its state. The states match Kafka's
+// Heartbeat: a broker reports its applied metadata offset and its requested state, and receives its actual state. The states match Kafka's
 // BrokerHeartbeatManager (KIP-631): fenced, unfenced, in controlled shutdown, and free to stop.
 
 import { flag, type FieldsOf } from '@tidemark/codec';
@@ -73,7 +73,7 @@ function nextState(
   return wantShutDown ? LEAVING : UNFENCED;
 }
 
-/** Whether the broker has no more duties, and all brokers that might still contact it know this. */
+/** Whether the broker has no more responsibilities, and all brokers that might still contact it know this. */
 function isReleased({ id, controlledShutdownOffset }: BrokerImage, context: CommandContext): boolean {
   const { image, sessions, nowMs } = context;
   if (needsReconciliation(image, id)) return false;

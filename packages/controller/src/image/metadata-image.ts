@@ -50,7 +50,7 @@ export interface BrokerImage {
   /** The broker has requested a shutdown. Its current incarnation can neither lead partitions nor join the ISR. */
   readonly inControlledShutdown: boolean;
   /**
-   * During a controlled shutdown, the offset of the last record that removed a duty from the broker. It may stop once it leads nothing
+   * During a controlled shutdown, the offset of the last record that removed a responsibility from the broker. It may stop once it leads nothing
    * and all live brokers have applied that record. Otherwise -1.
    */
   readonly controlledShutdownOffset: number;

@@ -3,7 +3,7 @@
 // reassignment (KIP-455).
 //
 // The ISR may become empty. Its last members are then eligible replicas. If those are lost too, the last leader is remembered, or another
-// replica if its disk was lost. A partition is thus never given up while a replica exists that may have its records.
+// replica if its disk was lost. A partition is thus never abandoned while a replica exists that may have its records.
 
 import type { BrokerId, TopicId } from '@tidemark/core';
 import { NO_LEADER, type LeaderId } from '../field-codecs.ts';

@@ -2,7 +2,7 @@
 // without a leader get one when a suitable replica returns.
 //
 // Each command changes a limited number of partitions, so that batches do not grow with the cluster. The remaining work is derived from
-// the image, and the active controller continues it as one of its duties. A broker is not unfenced before its partitions are settled.
+// the image, and the active controller continues it as one of its periodic tasks. A broker is not unfenced before its partitions are settled.
 
 import type { BrokerConfig } from '@tidemark/config';
 import type { BrokerId, TopicId } from '@tidemark/core';

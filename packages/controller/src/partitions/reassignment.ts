@@ -1,5 +1,5 @@
 // Reassignments (KIP-455). During a reassignment, `replicas` contains the target replicas, preferred leader first, followed by those to
-// remove. `addingReplicas` and `removingReplicas` tell them apart. The change that brings all added replicas in sync also completes the
+// remove. `addingReplicas` and `removingReplicas` distinguish them. The change that brings all added replicas in sync also completes the
 // reassignment; see `changePartition`.
 
 import type { BrokerId, TopicName } from '@tidemark/core';

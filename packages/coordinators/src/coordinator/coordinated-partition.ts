@@ -96,7 +96,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
     return error === undefined ? this.submit(request, payloadBytes) : immediateResponse(error);
   }
 
-  /** Why the partition currently cannot answer requests. Reads must check it, too. */
+  /** Why the partition currently cannot serve requests. Reads must check it, too. */
   rejection(): Failure | undefined {
     switch (this.#state) {
       case 'over':
@@ -210,7 +210,7 @@ export class CoordinatedPartition<T extends ShardTypes> implements PartitionWatc
 
   async #load(): Promise<void> {
     const { partition } = this.options;
-    // Tells the state about the high watermark after each chunk, even if it has not moved, so that it keeps a single version of records
+    // Passes the high watermark to the state after each chunk, even if it has not moved, so that it keeps a single version of records
     // below it.
     const onChunk = (): void => this.#eventLoop.committed(partition.highWatermark);
     const failed = await loadPartition(this.options, this.#shard, this.sleeper, onChunk);

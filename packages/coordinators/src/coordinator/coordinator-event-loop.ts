@@ -113,7 +113,7 @@ export class CoordinatorEventLoop<T extends ShardTypes> {
     });
   }
 
-  /** The last input. Answers all waiting requests. */
+  /** The last input. Responds to all waiting requests. */
   resign(): void {
     for (const timer of [this.#ticks, this.#replyDeadlines, this.#linger]) timer.cancel();
     this.#turnEnd?.cancel();

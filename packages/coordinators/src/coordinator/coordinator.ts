@@ -2,7 +2,7 @@
 // partition of a request by the hash of its key, such as a group ID.
 //
 // Contract: call `follow` before the replica manager opens its partitions. Every request gets a response, at worst an error that names the
-// coordinator. `close` answers all waiting requests and rejects later ones.
+// coordinator. `close` responds to all waiting requests and rejects later ones.
 
 import type { MetadataImage } from '@tidemark/controller';
 import {
@@ -126,7 +126,7 @@ export class Coordinator<
     return { partitions, waitingRequests, uncommittedBytes };
   }
 
-  /** Answers all waiting requests. Clients then look up the coordinator again. */
+  /** Responds to all waiting requests. Clients then look up the coordinator again. */
   close(): void {
     this.#isClosed = true;
     this.#unfollow?.();

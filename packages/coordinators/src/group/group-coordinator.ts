@@ -151,7 +151,7 @@ export class GroupCoordinator {
     if (this.#coordinator.find(groupId) !== served) {
       return failure('NOT_COORDINATOR', 'the coordinator changed while the group joined the transaction');
     }
-    // Older clients keep their epoch, so only the transaction coordinator can tell whether the marker has ended this transaction.
+    // Older clients keep their epoch, so only the transaction coordinator can determine whether the marker has ended this transaction.
     const marker = served.latestMarker(producerId);
     if (marker === before || marker?.transactionVersion === 2) return undefined;
     const message = 'a transaction of this producer ended while the group joined it: try again';
@@ -176,7 +176,7 @@ export class GroupCoordinator {
     return isFailure(found) ? found : found.checkEpoch(groupId, memberId, memberEpoch);
   }
 
-  /** Whether this broker knows the member as one that uses the new protocol (KIP-848). */
+  /** Whether this broker knows the member as one that uses the consumer protocol (KIP-848). */
   hasEpoch(groupId: string, memberId: string): boolean {
     const found = this.#coordinator.find(groupId);
     return !isFailure(found) && found.hasEpoch(groupId as GroupId, memberId as MemberId);
@@ -258,7 +258,7 @@ export class GroupCoordinator {
     return this.#coordinator.status;
   }
 
-  /** Answers all waiting requests. Clients then look up the coordinator again. */
+  /** Responds to all waiting requests. Clients then look up the coordinator again. */
   async close(): Promise<void> {
     this.#stopListening?.();
     this.#coordinator.close();

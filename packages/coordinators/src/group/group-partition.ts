@@ -228,7 +228,7 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     this.#deletedTopics.cutOff(endOffset);
   }
 
-  /** Heartbeats that wait for news leave room for other requests. */
+  /** Heartbeats that wait for news leave capacity for other requests. */
   get #canHold(): boolean {
     return this.waitingRequests < this.options.limits.maxWaitingRequests / 2;
   }

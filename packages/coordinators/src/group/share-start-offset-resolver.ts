@@ -1,4 +1,4 @@
-// Finds the offset at which a share group starts in a partition (`share.auto.offset.reset`), by asking the partition's leader on any broker.
+// Finds the offset at which a share group starts in a partition (`share.auto.offset.reset`), by querying the partition's leader on any broker.
 //
 // Contract: `find` resolves within `TIMEOUT_MS`. Records that are committed after the group has first heard of the partition are not
 // skipped, unless a retry is necessary and the clocks of their producers are late.

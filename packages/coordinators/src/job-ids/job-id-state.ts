@@ -1,4 +1,4 @@
-// What the log of a partition cannot tell about its job IDs: where a new leader begins to read them, and which jobs were cancelled. It is stored
+// What the log of a partition does not show about its job IDs: where a new leader begins to read them, and which jobs were cancelled. It is stored
 // like the state of a share group, under a group ID that clients cannot use. So it is fenced by leader epochs, and deleted with the topic.
 //
 // Contract: one instance per leadership. Calls are carried out in order. They retry until the leadership ends.

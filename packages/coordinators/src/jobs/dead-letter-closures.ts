@@ -1,7 +1,8 @@
 // The control records with which the leader of a dead-letter topic stores that dead letters were resent or discarded (format `jobStates`). Consumers
 // skip them. They follow their dead letters in the same partition, so retention never deletes them earlier.
 //
-// Their batches have a producer ID and no sequence, which tells them from scheduled records. A resend writes its copies with that ID and epoch.
+// Their batches have a producer ID and no sequence, which distinguishes them from scheduled records. A resend writes its copies with that ID and
+// epoch.
 
 import {
   FieldReader,

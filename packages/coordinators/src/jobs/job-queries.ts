@@ -158,7 +158,7 @@ export class JobQueries {
   }
 }
 
-/** The coordinator learns of a delivery only after the log has it. The sequence of its producer tells how many of the counted records that are. */
+/** The coordinator learns of a delivery only after the log has it. The sequence of its producer shows how many of the counted records these are. */
 function undelivered({ log, highWatermark }: Partition, scheduled: ScheduleCallResponse<'count'>): number {
   const { count, producerId, producerEpoch, sequence } = scheduled;
   const last = log.producers

@@ -1,4 +1,4 @@
-// Copies records that a share group has given up into batches for its dead-letter topic. The headers that tell their origin are those of
+// Copies records that a share group has archived into batches for its dead-letter topic. The headers that identify their origin are those of
 // Kafka 4.4 (KIP-1191), whose copies lose the headers of the record itself. Kafka has no `reason`, `topic.id` and `missing`.
 
 import { encodeUtf8, EXPIRATION_HEADER, partitionName, type TimestampMs } from '@tidemark/core';
@@ -26,7 +26,7 @@ export interface DeadLetterCopy {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers: readonly RecordHeader[];
-  /** About the size of the headers that tell the origin. */
+  /** About the size of the headers that identify the origin. */
   readonly addedBytes: number;
 }
 

@@ -62,7 +62,7 @@ interface Unstarted {
 
 /** Unused permits are returned after this time, in ms. */
 const HOLD_MS = 1_000;
-/** A member is taken to start a record within this time, so that one that hangs does not keep the permit, in ms. */
+/** A member is assumed to start a record within this time, so that one that hangs does not keep the permit, in ms. */
 const START_MS = 1_000;
 /** Each grant costs a write, so a partition requests at least the permits of this time, in ms. */
 const BATCH_MS = 100;

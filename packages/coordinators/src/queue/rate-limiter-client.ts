@@ -9,7 +9,7 @@ import { noPermits, type PermitResponse } from './rate-limiter.ts';
 import type { ShareStateCoordinator } from './share-state-coordinator.ts';
 
 const TIMEOUT_MS = 4_000;
-/** Requests of this broker that wait at the same time. They must leave room for the other calls between brokers. */
+/** Requests of this broker that wait at the same time. They must leave capacity for the other calls between brokers. */
 const MAX_REQUESTS = 256;
 /** One of the two brokers has not applied a change of the limit yet. */
 const NO_LIMIT = noPermits(50);

@@ -13,7 +13,7 @@ export interface PermitResponse {
   readonly count: number;
   /** How long after the arrival of the request the permits were granted, in ms. */
   readonly waitedMs: number;
-  /** Without permits: when to ask again, in ms. */
+  /** Without permits: when to retry, in ms. */
   readonly retryMs: number;
 }
 

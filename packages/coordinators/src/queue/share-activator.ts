@@ -1,5 +1,5 @@
 // Makes leaders serve share partitions that have work without any member: records that expire, and dead letters that are due. A leader does not
-// know which groups consume its partition, so the coordinator of each state tells it.
+// know which groups consume its partition, so the coordinator of each state notifies it.
 //
 // Contract: calls are repeated as long as there may be such work. That covers failed calls, restarts and new leaders.
 

@@ -20,7 +20,7 @@ export interface ShareFetchRequest extends AcquireOptions {
 export type ShareFetchResult = readonly (AcquiredBatches | Failure)[];
 
 export interface PendingShareFetch {
-  /** The bytes stay reserved in the response budget. The caller gives them back. */
+  /** The bytes stay reserved in the response budget. The caller releases them. */
   readonly response: Promise<ShareFetchResult>;
   /** Called when the client has disconnected. Stops waiting. */
   cancel(): void;
@@ -51,7 +51,7 @@ export class ShareFetchPath {
   #requestCount = 0;
   #isClosed = false;
 
-  /** `maxWaiting` limits the number of waiting requests. Further ones are answered at once. */
+  /** `maxWaiting` limits the number of waiting requests. Further ones get a response at once. */
   constructor(clock: Clock, replicas: Pick<ReplicaManager, 'fetch' | 'responseBudget'>, maxWaiting: number) {
     this.#clock = clock;
     this.#replicas = replicas;

@@ -76,7 +76,7 @@ export interface ObservedRecords {
   readonly hasPausedDeadLetters: boolean;
 }
 
-/** Tells which records a group has finished. It may learn of later changes, or not. */
+/** Reports which records a group has finished. It may learn of later changes, or not. */
 export type RecordProgress = Pick<SharePartition, 'checkKnown' | 'isFinished'>;
 
 /** `active`: a member has locked the record. */

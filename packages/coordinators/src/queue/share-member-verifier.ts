@@ -1,6 +1,6 @@
 // Asks the group coordinator whether a client is a member of its share group. Kafka does not check this, so that any client can take records.
 //
-// Contract: a positive answer is used for `FRESH_MS`, and longer while the coordinator cannot be reached.
+// Contract: a positive response is used for `FRESH_MS`, and longer while the coordinator cannot be reached.
 
 import { struct, text } from '@tidemark/codec';
 import { failure, OFFSETS_TOPIC, type Failure } from '@tidemark/core';

@@ -1,5 +1,5 @@
 // Serves one partition to one share group while this broker leads the partition: loads the state, reads records from the log, stores every
-// change before it is answered, and ends expired locks.
+// change before it responds, and ends expired locks.
 //
 // Contract: every call settles. After `ended` is set, all calls fail with it, and another instance has to be created.
 
@@ -74,7 +74,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   #ended: Failure | undefined;
   /** Members read one after the other, so that no two of them read the same records. */
   #queueTail: Promise<unknown> = Promise.resolve();
-  /** Answers that wait until the state is stored. */
+  /** Responses that wait until the state is stored. */
   #pending: ((outcome: Failure | undefined) => void)[] = [];
   #isStoring = false;
   readonly #cancellations: (() => Promise<CancelOutcome | Failure>)[] = [];
@@ -146,7 +146,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     return records.status.available === 0 && records.isFull;
   }
 
-  /** Number of records that were given up without a dead letter. */
+  /** Number of records that were archived without a dead letter. */
   get droppedCount(): number {
     return this.#records?.droppedCount ?? 0;
   }
@@ -390,7 +390,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     return () => this.#waiting.delete(listener);
   }
 
-  /** Tells the next waiting member if there are records to deliver. */
+  /** Notifies the next waiting member if there are records to deliver. */
   wakeNext(): void {
     if (this.#throttle.hasPermits && !this.#hasRecords) this.#throttle.returnPermits();
     if (this.#ended === undefined && !this.#canDeliver) return;
@@ -569,7 +569,7 @@ export class SharePartitionLeader implements PartitionWatcher {
       }
       // The next leader continues here. No response depends on it.
       if (records.settings.inspection !== undefined) void this.#stored();
-      // There may be records behind control batches, or behind those that the filter passed over.
+      // There may be records behind control batches, or behind records that the filter passed over.
       if (records.nextOffset === firstOffset) return NOTHING;
       if (clock.monotonicMs() >= endMs) {
         // The request continues if it has time left.

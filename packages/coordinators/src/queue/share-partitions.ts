@@ -257,7 +257,7 @@ export class SharePartitions implements LeadershipListener {
     return sum;
   }
 
-  /** Number of records since the start, by group: those that it has given up, or that its filter passed over. */
+  /** Number of records since the start, by group: records that it has archived, or that its filter passed over. */
   countsByGroup(count: (typeof COUNTS)[number]): ReadonlyMap<string, number> {
     const counts = new Map(this.#past[count]);
     for (const { groups } of this.#led.values()) {

@@ -17,7 +17,7 @@ import { RecordExpiration } from './record-expiration.ts';
 export interface ShareGroupSettings extends Omit<SharePartitionSettings, 'hasDeadLetters' | 'inspection'> {
   /** `share.isolation.level` */
   readonly isolationLevel: IsolationLevel;
-  /** `errors.deadletterqueue.topic.name`. Undefined: records that the group gives up are only counted. */
+  /** `errors.deadletterqueue.topic.name`. Undefined: records that the group archives are only counted. */
   readonly deadLetterTopic: TopicName | undefined;
   /** `share.deduplication.window.ms` */
   readonly deduplicationWindowMs: number;
@@ -105,7 +105,7 @@ function recordRules(config: GroupConfig): InspectionRules | undefined {
   const selector = config.get('share.filter.selector');
   const tags = config.get('share.filter.tags');
   const parsed = selector === '' ? parseTags(tags) : parseSelector(selector);
-  // The controller refuses invalid filters. If this version accepts less than the one that checked it, too many records are better than lost ones.
+  // The controller rejects invalid filters. If this version accepts less than the one that checked it, too many records are better than lost ones.
   const filter = parsed.ok ? parsed.filter : undefined;
   const order = config.get('share.order');
   const hasHeader = config.get('share.expiration.enable');

@@ -166,7 +166,7 @@ export class ShareStateCoordinator {
     return this.#coordinator.status;
   }
 
-  /** Answers all waiting requests. */
+  /** Responds to all waiting requests. */
   async close(): Promise<void> {
     this.#coordinator.close();
     await this.#cleaning?.close();

@@ -164,7 +164,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
         const payloads = await this.payloads(records.map(({ storedAt }) => storedAt));
         return isFailure(payloads) ? payloads : deliveryBatch(delivery, payloads, this.wallMs());
       };
-      // Gives the memory back before the next attempt, so that unavailable partitions do not delay others.
+      // Releases the memory before the next attempt, so that unavailable partitions do not delay others.
       // Produce has accepted and charged scheduled records, and `#admit` recurring ones.
       const write = { ...destination, owner: undefined, isAccepted: true, batch: read };
       return outcomeOf(await producer.write(write).finally(() => budget.release(takenBytes)));

@@ -50,7 +50,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
   readonly #options: ScheduleForwarderOptions;
   readonly #destination: TopicIdPartition;
   readonly #sleeper: Sleeper;
-  /** Everything below is accepted. Undefined before the first answer. */
+  /** Everything below is accepted. Undefined before the first response. */
   #from: Offset | undefined;
   /** The offset of the next record, while its transaction is open. -1 otherwise. */
   #undecided = -1;

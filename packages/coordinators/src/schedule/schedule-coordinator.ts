@@ -86,7 +86,7 @@ export class ScheduleCoordinator {
     );
   }
 
-  /** Answers a request about records that this broker coordinates. */
+  /** Responds to a request about records that this broker coordinates. */
   async respond<T extends ScheduleCall>(
     call: T,
     request: ScheduleCallRequest<T>,
@@ -137,7 +137,7 @@ export class ScheduleCoordinator {
     return this.#coordinator.status;
   }
 
-  /** Answers all waiting requests. */
+  /** Responds to all waiting requests. */
   async close(): Promise<void> {
     this.#coordinator.close();
     this.#budget.close();

@@ -53,7 +53,7 @@ const requester = trailingOptional(struct<Requester>({ caller: ownerCodec, mayDe
 /** The principal for each of the `records` of the message. */
 const owners = trailingOptional(listOf(optional(text)));
 
-/** What each request and its answer contain. */
+/** What each request and its response contain. */
 const codecs = {
   /** Without records, it returns the last accepted position. `sentAtMs`: the wall clock of the sender. */
   accept: {

@@ -84,7 +84,7 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
 
   /**
    * Resolves with undefined when this producer cannot end a transaction of this epoch any more. If it can, it is fenced, and its open
-   * transaction is aborted: the answer is CONCURRENT_TRANSACTIONS until that is complete.
+   * transaction is aborted: the response is CONCURRENT_TRANSACTIONS until that is complete.
    */
   async release({ producerId, producerEpoch }: ProducerIdAndEpoch): Promise<Failure | undefined> {
     const listed = this.list();

@@ -1,7 +1,7 @@
 // Ends the transaction of a producer in one partition, for an operator (KIP-664).
 //
 // Contract: the marker must not divide a transaction, so a producer must not commit in other partitions what is aborted in this one. The leader
-// of the partition therefore first asks every transaction coordinator. The one that knows the producer aborts the whole transaction and fences
+// of the partition therefore first queries every transaction coordinator. The one that knows the producer aborts the whole transaction and fences
 // the producer. The leader writes a marker itself only when no coordinator can end the transaction any more.
 
 import { retry, type RetryPolicy, Sleeper } from '@tidemark/async';
@@ -85,7 +85,7 @@ export class HangingTransactions {
   /**
    * Resolves with undefined when the producer has no open transaction in the partition. Errors: INVALID_PRODUCER_EPOCH and
    * TRANSACTION_COORDINATOR_FENCED if the transaction is a later one; INVALID_REQUEST for `__consumer_offsets`; those of
-   * `ReplicaManager.appendMarker`; COORDINATOR_NOT_AVAILABLE, NETWORK_EXCEPTION and similar if a coordinator does not answer, because it
+   * `ReplicaManager.appendMarker`; COORDINATOR_NOT_AVAILABLE, NETWORK_EXCEPTION and similar if a coordinator does not respond, because it
    * might commit the transaction.
    */
   abort(transaction: HangingTransaction, timeoutMs: number): Promise<Failure | undefined> {
@@ -141,7 +141,7 @@ export class HangingTransactions {
       ),
     );
     const failures = responses.filter((response) => response !== undefined);
-    // One coordinator is aborting the transaction. What the others answer does not matter.
+    // One coordinator is aborting the transaction. The responses of the others do not matter.
     return failures.find(({ error }) => error === 'CONCURRENT_TRANSACTIONS') ?? failures[0];
   }
 

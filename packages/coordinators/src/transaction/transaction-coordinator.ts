@@ -124,7 +124,7 @@ export class TransactionCoordinator {
     return this.#coordinator.status;
   }
 
-  /** Answers all waiting requests. Clients then look up the coordinator again. */
+  /** Responds to all waiting requests. Clients then look up the coordinator again. */
   async close(): Promise<void> {
     this.#coordinator.close();
     await this.#expiry?.close();

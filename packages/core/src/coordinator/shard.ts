@@ -9,7 +9,7 @@
 import type { Failure } from '../errors.ts';
 import type { Brand, TimestampMs } from '../ids.ts';
 
-/** Identifies a request until it is answered. Chosen by the coordinator. */
+/** Identifies a request until it gets a response. Chosen by the coordinator. */
 export type RequestId = Brand<number, 'RequestId'>;
 
 export interface ShardTime {
@@ -24,7 +24,7 @@ export interface ShardReply {
   readonly response: { readonly ok: true } | Failure;
 }
 
-/** The requests, records and replies of a kind of shard. The coordinator may answer any request with a plain `Failure`. */
+/** The requests, records and replies of a kind of shard. The coordinator may respond to any request with a plain `Failure`. */
 export interface ShardTypes {
   readonly request: { readonly requestId: RequestId };
   readonly record: unknown;
@@ -79,10 +79,10 @@ export interface Shard<T extends ShardTypes> {
    * `tick` handled with these records. The coordinator waits before it calls `tick` again.
    */
   writeFailed?(records: readonly T['record'][], failed: Failure, time: ShardTime): ShardOutput<T>;
-  /** Answers the requests that wait in the shard, because this broker has lost the controllers. */
+  /** Responds to the requests that wait in the shard, because this broker has lost the controllers. */
   respondToPending?(failed: Failure, time: ShardTime): ShardOutput<T>;
   /** Called instead of `tick` when the broker has found the controllers again: clients could not reach it in the meantime. */
   renewDeadlines?(time: ShardTime): ShardOutput<T>;
-  /** The last call. The coordinator answers all remaining requests with NOT_COORDINATOR. */
+  /** The last call. The coordinator responds to all remaining requests with NOT_COORDINATOR. */
   resign?(time: ShardTime): ShardOutput<T>;
 }

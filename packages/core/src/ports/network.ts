@@ -32,7 +32,7 @@ export interface Network {
   /**
    * Sets the listener for refused connections. A host refuses connections when the peer's process has ended. The listener is called for
    * every attempt, so repeatedly while messages are sent to that peer. Slow, frozen or partitioned peers do not refuse connections, and not
-   * every network detects refusals. Treat this as a hint that safety must not depend on.
+   * every network detects refused connections. Treat this as a hint that safety must not depend on.
    */
   onRefused?(listener: (peer: NodeId) => void): void;
   /** After this nothing is sent or received. */

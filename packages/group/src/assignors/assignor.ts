@@ -74,7 +74,7 @@ export function assignorMembers(
     const decoded = decodeSubscription(metadata);
     if (!decoded.ok) return decoded;
     const { topics, ownedPartitions, generation, userData } = decoded.subscription;
-    // With the eager protocol, members give up all partitions before they join. Their previous partitions are in the sticky assignor's
+    // With the eager protocol, members revoke all partitions before they join. Their previous partitions are in the sticky assignor's
     // user data.
     const had = ownedPartitions.length === 0 ? decodeStickyUserData(userData) : undefined;
     result.push({ memberId, instanceId, topics, ownedPartitions, generation, ...had });

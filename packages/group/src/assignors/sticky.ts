@@ -1,5 +1,5 @@
 // Sticky assignor: balances partitions with as few moves as possible (KIP-54). With the cooperative protocol (KIP-429), a partition that
-// must move is left unassigned at first. Its owner gives it up, all members rejoin, and the partition goes to its new owner.
+// must move is left unassigned at first. Its owner revokes it, all members rejoin, and the partition goes to its new owner.
 //
 // Contract: no single move would improve the balance. With equal subscriptions, the counts differ by at most one. Reassigning a result
 // leaves it unchanged.
@@ -43,7 +43,7 @@ export const cooperativeStickyAssignor: Assignor = {
       const key = keyOf(topicPartition);
       if (claims.keeper.get(key) === memberId) return true;
       const claimants = claims.claimants.get(key);
-      // If two members claim a partition in the same generation, both give it up.
+      // If two members claim a partition in the same generation, both revoke it.
       return claimants === undefined || (claimants.size === 1 && claimants.has(memberId));
     };
     return new Map(

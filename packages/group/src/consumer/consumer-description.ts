@@ -1,4 +1,4 @@
-// The state of a group with the new protocol for operators. Subscriptions and assignments are also given in the format of classic groups, so
+// The state of a group with the consumer protocol for operators. Subscriptions and assignments are also given in the format of classic groups, so
 // that tools can treat both alike.
 
 import { CONSUMER_PROTOCOL_TYPE } from '../classic-group.ts';
@@ -46,7 +46,7 @@ function describeMember(group: ConsumerGroup, memberId: MemberId, topics: TopicD
   const member = group.members.get(memberId)!;
   const { epoch, assigned, revoking } = group.current(memberId);
   const { instanceId, clientId, clientHost, rack, pattern } = member;
-  // A member has its partitions until it has given them up.
+  // A member has its partitions until it has revoked them.
   const owned = placesOf([...assigned.keys(), ...revoking.keys()], topics);
   const subscription = { topics: [...group.topicsOf(member)].sort(), userData: undefined, rack };
   return {

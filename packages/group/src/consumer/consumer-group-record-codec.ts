@@ -1,4 +1,4 @@
-// Encodes the records of groups with the new protocol as Kafka 4.3 does: `ConsumerGroupMetadata` (key version 3), `MemberMetadata` (5),
+// Encodes the records of groups with the consumer protocol as Kafka 4.3 does: `ConsumerGroupMetadata` (key version 3), `MemberMetadata` (5),
 // `TargetAssignmentMetadata` (6), `TargetAssignmentMember` (7), `CurrentMemberAssignment` (8) and `RegularExpression` (16). All values have
 // version 0 and tagged fields.
 

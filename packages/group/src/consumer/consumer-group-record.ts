@@ -1,4 +1,4 @@
-// Records of groups with the new protocol (KIP-848), including share groups (KIP-932). Together they are the complete state of a group: its
+// Records of consumer groups (KIP-848), including share groups (KIP-932). Together they are the complete state of a group: its
 // epoch, its members, what each member should own (target) and what it owns (current). As in Kafka, each has a key of its own, so that a
 // change writes little.
 
@@ -13,7 +13,7 @@ export interface ClassicMetadata {
   readonly protocols: readonly GroupProtocol[];
 }
 
-/** What a member has told about itself. */
+/** What a member has reported about itself. */
 export interface StoredConsumer {
   readonly instanceId: InstanceId | undefined;
   readonly rack: string | undefined;
@@ -22,7 +22,7 @@ export interface StoredConsumer {
   readonly topics: readonly string[];
   /** A regular expression that the coordinator evaluates. */
   readonly pattern: string | undefined;
-  /** How long the member may take to give up partitions. */
+  /** How long the member may take to revoke partitions. */
   readonly rebalanceTimeoutMs: number;
   /** The assignor that the member prefers. */
   readonly assignor: string | undefined;
@@ -30,7 +30,7 @@ export interface StoredConsumer {
 }
 
 /**
- * stable: owns everything that is free for it. unrevoked: must give up partitions before it gets others. unreleased: waits for partitions
+ * stable: owns everything that is free for it. unrevoked: must revoke partitions before it gets others. unreleased: waits for partitions
  * that others still own.
  */
 export type ConsumerMemberState = 'stable' | 'unrevoked' | 'unreleased';
@@ -45,7 +45,7 @@ export interface CurrentAssignment {
   readonly previousEpoch: number;
   readonly state: ConsumerMemberState;
   readonly assigned: OwnedPartitions;
-  /** Partitions that the member must give up. No other member can own them until then. */
+  /** Partitions that the member must revoke. No other member can own them until then. */
   readonly revoking: OwnedPartitions;
 }
 

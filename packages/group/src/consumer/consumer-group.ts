@@ -1,4 +1,4 @@
-// The latest state of a group with the new protocol, which is a consumer group or a share group. Contract: it results from the group's
+// The latest state of a KIP-848 group: a consumer group or a share group. Contract: it results from the group's
 // records alone. Applying a record twice has the same effect as applying it once.
 
 import type { GroupId, InstanceId, MemberId } from '../group-ids.ts';
@@ -125,7 +125,7 @@ export class ConsumerGroup {
 
   get state(): ConsumerGroupState {
     if (this.members.size === 0) return 'Empty';
-    // As in Kafka. Members need not give up partitions before others get them.
+    // As in Kafka. Members need not revoke partitions before others get them.
     if (this.isShare) return 'Stable';
     if (this.epoch > this.targetEpoch) return 'Assigning';
     for (const memberId of this.members.keys()) if (!this.hasTarget(memberId)) return 'Reconciling';

@@ -1,4 +1,4 @@
-// The groups with the new protocol (KIP-848) of one partition of `__consumer_offsets`, including share groups (KIP-932). `GroupShard` passes on
+// The consumer groups (KIP-848) of one partition of `__consumer_offsets`, including share groups (KIP-932). `GroupShard` passes on
 // what concerns them.
 //
 // Contract: the state of a group results from its records. What a request writes is applied at once, so that its next step sees it. If the
@@ -124,7 +124,7 @@ export class ConsumerGroups {
     }
   }
 
-  /** Like `activate`. No deadline becomes earlier, because a heartbeat that waits is answered in time. */
+  /** Like `activate`. No deadline becomes earlier, because a heartbeat that waits gets its response in time. */
   renewDeadlines(time: ShardTime): void {
     for (const live of this.#live.values()) {
       live.renewSessions(time.nowMs, this.#settingsOf(live.state).consumer.sessionTimeoutMs);
@@ -162,7 +162,7 @@ export class ConsumerGroups {
     return groups.filter(({ isClassicOnly }) => isClassicOnly);
   }
 
-  /** Gives up a group that returns to the classic protocol. Its members join again. */
+  /** Drops a group that returns to the classic protocol. Its members join again. */
   release(groupId: GroupId, context: GroupContext): void {
     const live = this.find(groupId)!;
     const own = this.#context(live, context);
@@ -251,7 +251,7 @@ export class ConsumerGroups {
     this.#schedule(live);
   }
 
-  /** Answers heartbeats that waited for their assignment to be committed. */
+  /** Responds to heartbeats that waited for their assignment to be committed. */
   commit(highWatermark: number, context: GroupContext): void {
     this.#records.commit(highWatermark);
     for (const [groupId, offset] of this.#uncommitted) {

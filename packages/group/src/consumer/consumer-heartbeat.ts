@@ -43,7 +43,7 @@ function checkAssignor({ assignor }: ConsumerHeartbeatRequest): Failure | undefi
 }
 
 /**
- * Checks new topics and evaluates a new pattern. A member that may describe none of its topics any more first gives up its partitions, and
+ * Checks new topics and evaluates a new pattern. A member that may describe none of its topics any more first revokes its partitions, and
  * then gets the error that it would get for joining. One that has other topics continues with them.
  */
 function checkSubscription(
@@ -87,7 +87,7 @@ function report(
   }
   failWaitingHeartbeat(live, memberId, session, context, SUPERSEDED);
   session.deadlineMs = context.time.nowMs + context.settings.consumer.sessionTimeoutMs;
-  // A member that joins again has given up everything.
+  // A member that joins again has revoked everything.
   session.reported = memberEpoch === JOIN_EPOCH ? NO_PARTITIONS : (owned ?? session.reported);
   session.waiting = { requestId, epoch: memberEpoch, ...timing(request, context) };
   live.noteDeadline(session);

@@ -1,4 +1,4 @@
-// Heartbeats of the new protocol (KIP-848), also for share groups (KIP-932). They are the only request of a member to the coordinator: they
+// Heartbeats of the consumer protocol (KIP-848), also for share groups (KIP-932). They are the only request of a member to the coordinator: they
 // join, report changes and leave.
 
 import type { Failure } from '@tidemark/core';
@@ -29,7 +29,7 @@ export interface ConsumerHeartbeat {
   readonly assignor: string | undefined;
   /** The partitions that the member owns. */
   readonly owned: PartitionSet | undefined;
-  /** How long the response may wait for a new assignment. 0 answers at once. */
+  /** How long the response may wait for a new assignment. 0 responds at once. */
   readonly maxWaitMs: number;
   /** Undefined if clients are not authenticated. */
   readonly principal?: string | undefined;

@@ -1,4 +1,4 @@
-// Brings a group with the new protocol up to date after a change: new epoch, new target, and then the next step of every member whose
+// Brings a group with the consumer protocol up to date after a change: new epoch, new target, and then the next step of every member whose
 // heartbeat waits. Contract: a response never contains an assignment that is not committed. Records of the same output are, before it is sent.
 
 import { failure, type Failure } from '@tidemark/core';
@@ -23,7 +23,7 @@ import { uniformAssignor } from './uniform-assignor.ts';
 export const serverAssignors: readonly ServerAssignor[] = [uniformAssignor, rangeServerAssignor];
 
 /**
- * How soon the next heartbeat should come to wait for news, in ms. Also for members that must give up partitions or wait for some, if their
+ * How soon the next heartbeat should come to wait for news, in ms. Also for members that must revoke partitions or wait for some, if their
  * heartbeats cannot wait.
  */
 const SHORT_INTERVAL_MS = 200;
@@ -54,7 +54,7 @@ export function maybeBumpGroupEpoch(
 /** Computes a new target if the group has a new epoch, and then lets all members proceed whose heartbeats wait. */
 export function reconcileGroup(live: LiveGroup, context: ConsumerContext): void {
   if (live.state.epoch > live.state.targetEpoch) assign(live, context);
-  // A member that gives up partitions makes them available to members that came before it.
+  // A member that revokes partitions makes them available to members that came before it.
   for (let hasFreed = true; hasFreed;) {
     hasFreed = false;
     for (const [memberId, session] of live.sessions) {
@@ -121,7 +121,7 @@ export function assignorOf({ members, isShare }: Pick<ConsumerGroup, 'members' |
 const isSame = (one: PartitionSet, other: PartitionSet): boolean =>
   one.size === other.size && [...one].every((partition) => other.has(partition));
 
-/** Answers the member's heartbeat if there is news. Returns true if the member has given up partitions. */
+/** Responds to the member's heartbeat if there is news. Returns true if the member has revoked partitions. */
 export function reconcileMember(
   live: LiveGroup,
   memberId: MemberId,
@@ -146,14 +146,14 @@ export function reconcileMember(
   const isComing = next.state === 'unreleased' || state.shared.initializing.length > 0;
   const isWorthWaiting = mayWait && isComing && next.assigned.size === 0;
   if (isNew && !isWorthWaiting) completeWaitingHeartbeat(live, memberId, session, context);
-  // A member that must give up partitions has to be able to report at once that it has.
+  // A member that must revoke partitions has to be able to report at once that it has.
   else if (!isNew && (next.state === 'unrevoked' || !mayWait)) {
     reply(live, memberId, session, context, unchanged(live, memberId, waiting, context));
   }
   return next !== current && (current.revoking.size > 0 || next.assigned.size < current.assigned.size);
 }
 
-/** Answers the waiting heartbeat with the member's committed assignment. Keeps it waiting if that is not committed yet. */
+/** Responds to the waiting heartbeat with the member's committed assignment. Keeps it waiting if that is not committed yet. */
 export function completeWaitingHeartbeat(
   live: LiveGroup,
   memberId: MemberId,

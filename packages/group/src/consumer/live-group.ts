@@ -1,4 +1,4 @@
-// A group with the new protocol at its coordinator: the state from its records, and the sessions of its members, which only exist in memory.
+// A group with the consumer protocol at its coordinator: the state from its records, and the sessions of its members, which only exist in memory.
 
 import type { MemberId, RequestId } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
@@ -9,7 +9,7 @@ import type { PartitionSet } from './partition-key.ts';
 import type { PatternMatches } from './pattern-matches.ts';
 import type { TopicDirectory } from './topic-directory.ts';
 
-/** A heartbeat that is answered when there is news for the member, or when its time is over. */
+/** A heartbeat that gets its response when there is news for the member, or when its time is over. */
 export interface WaitingHeartbeat {
   readonly requestId: RequestId;
   /** The epoch that the client knows. */
@@ -27,7 +27,7 @@ export interface WaitingHeartbeat {
 
 export interface ConsumerSession {
   deadlineMs: number;
-  /** When a member that must give up partitions is removed. */
+  /** When a member that must revoke partitions is removed. */
   revokeDeadlineMs: number;
   /** The partitions that the member last reported as its own; undefined if this coordinator has not heard of any. */
   reported: PartitionSet | undefined;

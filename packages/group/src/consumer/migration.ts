@@ -1,4 +1,4 @@
-// Changes a group with members from the classic to the new protocol and back (KIP-848). Members with the other protocol stay in the group.
+// Changes a group with members from the classic to the consumer protocol and back (KIP-848). Members with the other protocol stay in the group.
 // Their assignment continues, and the following rebalance gives them their share.
 
 import { type Failure, isFailure, type TopicId, type TopicPartition } from '@tidemark/core';
@@ -65,7 +65,10 @@ export const classicConsumer = (
   classic: { sessionTimeoutMs: member.sessionTimeoutMs, protocols: member.protocols },
 });
 
-/** The records of a classic group with the new protocol. Undefined if not all members are consumers that the coordinator understands. */
+/**
+ * The records of a classic group after its upgrade to the consumer protocol. Undefined if not all members are consumers that the
+ * coordinator understands.
+ */
 export function groupUpgradeRecords(
   group: ClassicGroup,
   topics: TopicDirectory,
@@ -110,7 +113,7 @@ function coversTopics(partitions: PartitionSet, names: Iterable<string>, topics:
 }
 
 /**
- * The record of a group with the new protocol whose members all use the classic one. It has no leader, which tells every coordinator that
+ * The record of a group with the consumer protocol whose members all use the classic one. It has no leader, which tells every coordinator that
  * the group must rebalance: the partitions of the member that has left have no owner.
  */
 export function groupDowngradeRecord(

@@ -1,4 +1,4 @@
-// Requests for a group with the new protocol apart from heartbeats: offsets, removal of members, and deletion.
+// Requests for a group with the consumer protocol apart from heartbeats: offsets, removal of members, and deletion.
 
 import { failure } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE } from '../classic-group.ts';

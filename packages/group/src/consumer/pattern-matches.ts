@@ -33,7 +33,7 @@ export class PatternMatches {
     }
   }
 
-  /** Evaluates some of the unchecked names, and returns those that match. Errors: INVALID_REGULAR_EXPRESSION. */
+  /** Evaluates some of the unchecked names, and returns the matches. Errors: INVALID_REGULAR_EXPRESSION. */
   step(topics: TopicDirectory): readonly string[] | Failure {
     const names = [...this.#unchecked];
     const result = topics.matching(this.#pattern, names);

@@ -1,7 +1,7 @@
-// Moves a member from its current assignment towards its target (KIP-848). A member first gives up the partitions that it loses. Then it
-// gets the epoch of the target and the partitions that are free, and the others as soon as their owners have given them up.
+// Moves a member from its current assignment towards its target (KIP-848). A member first revokes the partitions that it loses. Then it
+// gets the epoch of the target and the partitions that are free, and the others as soon as their owners have revoked them.
 //
-// Contract: a partition is in the assignment of one member at most, counting those that a member must give up. Returns the same object if
+// Contract: a partition is in the assignment of one member at most, counting partitions that a member must revoke. Returns the same object if
 // nothing changes.
 
 import type { CurrentAssignment, OwnedPartitions } from './consumer-group-record.ts';
@@ -21,7 +21,7 @@ export interface TargetAssignment {
 }
 
 /**
- * `reported`: the partitions that the member last reported as its own; undefined if it has reported none to this coordinator. `isFree` tells
+ * `reported`: the partitions that the member last reported as its own; undefined if it has reported none to this coordinator. `isFree` indicates
  * whether no other member has the partition.
  */
 export function reconcile(

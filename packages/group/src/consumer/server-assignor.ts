@@ -1,4 +1,4 @@
-// The assignors of the coordinator, for groups with the new protocol. `group.consumer.assignors` names them in order of preference.
+// The assignors of the coordinator, for groups with the consumer protocol. `group.consumer.assignors` names them in order of preference.
 
 import type { InstanceId, MemberId } from '../group-ids.ts';
 import type { PartitionKey, PartitionSet } from './partition-key.ts';

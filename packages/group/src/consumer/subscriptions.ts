@@ -1,7 +1,7 @@
-// Which topics each member gets: those that it names or that match its pattern, as far as it may describe them.
+// Which topics each member gets: the topics that it names or that match its pattern, as far as it may describe them.
 //
 // Contract: permissions are only kept in memory, and are checked again when topics, ACLs or the member change. A new coordinator learns them from
-// a member's first heartbeat, before it answers. The record of a pattern has the topics that at least one of its members may describe.
+// a member's first heartbeat, before it responds. The record of a pattern has the topics that at least one of its members may describe.
 
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';

@@ -1,4 +1,4 @@
-// The topics that exist, as groups with the new protocol need them. The runtime provides it and replaces it when topics change.
+// The topics that exist, as groups with the consumer protocol need them. The runtime provides it and replaces it when topics change.
 
 import type { Failure, TopicId } from '@tidemark/core';
 

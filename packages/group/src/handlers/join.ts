@@ -1,4 +1,4 @@
-// JoinGroup: a member joins, rejoins, or repeats a request after a lost answer. Follows Kafka's classic protocol with KIP-394 (member id
+// JoinGroup: a member joins, rejoins, or repeats a request after a lost response. Follows Kafka's classic protocol with KIP-394 (member id
 // required), KIP-345 (static members) and KIP-814 (a returning static leader computes no assignment).
 
 import { failure, invariant, type Failure } from '@tidemark/core';
@@ -70,7 +70,7 @@ function reject(
   context.replies.push({ type: 'join', requestId, response: { ...failed, memberId } });
 }
 
-/** KIP-394: otherwise, each join with a lost answer would leave an orphaned member. */
+/** KIP-394: otherwise, each join with a lost response would leave an orphaned member. */
 function assignMemberId(group: ClassicGroup, request: JoinRequest, context: GroupContext): void {
   const { newMemberId, sessionTimeoutMs } = request;
   group.pendingMembers.set(newMemberId, context.time.nowMs + sessionTimeoutMs);
@@ -137,7 +137,7 @@ function rejoin(group: ClassicGroup, member: GroupMember, request: JoinRequest, 
   const isUnchanged = sameProtocols(member.protocols, request.protocols);
   const isLeader = group.leader === memberId;
   if (group.state === 'CompletingRebalance' || group.state === 'Stable') {
-    // The previous answer was lost. If the leader rejoins a stable group, it requests a rebalance because its topics have changed.
+    // The previous response was lost. If the leader rejoins a stable group, it requests a rebalance because its topics have changed.
     if (isUnchanged && !(isLeader && group.state === 'Stable')) {
       context.replies.push({
         type: 'join',
@@ -154,7 +154,7 @@ function rejoin(group: ClassicGroup, member: GroupMember, request: JoinRequest, 
     context,
   );
   update(member, request);
-  // Do this before the rebalance starts, so that the member's waiting sync gets the same answer as all others.
+  // Do this before the rebalance starts, so that the member's waiting sync gets the same response as all others.
   const type = isLeader && isUnchanged ? 'leaderRejoined' : 'memberRejoined';
   failSync(member, failure('REBALANCE_IN_PROGRESS'), context);
   member.parkedJoin = request.requestId;
@@ -192,7 +192,7 @@ function replaceStatic(
     context.records.push(group.record(group.currentAssignments()));
     return;
   }
-  // A rebalance is also needed to reassign partitions that the old process was about to give up. The new one does not know about them.
+  // A rebalance is also needed to reassign partitions that the old process was about to revoke. The new one does not know about them.
   member.parkedJoin = requestId;
   const cause = { type: 'staticMemberReplaced', memberId } as const;
   if (group.state === 'PreparingRebalance') rebalanceOrCompleteJoin(group, cause, context);

@@ -1,4 +1,4 @@
-// SyncGroup: the leader sends the assignments of the new generation, and all members request theirs. Answers wait until the assignment is
+// SyncGroup: the leader sends the assignments of the new generation, and all members request theirs. Responses wait until the assignment is
 // committed, so that two coordinators cannot hand out different assignments for the same generation.
 
 import { failure, type Failure } from '@tidemark/core';

@@ -64,7 +64,7 @@ function sharersOf(assignments: readonly MemberAssignment[], keys: Iterable<Part
   return sharers;
 }
 
-/** Members with the most partitions give theirs up first. */
+/** Members with the most partitions lose theirs first. */
 function dropSurplus(key: PartitionKey, sharers: Set<MemberAssignment>, wanted: number): void {
   if (sharers.size <= wanted) return;
   const largestFirst = [...sharers]

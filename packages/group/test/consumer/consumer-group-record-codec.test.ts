@@ -1,4 +1,4 @@
-// Records of groups with the new protocol, compared with bytes from Kafka's schemas.
+// Records of groups with the consumer protocol, compared with bytes from Kafka's schemas.
 
 import { decodeGroupRecord, encodeGroupRecord, partitionKey } from '@tidemark/group';
 import type { GroupId, GroupRecord, InstanceId, MemberId } from '@tidemark/group';
@@ -111,7 +111,7 @@ const shareRecords: readonly GroupRecord[] = [
   },
 ];
 
-describe('records of groups with the new protocol', () => {
+describe('records of groups with the consumer protocol', () => {
   it('are read as they were written, and so are tombstones', () => {
     for (const record of [...records, ...shareRecords]) {
       const { key, value } = encodeGroupRecord(record);
@@ -158,7 +158,7 @@ describe('records of groups with the new protocol', () => {
     expect(decoded.ok && 'value' in decoded.record && decoded.record.value).to.deep.include({ assigned });
   });
 
-  it('of a newer version are refused', () => {
+  it('of a newer version are rejected', () => {
     const { key } = encodeGroupRecord(records[0]!);
     expect(decodeGroupRecord(key, Uint8Array.of(0, 1))).to.deep.include({ error: 'UNSUPPORTED_VERSION' });
     expect(decodeGroupRecord(key, Uint8Array.of(0, 0, 1))).to.deep.include({ error: 'CORRUPT_MESSAGE' });

@@ -1,4 +1,4 @@
-// Groups with the new protocol (KIP-848): joining, giving up partitions, fencing, static members, patterns and changes of topics.
+// Groups with the consumer protocol (KIP-848): joining, revoking partitions, fencing, static members, patterns and changes of topics.
 
 import { expect } from 'chai';
 import type { PartitionIndex } from '@tidemark/core';
@@ -10,14 +10,14 @@ import { topicIdOf } from './topics.ts';
 const orders = { orders: { partitions: 4 } };
 const ALL = 'orders-0 orders-1 orders-2 orders-3';
 
-describe('a group with the new protocol', () => {
+describe('a group with the consumer protocol', () => {
   it('gives the only member all partitions in the first response', () => {
     const scenario = new ConsumerScenario(orders);
     expect(scenario.responseText(scenario.beat('a', 0))).to.equal(`2: ${ALL}`);
     expect(scenario.state).to.equal('Stable');
   });
 
-  it('moves partitions to a new member as soon as the old one has given them up', () => {
+  it('moves partitions to a new member as soon as the old one has revoked them', () => {
     const scenario = new ConsumerScenario(orders);
     scenario.beat('a', 0);
     const waiting = scenario.beat('a', 2, { owned: ALL.split(' ') });
@@ -45,7 +45,7 @@ describe('a group with the new protocol', () => {
     expect(scenario.responseText(joining)).to.equal('3: orders-2 orders-3');
   });
 
-  it('answers a new member after the heartbeat interval if others still own its partitions', () => {
+  it('responds to a new member after the heartbeat interval if others still own its partitions', () => {
     const scenario = new ConsumerScenario(orders);
     scenario.beat('a', 0);
     const joining = scenario.beat('b', 0);
@@ -55,14 +55,14 @@ describe('a group with the new protocol', () => {
     expect(scenario.responseText(joining)).to.equal('3: ');
   });
 
-  it('answers at once if the client does not want to wait', () => {
+  it('responds at once if the client does not want to wait', () => {
     const scenario = new ConsumerScenario(orders);
     scenario.beat('a', 0);
     expect(scenario.responseText(scenario.beat('a', 2, { maxWaitMs: 0 }))).to.equal('2: unchanged');
     expect(scenario.responseText(scenario.beat('b', 0, { maxWaitMs: 0 }))).to.equal('3: ');
   });
 
-  it('removes a member that does not give up its partitions in time', () => {
+  it('removes a member that does not revoke its partitions in time', () => {
     const scenario = new ConsumerScenario(orders);
     scenario.beat('a', 0, { rebalanceTimeoutMs: 3_000 });
     scenario.beat('a', 2, { owned: ALL.split(' ') });
@@ -139,7 +139,7 @@ describe('a group with the new protocol', () => {
     expect(scenario.responseText(scenario.beat('b', 0))).to.equal('GROUP_MAX_SIZE_REACHED');
   });
 
-  it('never tells an assignment before it is committed', () => {
+  it('never sends an assignment before it is committed', () => {
     const scenario = new ConsumerScenario(orders);
     const { coordinator } = scenario;
     coordinator.commitsAtOnce = false;
@@ -168,7 +168,7 @@ describe('a group with the new protocol', () => {
   });
 });
 
-describe('static members of a group with the new protocol', () => {
+describe('static members of a group with the consumer protocol', () => {
   it('keep their partitions for a restart, without a new epoch', () => {
     const scenario = new ConsumerScenario(orders);
     scenario.beat('a', 0, { instance: 'one' });
@@ -205,7 +205,7 @@ describe('static members of a group with the new protocol', () => {
   });
 });
 
-describe('topics of a group with the new protocol', () => {
+describe('topics of a group with the consumer protocol', () => {
   it('are assigned as soon as they exist, and those that match a pattern', () => {
     const scenario = new ConsumerScenario({});
     const mayDescribe = (topic: string): boolean => topic !== 'orders.secret';
@@ -281,7 +281,7 @@ describe('topics of a group with the new protocol', () => {
     scenario.beat('a', 0);
     const waiting = scenario.beat('a', 2, { owned: ['orders-0'] });
     scenario.setTopics({ orders: { partitions: 2, incarnation: 1 } }, ['orders']);
-    // The old partition is given up first.
+    // The old partition is revoked first.
     expect(scenario.responseText(waiting)).to.equal('2: ');
     const response = scenario.respond(scenario.beat('a', 2, { owned: [] }));
     expect(response).to.deep.include({ ok: true, memberEpoch: 3 });

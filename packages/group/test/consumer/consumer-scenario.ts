@@ -1,4 +1,4 @@
-// Members of a group with the new protocol, and a coordinator with an in-memory log.
+// Members of a group with the consumer protocol, and a coordinator with an in-memory log.
 
 import {
   partitionKey,

@@ -1,4 +1,4 @@
-// Groups that change between the classic and the new protocol while they have members (KIP-848).
+// Groups that change between the classic and the consumer protocol while they have members (KIP-848).
 
 import { expect } from 'chai';
 import { ClassicMember } from './classic-member.ts';
@@ -37,14 +37,14 @@ const typeOf = (scenario: ConsumerScenario): string => {
 };
 
 describe('a group that changes its protocol', () => {
-  it('accepts a member with the new protocol, and returns to the classic one when it leaves', () => {
+  it('accepts a member with the consumer protocol, and returns to the classic one when it leaves', () => {
     const scenario = new ConsumerScenario(orders, settings);
     const old = classicGroup(scenario);
     const joining = scenario.beat('new', 0);
     expect(typeOf(scenario)).to.equal('consumer Reconciling');
     expect(scenario.responseText(joining)).to.equal('waiting');
     expect(old.heartbeat()).to.equal('REBALANCE_IN_PROGRESS');
-    // The eager protocol gives up everything before it joins.
+    // With the eager protocol, a member revokes everything before it joins.
     expect(old.sync(old.join())).to.deep.equal([0, 1]);
     expect(scenario.responseText(joining)).to.equal('2: orders-2 orders-3');
     expect([old.heartbeat(), typeOf(scenario)]).to.deep.equal(['ok', 'consumer Stable']);
@@ -89,7 +89,7 @@ describe('a group that changes its protocol', () => {
     expect([old.heartbeat(), scenario.responseText(joining)]).to.deep.equal(['ok', '2: orders-2 orders-3']);
   });
 
-  it('lets a classic member into a group with the new protocol, also after a change of the coordinator', () => {
+  it('lets a classic member into a group with the consumer protocol, also after a change of the coordinator', () => {
     const scenario = new ConsumerScenario(orders, settings);
     scenario.beat('new', 0);
     const waiting = scenario.beat('new', 2, { owned: ['orders-0', 'orders-1', 'orders-2', 'orders-3'] });

@@ -1,5 +1,5 @@
 // Random consumers with faults: lost responses, crashes, slow and failed writes, and coordinators that move. A consumer uses a partition from
-// the response that assigns it until it has reported that it gave it up, or until it learns that it is out. Two members may only use the same
+// the response that assigns it until it has reported that it revoked it, or until it learns that it is out. Two members may only use the same
 // partition if the coordinator has removed one of them.
 
 import { expect } from 'chai';
@@ -13,7 +13,7 @@ interface Member {
   readonly assignor: string | undefined;
   epoch: number;
   used: readonly string[];
-  /** What the member may use after it has given up the rest. */
+  /** What the member may use after it has revoked the rest. */
   allowed: readonly string[];
   request: number | undefined;
   isFull: boolean;
@@ -71,7 +71,7 @@ class Model {
     member.isFull = true;
   }
 
-  /** Reads a response, gives up partitions, or sends the next heartbeat. */
+  /** Reads a response, revokes partitions, or sends the next heartbeat. */
   act(member: Member): void {
     if (member.request !== undefined) {
       const response = this.story.respond(member.request) as ConsumerHeartbeatResponse | undefined;
@@ -138,7 +138,7 @@ class Model {
   }
 }
 
-describe('a group with the new protocol under random faults', () => {
+describe('a group with the consumer protocol under random faults', () => {
   it(`never gives a partition to two members, and converges (${RUNS} seeds)`, () => {
     for (let seed = 1; seed <= RUNS; seed++) {
       const model = new Model(seed);

@@ -39,7 +39,7 @@ describe('a share group', () => {
     expect(reset()).to.include({ error: 'GROUP_MAX_SIZE_REACHED' });
   });
 
-  it('answers the first member as soon as its partitions have a share state', () => {
+  it('responds to the first member as soon as its partitions have a share state', () => {
     const scenario = new ShareScenario(orders);
     const joining = scenario.share('a', 0);
     expect(scenario.responseText(joining)).to.equal('waiting');
@@ -60,7 +60,7 @@ describe('a share group', () => {
     expect(scenario.uninitialized?.stateEpoch).to.equal(1);
   });
 
-  it('tells all members at once when one joins, without waiting for others to give up partitions', () => {
+  it('notifies all members at once when one joins, without waiting for others to revoke partitions', () => {
     const scenario = started(manyOrders);
     const waiting = scenario.share('a', 2);
     expect(scenario.responseText(scenario.share('b', 0))).to.equal('3: orders-4 orders-5 orders-6 orders-7');

@@ -235,7 +235,7 @@ export class Channel {
     if (this.#watchdog !== undefined || this.#state() === connectivityState.READY) return;
     this.#watchdog = this.#clock.setTimer(this.#connectTimeoutMs, () => {
       const host = hostNameOf(this.address);
-      // grpc-js does not tell whether the attempt still waits for DNS. So it gets as much more time as a lookup takes.
+      // grpc-js does not report whether the attempt still waits for DNS. So it gets as much more time as a lookup takes.
       if (host === undefined || !this.#isConnecting()) this.#replaceAttempt();
       else void Promise.allSettled([lookup(host)]).then(() => this.#replaceAttempt());
     });

@@ -45,7 +45,7 @@ export class ProduceStreamMessage implements FramingMessage {
     return copied;
   }
 
-  /** Takes the frame from this pool. Without `releaseFrame`, it is left to the garbage collector. */
+  /** Acquires the frame from this pool. Without `releaseFrame`, it is left to the garbage collector. */
   useFrames(frames: BufferPool): void {
     this.#frames = frames;
   }

@@ -19,7 +19,7 @@ const notFound = (message: string): ReflectionResponse => ({
   errorResponse: { errorCode: status.NOT_FOUND, errorMessage: message },
 });
 
-/** Answers one reflection request. `sent` contains the files that this stream has already sent, which are not repeated. */
+/** Responds to one reflection request. `sent` contains the files that this stream has already sent, which are not repeated. */
 export function handleReflectionRequest(
   index: DescriptorIndex,
   services: readonly string[],

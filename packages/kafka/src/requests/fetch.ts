@@ -169,7 +169,7 @@ export const fetchHandler = defineHandler(fetch, {
       ? await checkDivergingEpochs({ run }, fetching.partitions)
       : undefined;
     const requested: FetchRequestOutput = {
-      // In Kafka, clients that ask for at least 0 bytes do not wait. In `defineApi`, 0 stands for the default.
+      // In Kafka, clients that request at least 0 bytes do not wait. In `defineApi`, 0 stands for the default.
       maxWaitMs: minBytes <= 0 ? 0 : Math.max(0, maxWaitMs),
       minBytes: Math.max(0, minBytes),
       maxBytes: Math.max(1, maxBytes),

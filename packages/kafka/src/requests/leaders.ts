@@ -1,4 +1,4 @@
-// Names the current leader in errors of partitions (KIP-951), so that clients do not have to ask for metadata.
+// Names the current leader in errors of partitions (KIP-951), so that clients do not have to request metadata.
 
 import type { BrokerContext } from '@tidemark/api';
 

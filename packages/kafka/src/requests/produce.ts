@@ -109,7 +109,7 @@ export function produceRequest(request: RequestOf<typeof produce>, version: numb
 }
 
 /**
- * The disk is too slow, or the log is being truncated. Many producers, such as librdkafka, would give up the records. All of them know that
+ * The disk is too slow, or the log is being truncated. Many producers, such as librdkafka, would drop the records. All of them know that
  * NOT_ENOUGH_REPLICAS means that nothing was written, and try again.
  */
 const codeOf = errorCodeReplacing(

@@ -1,5 +1,5 @@
 // One connection of a Kafka client. Responses leave in the order of the requests, which clients rely on. As in Kafka, a request is handled
-// when the previous one has been answered; only Produce requests overlap, because producers send several at a time. They use the same stream
+// when the previous one has its response; only Produce requests overlap, because producers send several at a time. They use the same stream
 // as gRPC producers, with its limits and its flow control. While anything waits, the connection is not read. A response counts as sent when
 // the operating system has taken it, so a client that does not read cannot collect responses in memory.
 
@@ -41,7 +41,7 @@ const API_VERSIONS = apiVersions.key;
 /** Frequent requests that are pointless when the client has disconnected. */
 const ONLY_READ: ReadonlySet<number> = new Set([apiVersions.key, fetch.key, metadata.key]);
 /**
- * Decoded requests take much more memory than their encoded form, and keep it until they are answered. Requests of a typical size are not
+ * Decoded requests take much more memory than their encoded form, and keep it until they get a response. Requests of a typical size are not
  * counted. Records stay encoded.
  */
 const OBJECTS_FACTOR = 10;
@@ -72,7 +72,7 @@ export interface ConnectionOptions {
   readonly sasl: SaslSession | undefined;
   readonly caller: Caller;
   readonly onDenied: OnDenied;
-  /** The client sent something that cannot be answered. The connection is closed. */
+  /** The client sent a message that the broker cannot respond to. The connection is closed. */
   readonly onMalformed: (cause: string) => void;
   /** A bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;
@@ -158,7 +158,7 @@ export class Connection implements ReceiveAllocation {
     return this.#isBusy || this.#slots.length > 0 ? 0 : nowMs - this.#activeAtMs;
   }
 
-  /** Closes the connection when everything that was accepted has been answered. */
+  /** Closes the connection when everything that was accepted has its response. */
   async drain(): Promise<void> {
     this.#isDraining = true;
     this.#flow();
@@ -230,7 +230,7 @@ export class Connection implements ReceiveAllocation {
     });
   }
 
-  /** Counts what has been received and is not answered yet. */
+  /** Counts what has been received and has no response yet. */
   #hold(): void {
     const bytes = this.#isClosed ? 0 : this.#frames.heldBytes + this.#decodedBytes;
     const change = bytes - this.#heldBytes;
@@ -265,7 +265,7 @@ export class Connection implements ReceiveAllocation {
       header.apiVersion >= handler.api.versions[0] &&
       header.apiVersion <= handler.api.versions[1];
     if (!isOffered) {
-      // Clients start with the highest version that they know, and need this answer to find one that both know.
+      // Clients start with the highest version that they know, and need this response to find one that both know.
       if (header.apiKey === API_VERSIONS && handler !== undefined) {
         const rejected = handler.errorResponse(undefined, errorDetail('UNSUPPORTED_VERSION', ''), 0);
         this.#sendResponse(this.#slot(), handler, { ...header, apiVersion: 0 }, rejected);
@@ -323,7 +323,7 @@ export class Connection implements ReceiveAllocation {
     return slot;
   }
 
-  /** Answers a bare SASL message with another one. There is none for errors, so the connection is closed. */
+  /** Responds to a bare SASL message with another one. There is none for errors, so the connection is closed. */
   async #authenticate(sasl: SaslSession, message: Buffer): Promise<void> {
     const slot = this.#busySlot();
     try {
@@ -477,7 +477,7 @@ export class Connection implements ReceiveAllocation {
 const MIN_BUFFER_BYTES = 256;
 const pooledBytes = (sizeBytes: number): Buffer => Buffer.allocUnsafe(Math.max(sizeBytes, MIN_BUFFER_BYTES));
 
-/** Returns a writer that begins with room for the length of its message. */
+/** Returns a writer that begins with space for the length of its message. */
 function frameWriter(buffer?: Buffer): WireWriter {
   const writer = new WireWriter(pooledBytes, buffer);
   writer.int32(0);

@@ -1,5 +1,5 @@
 // The fetch sessions of all Kafka clients of this broker (KIP-227). Clients without a session name all partitions in each request, so a session
-// can be declined or ended at any time. The number of sessions and of their partitions is limited. If there is no room for a new session, it
+// can be declined or ended at any time. The number of sessions and of their partitions is limited. If there is no capacity for a new session, it
 // replaces another one by Kafka's rules: one that is not used anymore, or an old one that is smaller.
 
 import { randomInt } from 'node:crypto';
@@ -117,7 +117,7 @@ export class FetchSessionCache {
     return { sessionId: id, results };
   }
 
-  /** Evicts sessions until there is room for a new one. Returns false if there are not enough that may be evicted. */
+  /** Evicts sessions until there is capacity for a new one. Returns false if there are not enough that may be evicted. */
   #freeUpSpace(partitions: number, nowMs: number): boolean {
     if (partitions > this.#maxPartitions) return false;
     while (

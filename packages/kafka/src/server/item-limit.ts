@@ -7,7 +7,7 @@ import { offsetFetch } from '../requests/groups/offset-fetch.ts';
 /** A reassignment has the most elements: the topic, the partition and its replicas. */
 const ITEMS_PER_PARTITION = 8;
 /**
- * Lag monitors ask for the partitions of all groups at once. The handler works through the partition numbers in slices, so they take a
+ * Lag monitors request the partitions of all groups at once. The handler works through the partition numbers in slices, so they take a
  * fraction of the memory of a topic or a group.
  */
 const OFFSET_FETCH_PARTITION_WEIGHT = 1 / 5;

@@ -71,7 +71,7 @@ export class KafkaListener {
     this.#acceptor.destroyConnections();
   }
 
-  /** Stops accepting connections, answers pending requests for up to `graceMs`, and then closes the remaining connections. */
+  /** Stops accepting connections, responds to pending requests for up to `graceMs`, and then closes the remaining connections. */
   async close(graceMs: number): Promise<void> {
     if (!this.#acceptor.isListening) return;
     const server = this.#server;

@@ -71,7 +71,7 @@ export class ProducerStream implements MessageStream<ProduceStreamRequestOutput,
   send({ correlationId, response }: ProduceStreamResponseData, taken: () => void = () => undefined): void {
     const onResponse = this.#responded.get(correlationId);
     this.#responded.delete(correlationId);
-    // A message that answers no request updates the throttle time. The Kafka protocol has none.
+    // A message that is not a response to a request updates the throttle time. The Kafka protocol has none.
     if (onResponse === undefined) taken();
     else onResponse(response, taken);
   }
@@ -80,7 +80,7 @@ export class ProducerStream implements MessageStream<ProduceStreamRequestOutput,
     return new Promise((resolve) => this.send(message, resolve));
   }
 
-  /** As in Kafka, the client then asks for the new leader instead of losing records until its metadata expires. */
+  /** As in Kafka, the client then looks up the new leader instead of losing records until its metadata expires. */
   onRejected(): void {
     this.#connection.destroy();
   }

@@ -1,4 +1,4 @@
-// SASL on a connection: until the client has authenticated, only the requests that lead there are answered. When the session expires, the
+// SASL on a connection: until the client has authenticated, only the requests that lead there are served. When the session expires, the
 // client must authenticate again on the same connection (KIP-368).
 
 import { TidemarkError } from '@tidemark/core';

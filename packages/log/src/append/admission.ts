@@ -55,7 +55,7 @@ export class AppendAdmission {
     this.#disk = 'writable';
   }
 
-  /** Called when a write failed, before its remains are truncated. Returns whether the disk had room before. */
+  /** Called when a write failed, before its remains are truncated. Returns whether the disk had free space before. */
   onTruncating(): boolean {
     const isNew = this.#disk === 'writable';
     this.#disk = 'truncating';

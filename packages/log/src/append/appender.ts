@@ -253,8 +253,8 @@ export class Appender {
 
   /**
    * Returns undefined if the append can proceed. All batches are checked before any change, each as if the previous ones were appended.
-   * Duplicates are answered only if all batches are duplicates: otherwise the producer could mistake the response for that of a new batch. Control
-   * batches without a producer do not count, because the leader has added them.
+   * Duplicates are acknowledged only if all batches are duplicates: otherwise the producer could mistake the response for that of a new batch.
+   * Control batches without a producer do not count, because the leader has added them.
    */
   #checkSequences(batches: readonly AppendBatch[]): AppendResult | undefined {
     const { producers, nextOffset } = this.#state;
@@ -275,7 +275,7 @@ export class Appender {
       }
       const lastOffset = offset + batch.lastOffsetDelta;
       if (batches.length > 1 && batch.producerId >= 0) {
-        // Reverted below. A `writtenOffset` of 0 prevents older batches from being dropped to make room.
+        // Reverted below. A `writtenOffset` of 0 prevents older batches from being dropped to free memory.
         producers.add(batch, offset, lastOffset, 0);
       }
       offset = lastOffset + 1;

@@ -1,6 +1,6 @@
 // A Disk on which any number of files can be open with a limited number of file descriptors, like PostgreSQL's virtual file descriptors.
-// Contract: a file needs a descriptor only during an operation, and the least recently used one is closed to make room. Operations wait while
-// the process has no descriptors left: they never fail with EMFILE.
+// Contract: a file needs a descriptor only during an operation, and the least recently used one is closed to stay within the limit. Operations wait
+// while the process has no descriptors left: they never fail with EMFILE.
 
 import { Semaphore, sleep } from '@tidemark/async';
 import {

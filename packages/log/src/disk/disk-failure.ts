@@ -4,7 +4,7 @@ import { DiskError, TidemarkError } from '@tidemark/core';
 
 /**
  * - `full`: no space left (ENOSPC, also used for EDQUOT). The partial write is reverted, nothing was acknowledged, and the operation can be
- *   repeated once there is room.
+ *   repeated once there is free space.
  * - `refused`: the system did not open or find a file (permissions). Only the log concerned cannot be opened.
  * - `failed`: the disk cannot be trusted and the folder goes offline permanently. A failed sync always belongs here, regardless of its
  *   error code: the kernel may have dropped the data, and another sync would succeed without it (Rebello et al., ATC'20).

@@ -1,5 +1,5 @@
 // Finds segments that are missing, too short or overwritten when a log is opened. Readers would otherwise skip their records silently.
-// Contract: changes no file, and reads only the beginning of each segment, and the end of those that the manifest does not describe.
+// Contract: changes no file, and reads only the beginning of each segment, and the end of segments that the manifest does not describe.
 
 import { TidemarkError } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, batchMagic } from '@tidemark/record';

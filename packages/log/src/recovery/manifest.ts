@@ -1,4 +1,4 @@
-// The manifest of a log lists what its directory must contain, so that recovery can tell a lost file from one that never existed. Contract:
+// The manifest of a log lists what its directory must contain, so that recovery can distinguish a lost file from one that never existed. Contract:
 // it may lag behind the log, but never claims more than is durable. It is therefore withdrawn before a listed segment is cut or replaced.
 // Without a manifest, the indexes are verified against the log.
 

@@ -78,7 +78,7 @@ export class LogRetention {
       count += 1;
     }
     const isDurable = await this.#remove(count, offset);
-    // Rejects so that the caller knows the change may not survive a crash, and retries once there is room.
+    // Rejects so that the caller knows the change may not survive a crash, and retries once there is free space.
     if (!isDurable) await this.#saveStart();
   }
 

@@ -102,7 +102,7 @@ export class LogSearch {
     return endOffset < flushedOffset ? { segment, endOffset } : undefined;
   }
 
-  /** Returns a function that tells whether the segment is still part of the log and unchanged. */
+  /** Returns a function that indicates whether the segment is still part of the log and unchanged. */
   #watch(segment: Segment): () => boolean {
     const { truncations, segments } = this.#state;
     return () =>

@@ -6,7 +6,7 @@ import type { NodeId } from '@tidemark/core';
 /** Nodes with different versions do not exchange messages. */
 export const PROTOCOL_VERSION = 1;
 
-/** The recipient of a handshake that only asks for the ID of the node. The node responds and closes the connection. */
+/** The recipient of a handshake that only requests the ID of the node. The node responds and closes the connection. */
 export const ANY_NODE = -1 as NodeId;
 
 const MAGIC = Buffer.from('tidemark');

@@ -14,7 +14,7 @@ export class HostResolver {
   readonly #clock: Clock;
   readonly #resolve: ResolveHost;
   readonly #running = new Map<string, Promise<readonly LookupAddress[]>>();
-  /** Possibly outdated. That is safe, because the handshake checks which node has answered. */
+  /** Possibly outdated. That is safe, because the handshake checks which node has responded. */
   readonly #previous = new Map<string, readonly LookupAddress[]>();
 
   /** `resolve` defaults to the system's resolver. */

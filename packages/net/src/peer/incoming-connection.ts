@@ -98,7 +98,7 @@ export class IncomingConnection implements ReceiveAllocation {
       return;
     }
     if (hello === undefined) return;
-    // The other node needs this to report a wrong address or version. It gets the answer even if this node closes the connection.
+    // The other node needs this to report a wrong address or version. It gets the response even if this node closes the connection.
     socket.write(encodeHandshake({ version: PROTOCOL_VERSION, from: self, to: hello.from }));
     if (hello.to === ANY_NODE) {
       this.close();

@@ -110,7 +110,7 @@ export class OutgoingConnection {
     this.#socket.end();
   }
 
-  /** With `autoSelectFamily`, Node always asks for all addresses. */
+  /** With `autoSelectFamily`, Node always requests all addresses. */
   readonly #lookup: LookupFunction = (host, _options, callback) => {
     this.#options.hosts.addressesOf(host).then(
       (addresses) => {

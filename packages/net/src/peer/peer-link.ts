@@ -152,7 +152,7 @@ export class PeerLink {
 
   #ended(end: DisconnectReason): void {
     const { clock, onRefused } = this.#options;
-    // Connections that break soon after the handshake are not replaced at once, or this could repeat without a pause.
+    // Connections that break soon after the handshake are not replaced at once, or this could repeat without a backoff.
     const wasSteady = this.#isOpen && clock.monotonicMs() - this.#attemptedAtMs >= RECONNECT_BACKOFF_MS;
     this.#reset();
     if (end === 'refused') {

@@ -1,4 +1,4 @@
-// Withdraws a node whose disk hangs: it gives up its partitions and the controller role until the disk works again. Contract: a node
+// Withdraws a node whose disk hangs: it relinquishes its partitions and the controller role until the disk works again. Contract: a node
 // withdraws only if other nodes with working disks can take over, so a single node and a cluster whose disks are all slow carry on. A
 // wrong decision moves leaders but loses no data, because epochs and terms fence the node as usual.
 

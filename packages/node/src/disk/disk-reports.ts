@@ -8,7 +8,7 @@ import { requestKinds, type PeerResponse, type PeerRequests } from '@tidemark/qu
 export interface DiskState {
   /** The longest recent time in which the disk made no progress, in ms. */
   readonly stallMs: number;
-  /** The node gives up its partitions and the controller role because of its disk. */
+  /** The node relinquishes its partitions and the controller role because of its disk. */
   readonly isWithdrawn: boolean;
 }
 
@@ -24,7 +24,7 @@ export interface DiskReportsOptions {
 
 const MAX_STALL_MS = 2 ** 31 - 1;
 const diskState = struct<DiskState>({ stallMs: integer<number>(MAX_STALL_MS), isWithdrawn: flag });
-/** A version that does not watch its disk rejects the report and changes nothing. It runs, and that is all it can tell. */
+/** A version that does not watch its disk rejects the report and changes nothing. It runs, and that is all it can report. */
 const UNWATCHED: DiskState = { stallMs: 0, isWithdrawn: false };
 
 export class DiskReports {

@@ -1,5 +1,5 @@
 // Handles a full disk: the broker asks the controller to fence it, so that other brokers take over its leaderships and acks=all does not
-// wait for it. It returns automatically once there is room. Contract: the broker stays unfenced if a partition would lose its only possible
+// wait for it. It returns automatically once there is free space. Contract: the broker stays unfenced if a partition would lose its only possible
 // leader, because its data is still readable. The disk is checked once a second while it is full, and not otherwise.
 
 import type { MetadataImage } from '@tidemark/controller';
@@ -13,9 +13,9 @@ export interface FullDiskHandlerOptions {
   readonly hasSpace: () => Promise<boolean>;
   /** Called when `wantsFence` may have changed. */
   readonly onChange: () => void;
-  /** Called when the disk has room again. */
+  /** Called when the disk has free space again. */
   readonly onSpaceAvailable: () => void;
-  /** Called when the disk becomes full or has room again, for the process log. */
+  /** Called when the disk becomes full or has free space again, for the process log. */
   readonly onFullChanged: (isFull: boolean) => void;
   /** A bug. The process must end. */
   readonly onFatal: (cause: unknown) => void;

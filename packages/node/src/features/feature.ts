@@ -1,4 +1,4 @@
-// What a feature gets from its broker, and what it gives back. See `broker-features.ts` for the list of features.
+// What a feature gets from its broker, and what it provides. See `broker-features.ts` for the list of features.
 
 import type { BrokerConfig } from '@tidemark/config';
 import type { MetadataNode, ProducerIdManager } from '@tidemark/quorum';

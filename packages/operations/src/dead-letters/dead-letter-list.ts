@@ -16,7 +16,7 @@ export interface DeadLetterTopic {
 
 type Letter = Omit<DeadLetter, 'copy'> & { readonly copy: RecordAddress };
 
-/** `isOpen`: neither resent nor discarded. Undefined if the brokers cannot tell. */
+/** `isOpen`: neither resent nor discarded. Undefined if the brokers do not know. */
 export type DeadLetterRow = Omit<Letter, 'copy'> & {
   readonly isTopicDeleted: boolean;
   readonly isOpen?: boolean | undefined;

@@ -12,7 +12,7 @@ export interface DeadLetter {
   readonly topicId: string;
   readonly deliveryCount: number;
   readonly reason: string;
-  /** When the group gave the record up, in ms since the Unix epoch. */
+  /** When the group archived the record, in ms since the Unix epoch. */
   readonly timestampMs: number;
   /** The copy in the dead-letter topic. */
   readonly copy: ConsumerRecord<Uint8Array, Uint8Array>;

@@ -4,7 +4,7 @@ import { TidemarkError } from '@tidemark/core';
 
 export type PausedDeadLetters = TopicPartition & NonNullable<ShareRecordInfo['pausedDeadLetters']>;
 
-/** Partitions whose leader cannot be asked are omitted. */
+/** Partitions whose leader cannot be queried are omitted. */
 export async function pausedDeadLetters(
   admin: Admin,
   groupId: string,

@@ -25,7 +25,7 @@ export async function resendRecords(
   const records = force ? named : await requireDeadLetters(context, groupId, named, letters);
 
   const isTracked = await requireOpen(admin, groupId, letters);
-  // One after the other, so that an error tells which records are left.
+  // One after the other, so that an error shows which records are left.
   for (const [done, each] of records.entries()) {
     try {
       await requireFinished(admin, groupId, each);
@@ -78,7 +78,7 @@ async function requireDeadLetters(
   );
 }
 
-/** A job that was resent before may have succeeded since. Returns false if the brokers cannot tell. */
+/** A job that was resent before may have succeeded since. Returns false if the brokers do not know. */
 async function requireOpen(
   admin: Admin,
   groupId: string,

@@ -144,7 +144,7 @@ export async function requireNoMoves(admin: Admin): Promise<void> {
   );
 }
 
-/** Stops at the first request of which a move is refused, and when it is interrupted. */
+/** Stops at the first request in which a move is rejected, and when it is interrupted. */
 export async function startMoves(
   admin: Admin,
   plan: readonly PlannedPartition[],
@@ -174,7 +174,7 @@ async function checkMoved(admin: Admin, plan: readonly PlannedPartition[]): Prom
   return missed.length === 0 ? { status: 'complete' } : { status: 'incomplete', missed };
 }
 
-/** Names of the partitions for which `isMisplaced` holds. A broker may learn of a move a moment late, so others are asked, too. */
+/** Names of the partitions for which `isMisplaced` holds. A broker may learn of a move a moment late, so others are queried, too. */
 export async function misplacedPartitions(
   admin: Admin,
   isMisplaced: (name: string, replicas: readonly number[]) => boolean,

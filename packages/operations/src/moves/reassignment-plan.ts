@@ -12,7 +12,7 @@ export interface PlannedPartition {
   readonly replicas: readonly number[];
 }
 
-/** The current state of a partition. `addingReplicas` are those that an ongoing reassignment adds. */
+/** The current state of a partition. `addingReplicas` are the replicas that an ongoing reassignment adds. */
 export interface PartitionPlacement extends PlannedPartition {
   readonly addingReplicas: readonly number[];
 }

@@ -79,7 +79,7 @@ export function balanceReplicaPlan(
 
 /**
  * Moves all replicas on broker `from` to the brokers in the list. For each one, chooses the broker with the least weight that has no
- * replica of the partition, and prefers those that preserve the number of racks. Throws if a partition already has a replica on every
+ * replica of the partition, and prefers brokers that preserve the number of racks. Throws if a partition already has a replica on every
  * host in the list.
  */
 export function evacuationPlan(

@@ -129,7 +129,7 @@ const withState = (state: ShareRecordInfo['state']): ShareRecordInfo => ({
   remainingMs: 0,
 });
 
-/** Asks the leader only for records that the group may still have to process. */
+/** Fetches only records that the group may still have to process. */
 function stateOf(
   admin: Admin,
   groupId: string,

@@ -38,7 +38,7 @@ export interface WriteShareState {
   readonly type: 'write';
   readonly requestId: RequestId;
   readonly id: SharePartitionId;
-  /** The state that the leader has read. Its epoch alone would not tell it from that of a new group with the same name. */
+  /** The state that the leader has read. Its epoch alone would not distinguish it from that of a new group with the same name. */
   readonly state: Pick<ShareSnapshot, 'stateEpoch' | 'createTimestampMs'>;
   readonly leaderEpoch: number;
   readonly change: ShareStateChange;

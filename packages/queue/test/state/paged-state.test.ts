@@ -68,7 +68,7 @@ class Coordinator {
     return (this.send({ type: 'read', leaderEpoch: 0 }) as { ok: true; state: PagedState }).state;
   }
 
-  /** Returns false if the shard has not asked for a tick. */
+  /** Returns false if the shard has not requested a tick. */
   tick(): boolean {
     if (!this.#isDue) return false;
     this.#isDue = false;

@@ -85,7 +85,7 @@ describe('records of __share_group_state', () => {
     expect(decodeShareStateRecord(key, value)).deep.equal({ ok: true, record });
   });
 
-  it('are refused if they are damaged or newer', () => {
+  it('are rejected if they are damaged or newer', () => {
     const decoded = (key: string, value: string): string => {
       const response = decodeShareStateRecord(unhex(key), unhex(value));
       return response.ok ? 'ok' : response.error;

@@ -73,7 +73,7 @@ const available = (firstOffset: number, lastOffset: number, deliveryCount = 1): 
 });
 
 describe('the coordinator of the state of share partitions', () => {
-  it('returns what the previous leader has written, and then refuses that leader', () => {
+  it('returns what the previous leader has written, and then rejects that leader', () => {
     const coordinator = new Coordinator();
     expect(coordinator.say({ type: 'read', leaderEpoch: 0 })).equal('RESOURCE_NOT_FOUND');
     expect(coordinator.say({ type: 'initialize', stateEpoch: 0, startOffset: 7 })).equal('ok');
@@ -99,7 +99,7 @@ describe('the coordinator of the state of share partitions', () => {
     expect(coordinator.shard.describe(id)?.startOffset).equal(0);
   });
 
-  it('refuses the leader of a deleted group after a new one with the same name has begun', () => {
+  it('rejects the leader of a deleted group after a new one with the same name has begun', () => {
     const coordinator = new Coordinator();
     coordinator.say({ type: 'initialize', stateEpoch: 1, startOffset: 0 });
     expect(coordinator.write(9, [], { stateEpoch: 1, createTimestampMs: 999 })).equal('FENCED_STATE_EPOCH');

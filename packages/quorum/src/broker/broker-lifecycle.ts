@@ -1,5 +1,5 @@
 // A broker's lifecycle with the controller (KIP-631): registration, heartbeats, unfencing and controlled shutdown. Contract: at most one
-// heartbeat is in flight. The last contact is the time at which an answered heartbeat was sent, so this node considers itself isolated no
+// heartbeat is in flight. The last contact is the time at which an acknowledged heartbeat was sent, so this node considers itself isolated no
 // later than the controller considers it dead.
 
 import { Backoff, jitterFrom } from '@tidemark/async';
@@ -27,9 +27,9 @@ export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRet
   readonly heartbeatIntervalMs: number;
   /** Whether the broker wants to be fenced for a local reason, e.g. a full disk. Absent: never. */
   readonly wantsFence?: (() => boolean) | undefined;
-  /** Until when the node had given up its partitions because its disk hung, by the monotonic clock in ms. Absent: it never did. */
+  /** Until when the node had relinquished its partitions because its disk hung, by the monotonic clock in ms. Absent: it never did. */
   readonly withdrawnUntilMs?: (() => number) | undefined;
-  /** Whether other nodes answer this one. Absent: only answers of the controller count. */
+  /** Whether other nodes respond to this one. Absent: only responses from the controller count. */
   readonly reachability?: Pick<Reachability, 'cutOffUntilMs' | 'onReturn'> | undefined;
   /** Called when a request failed and will be retried: on the first failure, when the error changes, and every 10 s. */
   readonly onRetry: (cause: Failure, doing: 'register' | 'heartbeat') => void;
@@ -42,7 +42,7 @@ export interface BrokerLifecycleOptions extends Omit<RegistrationOptions, 'onRet
 const RETRY_LOG_INTERVAL_MS = 10_000;
 /** Minimum delay between two heartbeats when the controller waits for news from this broker, in ms. */
 const PROMPT_HEARTBEAT_MS = 50;
-/** A broker that shuts down stops waiting after the session timeout divided by this number without an answer from the controller. */
+/** A broker that shuts down stops waiting after the session timeout divided by this number without a response from the controller. */
 const SILENT_PART_OF_SESSION = 3;
 /** Heartbeat interval while the broker waits to be unfenced or to shut down, in ms. */
 const IMPATIENT_HEARTBEAT_MS = 200;
@@ -60,7 +60,7 @@ export class BrokerLifecycle {
   #stopWatching: (() => void) | undefined;
   #stopListening: (() => void) | undefined;
   #registration: Registration | undefined;
-  /** Send time of the last answered heartbeat, or of the registration before the first one. */
+  /** Send time of the last acknowledged heartbeat, or of the registration before the first one. */
   #lastContactMs = -Infinity;
   #lastSentMs = -Infinity;
   #timer: Timer | undefined;
@@ -106,7 +106,7 @@ export class BrokerLifecycle {
     if (this.#isClosed) return;
     this.#isStarted = true;
     this.#stopWatching = this.#options.metadata.onImage((image) => this.#check(image));
-    // The broker stays isolated until the controller has answered, so send a heartbeat immediately.
+    // The broker stays isolated until the controller has responded, so send a heartbeat immediately.
     this.#stopListening = this.#options.reachability?.onReturn(() => this.#prompt(0));
     this.#schedule(0);
     this.#check(this.#options.metadata.image);
@@ -130,7 +130,7 @@ export class BrokerLifecycle {
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
   }
 
-  /** Send time of the last answered heartbeat, by the monotonic clock in ms. -Infinity before the registration. */
+  /** Send time of the last acknowledged heartbeat, by the monotonic clock in ms. -Infinity before the registration. */
   get lastContactMs(): number {
     return this.#lastContactMs;
   }
@@ -138,9 +138,9 @@ export class BrokerLifecycle {
   /**
    * Whether other brokers may lead this broker's partitions, so that it must not acknowledge writes. True if one of these holds:
    * - The broker is fenced permanently.
-   * - The controller fenced it and the local image does not show it yet, e.g. because the disk has no room for metadata.
-   * - The controller has not answered for a whole session timeout.
-   * - The broker was cut off from all other nodes, or had withdrawn, and the controller has not answered since.
+   * - The controller fenced it and the local image does not show it yet, e.g. because the disk has no space for metadata.
+   * - The controller has not responded for a whole session timeout.
+   * - The broker was cut off from all other nodes, or had withdrawn, and the controller has not responded since.
    */
   get isIsolated(): boolean {
     const { clock, sessionTimeoutMs, metadata, reachability, withdrawnUntilMs } = this.#options;
@@ -152,7 +152,7 @@ export class BrokerLifecycle {
 
   /**
    * Requests a controlled shutdown. Resolves with true when the controller has moved all leaderships and the process may end. Resolves with
-   * false after `timeoutMs` or when no controller answers. Stops the heartbeats. Later calls return the same promise.
+   * false after `timeoutMs` or when no controller responds. Stops the heartbeats. Later calls return the same promise.
    */
   shutDown(timeoutMs: number): Promise<boolean> {
     if (this.#shutdown !== undefined) return this.#shutdown.done;
@@ -216,7 +216,7 @@ export class BrokerLifecycle {
     return shown !== undefined && shown.epoch === this.#registration?.epoch && !shown.fenced;
   }
 
-  /** Sends the next heartbeat `afterLastMs` after the previous one was sent, but never before the one in flight is answered. */
+  /** Sends the next heartbeat `afterLastMs` after the previous one was sent, but never before the one in flight has its response. */
   #prompt(afterLastMs: number): void {
     if (this.#isClosed || !this.#isStarted) return;
     if (this.#inFlight) this.#hasUpdates = true;
@@ -262,7 +262,7 @@ export class BrokerLifecycle {
     const { clock, sessionTimeoutMs } = this.#options;
     const silentMs = clock.monotonicMs() - Math.max(this.#lastContactMs, this.#shutdownMs);
     if (this.#shutdown !== undefined && silentMs >= sessionTimeoutMs / SILENT_PART_OF_SESSION) {
-      // No controller answers; the controllers may be shutting down too. The next one will move this broker's leaderships.
+      // No controller responds; the controllers may be shutting down too. The next one will move this broker's leaderships.
       this.#shutdown.settle(false);
       return;
     }

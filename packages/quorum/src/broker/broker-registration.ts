@@ -65,7 +65,7 @@ export interface RegistrationOptions {
 
 export interface Registration {
   readonly epoch: BrokerEpoch;
-  /** Send time of the request that the controller answered. The broker's session started no earlier. */
+  /** Send time of the request that the controller responded to. The broker's session started no earlier. */
   readonly contactMs: number;
 }
 

@@ -44,7 +44,7 @@ export interface ActiveControllerOptions {
   readonly maxWaitingCommands: number;
   readonly sessionTimeoutMs: number;
   readonly refusedTimeoutMs: number;
-  /** Whether the broker answers round-trip probes. */
+  /** Whether the broker responds to round-trip probes. */
   readonly isReachable: SessionsView['isReachable'];
   /** The broker that runs in this process, if any. */
   readonly self: BrokerId | undefined;
@@ -54,7 +54,7 @@ export interface ActiveControllerOptions {
 
 /** A decided command that waits for the quorum. */
 interface Waiting {
-  /** The command is answered once all offsets below this one are applied. */
+  /** The command completes once all offsets below this one are applied. */
   readonly endOffset: number;
   /** Offset of the first record, if the command has records. `after` is the image with them applied. */
   readonly baseOffset: number | undefined;
@@ -65,7 +65,7 @@ interface Waiting {
 
 export class ActiveController {
   readonly sessions: BrokerSessions;
-  /** Connection refusals observed while this node is not the active controller. */
+  /** Refused connections observed while this node is not the active controller. */
   readonly refusals: RefusedConnections;
   readonly #options: ActiveControllerOptions;
   /** Term in which this node is the active controller; undefined while it is not. */
@@ -139,7 +139,7 @@ export class ActiveController {
     if (this.#term === undefined) this.update();
   }
 
-  /** Stops deciding commands. Resolves when all earlier commands are answered or were given up with the leadership. */
+  /** Stops deciding commands. Resolves when all earlier commands have completed or were abandoned with the leadership. */
   close(): Promise<void> {
     this.#isClosing = true;
     return new Promise((resolve) => {
@@ -193,7 +193,7 @@ export class ActiveController {
 
   /**
    * A response without records reports the current state, which a replaced leader may not know. Therefore the leader first confirms its
-   * leadership with a read index. Heartbeats skip this because they are frequent: a replaced leader can answer them for at most one
+   * leadership with a read index. Heartbeats skip this because they are frequent: a replaced leader can respond to them for at most one
    * check-quorum interval, and the next leader decides every change that the broker requests.
    */
   async #unchanged<R>(command: ControllerCommand, endOffset: number, result: R): Promise<R | Failure> {

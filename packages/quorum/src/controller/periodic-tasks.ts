@@ -1,4 +1,4 @@
-// Runs the active controller's background duties when they are due. Contract: duties run only between `activate` and `deactivate`, one
+// Runs the active controller's background tasks when they are due. Contract: periodic tasks run only between `activate` and `deactivate`, one
 // round at a time, with sequential commands. A round starts when the metadata changes or the next due time is reached, at least
 // `MIN_TASK_INTERVAL_MS` after the previous one, and with backoff after a failure.
 
@@ -85,7 +85,7 @@ export class PeriodicTasks {
     return this.#active !== undefined;
   }
 
-  /** Called when this node becomes the active controller. `nowMs` is monotonic time. Restarts the duties if they were active. */
+  /** Called when this node becomes the active controller. `nowMs` is monotonic time. Restarts the periodic tasks if they were active. */
   activate(nowMs: number): void {
     this.deactivate();
     this.#backoff.reset();

@@ -1,4 +1,4 @@
-// Measures how long each watched node has not answered probes. This detects frozen nodes and nodes that can send but not receive. Contract:
+// Measures how long each watched node has not responded to probes. This detects frozen nodes and nodes that can send but not receive. Contract:
 // only time during which this process runs is counted, so its own pauses do not make other nodes look silent.
 
 import type { BrokerEpoch, Clock, NodeId, Timer } from '@tidemark/core';
@@ -8,22 +8,22 @@ import { encodeReachabilityMessage } from './reachability-codec.ts';
 export interface FailureDetectorOptions {
   readonly clock: Clock;
   readonly channel: Pick<PeerChannel, 'sendPrefixed'>;
-  /** A node is lost after this time without an answer, in ms. */
+  /** A node is lost after this time without a response, in ms. */
   readonly timeoutMs: number;
   /** Called after every round of probes. */
   readonly onRound: (nowMs: number) => void;
-  /** Called when this node gets answers again after it got none from any node for the whole timeout. */
+  /** Called when this node gets responses again after it got none from any node for the whole timeout. */
   readonly onReturn: () => void;
 }
 
 interface Peer {
   /** Epoch of the broker on this node. A restarted broker may run a version without probes. */
   readonly epoch: BrokerEpoch | undefined;
-  /** The node has sent or answered a probe, so its version supports them. */
+  /** The node has sent or responded to a probe, so its version supports them. */
   hasProbes: boolean;
   respondedMs: number;
   silentMs: number;
-  /** True after a whole timeout without an answer, until the node has answered steadily for the same time. */
+  /** True after a whole timeout without a response, until the node has responded steadily for the same time. */
   isLost: boolean;
   steadyMs: number;
 }
@@ -31,10 +31,10 @@ interface Peer {
 const PROBES_PER_TIMEOUT = 6;
 /** If two rounds are more than this many intervals apart, this process was paused or starved. */
 const LATE_INTERVALS = 2;
-/** After this many timeouts without an answer, a node is probed only once per timeout. */
+/** After this many timeouts without a response, a node is probed only once per timeout. */
 const SLOW_AFTER_TIMEOUTS = 2;
 /**
- * Minimum number of nodes that must have stopped answering at about the same time before this node considers itself cut off. A single
+ * Minimum number of nodes that must have stopped responding at about the same time before this node considers itself cut off. A single
  * silent node may be down itself.
  */
 const MIN_PEERS_TO_JUDGE_ITSELF = 2;
@@ -47,7 +47,7 @@ export class FailureDetector {
   #rounds = 0;
   #roundMs = -Infinity;
   #wasLate = false;
-  /** Infinity: no answer yet, so nothing is known about this node's own connectivity. */
+  /** Infinity: no response yet, so nothing is known about this node's own connectivity. */
   #lastResponseMs = Infinity;
   #cutOffUntilMs = -Infinity;
 
@@ -106,7 +106,7 @@ export class FailureDetector {
     this.#options.onReturn();
   }
 
-  /** Time without an answer in ms; undefined if the node is not watched or may not support probes. */
+  /** Time without a response in ms; undefined if the node is not watched or may not support probes. */
   silentMs(node: NodeId): number | undefined {
     const peer = this.#peers.get(node);
     return peer?.hasProbes === true ? peer.silentMs : undefined;
@@ -116,7 +116,7 @@ export class FailureDetector {
     return this.#peers.get(node)?.isLost === true;
   }
 
-  /** Nodes that have not answered for the whole timeout. */
+  /** Nodes that have not responded for the whole timeout. */
   get silent(): readonly NodeId[] {
     const { timeoutMs } = this.#options;
     return [...this.#peers.keys()].filter((node) => (this.silentMs(node) ?? 0) >= timeoutMs);
@@ -128,7 +128,7 @@ export class FailureDetector {
   }
 
   /**
-   * End of the last period in which no other node answered for the whole timeout, in ms: `nowMs` if it is ongoing, -Infinity if there was
+   * End of the last period in which no other node responded for the whole timeout, in ms: `nowMs` if it is ongoing, -Infinity if there was
    * none. Pauses of this process count, because other nodes could not reach it and may have replaced it.
    */
   cutOffUntilMs(nowMs: number): number {
@@ -159,7 +159,7 @@ export class FailureDetector {
     this.#wasLate = isLate;
     this.#roundMs = nowMs;
     this.#rounds += 1;
-    // Answers that arrived during a pause of this process are read only after this round.
+    // Responses that arrived during a pause of this process are read only after this round.
     const countedMs = isLate ? this.#intervalMs : elapsedMs;
     for (const [node, peer] of this.#peers) {
       this.#count(peer, countedMs);

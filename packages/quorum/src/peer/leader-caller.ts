@@ -26,7 +26,7 @@ export interface LeaderCallerOptions {
 
 /** The request of a client for which the leader is called. */
 export interface CallOrigin {
-  /** True if the client has disconnected or given up. */
+  /** True if the client has disconnected or stopped waiting. */
   readonly isClosed: boolean;
 }
 
@@ -69,7 +69,7 @@ export class LeaderCaller {
   async call<R extends object>(timeoutMs: number, call: LeaderCall<R>): Promise<R | Failure> {
     const { clock, retryBackoffMs } = this.#options;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    /** Set when the outcome of an earlier attempt is unknown. "Nothing happened" is then no longer a valid answer. */
+    /** Set when the outcome of an earlier attempt is unknown. "Nothing happened" is then no longer a valid result. */
     let doubt: Failure | undefined;
     for (;;) {
       const leftMs = deadlineMs - clock.monotonicMs();
@@ -124,7 +124,7 @@ export class LeaderCaller {
     }
   }
 
-  /** A replaced leader may still answer for a short time. Stop waiting for it after `REPLACED_MS`. */
+  /** A replaced leader may still respond for a short time. Stop waiting for it after `REPLACED_MS`. */
   #unlessReplaced(leader: NodeId, work: Promise<PeerResponse>): Promise<PeerResponse> {
     return new Promise((resolve) => {
       let timer: Timer | undefined;

@@ -102,8 +102,8 @@ function decodeTransfer(body: Uint8Array): NodeId | undefined {
 }
 
 /**
- * Answers a client request that another node has forwarded. Request and response are opaque here: they use the encoding of the client's
- * protocol. Throws TidemarkError, with NOT_CONTROLLER if another node must answer.
+ * Responds to a client request that another node has forwarded. Request and response are opaque here: they use the encoding of the client's
+ * protocol. Throws TidemarkError, with NOT_CONTROLLER if another node must respond.
  */
 export type ForwardedHandler = (method: string, request: Uint8Array) => Promise<Uint8Array>;
 

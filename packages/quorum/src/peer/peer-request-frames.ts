@@ -2,7 +2,7 @@
 // Contract: an invalid frame decodes to undefined. Bodies are views, not copies.
 //
 //     request   channel 1, kind 1, incarnation 8, sequence 8, sent at 8, time left 4, body
-//     answer    channel 1, error code 2 (0: none), incarnation 8, sequence 8, body (after an error its message in UTF-8)
+//     response  channel 1, error code 2 (0: none), incarnation 8, sequence 8, body (after an error its message in UTF-8)
 
 import {
   decodeUtf8Strict,

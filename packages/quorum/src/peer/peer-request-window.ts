@@ -7,7 +7,7 @@ export const REORDER_WINDOW = 4096;
 const MAX_DRIFT = 0.001;
 
 export class PeerRequestWindow {
-  /** All numbers up to this one have arrived or were given up. */
+  /** All numbers up to this one have arrived or were abandoned. */
   #floor = 0;
   #highest = 0;
   readonly #above = new Set<number>();

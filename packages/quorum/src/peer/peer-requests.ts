@@ -28,7 +28,7 @@ import type { PeerChannel } from './peer-router.ts';
 export type { PeerResponse } from './peer-request-frames.ts';
 
 export interface PeerRequestLimits {
-  /** Limits of calls that wait for an answer: their number, and the total size of their bodies. */
+  /** Limits of calls that wait for a response: their number, and the total size of their bodies. */
   readonly maxCalls: number;
   readonly maxCallBytes: number;
   /** Limits of requests being served for other nodes: their number, and the total size of their bodies. */
@@ -93,13 +93,13 @@ export class PeerRequests {
 
   constructor(options: PeerRequestsOptions) {
     this.#options = options;
-    // 48 random bits, so that answers to an earlier process of this node are ignored.
+    // 48 random bits, so that responses to an earlier process of this node are ignored.
     this.#incarnation = options.prng.below(2 ** 16) * 2 ** 32 + options.prng.uint32();
     options.requests.onMessage((message) => this.#request(message));
     options.responses.onMessage((message) => this.#onResponse(message));
   }
 
-  /** Number of calls that wait for an answer. */
+  /** Number of calls that wait for a response. */
   get waitingCalls(): number {
     return this.#calls;
   }
@@ -116,7 +116,7 @@ export class PeerRequests {
 
   /**
    * Sends a request to `to`. `timeoutMs` is an integer up to 2^31 - 1. Besides the handler's errors: NETWORK_EXCEPTION and
-   * THROTTLING_QUOTA_EXCEEDED (nothing happened), UNSUPPORTED_VERSION (the node has no handler for this kind), REQUEST_TIMED_OUT (no answer
+   * THROTTLING_QUOTA_EXCEEDED (nothing happened), UNSUPPORTED_VERSION (the node has no handler for this kind), REQUEST_TIMED_OUT (no response
    * before the deadline or `close`; the outcome is unknown).
    */
   call(to: NodeId, kind: number, body: Uint8Array, timeoutMs: number): Promise<PeerResponse> {
@@ -159,7 +159,7 @@ export class PeerRequests {
     this.#handlers.set(kind, handler);
   }
 
-  /** Fails all waiting calls and stops sending and answering. Does not wait for requests being served. Idempotent. */
+  /** Fails all waiting calls and stops sending and responding. Does not wait for requests being served. Idempotent. */
   close(): void {
     this.#closed = true;
     const cause = failure('REQUEST_TIMED_OUT', 'This node is shutting down; the outcome is unknown.');
@@ -258,7 +258,7 @@ export class PeerRequests {
     }
   }
 
-  /** If the network rejects the answer, it is lost like any other message and the caller times out. */
+  /** If the network rejects the response, it is lost like any other message and the caller times out. */
   #reply(to: NodeId, { incarnation, sequence }: RequestFrame, response: PeerResponse): void {
     if (this.#closed) return;
     this.#options.responses.sendPrefixed(to, encodeResponseFrame({ incarnation, sequence, response }));

@@ -1,5 +1,5 @@
 // Encoding of the reachability messages: version, type, fields. Contract: nodes ignore unreadable messages. Nodes of a version without
-// these messages never answer and are never considered unreachable.
+// these messages never respond and are never considered unreachable.
 
 import { FieldReader, FieldWriter, integer, listOf, MalformedRecord, struct } from '@tidemark/codec';
 import type { UnresponsiveBroker } from '@tidemark/controller';
@@ -9,7 +9,7 @@ export type ReachabilityMessage =
   | { readonly type: 'probe' }
   /** Sent immediately in response to a probe. */
   | { readonly type: 'response' }
-  /** Sent by brokers to the active controller: the brokers that do not answer probes. Replaces the previous report. */
+  /** Sent by brokers to the active controller: the brokers that do not respond to probes. Replaces the previous report. */
   | { readonly type: 'report'; readonly silent: readonly UnresponsiveBroker[] };
 
 const VERSION = 1;

@@ -31,7 +31,7 @@ export interface ReachabilityOptions {
 }
 
 /**
- * Used if early fencing is disabled. Heartbeats still need confirmation: a broker that has not answered a probe for this fraction of its
+ * Used if early fencing is disabled. Heartbeats still need confirmation: a broker that has not responded to a probe for this fraction of its
  * session timeout is not considered alive.
  */
 const PART_OF_SESSION = 1 / 3;
@@ -86,7 +86,7 @@ export class Reachability {
     return !this.#failureDetector.isLost(nodeOf(id)) && this.#unreachable.mayServe(id, epoch, nowMs);
   }
 
-  /** The broker answers probes, but cannot serve. A heartbeat that it sent before it knew that must not unfence it. */
+  /** The broker responds to probes, but cannot serve. A heartbeat that it sent before it knew that must not unfence it. */
   exclude(id: BrokerId, untilMs: number): void {
     this.#excludedUntilMs.set(id, untilMs);
   }
@@ -101,7 +101,7 @@ export class Reachability {
     return this.#failureDetector.cutOffUntilMs(clock.monotonicMs());
   }
 
-  /** Calls the listener when this node gets answers again after it was cut off from all others. Returns an unsubscribe function. */
+  /** Calls the listener when this node gets responses again after it was cut off from all others. Returns an unsubscribe function. */
   onReturn(listener: () => void): () => void {
     this.#returnListeners.add(listener);
     return () => {

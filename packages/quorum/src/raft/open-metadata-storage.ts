@@ -1,4 +1,4 @@
-// Opens the stored metadata of a node and forms the initial quorum with the other controllers. Refuses data that was lost in part or that
+// Opens the stored metadata of a node and forms the initial quorum with the other controllers. Rejects data that was lost in part or that
 // belongs to another cluster, because the votes of this node may have counted on it.
 
 import type { MetadataImage } from '@tidemark/controller';

@@ -55,7 +55,7 @@ export interface QuorumBootstrapOptions {
   readonly onPeer: (replica: ReplicaKey, endpoint: PeerEndpoint) => void;
 }
 
-/** Forms a quorum, and answers other nodes that do. */
+/** Forms a quorum, and responds to other nodes that do. */
 export class QuorumBootstrap {
   readonly #options: QuorumBootstrapOptions;
   readonly #heard = new Map<NodeId, { readonly voter: Voter; readonly atMs: number }>();
@@ -104,7 +104,7 @@ export class QuorumBootstrap {
   #announce(to: NodeId, isReply: boolean): void {
     const { self, endpoint, clusterId, channel } = this.#options;
     // Before its disk is read, this node must not look new, or others would form a second cluster over its data. The same applies between
-    // the decision and storing it, because the node may no longer be new when the message arrives. The other node will ask again.
+    // the decision and storing it, because the node may no longer be new when the message arrives. The other node will retry.
     if (this.#announcement === 'nothing') return;
     const voters = this.#announcement === 'new' ? undefined : this.#announcement();
     const writer = new FieldWriter();

@@ -71,7 +71,7 @@ export class RaftQuorum {
   #isHandingOver = false;
   #isClosed = false;
   #hasFailed = false;
-  /** What the listener was last told. */
+  /** What was last reported to the listener. */
   #reportedRole:
     | {
         readonly role: Raft['role'];
@@ -255,7 +255,7 @@ export class RaftQuorum {
    */
   fail(cause: unknown): void {
     if (this.#hasFailed) return;
-    // A write that waited for disk space was given up on close. Nothing was acknowledged based on it.
+    // A write that waited for disk space was abandoned on close. Nothing was acknowledged based on it.
     if (this.#isClosed && isCausedByFullDisk(cause)) return;
     this.#hasFailed = true;
     this.#stop();

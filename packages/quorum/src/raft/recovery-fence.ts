@@ -34,7 +34,7 @@ export interface RecoveryFenceOptions {
   readonly router: PeerRouter;
   readonly store: Pick<MetadataStore, 'saveRecoveryState'>;
   readonly recoveries: RecoveryHistory;
-  /** Nodes that are told of a recovery periodically. Two quorums without a common node would otherwise never meet. */
+  /** Nodes that are notified of a recovery periodically. Two quorums without a common node would otherwise never meet. */
   readonly peers: readonly NodeId[];
   readonly clock: Clock;
   /** Called when this node has joined a recovered quorum. */

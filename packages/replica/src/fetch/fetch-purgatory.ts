@@ -1,4 +1,4 @@
-// Holds fetches that cannot be answered yet. A waiting fetch watches its partitions and counts the bytes that become readable, without
+// Holds fetches that cannot be completed yet. A waiting fetch watches its partitions and counts the bytes that become readable, without
 // polling. The number of waiting fetches is bounded; a fetch beyond the limit does not wait.
 
 import type { Clock, Failure, IsolationLevel } from '@tidemark/core';

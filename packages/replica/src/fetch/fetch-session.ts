@@ -194,8 +194,8 @@ export class FetchSession {
   }
 
   /**
-   * The next push: at least one outcome with data or an error. Its bytes stay reserved in the response budget until the caller gives them
-   * back. `lease`: see `FetchRequest`. `undefined` after `close`.
+   * The next push: at least one outcome with data or an error. Its bytes stay reserved in the response budget until the caller releases
+   * them. `lease`: see `FetchRequest`. `undefined` after `close`.
    */
   async next(lease?: BufferLease): Promise<readonly SessionPush[] | undefined> {
     for (;;) {

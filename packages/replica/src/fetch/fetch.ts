@@ -72,7 +72,7 @@ export class FetchPath {
   }
 
   /**
-   * The response bytes stay reserved in the response budget. The caller gives back `fetchSizeBytes(answer)` once they are sent or the client has
+   * The response bytes stay reserved in the response budget. The caller releases `fetchSizeBytes(answer)` once they are sent or the client has
    * disconnected.
    */
   fetch(request: FetchRequest): PendingFetch {

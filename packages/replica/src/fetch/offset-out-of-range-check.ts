@@ -1,6 +1,6 @@
 // A consumer that gets OFFSET_OUT_OF_RANGE resets its position, and then reads records again or skips some. If the offset is beyond the end of the
 // log, another broker may have become the leader and have it, while this one does not know that yet, for example after a pause. So this broker
-// gives that answer only with current metadata.
+// sends that response only with current metadata.
 
 import { failure, partitionName, type Failure, type LeaderEpoch } from '@tidemark/core';
 import type { Partition } from '../partition.ts';

@@ -29,7 +29,7 @@ export interface LogRead {
   readonly batches: readonly ReadBatch[];
 }
 
-/** Without the batches of aborted transactions, and without control batches other than the transaction markers that are asked for. */
+/** Without the batches of aborted transactions, and without control batches other than the transaction markers that are requested. */
 export function deliverableBatches(
   { parts, aborted }: FetchOutcome,
   withMarkers = false,

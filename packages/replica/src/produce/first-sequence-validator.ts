@@ -36,7 +36,7 @@ interface Rejected {
   later?: { readonly baseSequence: number; readonly times: number };
 }
 
-/** The default of `delivery.timeout.ms`. Later, the producer has given the batch up. */
+/** The default of `delivery.timeout.ms`. Later, the producer has abandoned the batch. */
 const REMEMBERED_MS = 120_000;
 /** A producer retries its batches in order. If it only retries a later one, another leader has appended the rejected one. */
 const MAX_RETRIES = 5;

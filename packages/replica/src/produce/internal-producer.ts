@@ -74,7 +74,7 @@ interface AppendRequest {
 }
 
 const TIMEOUT_MS = 10_000;
-/** Leaves room for the other fields of the request. */
+/** Leaves space for the other fields of the request. */
 const MAX_REMOTE_BYTES = defaultPeerRequestLimits.maxCallBytes - 1024;
 
 /** The leader rejects this batch every time. Its other errors concern the partition and pass. */

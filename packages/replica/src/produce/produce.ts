@@ -284,7 +284,7 @@ export class ProducePath {
     return result;
   }
 
-  /** What is appended for valid batches: duplicate jobs are dropped, and scheduled records are hidden. */
+  /** What is appended for valid batches: duplicate jobs are dropped, and scheduled records are staged. */
   #produced(
     sent: PartitionBatches,
     owner: string | undefined,

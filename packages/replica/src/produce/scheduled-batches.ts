@@ -9,9 +9,9 @@ export interface ProducedBatches {
   readonly ok: true;
   readonly bytes: Uint8Array;
   readonly batches: readonly ValidatedBatch[];
-  /** Number of offsets before those of the producer's records. Undefined if no record was hidden. */
+  /** Number of offsets before those of the producer's records. Undefined if no record was staged. */
   readonly shift?: number | undefined;
-  /** Number of hidden records. Default: 0. */
+  /** Number of staged records. Default: 0. */
   readonly scheduledCount?: number | undefined;
   /** Their size before compression. Default: 0. */
   readonly scheduledBytes?: number | undefined;

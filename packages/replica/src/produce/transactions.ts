@@ -29,7 +29,7 @@ export interface TransactionVerificationRequest {
   readonly partition: TransactionPartition;
   /**
    * True if the version of the request lets the broker add the partition to the transaction (KIP-890, Produce 12 and later). False if the
-   * client must have added it before: the coordinator only verifies that, and answers TRANSACTION_ABORTABLE if it did not.
+   * client must have added it before: the coordinator only verifies that, and returns TRANSACTION_ABORTABLE if it did not.
    */
   readonly supportsJoin: boolean;
 }

@@ -241,7 +241,7 @@ export class FollowingReplica {
     );
   }
 
-  /** The records are no longer readable, but the disk has no room to persist that. They would reappear after a crash. */
+  /** The records are no longer readable, but the disk has no space to persist that. They would reappear after a crash. */
   #deleteLater(): void {
     if (this.#isClosed) return;
     const { clock, settings } = this.#options.context;
@@ -328,7 +328,7 @@ export class FollowingReplica {
       case 'copyAgain': {
         const message = `${log.name} is deleted on this broker and copied again: ${COPY_REASONS[step.reason]}.`;
         context.onError(new TidemarkError('OFFSET_OUT_OF_RANGE', message), `following broker ${this.leader}`);
-        // Not at the leader's log start offset: the leader answers with that offset and the state of its producers there.
+        // Not at the leader's log start offset: the leader responds with that offset and the state of its producers there.
         this.#truncate(0 as Offset, false, () => log.truncateFullyAndStartAt(0 as Offset));
         return;
       }
@@ -388,7 +388,7 @@ export class FollowingReplica {
     });
   }
 
-  /** The log was not truncated because the disk has no room to record the truncation. The leader will give the same response again. */
+  /** The log was not truncated because the disk has no space to record the truncation. The leader will give the same response again. */
   #cutLater(cause: unknown): void {
     if (this.#isClosed) return;
     const { log, context } = this.#options;

@@ -34,7 +34,7 @@ export interface ReplicaContext {
   readonly ticker: ReplicaTicker;
   readonly verifier: ReplicaVerifier;
   readonly quotas: ReplicationQuotas;
-  /** Whether the controller has not answered for a whole session timeout. */
+  /** Whether the controller has not responded for a whole session timeout. */
   readonly isIsolated: () => boolean;
   /** Whether every broker has a version that, as the leader, notices a follower that has missed a tombstone or marker. */
   readonly doLeadersCheckPurges: () => boolean;

@@ -42,7 +42,7 @@ export interface RecordSearchRequest {
   readonly selectors: readonly string[];
   readonly isolationLevel: IsolationLevel;
   readonly maxRecords: number;
-  /** Whether the client has given up. */
+  /** Whether the client has stopped waiting. */
   readonly isCancelled: () => boolean;
 }
 
@@ -106,7 +106,7 @@ export class RecordSearch {
     while (!page.isDone() && clock.monotonicMs() < endMs && !request.isCancelled()) {
       const partition = this.#options.replicas.findPartition(request.address);
       if (isFailure(partition)) return partition;
-      // Retention may have deleted records since the client has asked for the offsets.
+      // Retention may have deleted records since the client has requested the offsets.
       page.advance(partition.log.logStartOffset);
       if (page.isDone()) return undefined;
       pace.begin();
@@ -138,7 +138,7 @@ export class RecordSearch {
     const { terms, nextOffset } = page;
     // Later records may not be committed yet, and may still be replaced by others.
     const upTo = Math.min(request.endOffset, readableEnd(partition, request.isolationLevel)) as Offset;
-    // Only the leader may answer. The read returns the error.
+    // Only the leader may respond. The read returns the error.
     const isRejected = nextOffset >= upTo || partition.checkLeader(undefined) !== undefined;
     if (terms.length === 0 || isRejected) return READ_BYTES;
     const { log } = partition;

@@ -42,7 +42,7 @@ export function initProducerId(
       return rejectPreviouslyFenced(expected);
     }
     if (current.state === 'Prepared' && keepPrepared === true) return keptPrepared(current);
-    // The client repeats the request until the markers are written. That raises the epoch again, unless the producer itself asked.
+    // The client repeats the request until the markers are written. That raises the epoch again, unless the producer itself requested it.
     return {
       next: prepareCoordinatorAbort(current, expected !== undefined, time),
       response: failure(

@@ -1,4 +1,4 @@
-// Thousands of Kafka clients in a separate process with its own event loop. A message selects what they do next. The process answers when it is
+// Thousands of Kafka clients in a separate process with its own event loop. A message selects what they do next. The process responds when it is
 // done.
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorName } from '@tidemark/core';

@@ -90,7 +90,7 @@ async function run(values: Options): Promise<Verdict> {
     return (await fetch(`http://${server.listeners.HTTP}/metrics`, { headers })).text();
   }
 
-  /** Requests that the broker has answered since its start, except ApiVersions. */
+  /** Requests that the broker has served since its start, except ApiVersions. */
   async function requestCount(): Promise<number> {
     const counts = (await metrics()).matchAll(/^tidemark_request_latency_seconds_count\S* (\S+)/gm);
     return [...counts].reduce((sum, [, count]) => sum + Number(count), 0);

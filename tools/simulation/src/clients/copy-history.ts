@@ -50,12 +50,12 @@ export class CopyHistory {
     if (offset >= 0) this.#originals.add(`${partition}@${offset}`);
   }
 
-  /** The producer was told that the transaction is committed. */
+  /** The producer was notified that the transaction is committed. */
   commit(transaction: string): void {
     this.#committed.add(transaction);
   }
 
-  /** The producer was told that the transaction is aborted. */
+  /** The producer was notified that the transaction is aborted. */
   abort(transaction: string): void {
     this.#aborted.add(transaction);
     this.#checkAborted(transaction);

@@ -7,7 +7,7 @@ export type GroupProtocolChoice = 'classic' | 'consumer' | 'both';
 /** The settings of one member. With `both`, each member draws its protocol. */
 export function groupProtocolConfig(choice: GroupProtocolChoice = 'classic', prng: SimPrng) {
   const isClassic = choice === 'both' ? prng.chance(2) : choice === 'classic';
-  // With the new protocol, the brokers define the timeouts.
+  // With the consumer protocol, the brokers define the timeouts.
   return isClassic
     ? ({ 'group.protocol': 'classic', 'session.timeout.ms': 2_000, 'heartbeat.interval.ms': 300 } as const)
     : ({ 'group.protocol': 'consumer' } as const);

@@ -1,5 +1,5 @@
-// Checks the assignments of consumer groups with the new protocol (KIP-848): a partition has one owner at a time. A member owns what it was
-// assigned until it reports that it has given it up, leaves, or has sent no heartbeat for its session timeout.
+// Checks the assignments of groups with the consumer protocol (KIP-848): a partition has one owner at a time. A member owns what it was
+// assigned until it reports that it has revoked it, leaves, or has sent no heartbeat for its session timeout.
 
 import { partitionName } from '@tidemark/core';
 import type {
@@ -16,11 +16,11 @@ interface Member {
   readonly memberId: string;
   instanceId: string;
   heardMs: number;
-  /** Since when the member has to give up each of its partitions. Infinity: it can keep the partition. */
+  /** Since when the member has to revoke each of its partitions. Infinity: it can keep the partition. */
   readonly owned: Map<string, number>;
 }
 
-/** The shortest time after which a coordinator may remove a member that is silent, or that gives up no partitions. Clocks run up to 10 % fast. */
+/** The shortest time after which a coordinator may remove a member that is silent, or that revokes no partitions. Clocks run up to 10 % fast. */
 const SESSION_MS = 0.9 * 2_000;
 const REVOCATION_MS = 0.9 * 5_000;
 

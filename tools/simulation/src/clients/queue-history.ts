@@ -1,4 +1,4 @@
-// Checks what brokers tell the members of a share group, in the order in which the responses are sent: a record is locked for one member at a
+// Checks what brokers send to the members of a share group, in the order in which the responses are sent: a record is locked for one member at a
 // time, exactly those deliveries are counted that were started, it is not delivered again after its acknowledgement is confirmed, and records with the same key keep
 // their order. Every record must be accepted, or have a dead letter.
 //
@@ -95,7 +95,7 @@ export class QueueHistory implements RequestObserver {
     return this.#values.size;
   }
 
-  /** The producer was told that the record is stored. */
+  /** The producer was notified that the record is stored. */
   acknowledge(value: string, { partition, offset }: Receipt): void {
     // A repeated request does not return the offset.
     if (offset < 0) return;

@@ -1,4 +1,4 @@
-// Compares records that were scheduled with those that were delivered. Each acknowledged record must be delivered once and not before its time, or
+// Compares the scheduled records with the delivered ones. Each acknowledged record must be delivered once and not before its time, or
 // still wait for it. The wall clocks of the brokers can be days apart, so a record is early only if it is early by all of them.
 
 import { type Receipt } from '@tidemark/client';

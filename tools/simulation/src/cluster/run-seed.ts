@@ -384,7 +384,7 @@ class Probe {
     const { node } = hosts[this.#prng.below(hosts.length)]!;
     if (node === undefined) return;
     this.#isWaiting = true;
-    // A node that ends does not answer.
+    // A node that ends does not respond.
     const deadlineTimer = this.#world.clock.after(2 * PROBE_TIMEOUT_MS, () => {
       this.#isWaiting = false;
     });

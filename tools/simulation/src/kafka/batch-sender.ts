@@ -127,7 +127,7 @@ export class BatchSender {
     }
   }
 
-  /** Gives up all batches. Those in flight may still be written. */
+  /** Abandons all batches. Those in flight may still be written. */
   close(): void {
     this.#isClosed = true;
     for (const { batches } of this.#queues.values()) for (const { resolve } of batches) resolve(undefined);

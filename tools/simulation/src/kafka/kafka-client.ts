@@ -42,7 +42,7 @@ const MAX_BACKOFF_MS = 250;
 const METADATA_VERSION = 12;
 const FIND_COORDINATOR_VERSION = 4;
 
-/** The pause after this many failures in a row, in milliseconds (KIP-580). */
+/** The backoff after this many failures in a row, in milliseconds (KIP-580). */
 export const backoffMs = (failures: number): number => Math.min(MAX_BACKOFF_MS, BACKOFF_MS * 2 ** failures);
 
 /** Undefined for code 0. */

@@ -1,5 +1,5 @@
 // One end of a simulated TCP connection. Bytes arrive in order, in chunks that ignore the boundaries of messages. A cut or a paused process
-// delays them. Bytes that were written before the connection closed still arrive, so a broker can get requests that a client has given up.
+// delays them. Bytes that were written before the connection closed still arrive, so a broker can get requests that a client has abandoned.
 
 import { type ByteStream, type OutgoingMessage } from '@tidemark/kafka';
 import { type SimTime } from '../ports/sim-clock.ts';

@@ -78,7 +78,7 @@ export class SimNetwork {
   readonly #nodes = new Map<NodeId, SimNode>();
   readonly #links = new Map<NodeId, Map<NodeId, Link>>();
   readonly #slab = new ByteSlab();
-  /** A separate stream, so that nodes that do not listen for refusals do not consume random numbers. */
+  /** A separate stream, so that nodes that do not listen for refused connections do not consume random numbers. */
   #refusalPrng: SimPrng | undefined;
 
   constructor(options: SimNetworkOptions) {
@@ -203,7 +203,7 @@ export class SimNetwork {
   #refuse(link: Link): void {
     const { clock, prng } = this.#options;
     const sender = this.#nodes.get(link.from);
-    // Refusals do not cross a blocked link.
+    // Refused connections do not cross a blocked link.
     if (sender?.refusalListener === undefined || link.isBlocked) return;
     this.#refusalPrng ??= prng.fork('refusals');
     if (this.#refusalPrng.chance(REFUSAL_MISSED_ONE_IN)) return;

@@ -36,7 +36,7 @@ export function checkDeadLetterTopic(
   }
   const policy = topicConfigOf(context.config, image.topicConfigs(topic)).get('cleanup.policy');
   if (!policy.includes('compact')) return undefined;
-  // Compaction removes all but the last dead letter of a key, and records without a key are refused.
+  // Compaction removes all but the last dead letter of a key, and records without a key are rejected.
   const message = `${SETTING}: topic ${topic} has cleanup.policy=${policy.join()}, which loses dead letters. Use a topic with cleanup.policy=delete.`;
   return failure('INVALID_CONFIG', message);
 }

@@ -2,7 +2,7 @@
 // slow client skips intermediate states and receives the latest one.
 //
 // A broker that has lost contact with the controller has no new metadata. It ends all watches and rejects new ones, so that clients watch
-// another broker. It still answers GetMetadata, which keeps clients working while there is no controller.
+// another broker. It still serves GetMetadata, which keeps clients working while there is no controller.
 
 import { TidemarkError } from '@tidemark/core';
 import type { WatchMetadataRequestOutput, WatchMetadataResponse } from '@tidemark/messages';

@@ -1,4 +1,4 @@
-// GroupService.ConsumerGroupHeartbeat: the only request of members with the new group protocol (KIP-848).
+// GroupService.ConsumerGroupHeartbeat: the only request of members with the consumer protocol (KIP-848).
 
 import { partitionKey, type PartitionKey, type PartitionSet } from '@tidemark/group';
 import type {

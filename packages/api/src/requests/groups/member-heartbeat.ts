@@ -1,4 +1,4 @@
-// Heartbeats with the new group protocol, for consumer groups (KIP-848) and share groups (KIP-932).
+// Heartbeats of consumer groups (KIP-848) and share groups (KIP-932).
 
 import { memberOverrides } from '@tidemark/coordinators';
 import { failure, type Failure, type PartitionIndex } from '@tidemark/core';

@@ -29,7 +29,7 @@ export const shareGroupHeartbeat = defineRequest({
       instanceId: undefined,
       pattern: undefined,
       assignor: undefined,
-      // Members own nothing exclusively, so they need not give up anything.
+      // Members own nothing exclusively, so they need not revoke anything.
       owned: NO_PARTITIONS,
       rebalanceTimeoutMs: topics === undefined ? undefined : 0,
     });

@@ -1,4 +1,4 @@
-// LogService.DescribeReaders: see fetch-readers.ts. Only the leader answers, because readers have their streams there.
+// LogService.DescribeReaders: see fetch-readers.ts. Only the leader responds, because readers have their streams there.
 
 import { failure, isFailure } from '@tidemark/core';
 import {

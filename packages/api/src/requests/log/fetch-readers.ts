@@ -1,4 +1,4 @@
-// The readers that gave their fetch streams an ID, so that others can ask whether they are gone.
+// The readers that gave their fetch streams an ID, so that others can check whether they are gone.
 //
 // Contract: a reader is gone if it has had no stream for `READER_EXPIRY_MS`, because clients connect again after errors. For an unknown reader, such as
 // one of an earlier leader, the time begins with the first question. The oldest absent readers are forgotten above `MAX_ABSENT`.

@@ -1,4 +1,4 @@
-// LogService.ProduceStream: appends requests in the order in which they arrive and answers each one when its acks are satisfied, possibly
+// LogService.ProduceStream: appends requests in the order in which they arrive and responds to each one when its acks are satisfied, possibly
 // out of order. Reading pauses while too many requests of the stream are in flight, the node is out of request memory, or the client is
 // over a quota. The transport's flow control then slows the producer down.
 
@@ -54,7 +54,7 @@ class ProduceStream implements StreamHandler {
   #draining = false;
   /** The client is over a quota. Nothing is read until the quota allows it. */
   #throttled = false;
-  /** End of the throttle time that the client was last told, in ms on the monotonic clock. */
+  /** End of the throttle time that was last sent to the client, in ms on the monotonic clock. */
   #reportedUntilMs = -Infinity;
   #onDrained: (() => void) | undefined;
 
@@ -78,7 +78,7 @@ class ProduceStream implements StreamHandler {
     this.#closed = true;
   }
 
-  /** Stops reading and resolves when all accepted requests have been answered. */
+  /** Stops reading and resolves when all accepted requests have completed. */
   drain(): Promise<void> {
     this.#draining = true;
     this.#stream.pause();
@@ -206,7 +206,7 @@ class ProduceStream implements StreamHandler {
     return { ...response, throttleMs };
   }
 
-  /** The client waits for the throttle time it was told. If a quota change ends the wait earlier, this message notifies it. */
+  /** The client waits for the throttle time it has received. If a quota change ends the wait earlier, this message notifies it. */
   #reportReleased(): void {
     const earlierMs = this.#reportedUntilMs - this.#context.clock.monotonicMs();
     this.#reportedUntilMs = -Infinity;

@@ -27,7 +27,7 @@ export function quorumError(context: QuorumContext, reason: Failure): ResponseEr
   return controller === undefined ? detail : { ...detail, controller };
 }
 
-/** The error for a request that only the active controller can answer. */
+/** The error for a request that only the active controller can serve. */
 export function notControllerError(context: QuorumContext): ResponseError {
   const { self, quorum } = context.metadata;
   const who =

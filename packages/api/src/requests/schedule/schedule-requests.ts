@@ -1,4 +1,4 @@
-// What the requests about scheduled records have in common. The leader of the partition answers them, because it knows which records are on their
+// What the requests about scheduled records have in common. The leader of the partition serves them, because it knows which records are on their
 // way to `__schedules`.
 
 import {
@@ -114,7 +114,7 @@ export async function changeScheduledRecord(
   return deliveryOutcome(partition.log, request.offset);
 }
 
-/** Asks the coordinator, with retries. `none` is the answer if no record was ever scheduled. */
+/** Queries the coordinator, with retries. `none` is the result if no record was ever scheduled. */
 export async function callScheduleCoordinator<T extends ScheduleCall>(
   { schedules }: BrokerContext,
   call: T,

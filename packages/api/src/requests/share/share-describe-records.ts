@@ -1,4 +1,4 @@
-// Tells an operator what a share group has done with single records.
+// Shows an operator what a share group has done with single records.
 
 import { isFailure, type Failure, type Offset } from '@tidemark/core';
 import {

@@ -1,4 +1,4 @@
-// An operator lets a share group have records again that it has finished or given up. Only this group gets them.
+// An operator lets a share group have records again that it has finished or archived. Only this group gets them.
 
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import type { ShareRedeliverRequestOutput, ShareRedeliverResponse } from '@tidemark/messages';

@@ -27,7 +27,7 @@ export async function checkShareMember(
   return error && { error: failureDetail(error) };
 }
 
-/** The answer for a partition without records. */
+/** The response for a partition without records. */
 export function toSharePartitionResponse(
   context: BrokerContext,
   { topic, topicId, partition }: WirePartition,

@@ -48,7 +48,7 @@ class ShareStream implements StreamHandler {
     for (const call of this.#calls) call.end();
   }
 
-  /** Stops reading, and resolves when all requests are answered. The node ends the wait for records when it closes. */
+  /** Stops reading, and resolves when all requests have completed. The node ends the wait for records when it closes. */
   drain(): Promise<void> {
     return new Promise((resolve) => {
       this.#onDrained = resolve;

@@ -101,7 +101,7 @@ export function groupView(group: GroupStatus, wide: boolean, nowMs: number): rea
   ];
 }
 
-/** Members of a group with the new protocol, or of a share group. */
+/** Members of a group with the consumer protocol, or of a share group. */
 const epochColumns: readonly Column<GroupMemberInfo>[] = [
   { header: 'member', cell: memberName },
   { header: 'epoch', cell: ({ consumer }) => consumer?.memberEpoch ?? '-', align: 'right' },
@@ -119,7 +119,7 @@ export function explainGroup(group: GroupStatus): GroupExplanation {
   return { ...diagnosis, next: nextSteps(group, diagnosis.awaited, diagnosis.members) };
 }
 
-/** The coordinator cannot tell a busy member from one whose process was killed until the session ends. */
+/** The coordinator cannot distinguish a busy member from one whose process was killed until the session ends. */
 function awaitedStep(members: readonly GroupMemberInfo[]): string {
   const waits = members.filter(({ awaited }) => awaited).map((member) => member.sessionRemainingMs);
   const end = Math.max(...waits);

@@ -47,7 +47,7 @@ const replicaColumns: readonly Column<ExplainedReplica>[] = [
   },
 ];
 
-/** `waits` tells what blocks consumers with `isolation.level=read_committed`. */
+/** `waits` shows what blocks consumers with `isolation.level=read_committed`. */
 export function partitionExplanationView(
   explanation: PartitionExplanation,
   wide: boolean,

@@ -134,7 +134,7 @@ interface ElectOptions {
   readonly yes?: boolean;
 }
 
-/** Before an unclean election, shows the expected data loss and asks for confirmation. */
+/** Before an unclean election, shows the expected data loss and prompts for confirmation. */
 export async function electLeader(
   context: CommandContext,
   [name]: readonly string[],

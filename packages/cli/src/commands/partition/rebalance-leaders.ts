@@ -1,4 +1,4 @@
-// Balances leaders: shows which partitions get another leader, asks once, changes the order of their replicas, and elects the preferred
+// Balances leaders: shows which partitions get another leader, prompts once, changes the order of their replicas, and elects the preferred
 // leaders. No data is copied.
 import type { Admin } from '@tidemark/client';
 import {

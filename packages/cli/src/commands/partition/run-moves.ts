@@ -1,4 +1,4 @@
-// Runs reassignments interactively: shows the plan with the amount of data, asks for confirmation, sets the throttle, and shows the
+// Runs reassignments interactively: shows the plan with the amount of data, prompts for confirmation, sets the throttle, and shows the
 // progress until all moves are complete. If the command is interrupted, the moves continue, and it prints how to follow them.
 import type { Admin } from '@tidemark/client';
 import {

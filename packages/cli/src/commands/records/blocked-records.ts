@@ -1,4 +1,4 @@
-// With `isolation.level=read_committed`, `tidemark consume -e` stops at the last stable offset. Tells which records were not read for this
+// With `isolation.level=read_committed`, `tidemark consume -e` stops at the last stable offset. Reports which records were not read for this
 // reason, so that the output is not mistaken for the whole topic.
 import type { TopicPartition } from '@tidemark/client';
 import type { IsolationLevel } from '@tidemark/core';

@@ -57,7 +57,7 @@ export class RecordPrinter {
   readonly #progress: ProgressLine;
   /** The offset after the last printed record of the current batch. */
   nextOffset = 0;
-  /** Number of records read, including those that the filter skipped. */
+  /** Number of records read, including records that the filter skipped. */
   #scanned = 0;
   #bytes = 0;
   readonly #filter: ConsumeFilter | undefined;

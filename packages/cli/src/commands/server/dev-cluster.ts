@@ -1,4 +1,4 @@
-// Implements `tidemark dev --brokers N`: runs a cluster of N server processes and restarts those that exit. The ports start at `--port` in
+// Implements `tidemark dev --brokers N`: runs a cluster of N server processes and restarts any that exit. The ports start at `--port` in
 // steps of 10, those for Kafka clients at `--kafka-port`. The data of node k is in `<folder>/nk`.
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';

@@ -1,5 +1,5 @@
 // Implements `tidemark topic delete-records`: raises the log start offset of partitions. This cannot be undone, so the command shows the
-// affected offsets and asks for confirmation first.
+// affected offsets and prompts for confirmation first.
 import { formatPartition, planRecordDeletion, type PlannedRecordDeletion } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { parsePositionOption, writeWithBackpressure, type CommandContext } from '../../command-context.ts';

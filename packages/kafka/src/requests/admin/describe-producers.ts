@@ -57,7 +57,7 @@ export const describeProducersHandler = defineHandler(describeProducers, {
         ({ topic = '' }) => topic,
         ({ topic = '', partition = 0, error, producers = [] }) => ({
           partitionIndex: partition,
-          // Only here, Kafka tells invalid names from unknown ones.
+          // Only here, Kafka distinguishes invalid names from unknown ones.
           ...errorFields(partition < 0 ? partitionError({ topic, partition, error }) : error),
           activeProducers: producers.map((producer) => ({
             producerId: producer.producerId ?? -1,

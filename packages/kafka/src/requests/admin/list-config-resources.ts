@@ -1,4 +1,4 @@
-// ListConfigResources (KIP-1142). Topics, brokers and groups have configs; version 0 only asks for client metrics, which Tidemark does not
+// ListConfigResources (KIP-1142). Topics, brokers and groups have configs; version 0 only requests client metrics, which Tidemark does not
 // have.
 
 import { requests, groupsWithVisibleConfigs } from '@tidemark/api';

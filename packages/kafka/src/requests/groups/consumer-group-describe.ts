@@ -1,4 +1,4 @@
-// ConsumerGroupDescribe: groups with the new protocol (KIP-848).
+// ConsumerGroupDescribe: groups with the consumer protocol (KIP-848).
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

@@ -1,4 +1,4 @@
-// ConsumerGroupHeartbeat, for the new group protocol (KIP-848).
+// ConsumerGroupHeartbeat, for the consumer protocol (KIP-848).
 //
 // Responses wait for a new assignment, as long as the client has no other request on the same connection. So members learn of changes at
 // once.

@@ -1,4 +1,4 @@
-// Responses to heartbeats with the new group protocol, for consumer groups (KIP-848) and share groups (KIP-932).
+// Responses to heartbeats of consumer groups (KIP-848) and share groups (KIP-932).
 
 import type { ConsumerGroupHeartbeatResponse, ResponseError } from '@tidemark/messages';
 import { groupByTopic, errorCode } from '../../server/handler.ts';
@@ -14,7 +14,7 @@ export interface HeartbeatTiming {
  * takes a whole core until the response arrives.
  */
 const JAVA: HeartbeatTiming = { maxWaitMs: 1_400, minIntervalMs: 1_500 };
-/** librdkafka gives up a heartbeat after the heartbeat interval, so the response must come well before. */
+/** librdkafka abandons a heartbeat after the heartbeat interval, so the response must come well before. */
 const OTHERS: HeartbeatTiming = { maxWaitMs: 1_000, minIntervalMs: 1_500 };
 
 /** With a longer `intervalMs`, members learn of changes only with their next heartbeat, as on Kafka. */

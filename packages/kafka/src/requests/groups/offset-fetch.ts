@@ -93,7 +93,7 @@ interface Group {
   readonly groupId: string;
   /** Null for all topics. */
   readonly topics: readonly Topic[] | null;
-  /** Since version 9, for members with the new group protocol. */
+  /** Since version 9, for members with the consumer protocol. */
   readonly memberId?: string | null;
   readonly memberEpoch?: number;
 }

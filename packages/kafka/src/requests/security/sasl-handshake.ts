@@ -23,7 +23,7 @@ export const saslHandshake = defineApi({
 
 export const saslHandshakeHandler = defineHandler(saslHandshake, {
   handle({ sasl, version }, { mechanism }) {
-    // The client expects SASL, but the listener does not ask for it.
+    // The client expects SASL, but the listener does not require it.
     if (sasl === undefined) return { errorCode: errorTable.ILLEGAL_SASL_STATE.code, mechanisms: [] };
     const { enabled } = sasl.mechanisms;
     if (!enabled.includes(mechanism)) {

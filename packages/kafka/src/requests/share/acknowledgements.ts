@@ -62,7 +62,7 @@ export function acknowledgedPartitions({
         ({ firstOffset, lastOffset, acknowledgeTypes }): ShareAcknowledgementOutput => ({
           firstOffset,
           lastOffset,
-          // Kafka's protocol does not tell which delivery is meant.
+          // Kafka's protocol does not specify which delivery is meant.
           deliveryCount: 0,
           reason: '',
           // Without a type, the acknowledgement is malformed.
@@ -105,7 +105,7 @@ export async function checkMember({ run }: Pick<KafkaCall, 'run'>, member: Share
   resultsOrThrow(await run(requests.shareAcknowledge, { groupId, memberId, partitions: [], leaving: false }));
 }
 
-/** Throws the error of a request that was refused as a whole. */
+/** Throws the error of a request that was rejected as a whole. */
 export function resultsOrThrow<Result>({
   error,
   results = [],

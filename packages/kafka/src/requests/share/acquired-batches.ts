@@ -5,7 +5,7 @@ import { batchLastOffset, batchSizeBytes } from '@tidemark/record';
 
 type Acquired = ShareFetchPartitionResponse['acquired'];
 
-/** Divides ranges with more than `batchSize` records. 0: the client has no wish. */
+/** Divides ranges with more than `batchSize` records. 0: the client has no preference. */
 export function splitAcquiredRanges(
   { acquired, parts }: ShareFetchPartitionResponse,
   batchSize: number,

@@ -184,7 +184,7 @@ async function fetch(
   { partitions }: ResolvedShareRequest,
 ): Promise<ShareFetchResponseData> {
   const { maxWaitMs, maxBytes, maxRecords } = request;
-  // A client that only renews its locks asks for no records.
+  // A client that only renews its locks requests no records.
   if (partitions.length === 0 || maxBytes <= 0 || maxRecords <= 0) return NO_RECORDS;
   return run(requests.shareFetch, {
     groupId,
@@ -195,7 +195,7 @@ async function fetch(
     maxRecords,
     minBytes: Math.max(0, request.minBytes),
     exact: request.shareAcquireMode === RECORD_LIMIT,
-    // Kafka's clients give up what they have received from an earlier leader.
+    // Kafka's clients discard what they have received from an earlier leader.
     endsFormerLocks: true,
     withMarkers: true,
     reportsStarts: false,

@@ -217,7 +217,7 @@ const consumerDescribed = [steps.describeConsumerGroup('~g')];
 const subscriptions = {
   rebalanceTimeoutMs: [-1, MAX_INT32],
   serverAssignor: ['uniform', 'range', '', 'other'],
-  // Kafka evaluates patterns in the background, so those that match a topic have no repeatable response.
+  // Kafka evaluates patterns in the background, so patterns that match a topic have no repeatable response.
   subscribedTopicRegex: ['', '('],
 };
 

@@ -77,7 +77,7 @@ export class ClusterChecks {
     for (const checker of this.#checkers) checker.voteSent?.(voter, term, candidate);
   }
 
-  /** A linearizable read was answered. `requestedAt` is the value of `committedOffset` when it was requested. */
+  /** A linearizable read was served. `requestedAt` is the value of `committedOffset` when it was requested. */
   readCompleted(node: string, requestedAt: Offset, readOffset: Offset, imageOffset: number): void {
     if (readOffset < requestedAt) {
       this.#report(

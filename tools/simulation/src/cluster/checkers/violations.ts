@@ -42,7 +42,7 @@ export const checkerNames = [
   'buffer-leak',
   /** A replica that may become leader contains records or keys whose deletion was acknowledged. */
   'deleted-record-back',
-  /** A partition was assigned to two group members in the same generation, or before one of them had given it up. */
+  /** A partition was assigned to two group members in the same generation, or before one of them had revoked it. */
   'two-owners',
   /** A commit with an old generation was accepted after members had learned of a newer one. */
   'stale-generation',

@@ -257,7 +257,7 @@ export class Nemesis {
 
   // --- actions that require a working quorum ---
 
-  /** Sends a request to any running node without waiting for the answer. */
+  /** Sends a request to any running node without waiting for the response. */
   #send(question: (host: SimHost) => Promise<unknown>, prng: SimPrng): void {
     const up = this.#world.hosts.filter(({ node, isPaused }) => node !== undefined && !isPaused);
     const host = up[prng.below(Math.max(1, up.length))];

@@ -17,7 +17,7 @@ const PAUSES = 4;
 const BETWEEN_PAUSES_MS = 150;
 /** Longer than the timeout, shorter than a session. */
 const BROKEN_LINK_MS = 700;
-/** Time after which all nodes answer again. */
+/** Time after which all nodes respond again. */
 const REST_MS = 1_000;
 const SLICE_MS = 20;
 /** Time within which every broker must serve again after the last fault has ended. */

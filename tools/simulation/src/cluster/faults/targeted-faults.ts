@@ -1,5 +1,5 @@
-// Faults that wait for a specific moment. Each one targets a mistake that random faults rarely reveal. After `end` no ambush strikes any
-// more.
+// Faults that wait for a specific moment. Each one targets a mistake that random faults rarely reveal. After `end` no targeted
+// fault is injected.
 
 import { type NodeId } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';

@@ -110,7 +110,7 @@ export class VoterChanges {
     trace.note('change voters', change.type, target);
     this.#underWay++;
     try {
-      // A node that ends does not answer.
+      // A node that ends does not respond.
       const response = await Promise.race([
         host.node.changeVoters(change, COMMAND_TIMEOUT_MS),
         this.#sleep(COMMAND_TIMEOUT_MS * 2).then(() => undefined),

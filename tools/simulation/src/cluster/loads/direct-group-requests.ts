@@ -119,7 +119,7 @@ export class DirectGroupRequests implements GroupRequests {
     };
   }
 
-  /** Returns undefined if no answer arrives in time or no coordinator is known. Later answers are discarded. */
+  /** Returns undefined if no response arrives in time or no coordinator is known. Later responses are discarded. */
   #call<R>(
     timeoutMs: number,
     send: (groups: GroupCoordinator) => { readonly response: Promise<R>; cancel(): void },
@@ -150,7 +150,7 @@ export class DirectGroupRequests implements GroupRequests {
         const pending = send(groups);
         cancel = () => pending.cancel();
         void pending.response.then((response) => {
-          // Answers of a node that has ended are lost.
+          // Responses from a node that has ended are lost.
           if (host.node !== node || this.#prng.chance(trouble)) return;
           clock.after(this.#delay(), () => {
             deadlineTimer.cancel();

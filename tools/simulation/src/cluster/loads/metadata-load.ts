@@ -1,5 +1,5 @@
-// The metadata clients of a simulated cluster. Each one sends one request at a time to a random node and waits for the answer or its own
-// timeout. All requests and answers are recorded in the history. Answers of nodes that have ended are lost.
+// The metadata clients of a simulated cluster. Each one sends one request at a time to a random node and waits for the response or its own
+// timeout. All requests and responses are recorded in the history. Responses from nodes that have ended are lost.
 
 import { type Failure } from '@tidemark/core';
 import { type SimPrng } from '../../ports/sim-prng.ts';
@@ -10,9 +10,9 @@ import { type SimWorld } from '../nodes/sim-world.ts';
 
 export interface MetadataLoadOptions {
   readonly clients: number;
-  /** Average time between an answer and the next request in milliseconds. */
+  /** Average time between a response and the next request in milliseconds. */
   readonly pauseMs: number;
-  /** Timeout for an answer in milliseconds. */
+  /** Timeout for a response in milliseconds. */
   readonly timeoutMs: number;
   /** Replicas of each topic that clients create. 0 uses the default. */
   readonly topicReplicas: number;
@@ -49,7 +49,7 @@ export class MetadataLoad {
     });
   }
 
-  /** Calls `next` once, after an answer or a timeout. */
+  /** Calls `next` once, after a response or a timeout. */
   #send(prng: SimPrng, next: () => void): void {
     const up = this.#world.hosts.filter(({ node, isPaused }) => node !== undefined && !isPaused);
     const host = up[prng.below(Math.max(1, up.length))];
@@ -66,7 +66,7 @@ export class MetadataLoad {
       next();
     };
     const deadlineTimer = this.#world.clock.after(timeoutMs * 1.5, done);
-    // Answers of a node that has ended are lost.
+    // Responses from a node that has ended are lost.
     const { node } = host;
     const isPresent = (): boolean => host.node === node;
     const settle = (outcome: Promise<void>): void => {

@@ -224,7 +224,7 @@ export class RecordProducer {
     ];
     const { outcomes } = replicas.produce({ acks: this.#acks, timeoutMs: this.#link.timeoutMs, partitions });
     void outcomes.then(([outcome]) => {
-      // Answers of a node that has ended are lost.
+      // Responses from a node that has ended are lost.
       if (host.node === node && outcome !== undefined) respond(outcome);
     });
   }

@@ -1,4 +1,4 @@
-// Deletes records of one partition in a simulated cluster, limited to those that its consumer has read and its producers know to be
+// Deletes records of one partition in a simulated cluster, limited to records that its consumer has read and its producers know to be
 // written. Acknowledged deletions are checked on all replicas that may become leader (`deleted-record-back`).
 
 import {
@@ -35,7 +35,7 @@ export class RecordDeleter {
     this.#prng = prng;
   }
 
-  /** Does nothing while the previous deletion may still be answered. */
+  /** Does nothing while the previous deletion may still get a response. */
   delete(): void {
     const { topic, partition, link, consumer } = this.#options;
     if (this.#isBusy) return;
@@ -58,7 +58,7 @@ export class RecordDeleter {
     });
     const deletion = { address, beforeOffset: before as Offset };
     void replicas.deleteRecords([deletion], link.timeoutMs).then(([outcome]) => {
-      // Answers of a node that has ended are lost.
+      // Responses from a node that has ended are lost.
       if (host.node !== node) return;
       deadlineTimer.cancel();
       this.#isBusy = false;

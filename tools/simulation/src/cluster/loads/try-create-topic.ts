@@ -7,7 +7,7 @@ import type { SimulatedNode } from '../nodes/simulated-node.ts';
 export const REPLICATION_FACTOR = 3;
 const CREATE_TIMEOUT_MS = 1_000;
 
-/** Calls `next` once, after any answer or a timeout. */
+/** Calls `next` once, after any response or a timeout. */
 export function tryCreateTopic(
   clock: SimClock,
   node: SimulatedNode,

@@ -29,7 +29,7 @@ export interface NodeEnv {
   readonly initialVoters: VoterSet;
   /** Whether the node starts as an initial voter with an empty log directory. */
   readonly isFounder: boolean;
-  /** Nodes to ask for the leader. */
+  /** Nodes to query for the leader. */
   readonly bootstrapNodes: readonly NodeId[];
   readonly timing: ClusterTiming;
   /** Called after every change of the image, in order. */
