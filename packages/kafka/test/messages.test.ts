@@ -40,7 +40,9 @@ describe('message schemas', () => {
   for (const api of Object.values(messages)) {
     it(`${api.name} reads and writes what Kafka does`, () => {
       const found = fixtures.filter(({ key }) => key === api.key);
-      expect(found.at(-1)?.version, 'last version').to.equal(api.versions[1]);
+      expect(found.at(-1)?.version, 'last recorded version (see testdata/README.md)').to.equal(
+        api.versions[1],
+      );
       for (const { version, kind, bytes, json } of found) {
         const schema = (kind === 'request' ? api.request : api.response) as MessageSchema<unknown, unknown>;
         const reader = new WireReader(bytes);
