@@ -63,7 +63,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
     name: 'the lock of a record does not expire',
     file: 'queue/dist/acquisition-locks.js',
     find: 'this.#open(member, deadlineMs)',
-    replace: 'this.#open(member, Infinity)',
+    replace: 'this.#open(member, deadlineMs + 86_400_000)',
     expected: ['liveness'],
   },
   {
