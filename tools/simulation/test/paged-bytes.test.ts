@@ -7,10 +7,10 @@ type Step =
   | { readonly do: 'resize'; readonly to: number }
   | { readonly do: 'clone' };
 
-const partitionState = fc.oneof(fc.nat(200), fc.nat(10_000));
+const position = fc.oneof(fc.nat(200), fc.nat(10_000));
 const step: fc.Arbitrary<Step> = fc.oneof(
-  fc.record({ do: fc.constant('write' as const), at: partitionState, length: partitionState }),
-  fc.record({ do: fc.constant('resize' as const), to: partitionState }),
+  fc.record({ do: fc.constant('write' as const), at: position, length: position }),
+  fc.record({ do: fc.constant('resize' as const), to: position }),
   fc.constant({ do: 'clone' as const }),
 );
 

@@ -75,7 +75,7 @@ const holder = string.map<string | undefined>(
   (member) => member || undefined,
   (member) => member ?? '',
 );
-const deathCause = int8.map<(typeof deadLetterReasons)[number]>(
+const deadLetterReasonCodec = int8.map<(typeof deadLetterReasons)[number]>(
   // A cause of a later version is still a reason for a dead letter.
   (code) => deadLetterReasons[code] ?? 'rejected',
   (cause) => deadLetterReasons.indexOf(cause),
@@ -88,7 +88,7 @@ const batch = struct({
   deliveryCount: int16,
   // Kafka does not have these fields, and ignores them.
   hold: tag(10_000, struct({ timestampMs: int64, waitMs: int32, member: holder.or(undefined) }).inflexible()),
-  deadLetterReason: tag(10_001, deathCause),
+  deadLetterReason: tag(10_001, deadLetterReasonCodec),
   acknowledgedPriority: tag(10_002, int8),
   marks: tag(10_003, int8),
 }).map<StateBatch>(

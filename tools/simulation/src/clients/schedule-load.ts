@@ -200,8 +200,8 @@ export class ScheduleLoad {
     }
   }
 
-  async #cancel(value: string, partitionState: { partition: number; offset: number }): Promise<void> {
-    const { partition, offset } = partitionState;
+  async #cancel(value: string, position: { partition: number; offset: number }): Promise<void> {
+    const { partition, offset } = position;
     try {
       const outcome = await this.#admin.schedules.cancel({ topic: TOPIC, partition, offset });
       this.#history.cancel(value, outcome);
@@ -211,8 +211,8 @@ export class ScheduleLoad {
     }
   }
 
-  async #move(value: string, partitionState: { partition: number; offset: number }): Promise<void> {
-    const { partition, offset } = partitionState;
+  async #move(value: string, position: { partition: number; offset: number }): Promise<void> {
+    const { partition, offset } = position;
     const deliverAtMs = this.#world.clock.wallMs() + this.#prng.below(this.#options.maxDelayMs);
     this.#history.move(value);
     try {

@@ -270,7 +270,7 @@ export class Nemesis {
 
   /** Moves a partition of records or groups to random nodes. */
   async #reassign(node: SimulatedNode, prng: SimPrng): Promise<void> {
-    const partitionStates = placesIn(node);
+    const partitionStates = partitionStatesIn(node);
     const partitionState = partitionStates[prng.below(Math.max(1, partitionStates.length))];
     if (partitionState === undefined) return;
     const replicas = shuffle(this.#world.hosts, prng).slice(0, partitionState.replicas.length >= 3 ? 3 : 1);
@@ -319,7 +319,7 @@ export class Nemesis {
     const ofClients = [...node.image.topicNames()].filter(
       (name) => isClientTopic(name) || isInternalTopic(name),
     );
-    return [...placesIn(node), ...ofClients.flatMap((name) => node.partitionsOf(name))]
+    return [...partitionStatesIn(node), ...ofClients.flatMap((name) => node.partitionsOf(name))]
       .filter(({ replicas }) => replicas.includes(host.id))
       .every(({ isr, leader }) => leader >= 0 && isr.filter((id) => id !== host.id).length >= 1);
   }
@@ -330,7 +330,7 @@ function isRegistered(node: SimulatedNode, { nodeId, directoryId }: ReplicaKey):
   return registered === undefined || registered === directoryId;
 }
 
-function placesIn(node: SimulatedNode): readonly PartitionMetadata[] {
+function partitionStatesIn(node: SimulatedNode): readonly PartitionMetadata[] {
   return [RECORD_TOPIC, OFFSETS_TOPIC, TABLE_TOPIC, EXPIRING_TABLE_TOPIC].flatMap((topic) =>
     node.partitionsOf(topic),
   );
