@@ -34,7 +34,7 @@ export const fileMutants: readonly Mutant[] = [
     file: 'log/dist/disk/cached-file.js',
     find: 'await this.#sync(file);',
     replace: 'this.#syncedChanges = this.#changes;',
-    expected: ['lost-write', 'in-sync-behind', 'leader-completeness', 'liveness'],
+    expected: ['flushed-without-sync'],
     profile: 'records',
   },
 ];

@@ -162,9 +162,20 @@ export class SimDisk implements Disk {
     return new Map(found.sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
+  /** The names of the files in a directory whose last change is a write that a power failure could lose. Empty if it does not exist. */
+  unsyncedFiles(path: string): readonly string[] {
+    const directory = this.#lookup(this.#segmentsOf(path, 'list'));
+    if (directory?.kind !== 'directory') return [];
+    const names: string[] = [];
+    for (const [name, node] of directory.written) {
+      if (node.kind === 'file' && node.unsynced.at(-1)?.kind === 'write') names.push(name);
+    }
+    return names;
+  }
+
   /** Durably replaces the content of a file, or removes it, as a defect or an operator could while no process uses the disk. */
   damage(path: string, damage: FileDamage): void {
-    const { parent, name } = this.#partitionState(path, 'damage');
+    const { parent, name } = this.#locate(path, 'damage');
     const old = parent.written.get(name);
     if (old?.kind !== 'file') throw absent(path);
     const bytes = applyFileDamage(old.written.toBytes(), damage);
@@ -177,7 +188,7 @@ export class SimDisk implements Disk {
 
   async open(path: string, mode: 'read' | 'write' | 'create'): Promise<DiskFile> {
     return this.#step('open', path, 0, () => {
-      const { parent, name } = this.#partitionState(path, 'open');
+      const { parent, name } = this.#locate(path, 'open');
       let node = parent.written.get(name);
       if (node === undefined) {
         if (mode !== 'create') throw absent(path);
@@ -215,8 +226,8 @@ export class SimDisk implements Disk {
 
   async rename(from: string, to: string): Promise<void> {
     return this.#step('rename', `${from} -> ${to}`, 0, () => {
-      const source = this.#partitionState(from, 'rename');
-      const target = this.#partitionState(to, 'rename');
+      const source = this.#locate(from, 'rename');
+      const target = this.#locate(to, 'rename');
       const node = source.parent.written.get(source.name);
       const replaced = target.parent.written.get(target.name);
       if (node === undefined) throw new DiskError('ENOENT', from, 'rename');
@@ -235,7 +246,7 @@ export class SimDisk implements Disk {
 
   async removeFile(path: string): Promise<void> {
     return this.#step('remove', path, 0, () => {
-      const { parent, name } = this.#partitionState(path, 'removeFile');
+      const { parent, name } = this.#locate(path, 'removeFile');
       const node = parent.written.get(name);
       if (node === undefined) throw new DiskError('ENOENT', path, 'removeFile');
       if (node.kind === 'directory') throw new DiskError('EINVAL', path, 'removeFile');
@@ -254,7 +265,7 @@ export class SimDisk implements Disk {
       for (const name of [...node.written.keys()].sort()) await this.removeTree(`${path}/${name}`);
     }
     await this.#step('remove', path, 0, () => {
-      const { parent, name } = this.#partitionState(path, 'removeTree');
+      const { parent, name } = this.#locate(path, 'removeTree');
       const found = parent.written.get(name);
       if (found === undefined) return;
       this.#change([{ directory: parent, name, node: undefined }]);
@@ -445,7 +456,7 @@ export class SimDisk implements Disk {
     return node;
   }
 
-  #partitionState(path: string, operation: string): { parent: DirectoryNode; name: string } {
+  #locate(path: string, operation: string): { parent: DirectoryNode; name: string } {
     const segments = this.#segmentsOf(path, operation);
     const name = segments.at(-1);
     if (name === undefined) throw new DiskError('EINVAL', path, operation);

@@ -108,6 +108,7 @@ export class ReplicaChecks {
     for (const replica of replicas) {
       const { id, log } = replica;
       this.#keepsDeletion(seen, replica, deletedBefore);
+      this.#checkFlushed(seen, replica);
       const mayLead = partitionState.isr.includes(id) || partitionState.elr.includes(id);
       if (mayLead && log.durableLogStartOffset < deletedBefore) {
         this.#world.violations.report(
@@ -121,6 +122,16 @@ export class ReplicaChecks {
         `${seen.name}: node ${id} can become leader, but has only ${log.flushedOffset} of ${committed} committed offsets on its disk`,
       );
     }
+  }
+
+  /** The other checks trust `flushedOffset`. If it is wrong, records are lost only when the power of all replicas fails at that moment. */
+  #checkFlushed({ name }: SeenPartition, { id, log }: OpenReplica): void {
+    if (!log.isQuiet || log.flushedOffset !== log.nextOffset) return;
+    const host = this.#world.hosts.find((each) => each.id === id)!;
+    const segment = host.unsyncedFiles(name).find((file) => file.endsWith('.log'));
+    if (segment === undefined) return;
+    const what = `${name}: node ${id} reports all ${log.flushedOffset} offsets as flushed, but has not synced ${segment}`;
+    this.#world.violations.report('flushed-without-sync', what);
   }
 
   /** Applies to all replicas, because a node is rarely in sync at its restart, and a fetch soon hides the loss. */

@@ -32,6 +32,8 @@ export const checkerNames = [
   'replica-mismatch',
   /** A replica that may become leader lacks a committed record (P10). */
   'in-sync-behind',
+  /** A log reports records as flushed that its disk has not synced. */
+  'flushed-without-sync',
   /** A log was truncated below the high watermark (P8). */
   'high-watermark-cut',
   /** The high watermark of a replica decreased (P8). */

@@ -90,6 +90,11 @@ export class SimHost {
     this.#store = new SimKeyValueStore(this.#storeOptions(undefined));
   }
 
+  /** See `SimDisk.unsyncedFiles`. */
+  unsyncedFiles(path: string): readonly string[] {
+    return this.#disk.unsyncedFiles(path);
+  }
+
   get key(): ReplicaKey {
     return { nodeId: this.id, directoryId: this.#directoryId };
   }
