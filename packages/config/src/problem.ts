@@ -28,7 +28,7 @@ export interface ConfigProblem {
 export const REDACTED = '[hidden]';
 
 /** Returns one line, such as `log.segment.bytes = "12" (server.properties:3): is below the minimum of 1048576. Use ...`. */
-export function describeProblem(problem: ConfigProblem): string {
+export function describeConfigProblem(problem: ConfigProblem): string {
   const value = problem.value === undefined ? '' : ` = ${JSON.stringify(problem.value)}`;
   const where = problem.source === undefined ? '' : ` (${problem.source.where})`;
   return `${problem.name}${value}${where}: ${problem.cause}. ${problem.remedy}`;
@@ -36,7 +36,7 @@ export function describeProblem(problem: ConfigProblem): string {
 
 /** Returns one line for each problem. */
 export function describeProblems(problems: readonly ConfigProblem[]): string {
-  return problems.map(describeProblem).join('\n');
+  return problems.map(describeConfigProblem).join('\n');
 }
 
 /**

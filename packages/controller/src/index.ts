@@ -20,10 +20,10 @@ export { isWitness, MAX_WITNESSES } from './brokers/broker-witnesses.ts';
 export * from './brokers/unreachable-brokers.ts';
 export * from './periodic-tasks.ts';
 export {
-  decodeRecord,
-  encodeRecord,
+  decodeMetadataRecord,
+  encodeMetadataRecord,
   recordSchemas,
-  type DecodedRecord,
+  type DecodedMetadataRecord,
   type MetadataRecord,
   type PartitionRecord,
   type PartitionChangeRecord,

@@ -68,7 +68,7 @@ function layoutOf(code: number): Layout {
   return layout;
 }
 
-export function encodeRecord(record: MetadataRecord): Uint8Array {
+export function encodeMetadataRecord(record: MetadataRecord): Uint8Array {
   const layout = layoutByType.get(record.type)!;
   const writer = new FieldWriter();
   writeFrame(writer, layout.schema.code);
@@ -84,13 +84,13 @@ export function replayRecord(draft: ImageDraft, record: MetadataRecord, offset: 
   recordSchemaOf(record.type).apply(draft, record, offset);
 }
 
-export type DecodedRecord = { readonly ok: true; readonly record: MetadataRecord } | Failure;
+export type DecodedMetadataRecord = { readonly ok: true; readonly record: MetadataRecord } | Failure;
 
 /**
  * Keeps no reference to `bytes`. Unknown types and fields are rejected with UNSUPPORTED_VERSION, because skipping them would make this
  * node's image differ from the others. All other errors are CORRUPT_MESSAGE.
  */
-export function decodeRecord(bytes: Uint8Array): DecodedRecord {
+export function decodeMetadataRecord(bytes: Uint8Array): DecodedMetadataRecord {
   try {
     const reader = new FieldReader(bytes);
     return { ok: true, record: readRecord(layoutOf(readFrame(reader)), reader, reader) };

@@ -5,9 +5,9 @@ import {
   applyRecords,
   BrokerSessions,
   Controller,
-  decodeRecord,
+  decodeMetadataRecord,
   dueTasks,
-  encodeRecord,
+  encodeMetadataRecord,
   INITIAL_TASK_STATE,
   checkImageInvariants,
   MetadataImage,
@@ -206,7 +206,7 @@ export function uuid(n: number): string {
 }
 
 function throughCodec(record: MetadataRecord): MetadataRecord {
-  const decoded = decodeRecord(encodeRecord(record));
+  const decoded = decodeMetadataRecord(encodeMetadataRecord(record));
   if (!decoded.ok) throw new Error(decoded.message);
   return decoded.record;
 }

@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { decodeRecord, encodeRecord, type MetadataRecord } from '@tidemark/controller';
+import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from '@tidemark/controller';
 import { topicIdFromBytes, type BrokerId, type TopicName } from '@tidemark/core';
 import { anyRecord } from './arbitraries.ts';
 
 const topicId = topicIdFromBytes(new Uint8Array(16).fill(7));
 
 function errorOf(bytes: Uint8Array) {
-  const decoded = decodeRecord(bytes);
+  const decoded = decodeMetadataRecord(bytes);
   if (decoded.ok) throw new Error('was decoded');
   return decoded;
 }
@@ -16,7 +16,7 @@ describe('the encoding of metadata records', () => {
   it('round-trips every record', () => {
     fc.assert(
       fc.property(anyRecord, (record) => {
-        expect(decodeRecord(encodeRecord(record))).to.deep.equal({ ok: true, record });
+        expect(decodeMetadataRecord(encodeMetadataRecord(record))).to.deep.equal({ ok: true, record });
       }),
       { numRuns: 1000 },
     );
@@ -25,29 +25,29 @@ describe('the encoding of metadata records', () => {
   it('is stable: frame version 1, type, key, optional fields, fields', () => {
     const record: MetadataRecord = { type: 'topic', topicId, name: 'orders' as TopicName };
     const expected = [1, 6, ...Array<number>(16).fill(7), 0, 6, ...Buffer.from('orders')];
-    expect([...encodeRecord(record)]).to.deep.equal(expected);
+    expect([...encodeMetadataRecord(record)]).to.deep.equal(expected);
     const fence: MetadataRecord = {
       type: 'brokerChange',
       brokerId: 300 as BrokerId,
       brokerEpoch: 2 ** 40,
       fenced: true,
     } as MetadataRecord;
-    expect([...encodeRecord(fence)]).to.deep.equal([
+    expect([...encodeMetadataRecord(fence)]).to.deep.equal([
       1, 16, 0, 0, 1, 44, 1, 0x80, 0x80, 0x80, 0x80, 0x80, 0x20, 1,
     ]);
     const gone = { type: 'unregisterBroker', brokerId: 300, brokerEpoch: 5 } as MetadataRecord;
-    expect([...encodeRecord(gone)]).to.deep.equal([1, 17, 0, 0, 1, 44, 0, 5]);
+    expect([...encodeMetadataRecord(gone)]).to.deep.equal([1, 17, 0, 0, 1, 44, 0, 5]);
   });
 
   it('rejects records of a newer version by name', () => {
-    const record = encodeRecord({ type: 'removeTopic', topicId });
+    const record = encodeMetadataRecord({ type: 'removeTopic', topicId });
     const with_ = (at: number, value: number) =>
       Uint8Array.from(record, (byte, i) => (i === at ? value : byte));
     expect(errorOf(with_(0, 2))).to.include({ error: 'UNSUPPORTED_VERSION' });
     expect(errorOf(with_(0, 2)).message).to.contain('frame version 2');
     expect(errorOf(with_(1, 99)).message).to.contain('type 99');
     expect(errorOf(with_(18, 1)).message).to.contain('new fields of type removeTopic');
-    const future = encodeRecord({ type: 'featureLevel', feature: 'metadata.version', level: 99 });
+    const future = encodeMetadataRecord({ type: 'featureLevel', feature: 'metadata.version', level: 99 });
     expect(errorOf(future)).to.include({ error: 'UNSUPPORTED_VERSION' });
     expect(errorOf(future).message).to.contain('metadata.version 99');
   });
@@ -58,7 +58,7 @@ describe('the encoding of metadata records', () => {
         anyRecord,
         fc.double({ min: 0, max: 1, noNaN: true, maxExcluded: true }),
         (record, share) => {
-          const bytes = encodeRecord(record);
+          const bytes = encodeMetadataRecord(record);
           expect(errorOf(bytes.slice(0, Math.floor(bytes.length * share))).error).to.equal('CORRUPT_MESSAGE');
           expect(errorOf(Uint8Array.of(...bytes, 0)).error).to.equal('CORRUPT_MESSAGE');
         },
@@ -69,8 +69,9 @@ describe('the encoding of metadata records', () => {
   it('decodes arbitrary bytes to a record or an error and allocates nothing for impossible counts', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(22), (bytes, type) => {
-        const decoded = decodeRecord(Uint8Array.of(1, type, ...bytes));
-        if (decoded.ok) expect(decodeRecord(encodeRecord(decoded.record))).to.deep.equal(decoded);
+        const decoded = decodeMetadataRecord(Uint8Array.of(1, type, ...bytes));
+        if (decoded.ok)
+          expect(decodeMetadataRecord(encodeMetadataRecord(decoded.record))).to.deep.equal(decoded);
         else expect(decoded.error).to.be.oneOf(['CORRUPT_MESSAGE', 'UNSUPPORTED_VERSION']);
       }),
       { numRuns: 5000 },
@@ -83,6 +84,6 @@ describe('the encoding of metadata records', () => {
 
   it('throws for a malformed UUID', () => {
     const record = { type: 'removeTopic', topicId: 'nonsense' } as unknown as MetadataRecord;
-    expect(() => encodeRecord(record)).to.throw(RangeError, 'is not a UUID');
+    expect(() => encodeMetadataRecord(record)).to.throw(RangeError, 'is not a UUID');
   });
 });

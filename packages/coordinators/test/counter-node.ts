@@ -7,7 +7,7 @@ import {
   failure,
   TimelineMap,
   type BrokerId,
-  type DecodedRecord,
+  type DecodedShardRecord,
   type EncodedRecord,
   type Failure,
   type PartitionIndex,
@@ -69,7 +69,7 @@ class CounterShard implements Shard<CounterTypes> {
     return { key: bytes(name), value: count === undefined ? null : bytes(JSON.stringify(count)) };
   }
 
-  decode(key: Uint8Array, value: Uint8Array | null): DecodedRecord<CounterRecord> {
+  decode(key: Uint8Array, value: Uint8Array | null): DecodedShardRecord<CounterRecord> {
     const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
     const count = value === null ? undefined : (JSON.parse(text(value)) as Count);
     return { ok: true, record: { name: text(key), count } };

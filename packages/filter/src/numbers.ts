@@ -52,7 +52,7 @@ export function textToNumber(text: TextView): Numeric {
 }
 
 /** The result of `+ - * / %`, in double precision. NaN if an operand is unknown, for a division by zero, and beyond the range of a double. */
-export function calculate(operator: string, a: Numeric, b: Numeric): number {
+export function applyArithmeticOperator(operator: string, a: Numeric, b: Numeric): number {
   const result = calculateDouble(operator, Number(a), Number(b));
   return Number.isFinite(result) ? result : NaN;
 }

@@ -1,7 +1,7 @@
 // The operands of conditions. Literals have a type. A header has none: it is read as the type of the operand that it is compared with.
 
 import type { SearchTerm } from '@tidemark/record';
-import { calculate, textToNumber, type Numeric } from './numbers.ts';
+import { applyArithmeticOperator, textToNumber, type Numeric } from './numbers.ts';
 import { textToBoolean, type TextView } from './text-view.ts';
 import { FALSE, TRUE, type Predicate } from './three-valued-logic.ts';
 
@@ -74,7 +74,7 @@ export function compileArithmetic(operator: string, left: Operand, right: Operan
   const a = asNumber(left);
   const b = asNumber(right);
   if (a !== undefined && b !== undefined) {
-    return { kind: 'number', value: () => calculate(operator, a(), b()) };
+    return { kind: 'number', value: () => applyArithmeticOperator(operator, a(), b()) };
   }
   const wrong = a === undefined ? left : right;
   return `${operator} needs numbers or headers, not ${operandNames[wrong.kind]}`;

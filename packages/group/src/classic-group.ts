@@ -18,16 +18,22 @@ import type { GroupProtocol } from './group-request.ts';
 import { RebalanceHistory } from './rebalance-history.ts';
 
 /** Kafka's names. Dead means that the coordinator has resigned. */
-export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead';
+export type ClassicGroupStateName =
+  | 'Empty'
+  | 'PreparingRebalance'
+  | 'CompletingRebalance'
+  | 'Stable'
+  | 'Dead';
 
 /** Allowed previous states of each state, as in Kafka's `ClassicGroupState`, except that a dead group cannot become dead again. */
-export const validPreviousStates: Readonly<Record<GroupState, readonly GroupState[]>> = {
-  Empty: ['PreparingRebalance'],
-  PreparingRebalance: ['Empty', 'CompletingRebalance', 'Stable'],
-  CompletingRebalance: ['PreparingRebalance'],
-  Stable: ['CompletingRebalance'],
-  Dead: ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable'],
-};
+export const validPreviousStates: Readonly<Record<ClassicGroupStateName, readonly ClassicGroupStateName[]>> =
+  {
+    Empty: ['PreparingRebalance'],
+    PreparingRebalance: ['Empty', 'CompletingRebalance', 'Stable'],
+    CompletingRebalance: ['PreparingRebalance'],
+    Stable: ['CompletingRebalance'],
+    Dead: ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable'],
+  };
 
 /** `ConsumerProtocol.PROTOCOL_TYPE`: groups with subscriptions that the coordinator can decode. */
 export const CONSUMER_PROTOCOL_TYPE = 'consumer';
@@ -52,7 +58,7 @@ export class ClassicGroup {
   /** Members of the current generation that have not requested their assignment yet. */
   readonly pendingSync = new Set<MemberId>();
   readonly history = new RebalanceHistory();
-  state: GroupState = 'Empty';
+  state: ClassicGroupStateName = 'Empty';
   stateTimestampMs: TimestampMs = -1;
   /** Empty if the group never had a member. */
   protocolType = '';
@@ -101,7 +107,7 @@ export class ClassicGroup {
     return new Map([...this.members].map(([memberId, { assignment }]) => [memberId, assignment]));
   }
 
-  transition(state: GroupState, time: ShardTime): void {
+  transition(state: ClassicGroupStateName, time: ShardTime): void {
     const { groupId, state: from } = this;
     invariant(validPreviousStates[state].includes(from), 'a group changes its state as Kafka’s do', {
       groupId,

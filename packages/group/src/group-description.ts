@@ -1,7 +1,7 @@
 // A group's state for operators: members, assignments and the causes of recent rebalances.
 
 import type { TimestampMs } from '@tidemark/core';
-import type { ClassicGroup, GroupState } from './classic-group.ts';
+import type { ClassicGroup, ClassicGroupStateName } from './classic-group.ts';
 import type { ConsumerGroupState } from './consumer/consumer-group.ts';
 import type { Generation, GroupId, InstanceId, MemberId } from './group-ids.ts';
 import { sessionDeadlineOf, metadataFor } from './group-member.ts';
@@ -13,7 +13,7 @@ export interface ListedGroup {
   /** The group protocol: consumer is the new one (KIP-848), and share that of share groups (KIP-932). */
   readonly type: 'classic' | 'consumer' | 'share';
   readonly protocolType: string;
-  readonly state: GroupState | ConsumerGroupState;
+  readonly state: ClassicGroupStateName | ConsumerGroupState;
   readonly memberCount: number;
 }
 

@@ -1,4 +1,4 @@
-export { CONSUMER_PROTOCOL_TYPE, type GroupState } from './classic-group.ts';
+export { CONSUMER_PROTOCOL_TYPE, type ClassicGroupStateName } from './classic-group.ts';
 export { type ConsumerGroupState } from './consumer/consumer-group.ts';
 export * from './consumer/consumer-group-record.ts';
 export { type ConsumerHeartbeat, type ConsumerHeartbeatResponse } from './consumer/consumer-request.ts';

@@ -8,7 +8,7 @@ import {
   failure,
   topicIdFromBytes,
   topicIdToBytes,
-  type DecodedRecord,
+  type DecodedShardRecord,
   type EncodedRecord,
   type Failure,
   type PartitionIndex,
@@ -130,7 +130,10 @@ function encodeOffset(value: CommittedOffset): Uint8Array {
 }
 
 /** Keeps no reference to the bytes. */
-export function decodeGroupRecord(key: Uint8Array, value: Uint8Array | null): DecodedRecord<GroupRecord> {
+export function decodeGroupRecord(
+  key: Uint8Array,
+  value: Uint8Array | null,
+): DecodedShardRecord<GroupRecord> {
   try {
     return decode(key, value);
   } catch (error) {
@@ -141,8 +144,8 @@ export function decodeGroupRecord(key: Uint8Array, value: Uint8Array | null): De
   }
 }
 
-function decode(key: Uint8Array, value: Uint8Array | null): DecodedRecord<GroupRecord> {
-  const upTo = (lastVersion: number, read: () => GroupRecord): DecodedRecord<GroupRecord> => {
+function decode(key: Uint8Array, value: Uint8Array | null): DecodedShardRecord<GroupRecord> {
+  const upTo = (lastVersion: number, read: () => GroupRecord): DecodedShardRecord<GroupRecord> => {
     const version = value === null ? 0 : versionOf(value);
     if (version < 0 || version > lastVersion) return tooNew(`a value of version ${version}`);
     return { ok: true, record: read() };

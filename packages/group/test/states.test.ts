@@ -1,13 +1,13 @@
 // Group states: the transcripts cover all transitions of Kafka's classic groups, and no others exist (`ClassicGroupState` and its
 // `validPreviousStates`).
 import { InvariantViolation, type TimestampMs } from '@tidemark/core';
-import type { GroupId, GroupState } from '@tidemark/group';
+import type { GroupId, ClassicGroupStateName } from '@tidemark/group';
 import { expect } from 'chai';
 import { readdirSync, readFileSync } from 'node:fs';
 import { ClassicGroup } from '../src/classic-group.ts';
 import { Transcript } from './transcript.ts';
 
-const STATES: readonly GroupState[] = [
+const STATES: readonly ClassicGroupStateName[] = [
   'Empty',
   'PreparingRebalance',
   'CompletingRebalance',
@@ -30,7 +30,7 @@ const ALLOWED: readonly string[] = [
 
 const time = { nowMs: 0, timestampMs: 0 as TimestampMs };
 
-function groupIn(state: GroupState): ClassicGroup {
+function groupIn(state: ClassicGroupStateName): ClassicGroup {
   const group = new ClassicGroup('g' as GroupId);
   group.state = state;
   return group;

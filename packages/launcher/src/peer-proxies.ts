@@ -4,7 +4,7 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { setTimeout as pause } from 'node:timers/promises';
 
 /** `stalled` holds data back, like a network that drops packets. `cut` resets connections and accepts no new ones. */
-export type LinkState = 'open' | 'stalled' | 'cut';
+export type PeerLinkMode = 'open' | 'stalled' | 'cut';
 
 /** The direction of data on a connection: away from the node that opened it (`there`) or towards it (`back`). */
 type Direction = 'there' | 'back';
@@ -15,7 +15,7 @@ class PeerLink {
   readonly #server: Server;
   /** Sockets with the direction of the data that is read from them. */
   readonly #sockets = new Map<Socket, Direction>();
-  #state: LinkState = 'open';
+  #state: PeerLinkMode = 'open';
   /** Data in this direction is held back while the other direction still works. */
   #held: Direction | undefined;
   #ownPort = 0;
@@ -73,7 +73,7 @@ class PeerLink {
     }
   }
 
-  set(state: LinkState, delayMs = 0, held?: Direction): void {
+  set(state: PeerLinkMode, delayMs = 0, held?: Direction): void {
     this.#state = state;
     this.#delayMs = delayMs;
     this.#held = held;
@@ -171,7 +171,7 @@ export class PeerProxies {
   }
 
   /** Sets the state of the links from node `id`, to it, or both. */
-  set(id: number, way: 'from' | 'to' | 'both', state: LinkState, delayMs = 0): void {
+  set(id: number, way: 'from' | 'to' | 'both', state: PeerLinkMode, delayMs = 0): void {
     for (const [name, link] of this.#links) {
       const [from, to] = name.split('>').map(Number);
       if ((way !== 'to' && from === id) || (way !== 'from' && to === id)) link.set(state, delayMs);

@@ -14,7 +14,7 @@ import {
 } from './record-states.ts';
 
 /** `passed`: before the start offset of the group. Acknowledged, archived, or written before the group began. */
-export type DescribedState =
+export type DescribedRecordState =
   | 'available'
   | 'acquired'
   | 'waiting'
@@ -24,7 +24,7 @@ export type DescribedState =
   | 'passed';
 
 export interface RecordDescription {
-  readonly state: DescribedState;
+  readonly state: DescribedRecordState;
   /** 0 for finished records. */
   readonly deliveryCount: number;
   /** The member that has locked the record. */
@@ -33,7 +33,7 @@ export interface RecordDescription {
   readonly deadlineMs?: number | undefined;
 }
 
-const NAMES: Readonly<Record<RecordState, DescribedState>> = {
+const NAMES: Readonly<Record<RecordState, DescribedRecordState>> = {
   [AVAILABLE]: 'available',
   [ACQUIRED]: 'acquired',
   [ACKNOWLEDGED]: 'acknowledged',

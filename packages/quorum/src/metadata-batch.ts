@@ -2,7 +2,7 @@
 // metadata record as the value, uncompressed. Kafka's tools can list such a log but not decode its values.
 
 import { NO_LIMIT } from '@tidemark/config';
-import { decodeRecord, encodeRecord, type MetadataRecord } from '@tidemark/controller';
+import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from '@tidemark/controller';
 import {
   failure,
   offset,
@@ -55,7 +55,7 @@ export function encodeMetadataBatch(
   timestampMs: TimestampMs,
   leaderEpoch: LeaderEpoch,
 ): EncodedBatch {
-  const values = records.map(encodeRecord);
+  const values = records.map(encodeMetadataRecord);
   const valueBytes = values.reduce((sum, value) => sum + value.length, 0);
   const builder = new BatchBuilder({ capacityBytes: BATCH_HEADER_BYTES + valueBytes + 16 * values.length });
   for (const value of values) builder.append(timestampMs, null, value);
@@ -80,7 +80,7 @@ export function decodeMetadataBatches(
     if (at !== expected) {
       return failure('CORRUPT_MESSAGE', `The metadata log continues at offset ${at} instead of ${expected}.`);
     }
-    const decoded = decodeRecord(cursor.value() ?? new Uint8Array(0));
+    const decoded = decodeMetadataRecord(cursor.value() ?? new Uint8Array(0));
     if (!decoded.ok) return failure(decoded.error, `Offset ${at}: ${decoded.message}`);
     records.push(decoded.record);
   }

@@ -73,7 +73,7 @@ export interface ProduceRequest {
 }
 
 /** The result of a successful append. */
-export interface Receipt {
+export interface AppendReceipt {
   readonly baseOffset: Offset;
   /** -1 if the topic uses CreateTime. */
   readonly logAppendTimeMs: TimestampMs;
@@ -89,7 +89,7 @@ export interface Receipt {
 export interface ProduceOutcome extends PartitionAddress {
   readonly failure?: Failure;
   readonly leaderHint?: LeaderHint;
-  readonly receipt?: Receipt;
+  readonly receipt?: AppendReceipt;
 }
 
 export interface FetchPartition {

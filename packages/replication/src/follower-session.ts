@@ -14,7 +14,7 @@ import {
   type ResetMessage,
   type SessionId,
   type SlotResponse,
-  type Subscription,
+  type FollowerSubscription,
 } from './session-message.ts';
 
 export interface FollowerSessionOptions {
@@ -30,7 +30,7 @@ export interface FollowerSessionOptions {
 }
 
 /** The position from which to follow a partition. */
-export interface SubscriptionRequest extends Omit<Subscription, 'slot' | keyof RequestedPosition> {
+export interface SubscriptionRequest extends Omit<FollowerSubscription, 'slot' | keyof RequestedPosition> {
   readonly position: RequestedPosition;
 }
 
@@ -50,7 +50,7 @@ export interface FollowerReceiveResult<P> {
 interface Slot<P> {
   readonly partition: P;
   readonly requested: RequestedPosition;
-  readonly subscription: Subscription;
+  readonly subscription: FollowerSubscription;
   isSent: boolean;
   /** The latest offsets, sent or not. */
   acknowledged: Offset;

@@ -14,7 +14,7 @@ import {
   type SessionId,
   type SlotResponse,
   type SlotEnd,
-  type Subscription,
+  type FollowerSubscription,
 } from './session-message.ts';
 
 export interface LeaderSessionOptions {
@@ -56,7 +56,7 @@ export interface LeaderReceiveResult<P> {
     readonly logStartOffset: Offset;
   }[];
   /** Process these last and in order, each with `accept` or `reject`. */
-  readonly subscriptions: readonly Subscription[];
+  readonly subscriptions: readonly FollowerSubscription[];
 }
 
 /** A request to read from `offset` up to the log end offset. */
@@ -140,7 +140,7 @@ export class LeaderSession<P> {
 
   /** Called when the subscription's position was accepted. Sends the partition from there on. */
   accept(
-    { slot: number, fetchOffset, leaderEpoch }: Subscription,
+    { slot: number, fetchOffset, leaderEpoch }: FollowerSubscription,
     partition: P,
     offsets: ReplicaOffsets,
   ): void {
@@ -166,7 +166,7 @@ export class LeaderSession<P> {
   }
 
   /** Rejects or ends a subscription. */
-  reject({ slot: number }: Pick<Subscription, 'slot'>, response: SlotEnd): void {
+  reject({ slot: number }: Pick<FollowerSubscription, 'slot'>, response: SlotEnd): void {
     const session = this.#session;
     if (session === undefined) return;
     const slot = session.slots.get(number);

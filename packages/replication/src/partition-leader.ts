@@ -25,7 +25,7 @@ import { IsrState, type IsrProposal, type ProposalOutcome, type ProposedMember }
 import type { BrokerLookup, LeaderLog, LeaderSettings, PartitionView } from './partition-view.ts';
 
 /** A follower has durably replicated more records. */
-export interface Acknowledgement {
+export interface FollowerAcknowledgement {
   readonly broker: BrokerId;
   readonly brokerEpoch: BrokerEpoch;
   /** The leader epoch in which the follower's position was accepted. */
@@ -34,7 +34,7 @@ export interface Acknowledgement {
 }
 
 /** A follower has durably deleted the records below `logStartOffset`. */
-export interface LogStartNotice extends Omit<Acknowledgement, 'endOffset'> {
+export interface LogStartNotice extends Omit<FollowerAcknowledgement, 'endOffset'> {
   readonly logStartOffset: Offset;
 }
 
@@ -194,7 +194,7 @@ export class PartitionLeader {
   }
 
   /** Handles an acknowledgement. Ignored if the follower's position was not accepted or if it acknowledges more than the log contains. */
-  followerAcknowledged(acknowledgement: Acknowledgement, nowMs: number): LeaderOutput {
+  followerAcknowledged(acknowledgement: FollowerAcknowledgement, nowMs: number): LeaderOutput {
     const follower = this.#followerOf(acknowledgement);
     if (!(follower instanceof FollowerProgress)) return NOTHING;
     const { brokerEpoch, endOffset } = acknowledgement;

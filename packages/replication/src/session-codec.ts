@@ -37,7 +37,7 @@ import type {
   SlotBatches,
   SlotLogStart,
   SlotProgress,
-  Subscription,
+  FollowerSubscription,
 } from './session-message.ts';
 
 const VERSION = 2;
@@ -52,7 +52,7 @@ const count = integer<number>(Number.MAX_SAFE_INTEGER);
 const offset = integer<Offset>(Number.MAX_SAFE_INTEGER);
 const epoch = integer<LeaderEpoch>(MAX_INT32);
 
-const subscription = struct<Subscription>({
+const subscription = struct<FollowerSubscription>({
   slot: count,
   topicId: uuid<TopicId>(),
   partition: integer<PartitionIndex>(MAX_INT32),

@@ -20,7 +20,7 @@ export interface SessionId {
   readonly number: number;
 }
 
-export interface Subscription extends FetchPosition {
+export interface FollowerSubscription extends FetchPosition {
   readonly slot: number;
   readonly topicId: TopicId;
   readonly partition: PartitionIndex;
@@ -51,7 +51,7 @@ export interface FollowerMessage {
   readonly creditBytes: number;
   /** The lists are processed in this order. */
   readonly unsubscribed: readonly number[];
-  readonly subscribed: readonly Subscription[];
+  readonly subscribed: readonly FollowerSubscription[];
   readonly acknowledged: readonly SlotAcknowledgement[];
   readonly logStarts: readonly SlotLogStart[];
 }

@@ -7,7 +7,7 @@ import { invariant, type BrokerEpoch, type BrokerId, type LeaderEpoch, type Offs
 import {
   PartitionFollower,
   PartitionLeader,
-  type Acknowledgement,
+  type FollowerAcknowledgement,
   type RequestedPosition,
   type FollowerFetchResponse,
   type FollowerFetchRequest,
@@ -32,7 +32,12 @@ export type ModelMessage =
       readonly to: number;
       readonly request: FollowerFetchRequest & RequestedPosition;
     }
-  | { readonly type: 'ack'; readonly from: number; readonly to: number; readonly ack: Acknowledgement }
+  | {
+      readonly type: 'ack';
+      readonly from: number;
+      readonly to: number;
+      readonly ack: FollowerAcknowledgement;
+    }
   | { readonly type: 'deleted'; readonly from: number; readonly to: number; readonly notice: LogStartNotice }
   | {
       readonly type: 'response';

@@ -1,5 +1,5 @@
 export type { SourcePosition } from './destination.ts';
-export { checkOwner, type Requester } from './ownership.ts';
+export { checkOwner, type ScheduleChangeRequester } from './ownership.ts';
 export type { ScheduleSettings } from './schedule-decision.ts';
 export { decodeScheduleRecord, encodeScheduleRecord, type ScheduleRecord } from './schedule-record.ts';
 export type * from './schedule-request.ts';

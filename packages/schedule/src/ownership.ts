@@ -4,7 +4,7 @@ import type { Owner } from '@tidemark/codec';
 import { failure, type Failure } from '@tidemark/core';
 
 /** The client that requests a change. */
-export interface Requester {
+export interface ScheduleChangeRequester {
   readonly caller: Owner;
   /** Whether it may delete the records of the topic. */
   readonly mayDelete: boolean;
@@ -16,7 +16,7 @@ export interface Requester {
  * version, which send no requester.
  */
 export function checkOwner(
-  requester: Requester | undefined,
+  requester: ScheduleChangeRequester | undefined,
   owner: string | undefined,
   what: string,
 ): Failure | undefined {

@@ -3,7 +3,7 @@
 import { failure, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
 import { CronSchedule } from './cron-schedule.ts';
 import type { DestinationState } from './destination.ts';
-import { checkOwner, isSameOwner, type Requester } from './ownership.ts';
+import { checkOwner, isSameOwner, type ScheduleChangeRequester } from './ownership.ts';
 import type { ScheduleRecord } from './schedule-record.ts';
 import type { ScheduleRequestOf, ScheduleResponseOf } from './schedule-request.ts';
 import type { ScheduleState } from './schedule-state.ts';
@@ -115,7 +115,7 @@ export const recurringTombstones = (
 function checkChange(
   { recurring }: DestinationState,
   name: string,
-  requester: Requester | undefined,
+  requester: ScheduleChangeRequester | undefined,
 ): Failure | undefined {
   const known = recurring.get(name);
   return known && checkOwner(requester, known.owner?.principal, `the recurring record ${name}`);

@@ -18,7 +18,7 @@ import {
   type Owner,
 } from '@tidemark/codec';
 import {
-  type DecodedRecord,
+  type DecodedShardRecord,
   type EncodedRecord,
   type Failure,
   failure,
@@ -153,7 +153,7 @@ export function encodeScheduleRecord(record: ScheduleRecord): EncodedRecord {
 export function decodeScheduleRecord(
   key: Uint8Array,
   value: Uint8Array | null,
-): DecodedRecord<ScheduleRecord> {
+): DecodedShardRecord<ScheduleRecord> {
   try {
     const keys = new FieldReader(key);
     const type = keys.byte();

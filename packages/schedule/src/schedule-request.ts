@@ -11,7 +11,7 @@ import type {
   TopicIdPartition,
 } from '@tidemark/core';
 import type { SourcePosition } from './destination.ts';
-import type { Requester } from './ownership.ts';
+import type { ScheduleChangeRequester } from './ownership.ts';
 import type { RecurringPause, RecurringRecord } from './recurring-records.ts';
 
 export interface ScheduledRecord {
@@ -35,7 +35,7 @@ export interface DeliveryId {
 
 /** A change that a client requests. See `checkOwner`. */
 interface Change {
-  readonly requester?: Requester | undefined;
+  readonly requester?: ScheduleChangeRequester | undefined;
 }
 
 interface Requests {

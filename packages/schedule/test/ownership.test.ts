@@ -1,12 +1,15 @@
 import { expect } from 'chai';
 import type { Owner } from '@tidemark/codec';
 import { encodeUtf8, failure, type Offset } from '@tidemark/core';
-import type { RecurringPause, Requester } from '@tidemark/schedule';
+import type { RecurringPause, ScheduleChangeRequester } from '@tidemark/schedule';
 import { LIMITS, orders as destination, record, Schedules, START_MS } from './schedules.ts';
 
 const DENIED = 'TOPIC_AUTHORIZATION_FAILED';
 const ownerOf = (user: string): Owner => ({ principal: `User:${user}`, host: '10.0.0.1', clientId: '' });
-const as = (user: string): Requester => ({ caller: ownerOf(user), mayDelete: user === 'operator' });
+const as = (user: string): ScheduleChangeRequester => ({
+  caller: ownerOf(user),
+  mayDelete: user === 'operator',
+});
 
 function put(
   schedules: Schedules,

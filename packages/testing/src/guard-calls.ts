@@ -1,5 +1,5 @@
 // The calls from a test process to its guard process. Both run the same version, so the messages have no version.
-import type { LinkState } from '@tidemark/launcher';
+import type { PeerLinkMode } from '@tidemark/launcher';
 
 export interface GuardCalls {
   /** Returns `controller.quorum.voters` for each of the nodes 1 to `nodes`, with links between them. */
@@ -9,7 +9,7 @@ export interface GuardCalls {
   /** Refuses connections to node `id`. */
   refuse(id: number): void;
   /** Sets the state of all links from and to node `id`. */
-  set(id: number, state: LinkState): void;
+  set(id: number, state: PeerLinkMode): void;
   /** Kills the process if the test process exits first. */
   watch(pid: number): void;
   forget(pid: number): void;

@@ -4,7 +4,7 @@
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import {
   failure,
-  type DecodedRecord,
+  type DecodedShardRecord,
   type EncodedRecord,
   type Failure,
   type PartitionIndex,
@@ -92,7 +92,7 @@ export function encodeTransactionRecord({ transactionalId, value }: TransactionR
 export function decodeTransactionRecord(
   key: Uint8Array,
   value: Uint8Array | null,
-): DecodedRecord<TransactionRecord> {
+): DecodedShardRecord<TransactionRecord> {
   try {
     if (versionOf(key) !== KEY_VERSION) return tooNew(`a key of version ${versionOf(key)}`);
     const transactionalId = keyFormat.decode(key);

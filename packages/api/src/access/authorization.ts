@@ -45,7 +45,7 @@ interface Denied<Response> {
   readonly response: Response;
 }
 
-export type Decision<Request, Response> = Permitted<Request, Response> | Denied<Response>;
+export type AuthorizationDecision<Request, Response> = Permitted<Request, Response> | Denied<Response>;
 
 export interface AuthorizationOptions {
   readonly authorizer: Authorizer;
@@ -69,7 +69,7 @@ export class Authorization {
   check<Request, Response>(
     rule: AccessRule<Request, Response>,
     request: Request,
-  ): Decision<Request, Response> {
+  ): AuthorizationDecision<Request, Response> {
     switch (rule.kind) {
       case 'open':
       case 'known':
@@ -113,7 +113,7 @@ export class Authorization {
   #clusterOrTopic<Request, Response>(
     { operation, onTopic, error }: ClusterOrTopicRule<Response>,
     request: Request,
-  ): Decision<Request, Response> {
+  ): AuthorizationDecision<Request, Response> {
     const { authorizer, caller } = this.#parts;
     if (this.#onCluster(operation) || authorizer.allowsSome(caller, onTopic, 'topic'))
       return permitted(request);
@@ -126,7 +126,7 @@ export class Authorization {
   #resource<Request, Response>(
     rule: ResourceRule<Request, Response>,
     request: Request,
-  ): Decision<Request, Response> {
+  ): AuthorizationDecision<Request, Response> {
     const { operation, type, ifUnnamed } = rule;
     const name = fieldOf<Request, string>(request, rule.name);
     if (name === '' && ifUnnamed !== undefined) return this.check(ifUnnamed, request);
@@ -138,7 +138,7 @@ export class Authorization {
   #items<Request, Response>(
     rule: PerItemAccessRule<Request, Response>,
     request: Request,
-  ): Decision<Request, Response> {
+  ): AuthorizationDecision<Request, Response> {
     if (rule.orCluster !== undefined && this.#onCluster(rule.orCluster)) return permitted(request);
     const denials = rule.items(request, this.#parts.topicNames).map((item) => {
       const error = this.#errorOf(item, rule.operation, rule.orOperation);
@@ -162,7 +162,7 @@ export class Authorization {
   #everyItem<Request, Response>(
     rule: EveryItemRule<Request, Response>,
     request: Request,
-  ): Decision<Request, Response> {
+  ): AuthorizationDecision<Request, Response> {
     const items = rule.items(request, this.#parts.topicNames);
     const error = items.map((item) => this.#errorOf(item, rule.operation)).find(isPresent);
     return error === undefined ? permitted(request) : this.#denied(rule.error, error);
@@ -171,7 +171,7 @@ export class Authorization {
   #filter<Request, Response>(
     { type, response: field, name, orCluster }: FilterRule<Response>,
     request: Request,
-  ): Decision<Request, Response> {
+  ): AuthorizationDecision<Request, Response> {
     if (orCluster !== undefined && this.#onCluster(orCluster)) return permitted(request);
     const isVisible = (item: ListItem<Response>): boolean =>
       this.#allows('describe', type, fieldOf<ListItem<Response>, string | undefined>(item, name) ?? '');
@@ -187,7 +187,7 @@ export class Authorization {
   #all<Request, Response>(
     rules: readonly AccessRule<Request, Response>[],
     request: Request,
-  ): Decision<Request, Response> {
+  ): AuthorizationDecision<Request, Response> {
     let decision: Permitted<Request, Response> = permitted(request);
     for (const rule of rules) {
       const { complete } = decision;

@@ -13,7 +13,7 @@ import {
   manualPlacement,
   partitionRecord,
   replicaAssignments,
-  type Placement,
+  type ReplicaPlacementResult,
 } from '../partitions/replica-assignment.ts';
 import { defineCommand, commandResult, type CommandContext } from './command.ts';
 
@@ -67,7 +67,7 @@ function place(
   { totalCount, assignments }: CodecValue<typeof newPartitions>,
   quota: PartitionQuota,
   context: CommandContext,
-): Placement {
+): ReplicaPlacementResult {
   const existing = topic.partitions.length;
   // The first partition may have additional replicas during a reassignment.
   const factor = originalReplicas(topic.partitions[0]!).length;

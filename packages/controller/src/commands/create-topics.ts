@@ -30,7 +30,7 @@ import {
   manualPlacement,
   partitionRecord,
   replicaAssignments,
-  type Placement,
+  type ReplicaPlacementResult,
 } from '../partitions/replica-assignment.ts';
 import {
   defineCommand,
@@ -163,7 +163,7 @@ function rejectName(
   );
 }
 
-function place(topic: NewTopic, quota: PartitionQuota, context: CommandContext): Placement {
+function place(topic: NewTopic, quota: PartitionQuota, context: CommandContext): ReplicaPlacementResult {
   const { partitionCount, replicationFactor, assignments } = topic;
   const { config, image } = context;
   if (assignments.length > 0) {

@@ -20,14 +20,16 @@ import { placeReplicas } from './replica-placer.ts';
 /** Broker ids, preferred leader first, for each partition. */
 export const replicaAssignments = listOf(struct({ partition: signedVarint, replicas: listOf(signedVarint) }));
 
-export type Placement = { readonly ok: true; readonly replicas: readonly (readonly BrokerId[])[] } | Failure;
+export type ReplicaPlacementResult =
+  | { readonly ok: true; readonly replicas: readonly (readonly BrokerId[])[] }
+  | Failure;
 
 /** Places partitions on registered brokers that are not shutting down. This includes fenced brokers if at least one broker is unfenced. */
 export function automaticPlacement(
   { image, prng }: CommandContext,
   partitionCount: number,
   replicationFactor: number,
-): Placement {
+): ReplicaPlacementResult {
   // As in Kafka, a broker that is shutting down gets no new replicas, but a fenced one may return.
   const registered = image.brokers().filter(({ inControlledShutdown }) => !inControlledShutdown);
   const undrained = registered.filter(({ id }) => !image.isDrained(id));
@@ -64,7 +66,7 @@ export function manualPlacement(
   assignments: CodecValue<typeof replicaAssignments>,
   first: number,
   replicationFactor: number | undefined,
-): Placement {
+): ReplicaPlacementResult {
   const reject = (message: string) => failure('INVALID_REPLICA_ASSIGNMENT', message);
   const sorted = assignments.toSorted((a, b) => a.partition - b.partition);
   const factor = replicationFactor ?? sorted[0]?.replicas.length ?? 0;

@@ -38,7 +38,7 @@ import {
   type ReplicaManager,
   type JobTransaction,
 } from '@tidemark/replica';
-import { checkOwner, type Requester } from '@tidemark/schedule';
+import { checkOwner, type ScheduleChangeRequester } from '@tidemark/schedule';
 import { jobIdSizeBytes } from './job-id-memory.ts';
 import {
   jobIdHoldersCodec,
@@ -204,7 +204,7 @@ export class JobIds implements JobIdClaims, LeadershipListener {
   async cancel(
     partition: Partition,
     { id, offset }: { readonly id: string; readonly offset: Offset },
-    requester: Requester,
+    requester: ScheduleChangeRequester,
   ): Promise<JobCancellation | undefined | Failure> {
     const invalid = this.checkIds(partition, [id]);
     if (invalid !== undefined) return invalid;

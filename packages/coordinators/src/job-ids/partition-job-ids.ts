@@ -20,7 +20,7 @@ import {
   readJobsInBatch,
   type StoredJob,
 } from '@tidemark/replica';
-import type { Requester } from '@tidemark/schedule';
+import type { ScheduleChangeRequester } from '@tidemark/schedule';
 import type { CancelOutcome, RecordProgress, SharePartitions } from '../queue/index.ts';
 import type { ScheduleForwarder, ScheduleClient } from '../schedule/index.ts';
 import type { JobIdMemory } from './job-id-memory.ts';
@@ -114,7 +114,7 @@ export class PartitionJobIds {
   async cancel(
     id: string,
     job: IndexedJob,
-    requester: Requester,
+    requester: ScheduleChangeRequester,
   ): Promise<JobCancellation | undefined | Failure> {
     const { sharePartitions, schedules, forwarder } = this.#options;
     const offset = job.offset as Offset;

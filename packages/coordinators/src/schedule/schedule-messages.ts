@@ -24,7 +24,7 @@ import type {
   TopicId,
   TopicIdPartition,
 } from '@tidemark/core';
-import type { Requester, ScheduledRecord, SourcePosition } from '@tidemark/schedule';
+import type { ScheduleChangeRequester, ScheduledRecord, SourcePosition } from '@tidemark/schedule';
 
 /** `isDelay`: `dueMs` follows the wall clock of the sender, so that the coordinator can correct the difference to its own. */
 export interface ForwardedScheduledRecord extends Omit<ScheduledRecord, 'owner'> {
@@ -49,7 +49,7 @@ const laterCount: FieldCodec<number> = {
 /** A waiting record without its content. */
 const waiting = struct({ offset, dueMs: timestamp, sizeBytes: count });
 const recurring = struct({ name: text, expression: text, timeZone: text, dueMs: timestamp });
-const requester = trailingOptional(struct<Requester>({ caller: ownerCodec, mayDelete: flag }));
+const requester = trailingOptional(struct<ScheduleChangeRequester>({ caller: ownerCodec, mayDelete: flag }));
 /** The principal for each of the `records` of the message. */
 const owners = trailingOptional(listOf(optional(text)));
 

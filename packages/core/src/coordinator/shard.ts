@@ -49,14 +49,14 @@ export interface EncodedRecord {
   readonly value: Uint8Array | null;
 }
 
-export type DecodedRecord<R> = { readonly ok: true; readonly record: R } | Failure;
+export type DecodedShardRecord<R> = { readonly ok: true; readonly record: R } | Failure;
 
 export interface Shard<T extends ShardTypes> {
   /** While the partition is loaded, `replay` need not get records that were replaced by later ones with the same key. Default: false. */
   readonly skipsReplaced?: boolean;
   encode(record: T['record']): EncodedRecord;
   /** Must not keep a reference to the bytes. After a failure, the partition is not served, because its state would be incomplete. */
-  decode(key: Uint8Array, value: Uint8Array | null): DecodedRecord<T['record']>;
+  decode(key: Uint8Array, value: Uint8Array | null): DecodedShardRecord<T['record']>;
   /** What the record belongs to, for error messages, such as `group orders`. */
   nameOf(record: T['record']): string;
 

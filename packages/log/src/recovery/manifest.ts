@@ -10,7 +10,7 @@ import { MANIFEST_FILE } from '../segment/segment-files.ts';
 import type { SegmentList } from '../segment/segment-list.ts';
 import type { StoredSegment } from '../segment/segment.ts';
 
-export interface Manifest {
+export interface LogRecoveryManifest {
   /** A copy of the partition's entry in `log-start-offset-checkpoint`. */
   readonly logStartOffset: number;
   /** The log is synced at least up to here. */
@@ -18,7 +18,7 @@ export interface Manifest {
   readonly segments: readonly StoredSegment[];
 }
 
-interface SavedLog extends Omit<Manifest, 'segments'> {
+interface SavedLog extends Omit<LogRecoveryManifest, 'segments'> {
   readonly name: string;
   readonly segments: SegmentList;
 }
@@ -41,7 +41,7 @@ export class ManifestFile {
     this.#directory = directory;
   }
 
-  async load(): Promise<Manifest | 'missing' | 'damaged'> {
+  async load(): Promise<LogRecoveryManifest | 'missing' | 'damaged'> {
     const bytes = await readWholeFile(this.#context.disk, this.#path, MAX_FILE_BYTES);
     if (bytes === undefined) return 'missing';
     const text = decodeUtf8(bytes);
@@ -49,7 +49,7 @@ export class ManifestFile {
     const header = headerOf(body);
     const isIntact = text === header + body;
     this.#header = isIntact ? header : '';
-    return isIntact ? (JSON.parse(body) as Manifest) : 'damaged';
+    return isIntact ? (JSON.parse(body) as LogRecoveryManifest) : 'damaged';
   }
 
   /** Writes the file if it has changed. Rejects with the disk's error; the old file is then still true. */
@@ -57,7 +57,7 @@ export class ManifestFile {
     const stored = segments.all().flatMap((segment) => segment.stored ?? []);
     // The first batch of an empty log may begin below its start. If that batch is torn, recovery must not take it for synced.
     const syncedOffset = flushedOffset > logStartOffset ? flushedOffset : 0;
-    const manifest: Manifest = { logStartOffset, flushedOffset: syncedOffset, segments: stored };
+    const manifest: LogRecoveryManifest = { logStartOffset, flushedOffset: syncedOffset, segments: stored };
     const body = `${JSON.stringify(manifest)}\n`;
     const header = headerOf(body);
     if (header === this.#header || (this.#header === undefined && flushedOffset === 0)) return;

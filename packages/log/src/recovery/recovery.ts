@@ -39,7 +39,7 @@ import {
   dataLossError,
 } from './data-loss-checks.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
-import { ManifestFile, type Manifest } from './manifest.ts';
+import { ManifestFile, type LogRecoveryManifest } from './manifest.ts';
 import { loadTrustedIndexes, readFirstTimestamp, scanSegment } from './segment-recovery.ts';
 
 const MAX_EPOCH_FILE_BYTES = 64 * 1024 * 1024;
@@ -196,7 +196,7 @@ class Recovery {
   async #readManifest(
     first: Segment | undefined,
     epochs: readonly EpochEntry[] | undefined,
-  ): Promise<Manifest['segments']> {
+  ): Promise<LogRecoveryManifest['segments']> {
     const { name, recoveryPoint, logStartOffset, acceptsLoss } = this.#options;
     const loaded = await this.#manifest.load();
     if (loaded === 'damaged' && logStartOffset === undefined && !acceptsLoss) {
@@ -234,7 +234,7 @@ class Recovery {
 
   /** Compares the segments with the manifest, and notes which of their indexes have a checksum. The scan begins in segment `index` at `from`. */
   async #checkSegments(
-    listed: Manifest['segments'],
+    listed: LogRecoveryManifest['segments'],
     index: number,
     from: number,
     files: ReadonlySet<string>,

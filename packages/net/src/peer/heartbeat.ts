@@ -15,7 +15,7 @@ export interface HeartbeatOptions {
   readonly onSilent: () => void;
 }
 
-export class Heartbeat {
+export class PeerHeartbeat {
   readonly #options: HeartbeatOptions;
   #timer: Timer;
   /** Intervals since data arrived. */

@@ -13,7 +13,7 @@ import {
   HandshakeReader,
   PROTOCOL_VERSION,
 } from './handshake.ts';
-import { Heartbeat } from './heartbeat.ts';
+import { PeerHeartbeat } from './heartbeat.ts';
 
 /** Time limit for the handshake, in ms. Nodes give up earlier and try again. */
 export const HANDSHAKE_TIMEOUT_MS = 5_000;
@@ -47,7 +47,7 @@ export class IncomingConnection implements ReceiveAllocation {
   readonly #hello = new HandshakeReader();
   readonly #deadline: Timer;
   #frames: FrameReader | undefined;
-  #heartbeat: Heartbeat | undefined;
+  #heartbeat: PeerHeartbeat | undefined;
   #isClosed = false;
 
   constructor(options: IncomingConnectionOptions) {
@@ -110,7 +110,7 @@ export class IncomingConnection implements ReceiveAllocation {
       return;
     }
     this.#deadline.cancel();
-    this.#heartbeat = new Heartbeat({
+    this.#heartbeat = new PeerHeartbeat({
       clock,
       silenceMs,
       beat: () => socket.write(beat),

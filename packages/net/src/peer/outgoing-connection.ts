@@ -7,7 +7,7 @@ import type { Clock, NodeId, Timer, PeerEndpoint } from '@tidemark/core';
 import { LENGTH_PREFIX_BYTES } from '../frame-assembler.ts';
 import { HEARTBEAT_FRAME_LENGTH } from './frame-reader.ts';
 import { encodeHandshake, validateHandshake, HandshakeReader, PROTOCOL_VERSION } from './handshake.ts';
-import { Heartbeat } from './heartbeat.ts';
+import { PeerHeartbeat } from './heartbeat.ts';
 import type { HostResolver } from './host-resolver.ts';
 
 /** An attempt is slow after this time, in ms. Nodes normally respond within milliseconds. */
@@ -54,7 +54,7 @@ export class OutgoingConnection {
   #deadline: Timer | undefined;
   /** The TCP connection, and after the TLS handshake the encrypted one. */
   #socket: Socket;
-  #heartbeat: Heartbeat | undefined;
+  #heartbeat: PeerHeartbeat | undefined;
   #isWriting = false;
   #isClosed = false;
 
@@ -197,7 +197,7 @@ export class OutgoingConnection {
     }
     if (hello === undefined) return;
     this.#stopTimers();
-    this.#heartbeat = new Heartbeat({
+    this.#heartbeat = new PeerHeartbeat({
       clock,
       silenceMs,
       beat: () => {

@@ -4,7 +4,7 @@
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import {
   failure,
-  type DecodedRecord,
+  type DecodedShardRecord,
   type EncodedRecord,
   type Failure,
   type PartitionIndex,
@@ -165,7 +165,7 @@ export function encodeShareStateRecord(record: ShareStateRecord): EncodedRecord 
 export function decodeShareStateRecord(
   key: Uint8Array,
   value: Uint8Array | null,
-): DecodedRecord<ShareStateRecord | RateWindowRecord> {
+): DecodedShardRecord<ShareStateRecord | RateWindowRecord> {
   try {
     const code = versionOf(key);
     if (code === RATE_WINDOW_KEY) return { ok: true, record: decodeRateWindowRecord(key, value) };

@@ -55,13 +55,17 @@ export interface PeerRequestsOptions {
   readonly onFatal: (cause: unknown) => void;
 }
 
-export interface ServedCall {
+export interface IncomingPeerCall {
   /** By this node's monotonic clock, in ms. The caller stops waiting at this time at the latest. */
   readonly deadlineMs: number;
 }
 
 /** Rejects with TidemarkError to return an error to the caller. `body` is a view of the message and does not change. */
-export type PeerRequestHandler = (from: NodeId, body: Uint8Array, call: ServedCall) => Promise<Uint8Array>;
+export type PeerRequestHandler = (
+  from: NodeId,
+  body: Uint8Array,
+  call: IncomingPeerCall,
+) => Promise<Uint8Array>;
 
 interface WaitingCall {
   readonly bytes: number;
@@ -236,7 +240,7 @@ export class PeerRequests {
     from: NodeId,
     frame: RequestFrame,
     handler: PeerRequestHandler,
-    call: ServedCall,
+    call: IncomingPeerCall,
   ): Promise<void> {
     const { maxServed, maxServedBytes } = this.#options.limits;
     const bytes = frame.body.length;

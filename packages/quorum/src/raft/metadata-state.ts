@@ -22,7 +22,7 @@ import {
   type Timer,
 } from '@tidemark/core';
 import type { InstallSnapshot, LogPosition, VoterSet } from '@tidemark/raft';
-import { decodeSnapshotChunk, type ImageState, type MetadataStore } from './metadata-store.ts';
+import { decodeSnapshotChunk, type StoredImageInfo, type MetadataStore } from './metadata-store.ts';
 
 export type ImageListener = (image: MetadataImage, previous: MetadataImage) => void;
 
@@ -60,7 +60,7 @@ export class MetadataState {
   }
 
   /** Loads the stored image. Rejects with TidemarkError when it cannot be read. */
-  static async load(store: MetadataStore, { position }: ImageState): Promise<MetadataImage> {
+  static async load(store: MetadataStore, { position }: StoredImageInfo): Promise<MetadataImage> {
     const loader = new ImageLoader();
     const iterator = store.iterateImage();
     try {

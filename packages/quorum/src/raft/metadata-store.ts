@@ -36,11 +36,11 @@ import {
   NEVER_RECOVERED,
   recoveriesCodec,
   type RecoveryMembership,
-  type RecoveryState,
+  type QuorumRecoveryState,
 } from './recovery-history.ts';
 
 /** Position and voters of the stored image. */
-export interface ImageState {
+export interface StoredImageInfo {
   readonly position: LogPosition;
   /** The voters in effect at `position`. */
   readonly voters: VoterSet;
@@ -55,14 +55,14 @@ export const IMAGE_RANGE = { from: Uint8Array.of(0x69), to: Uint8Array.of(0x6a) 
 
 const term = integer<Term>(2 ** 31 - 1);
 const hardStateCodec = struct<HardState>({ term, vote: optional(replicaCodec) });
-const imageStateCodec = struct<ImageState>({
+const imageStateCodec = struct<StoredImageInfo>({
   position: struct<LogPosition>({ endOffset: integer<Offset>(Number.MAX_SAFE_INTEGER), term }),
   voters: votersCodec,
 });
 
 const MEMBERSHIPS: readonly RecoveryMembership[] = ['member', 'excluded', 'rejoining'];
 const membershipCode = integer<number>(MEMBERSHIPS.length - 1);
-const recoveryStateCodec = struct<RecoveryState>({
+const recoveryStateCodec = struct<QuorumRecoveryState>({
   recoveries: recoveriesCodec,
   membership: {
     write: (writer, membership) => membershipCode.write(writer, MEMBERSHIPS.indexOf(membership)),
@@ -98,25 +98,25 @@ export class MetadataStore {
     return { term, vote };
   }
 
-  async loadImageState(): Promise<ImageState> {
+  async loadImageState(): Promise<StoredImageInfo> {
     const state = await this.#load(IMAGE_STATE_KEY, imageStateCodec, 'image state');
     return state ?? { position: EMPTY_LOG_POSITION, voters: [] };
   }
 
-  async loadRecoveryState(): Promise<RecoveryState> {
+  async loadRecoveryState(): Promise<QuorumRecoveryState> {
     return (await this.#load(RECOVERY_STATE_KEY, recoveryStateCodec, 'recovery state')) ?? NEVER_RECOVERED;
   }
 
   /** Durable. */
-  saveRecoveryState(state: RecoveryState): Promise<void> {
+  saveRecoveryState(state: QuorumRecoveryState): Promise<void> {
     return this.#write([{ key: RECOVERY_STATE_KEY, value: encoded(recoveryStateCodec, state) }], true);
   }
 
   /** Replaces the image, the hard state and the recovery state in one durable write. The next start restarts the log at the image. */
   saveRecovered(
     entries: readonly KeyValueEntry[],
-    state: ImageState,
-    recovery: RecoveryState,
+    state: StoredImageInfo,
+    recovery: QuorumRecoveryState,
   ): Promise<void> {
     return this.replaceImage(entries, state, [
       { key: HARD_STATE_KEY, value: encoded(hardStateCodec, { term: state.position.term, vote: undefined }) },
@@ -142,14 +142,14 @@ export class MetadataStore {
   }
 
   /** `sync` makes this and all earlier writes durable. */
-  saveImage(writes: readonly KeyValueWrite[], state: ImageState, sync: boolean): Promise<void> {
+  saveImage(writes: readonly KeyValueWrite[], state: StoredImageInfo, sync: boolean): Promise<void> {
     return this.#write([...writes, { key: IMAGE_STATE_KEY, value: encoded(imageStateCodec, state) }], sync);
   }
 
   /** Replaces the whole image with `entries`, atomically with the `other` writes. Durable. */
   async replaceImage(
     entries: readonly KeyValueEntry[],
-    state: ImageState,
+    state: StoredImageInfo,
     other: readonly KeyValueWrite[] = [],
   ): Promise<void> {
     const writes = [...other];

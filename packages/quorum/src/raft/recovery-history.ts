@@ -22,13 +22,13 @@ export type RecoveryHistory = readonly QuorumRecovery[];
 /** `excluded`: the node has metadata that the latest recovery lacks. `rejoining`: an operator has decided to discard that metadata. */
 export type RecoveryMembership = 'member' | 'excluded' | 'rejoining';
 
-export interface RecoveryState {
+export interface QuorumRecoveryState {
   /** The recoveries that this node's log continues, or will continue once it has a snapshot. */
   readonly recoveries: RecoveryHistory;
   readonly membership: RecoveryMembership;
 }
 
-export const NEVER_RECOVERED: RecoveryState = { recoveries: [], membership: 'member' };
+export const NEVER_RECOVERED: QuorumRecoveryState = { recoveries: [], membership: 'member' };
 
 const count = integer<number>(Number.MAX_SAFE_INTEGER);
 const term = integer<Term>(2 ** 31 - 1);

@@ -24,18 +24,18 @@ import {
   type VoterSet,
 } from '@tidemark/raft';
 import { decodeMetadataBatches } from '../metadata-batch.ts';
-import { MetadataStore, type ImageState } from './metadata-store.ts';
+import { MetadataStore, type StoredImageInfo } from './metadata-store.ts';
 import { openReplica } from './open-replica.ts';
 import {
   recoveryCoversLog,
   recoveriesUpTo,
   supersedesQuorum,
   type RecoveryHistory,
-  type RecoveryState,
+  type QuorumRecoveryState,
 } from './recovery-history.ts';
 
 /** The metadata of one node. It includes entries that are not known to be committed, because the lost voters may have committed them. */
-export interface MetadataCopy extends RecoveryState {
+export interface MetadataCopy extends QuorumRecoveryState {
   readonly replica: ReplicaKey;
   readonly image: MetadataImage;
   readonly voters: VoterSet;
@@ -57,7 +57,7 @@ export interface RecoveryPlan {
   /** Other nodes that cannot join by themselves, because of another recovery. */
   readonly excluded: readonly NodeId[];
   readonly image: MetadataImage;
-  readonly state: ImageState;
+  readonly state: StoredImageInfo;
   readonly recoveries: RecoveryHistory;
 }
 

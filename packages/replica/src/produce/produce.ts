@@ -63,7 +63,7 @@ interface Attempt {
   readonly shift: number | undefined;
   /** Resolves with undefined when acknowledged, or with the error. */
   readonly acknowledged: Promise<Failure | undefined>;
-  /** See `Receipt`. Set when the batches are acknowledged. */
+  /** See `AppendReceipt`. Set when the batches are acknowledged. */
   duplicateJobs?: readonly number[];
 }
 

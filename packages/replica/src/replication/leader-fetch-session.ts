@@ -17,7 +17,7 @@ import {
 } from '@tidemark/core';
 import {
   LeaderSession,
-  type Acknowledgement,
+  type FollowerAcknowledgement,
   type FollowerFetchRequest,
   type FetchDecision,
   type FollowerMessage,
@@ -26,20 +26,20 @@ import {
   type SessionMessage,
   type SlotEnd,
   type ReplicaOffsets,
-  type Subscription,
+  type FollowerSubscription,
 } from '@tidemark/replication';
 import type { FollowerRead } from './follower-read.ts';
 import type { ReplicationQuota } from './replication-quota.ts';
 import type { ReplicationSettings } from './replication-settings.ts';
 
 /** A led partition, as a session serves it to a follower. */
-export interface ServedReplica {
+export interface SessionLeaderReplica {
   readonly offsets: ReplicaOffsets;
   readonly logStartOffset: Offset;
   readonly logEndOffset: Offset;
   /** Handles a follower's fetch request. If the position is accepted, the session starts to serve it. */
   onFollowerFetch(request: FollowerFetchRequest): FetchDecision;
-  followerAcknowledged(acknowledgement: Acknowledgement): void;
+  followerAcknowledged(acknowledgement: FollowerAcknowledgement): void;
   followerLogStartMoved(notice: LogStartNotice): void;
   servedBy(session: LeaderFetchSession): void;
   notServedBy(session: LeaderFetchSession): void;
@@ -58,7 +58,7 @@ export type LeaderLookup = (
   topicId: TopicId,
   partition: PartitionIndex,
   leaderEpoch: number,
-) => ServedReplica | Failure | 'early';
+) => SessionLeaderReplica | Failure | 'early';
 
 export interface SessionEndpointOptions {
   readonly peer: BrokerId;
@@ -91,9 +91,9 @@ export const MAX_MISSED_KEEP_ALIVES = 4;
 
 export class LeaderFetchSession {
   readonly #options: LeaderFetchSessionOptions;
-  readonly #session: LeaderSession<ServedReplica>;
+  readonly #session: LeaderSession<SessionLeaderReplica>;
   /** Subscriptions by slot that arrived before this broker knows that it leads the partition. */
-  readonly #early = new Map<number, Subscription>();
+  readonly #early = new Map<number, FollowerSubscription>();
   /** The batches that were read and not yet passed to the network. */
   readonly #unsent = new BufferLease();
   readonly #timer: DeadlineTimer;
@@ -149,13 +149,13 @@ export class LeaderFetchSession {
     this.wake();
   }
 
-  advanced(replica: ServedReplica, offsets: ReplicaOffsets): void {
+  advanced(replica: SessionLeaderReplica, offsets: ReplicaOffsets): void {
     this.#session.advanced(replica, offsets);
     this.wake();
   }
 
   /** Called when the replica stops leading. */
-  ended(replica: ServedReplica, why: Failure): void {
+  ended(replica: SessionLeaderReplica, why: Failure): void {
     this.#session.end(replica, { type: 'rejected', failure: why });
     this.wake();
   }
@@ -177,7 +177,7 @@ export class LeaderFetchSession {
     this.#end();
   }
 
-  #evaluate(subscription: Subscription): void {
+  #evaluate(subscription: FollowerSubscription): void {
     const { topicId, partition, leaderEpoch, fetchOffset, lastFetchedEpoch } = subscription;
     const replica = this.#options.find(topicId, partition, leaderEpoch);
     if (replica === 'early') {
@@ -234,7 +234,7 @@ export class LeaderFetchSession {
   }
 
   /** Whether the replica may be read now. If its quota is exceeded, schedules another attempt. */
-  #mayRead(replica: ServedReplica): boolean {
+  #mayRead(replica: SessionLeaderReplica): boolean {
     const { quota, peer } = this.#options;
     if (!quota.isLimited || !replica.isThrottledFor(peer)) return true;
     const waitMs = quota.waitMs(this.#now);
@@ -259,7 +259,7 @@ export class LeaderFetchSession {
     }
   }
 
-  #read(order: LogReadRequest<ServedReplica>): void {
+  #read(order: LogReadRequest<SessionLeaderReplica>): void {
     const lease = new BufferLease();
     const read = order.partition.read(order.offset, order.maxBytes, this.#options.peer, lease);
     if (!(read instanceof Promise)) {
@@ -282,7 +282,7 @@ export class LeaderFetchSession {
     );
   }
 
-  #readDone(order: LogReadRequest<ServedReplica>, result: FollowerRead): void {
+  #readDone(order: LogReadRequest<SessionLeaderReplica>, result: FollowerRead): void {
     if (result === 'copyAgain') {
       this.#readFailed(order, { type: 'copyAgain' });
       return;
@@ -306,7 +306,7 @@ export class LeaderFetchSession {
     this.#readFailed(order, { type: 'rejected', failure: result });
   }
 
-  #readFailed(order: LogReadRequest<ServedReplica>, response: SlotEnd): void {
+  #readFailed(order: LogReadRequest<SessionLeaderReplica>, response: SlotEnd): void {
     if (this.#session.readFailed(order, response)) order.partition.notServedBy(this);
   }
 
@@ -337,7 +337,7 @@ export class LeaderFetchSession {
 }
 
 /** The follower will start at the log start offset. Without the producers of the deleted records, it would accept a gap in their sequences as leader. */
-function outOfRange(replica: ServedReplica): SlotEnd {
+function outOfRange(replica: SessionLeaderReplica): SlotEnd {
   const { logStartOffset, logEndOffset } = replica;
   return { type: 'outOfRange', logStartOffset, logEndOffset, producers: replica.producersAtStart() };
 }

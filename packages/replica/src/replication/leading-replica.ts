@@ -15,7 +15,7 @@ import type { PartitionImage } from '@tidemark/controller';
 import type { PartitionLog } from '@tidemark/log';
 import {
   PartitionLeader,
-  type Acknowledgement,
+  type FollowerAcknowledgement,
   type FollowerFetchRequest,
   type FetchDecision,
   type FollowerStatus,
@@ -201,7 +201,7 @@ export class LeadingReplica implements IsrProposer, Tickable {
     return this.#log.producers.snapshotAtStart();
   }
 
-  followerAcknowledged(acknowledgement: Acknowledgement): void {
+  followerAcknowledged(acknowledgement: FollowerAcknowledgement): void {
     const nowMs = this.#context.clock.monotonicMs();
     this.#act(() => this.#machine.followerAcknowledged(acknowledgement, nowMs));
   }

@@ -1,12 +1,12 @@
 // GroupService.ListGroups: lists the groups that this broker coordinates.
 
 import { failure } from '@tidemark/core';
-import type { ConsumerGroupState, GroupState } from '@tidemark/group';
+import type { ConsumerGroupState, ClassicGroupStateName } from '@tidemark/group';
 import { failureDetail, type ListGroupsRequestOutput, type ListGroupsResponse } from '@tidemark/messages';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest } from '../../request.ts';
 
-const STATES: readonly (GroupState | ConsumerGroupState)[] = [
+const STATES: readonly (ClassicGroupStateName | ConsumerGroupState)[] = [
   'Empty',
   'PreparingRebalance',
   'CompletingRebalance',

@@ -17,7 +17,7 @@ import {
 } from '@tidemark/core';
 import { failureDetail, MalformedRequest, type ErrorDetail } from '@tidemark/messages';
 import type { Partition } from '@tidemark/replica';
-import type { Requester } from '@tidemark/schedule';
+import type { ScheduleChangeRequester } from '@tidemark/schedule';
 import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { checkPartitionAddress, type WirePartition } from '../partition-validation.ts';
@@ -85,7 +85,11 @@ export async function handleScheduleItems<Wire extends WirePartition, Fields ext
 }
 
 /** The coordinator decides whether the caller may change a record, because only it knows the owner. */
-export const requesterOf = ({ authorizer }: BrokerContext, caller: Caller, topic: TopicName): Requester => ({
+export const requesterOf = (
+  { authorizer }: BrokerContext,
+  caller: Caller,
+  topic: TopicName,
+): ScheduleChangeRequester => ({
   caller,
   mayDelete: authorizer.allows(caller, 'delete', 'topic', topic),
 });

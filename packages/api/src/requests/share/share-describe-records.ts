@@ -7,7 +7,7 @@ import {
   type ShareDescribeRecordsResponse,
   type ShareRecordState,
 } from '@tidemark/messages';
-import type { DescribedState } from '@tidemark/queue';
+import type { DescribedRecordState } from '@tidemark/queue';
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
@@ -21,7 +21,7 @@ interface Accepted {
   readonly offset: Offset;
 }
 
-const STATES: Readonly<Record<DescribedState, ShareRecordState>> = {
+const STATES: Readonly<Record<DescribedRecordState, ShareRecordState>> = {
   available: 'SHARE_RECORD_STATE_AVAILABLE',
   acquired: 'SHARE_RECORD_STATE_ACQUIRED',
   waiting: 'SHARE_RECORD_STATE_WAITING',
