@@ -162,15 +162,17 @@ export class SimDisk implements Disk {
     return new Map(found.sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  /** The names of the files in a directory whose last change is a write that a power failure could lose. Empty if it does not exist. */
-  unsyncedFiles(path: string): readonly string[] {
+  /** The total size of a directory's files with this suffix, and the part of it that is synced. 0 if the directory does not exist. */
+  fileSizes(path: string, suffix: string): { writtenBytes: number; syncedBytes: number } {
     const directory = this.#lookup(this.#segmentsOf(path, 'list'));
-    if (directory?.kind !== 'directory') return [];
-    const names: string[] = [];
+    const sizes = { writtenBytes: 0, syncedBytes: 0 };
+    if (directory?.kind !== 'directory') return sizes;
     for (const [name, node] of directory.written) {
-      if (node.kind === 'file' && node.unsynced.at(-1)?.kind === 'write') names.push(name);
+      if (node.kind !== 'file' || !name.endsWith(suffix)) continue;
+      sizes.writtenBytes += node.written.sizeBytes;
+      sizes.syncedBytes += Math.min(node.written.sizeBytes, node.durable.sizeBytes);
     }
-    return names;
+    return sizes;
   }
 
   /** Durably replaces the content of a file, or removes it, as a defect or an operator could while no process uses the disk. */

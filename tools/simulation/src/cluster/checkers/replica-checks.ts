@@ -128,9 +128,10 @@ export class ReplicaChecks {
   #checkFlushed({ name }: SeenPartition, { id, log }: OpenReplica): void {
     if (!log.isQuiet || log.flushedOffset !== log.nextOffset) return;
     const host = this.#world.hosts.find((each) => each.id === id)!;
-    const segment = host.unsyncedFiles(name).find((file) => file.endsWith('.log'));
-    if (segment === undefined) return;
-    const what = `${name}: node ${id} reports all ${log.flushedOffset} offsets as flushed, but has not synced ${segment}`;
+    const { writtenBytes, syncedBytes } = host.fileSizes(name, '.log');
+    // The files have more than the log after a failed append, and less while segments are replaced.
+    if (syncedBytes >= Math.min(writtenBytes, log.sizeBytes)) return;
+    const what = `${name}: node ${id} reports all ${log.sizeBytes} bytes as flushed, but has synced only ${syncedBytes}`;
     this.#world.violations.report('flushed-without-sync', what);
   }
 

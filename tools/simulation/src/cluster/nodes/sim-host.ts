@@ -90,9 +90,9 @@ export class SimHost {
     this.#store = new SimKeyValueStore(this.#storeOptions(undefined));
   }
 
-  /** See `SimDisk.unsyncedFiles`. */
-  unsyncedFiles(path: string): readonly string[] {
-    return this.#disk.unsyncedFiles(path);
+  /** See `SimDisk.fileSizes`. */
+  fileSizes(path: string, suffix: string): ReturnType<SimDisk['fileSizes']> {
+    return this.#disk.fileSizes(path, suffix);
   }
 
   get key(): ReplicaKey {
