@@ -197,6 +197,12 @@ const cases: Readonly<Record<string, Case>> = {
     topic('describe-configs'),
     TOPIC,
   ),
+  'AdminService/ListConfiguredGroups': on(
+    adminService.ListConfiguredGroups,
+    {},
+    group('describe-configs'),
+    'empty',
+  ),
   'AdminService/DescribeProducers': on(
     adminService.DescribeProducers,
     { partitions: [partition] },
@@ -500,6 +506,9 @@ describe('RPC authorization', () => {
       secured = await SecuredBroker.start();
       await secured.broker.createTopic('orders');
       await secured.broker.createTopic('secrets');
+      const resource = { type: 'CONFIG_RESOURCE_TYPE_GROUP', name: 'payers' } as const;
+      const changes = [{ name: 'share.auto.offset.reset', value: 'earliest' }];
+      await secured.admin.call(adminService.AlterConfigs, { resources: [{ resource, changes }] });
       // Creates a group with a committed offset in each topic.
       await until(async () => {
         const { coordinators } = await secured.admin.call(groupService.FindCoordinator, {

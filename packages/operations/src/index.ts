@@ -42,8 +42,10 @@ export {
   type OffsetReset,
 } from './groups/offset-reset.ts';
 export { formatAcl, checkAcl } from './manifest/acl-entry.ts';
-export { clusterManifest, manifestChanges, applyChange } from './manifest/cluster-manifest.ts';
-export { type ManifestChange, type ManifestAction, type ManifestPlan } from './manifest/manifest-plan.ts';
+export { clusterManifest, manifestChanges } from './manifest/cluster-manifest.ts';
+export { applyChanges } from './manifest/manifest-apply.ts';
+export { type ManifestChange, type ManifestAction } from './manifest/manifest-change.ts';
+export { type ManifestPlan } from './manifest/manifest-plan.ts';
 export { MAX_MANIFEST_BYTES, parseManifest, type TopicManifest, type Manifest } from './manifest/manifest.ts';
 export {
   balanceLeaderPlan,

@@ -66,10 +66,10 @@ quotas:
   - { user: ann, values: { producer_byte_rate: 5000 } }
 `);
     const expected = [
+      'add topic payments partitions=1',
       'change topic orders partitions: 3 -> 6',
       'change topic orders retention.ms: 60000 -> 86400000',
       'remove topic orders segment.ms: 1 -> (default)',
-      'add topic payments partitions=1',
       'add acl allow User:ann read on group app-… from *',
       'change quota user ann producer_byte_rate: 1000 -> 5000',
     ];
@@ -82,6 +82,34 @@ quotas:
 
   it('ignores everything that the manifest does not mention', async () => {
     expect(texts(await parse('topics: [{ name: orders }]'), true)).to.deep.equal([]);
+  });
+
+  it('creates topics before the settings that name them', async () => {
+    const wanted = await parse(`
+groups: [{ name: mails, configs: { errors.deadletterqueue.topic.name: dead } }]
+topics:
+  - { name: events, configs: { unroutable.topic.name: rest } }
+  - { name: rest }
+  - { name: dead }
+`);
+    expect(texts(wanted).map((text) => text.split(' ')[2])).to.deep.equal([
+      'rest',
+      'events',
+      'dead',
+      'mails',
+    ]);
+  });
+
+  it('reports cron entries without a topic or partition', async () => {
+    const wanted = await parse(`
+cron:
+  - { topic: order, name: a, cron: '@daily' }
+  - { topic: orders, partition: 3, name: a, cron: '@daily' }
+`);
+    expect(planManifest(cluster, wanted, false).conflicts).to.deep.equal([
+      'topic order does not exist: add it to the topics of the file',
+      'cron orders:3 a needs a partition below 3',
+    ]);
   });
 
   it('reports unsupported changes', () => {
@@ -114,6 +142,9 @@ quotas:
       'acls: [{ resourceType: topic, resourceName: a, principal: ann, operation: read }]',
       'acls[0]: "ann" is not a principal',
     ],
+    ['groups: [{ name: a }, { name: a }]', 'groups has "a" twice'],
+    ['cron: [{ topic: a, name: b, cron: c, value: { to: ann } }]', 'cron[0].value must be a string'],
+    ['cron: [{ topic: a, name: b, cron: c, key: { base64: "?" } }]', 'cron[0].key.base64 is not'],
     ['topics: [', 'cluster.yaml is not valid YAML'],
     ['- a', 'cluster.yaml must be a mapping'],
   ];

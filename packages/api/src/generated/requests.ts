@@ -11,6 +11,7 @@ export { describeProducers } from '../requests/admin/describe-producers.ts';
 export { describeReplicas } from '../requests/admin/describe-replicas.ts';
 export { describeTraffic } from '../requests/admin/describe-traffic.ts';
 export { electLeaders } from '../requests/admin/elect-leaders.ts';
+export { listConfiguredGroups } from '../requests/admin/list-configured-groups.ts';
 export { listPartitionReassignments } from '../requests/admin/list-partition-reassignments.ts';
 export { reassignPartitions } from '../requests/admin/reassign-partitions.ts';
 export { unregisterBroker } from '../requests/admin/unregister-broker.ts';

@@ -136,27 +136,27 @@ function declareManifest(host: ProgramHost, group: Command): void {
   setLazyAction(
     host,
     withClusterOptions(group.command('export'), ['yaml', 'json'])
-      .description('Write topics, settings, ACLs and quotas to a YAML file for `topic apply`')
-      .addArgument(new Argument('[topic...]', 'only these topics, without ACLs and quotas'))
+      .description('Write topics, group settings, cron entries, ACLs and quotas to a YAML file')
+      .addArgument(new Argument('[topic...]', 'only these topics and their groups, without ACLs and quotas'))
       .option('-f, --file <path>', 'write to this file (default: standard output)'),
     async () => (await loadManifest()).exportManifest,
   );
   setLazyAction(
     host,
     withClusterOptions(group.command('apply'), ['table', 'json', 'yaml'])
-      .description('Change topics, settings, ACLs and quotas to match a file; shows the changes first')
+      .description('Change the cluster to match a file of `topic export`; shows the changes first')
       .requiredOption(
         '-f, --file <path>',
         'YAML or JSON file as written by `topic export`; - for standard input',
       )
-      .option('--prune', 'also remove ACLs and quotas that the file does not list')
+      .option('--prune', 'also remove cron entries, ACLs and quotas that the file does not list')
       .option('--dry-run', 'show the changes without applying them')
       .option('-y, --yes', 'skip the confirmation')
       .addHelpText(
         'after',
         `
-Topics that the file does not list are never changed or deleted. The settings of a listed topic become exactly those in the file: a
-setting that the file does not list is reset to the cluster's value. Running the same file again changes nothing.`,
+Topics and groups that the file does not name are never changed or deleted. The settings of a listed topic or group become exactly
+those in the file: a setting that the file does not list is reset to the cluster's value. Running the same file again changes nothing.`,
       ),
     async () => (await loadManifest()).applyManifest,
   );

@@ -23,7 +23,6 @@ import type {
   ConfigAlteration,
   ConfigAltered,
   ConfigDescription,
-  ConfigOrigin,
   ConfigResourceRef,
   CreatedTopic,
   DeletedRecords,
@@ -40,6 +39,7 @@ import type {
   TopicReference,
 } from './admin-types.ts';
 import { AnyBroker } from './any-broker.ts';
+import { alterConfigsOf, describeConfigsOf, listConfiguredGroupsOf } from './configs.ts';
 import { DeadLetterCalls } from './dead-letters.ts';
 import type {
   CommittedOffset,
@@ -100,14 +100,6 @@ export interface ChangeOptions {
   /** Validate the request without changing anything. */
   readonly validateOnly?: boolean | undefined;
 }
-
-const ORIGINS: Readonly<Record<string, ConfigOrigin>> = {
-  CONFIG_SOURCE_DEFAULT: 'default',
-  CONFIG_SOURCE_STATIC_BROKER: 'static-broker',
-  CONFIG_SOURCE_DYNAMIC_BROKER: 'dynamic-broker',
-  CONFIG_SOURCE_DYNAMIC_TOPIC: 'dynamic-topic',
-  CONFIG_SOURCE_DYNAMIC_GROUP: 'dynamic-group',
-};
 
 /**
  * Inspects and changes a cluster. Methods for one item reject with its error. Most methods for many items return an `error` for each.
@@ -350,43 +342,27 @@ export class Admin {
   }
 
   /** Returns the effective configs. `keys` limits the result to these names. The `error` of an unknown topic is UNKNOWN_TOPIC_OR_PARTITION. */
-  async describeConfigs(
+  describeConfigs(
     resources: readonly ConfigResourceRef[],
     keys: readonly string[] = [],
   ): Promise<readonly ConfigDescription[]> {
-    const response = await this.#any.read(adminService.DescribeConfigs, {
-      resources: resources.map(wireResource),
-      keys: [...keys],
-    });
-    return response.results.map(({ entries, error }, index) => ({
-      resource: resources[index]!,
-      entries: entries.map((entry) => ({ ...entry, source: ORIGINS[entry.source] ?? 'unknown' })),
-      error: errorFromDetail(error),
-    }));
+    return describeConfigsOf(this.#any, resources, keys);
   }
 
   /**
    * Changes the given settings of topics, brokers or groups, and keeps the others. `null` removes an override. The `error` of a resource can be
    * INVALID_CONFIG, UNKNOWN_TOPIC_OR_PARTITION, BROKER_ID_NOT_REGISTERED, or INVALID_UPDATE_VERSION if a setting in `expectedAbsent` is set.
    */
-  async alterConfigs(
+  alterConfigs(
     alterations: readonly ConfigAlteration[],
     options: ChangeOptions = {},
   ): Promise<readonly ConfigAltered[]> {
-    const response = await this.#any.change(adminService.AlterConfigs, {
-      resources: alterations.map(({ resource, changes, expectedAbsent = [] }) => ({
-        resource: wireResource(resource),
-        expectedAbsent: [...expectedAbsent],
-        changes: Object.entries(changes).map(([name, value]) =>
-          value === null ? { name } : { name, value },
-        ),
-      })),
-      validateOnly: options.validateOnly ?? false,
-    });
-    return response.results.map(({ error }, index) => ({
-      resource: alterations[index]!.resource,
-      error: errorFromDetail(error),
-    }));
+    return alterConfigsOf(this.#any, alterations, options.validateOnly ?? false);
+  }
+
+  /** The IDs of the groups that have settings, including groups that no member has joined. Rejects with UNSUPPORTED_VERSION if the broker is too old. */
+  listConfiguredGroups(): Promise<readonly string[]> {
+    return listConfiguredGroupsOf(this.#any);
   }
 
   /**
@@ -660,11 +636,3 @@ function only<T extends { readonly error?: TidemarkError | undefined }>(results:
 function replicaAssignments(assignments: readonly (readonly number[])[] | undefined) {
   return (assignments ?? []).map((brokerIds, partition) => ({ partition, brokerIds: [...brokerIds] }));
 }
-
-const RESOURCE_TYPES = {
-  topic: 'CONFIG_RESOURCE_TYPE_TOPIC',
-  broker: 'CONFIG_RESOURCE_TYPE_BROKER',
-  group: 'CONFIG_RESOURCE_TYPE_GROUP',
-} as const;
-
-const wireResource = ({ type, name }: ConfigResourceRef) => ({ type: RESOURCE_TYPES[type], name });

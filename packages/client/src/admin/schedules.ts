@@ -77,8 +77,12 @@ export interface RecurringRecord extends TopicPartition {
   readonly owner: string | undefined;
   /** Why the record is not delivered, as `ERROR_NAME: message`. Undefined unless it is paused. It continues when the reason is gone. */
   readonly pauseReason: string | undefined;
+  /** Only from `getRecurring`, unless the brokers are too old to report it. */
+  readonly content?: ScheduledContent;
 }
 
+/** Each can have 1,000 recurring records. */
+const PARTITIONS_PER_CALL = 32;
 const ID_FIELDS = ['topic', 'partition', 'offset'] as const;
 
 /**
@@ -151,25 +155,20 @@ export class ScheduleCalls {
     );
   }
 
-  /** Lists the recurring records of a partition, each with its next delivery time in milliseconds since the Unix epoch. */
-  async listRecurring({ topic, partition }: TopicPartition): Promise<readonly RecurringRecord[]> {
-    const partitions = [{ topic, partition }];
-    const [response] = await this.#calls.call(
-      partitions,
-      (channel, _group, timeoutMs) =>
-        channel.unary(scheduleService.ListRecurringRecords, { partitions }, { timeoutMs }),
-      this.#settings.apiTimeoutMs,
-    );
-    return response!.records.map(({ name, cron, timeZone, nextAtMs, owner, pauseReason }) => ({
-      topic,
-      partition,
-      name,
-      cron,
-      timeZone,
-      nextAtMs,
-      owner: owner || undefined,
-      pauseReason: pauseReason || undefined,
-    }));
+  /** Lists the recurring records of one or more partitions, each with its next delivery time in milliseconds since the Unix epoch. */
+  async listRecurring(
+    partitions: TopicPartition | readonly TopicPartition[],
+  ): Promise<readonly RecurringRecord[]> {
+    const all = [partitions].flat();
+    const pages: (readonly RecurringRecord[])[] = [];
+    for (let at = 0; at < all.length; at += PARTITIONS_PER_CALL)
+      pages.push(await this.#recurring(all.slice(at, at + PARTITIONS_PER_CALL), ''));
+    return pages.flat();
+  }
+
+  /** The recurring record with this name, including its content. Undefined if the partition has none. */
+  async getRecurring(partition: TopicPartition, name: string): Promise<RecurringRecord | undefined> {
+    return (await this.#recurring([partition], name)).find((record) => record.name === name);
   }
 
   /**
@@ -204,6 +203,25 @@ export class ScheduleCalls {
     const records = [{ topic, partition, name }];
     return this.#change<'CANCELLED' | 'NOT_FOUND'>({ topic, partition }, (channel, _group, timeoutMs) =>
       channel.unary(scheduleService.CancelRecurringRecords, { records }, { timeoutMs }),
+    );
+  }
+
+  async #recurring(partitions: readonly TopicPartition[], name: string): Promise<readonly RecurringRecord[]> {
+    const results = await this.#calls.call(
+      partitions.map(({ topic, partition }) => ({ topic, partition })),
+      (channel, led, timeoutMs) =>
+        channel.unary(scheduleService.ListRecurringRecords, { partitions: [...led], name }, { timeoutMs }),
+      this.#settings.apiTimeoutMs,
+    );
+    return results.flatMap(({ topic, partition, records }) =>
+      records.map(({ owner, pauseReason, content, ...schedule }) => ({
+        topic,
+        partition,
+        ...schedule,
+        owner: owner || undefined,
+        pauseReason: pauseReason || undefined,
+        ...(content === null ? {} : { content: contentOf(content) }),
+      })),
     );
   }
 

@@ -191,15 +191,14 @@ const responses: {
     if (expired !== undefined) return expired;
     return send<'reschedule'>(served, { type: 'reschedule', ...request, payload }, payload.length);
   },
-  listRecurring: (served, { destination }) => {
-    const records = served.shard?.listRecurring(destination) ?? [];
+  listRecurring: async (served, { destination, name }) => {
+    const all = served.shard?.listRecurring(destination) ?? [];
+    const records = all.filter((record) => record.name === (name ?? record.name));
     const owners = records.map(({ owner }) => owner?.principal);
     const reasons = records.map((record) => served.pauseReason(destination, record));
-    return Promise.resolve({
-      records,
-      owners,
-      pauseReasons: reasons.map((each) => each && `${each.error}: ${each.message}`),
-    });
+    const pauseReasons = reasons.map((each) => each && `${each.error}: ${each.message}`);
+    const payload = name === undefined ? undefined : records[0] && (await served.payloadOf(records[0]));
+    return isFailure(payload) ? payload : { records, owners, pauseReasons, payload };
   },
   repeat: async (served, request) => {
     const { destination, name, payload } = request;

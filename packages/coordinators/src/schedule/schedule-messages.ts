@@ -101,12 +101,14 @@ const codecs = {
     request: struct({ destination, offset, dueMs: timestamp, requester }),
     response: struct({ result: text }),
   },
+  /** With a `name`, only that record and its `payload`. The first version ignores the name. */
   listRecurring: {
-    request: struct({ destination }),
+    request: struct({ destination, name: trailingOptional(text) }),
     response: struct({
       records: listOf(recurring),
       owners,
       pauseReasons: trailingOptional(listOf(optional(text))),
+      payload: trailingOptional(byteString),
     }),
   },
   repeat: {

@@ -2356,6 +2356,22 @@ export interface LeftMemberOutput {
   'error': (ErrorDetailOutput | null);
 }
 
+export interface ListConfiguredGroupsRequest {
+}
+
+export interface ListConfiguredGroupsRequestOutput {
+}
+
+export interface ListConfiguredGroupsResponse {
+  'error'?: (ErrorDetail | null);
+  'groupIds'?: (string)[];
+}
+
+export interface ListConfiguredGroupsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'groupIds': (string)[];
+}
+
 export interface ListDeadLettersRequest {
   'groupId'?: (string);
   'topic'?: (string);
@@ -2536,10 +2552,12 @@ export interface ListPartitionReassignmentsResponseOutput {
 
 export interface ListRecurringRecordsRequest {
   'partitions'?: (SchedulePartition)[];
+  'name'?: (string);
 }
 
 export interface ListRecurringRecordsRequestOutput {
   'partitions': (SchedulePartitionOutput)[];
+  'name': (string);
 }
 
 export interface ListRecurringRecordsResponse {
@@ -3447,6 +3465,7 @@ export interface RecurringRecord {
   'nextAtMs'?: (number);
   'owner'?: (string);
   'pauseReason'?: (string);
+  'content'?: (ScheduleContent | null);
 }
 
 export interface RecurringRecordOutput {
@@ -3456,6 +3475,7 @@ export interface RecurringRecordOutput {
   'nextAtMs': (number);
   'owner': (string);
   'pauseReason': (string);
+  'content': (ScheduleContentOutput | null);
 }
 
 export interface RecurringRecordId {

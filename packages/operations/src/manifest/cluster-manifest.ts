@@ -1,66 +1,131 @@
-// Exports the topics, ACLs and quotas of a cluster as a manifest, and makes a cluster match one.
+// Reads a cluster as a manifest, to export it or to compare it with a file.
 import type { Admin } from '@tidemark/client';
+import { isInternalTopic, TidemarkError } from '@tidemark/core';
 import { replicationFactorOf } from '../moves/reassignment-plan.ts';
-import { isMoveSetting } from '../moves/reassignment-throttle.ts';
 import { OperationError } from '../operation-error.ts';
-import { planManifest, type ManifestChange } from './manifest-plan.ts';
-import type { Manifest, TopicManifest } from './manifest.ts';
+import { withoutTemporarySettings } from './config-plan.ts';
+import { formatCronTarget, toCronEntry, type CronEntry } from './cron-entry.ts';
+import type { ManifestChange } from './manifest-change.ts';
+import { planManifest, topicsNamedBy } from './manifest-plan.ts';
+import type { GroupManifest, Manifest, TopicManifest } from './manifest.ts';
+
+const byName = (one: { readonly name: string }, other: { readonly name: string }): number =>
+  one.name < other.name ? -1 : 1;
+
+async function settingsOf(
+  admin: Admin,
+  type: 'group' | 'topic',
+  names: readonly string[],
+): Promise<readonly Required<GroupManifest>[]> {
+  if (names.length === 0) return [];
+  const described = await admin.describeConfigs(names.map((name) => ({ type, name })));
+  return described.map(({ resource, entries, error }) => {
+    if (error !== undefined) throw error;
+    const own = entries.filter(({ source }) => source === `dynamic-${type}`);
+    return { name: resource.name, configs: Object.fromEntries(own.map(({ name, value }) => [name, value])) };
+  });
+}
 
 /** Returns the named topics, or all except internal ones. */
 async function topicsOf(
   admin: Admin,
-  names: readonly string[] | undefined,
+  names: ReadonlySet<string> | undefined,
 ): Promise<readonly TopicManifest[]> {
   const known = await admin.listTopics();
-  const chosen = known
-    .filter(({ name, internal }) => names?.includes(name) ?? !internal)
-    .sort((one, other) => (one.name < other.name ? -1 : 1));
-  if (chosen.length === 0) return [];
-  const described = await admin.describeConfigs(chosen.map(({ name }) => ({ type: 'topic', name })));
-  return chosen.map(({ name, partitions }, index) => {
-    const { entries, error } = described[index]!;
-    if (error !== undefined) throw error;
-    const own = entries.filter(({ source }) => source === 'dynamic-topic');
-    return {
-      name,
-      partitions: partitions.length,
-      replicas: replicationFactorOf(partitions),
-      configs: Object.fromEntries(own.map((entry) => [entry.name, entry.value])),
-    };
-  });
+  const chosen = known.filter(({ name, internal }) => names?.has(name) ?? !internal).sort(byName);
+  const settings = await settingsOf(
+    admin,
+    'topic',
+    chosen.map(({ name }) => name),
+  );
+  return chosen.map(({ name, partitions }, index) => ({
+    name,
+    partitions: partitions.length,
+    replicas: replicationFactorOf(partitions),
+    configs: settings[index]!.configs,
+  }));
 }
 
-function withoutMoves({ configs = {}, ...topic }: TopicManifest): TopicManifest {
-  return {
-    ...topic,
-    configs: Object.fromEntries(Object.entries(configs).filter(([name]) => !isMoveSetting(name))),
-  };
+async function cronOf({ schedules }: Admin, topics: readonly TopicManifest[]): Promise<readonly CronEntry[]> {
+  const partitions = topics
+    .filter(({ name }) => !isInternalTopic(name))
+    .flatMap(({ name, partitions: length = 0 }) =>
+      Array.from({ length }, (_, partition) => ({ topic: name, partition })),
+    );
+  const entries: CronEntry[] = [];
+  for (const listed of await schedules.listRecurring(partitions)) {
+    const record = await schedules.getRecurring(listed, listed.name);
+    if (record === undefined) continue;
+    if (record.content === undefined)
+      throw new TidemarkError(
+        'UNSUPPORTED_VERSION',
+        'the brokers are too old to report the content of cron entries: upgrade them',
+      );
+    entries.push(toCronEntry(record, record.content));
+  }
+  return entries.sort((one, other) => (formatCronTarget(one) < formatCronTarget(other) ? -1 : 1));
 }
 
-/** Without names, all topics except internal ones, with the ACLs and quotas. */
-export async function clusterManifest(admin: Admin, names: readonly string[]): Promise<Manifest> {
-  const topics = (await topicsOf(admin, names.length === 0 ? undefined : names)).map(withoutMoves);
+const exported = <T extends GroupManifest>(each: T): T => ({
+  ...each,
+  configs: withoutTemporarySettings(each.configs),
+});
+
+/**
+ * Without names, all topics except internal ones, and everything else. With names, these topics with their cron entries and the settings of their
+ * queues. A section that the user may not read, or that the brokers are too old for, is left out as a whole, so that the file does not manage it.
+ */
+export async function clusterManifest(
+  admin: Admin,
+  names: readonly string[],
+  onOmitted: (section: string, error: TidemarkError) => void,
+): Promise<Manifest> {
+  const isWhole = names.length === 0;
+  const topics = (await topicsOf(admin, isWhole ? undefined : new Set(names))).map(exported);
   const missing = names.find((name) => !topics.some((topic) => topic.name === name));
   if (missing !== undefined) {
     throw new OperationError({ type: 'unknown-topic' }, `topic ${missing} does not exist`);
   }
-  if (names.length > 0) return { topics };
+  const omit =
+    (section: keyof Manifest) =>
+    (error: unknown): undefined => {
+      const isOmitted =
+        error instanceof TidemarkError &&
+        (error.error === 'UNSUPPORTED_VERSION' || error.error.endsWith('AUTHORIZATION_FAILED'));
+      if (!isOmitted) throw error;
+      onOmitted(section, error);
+    };
+  const cron = await cronOf(admin, topics).catch(omit('cron'));
+  const configured = await admin.listConfiguredGroups().catch(omit('groups'));
+  const groupIds = configured?.filter((name) => isWhole || names.includes(name));
   const { security } = admin;
-  return { topics, acls: await security.describeAcls(), quotas: await security.describeQuotas() };
+  return {
+    topics,
+    ...(groupIds && { groups: (await settingsOf(admin, 'group', groupIds)).map(exported) }),
+    ...(cron && { cron }),
+    ...(isWhole && { acls: await security.describeAcls(), quotas: await security.describeQuotas() }),
+  };
 }
 
-/** Throws if one of the changes is impossible. With `prune`, ACLs and quotas that are not in `wanted` are removed. */
+/** Throws if one of the changes is impossible. `prune` removes the ACLs and quotas that `wanted` lacks, and such cron entries of the topics that it names. */
 export async function manifestChanges(
   admin: Admin,
   wanted: Manifest,
   { prune }: { readonly prune: boolean },
 ): Promise<readonly ManifestChange[]> {
   const { security } = admin;
+  const topics = await topicsOf(admin, topicsNamedBy(wanted));
+  // Reading cron entries needs leaders and the permission to read records.
+  const scheduled = new Set(wanted.cron?.map(({ topic }) => topic));
   const current: Manifest = {
-    topics: await topicsOf(
-      admin,
-      wanted.topics.map(({ name }) => name),
-    ),
+    topics,
+    groups: await settingsOf(admin, 'group', wanted.groups?.map(({ name }) => name) ?? []),
+    ...(wanted.cron && {
+      cron: await cronOf(
+        admin,
+        topics.filter(({ name }) => prune || scheduled.has(name)),
+      ),
+    }),
     ...(wanted.acls === undefined ? {} : { acls: await security.describeAcls() }),
     ...(wanted.quotas === undefined ? {} : { quotas: await security.describeQuotas() }),
   };
@@ -69,33 +134,4 @@ export async function manifestChanges(
     throw new OperationError({ type: 'manifest-conflict' }, `nothing was changed: ${conflicts.join('; ')}`);
   }
   return changes;
-}
-
-/** After a partial failure, `manifestChanges` returns the changes that are left. */
-export async function applyChange(admin: Admin, { action }: ManifestChange): Promise<void> {
-  const { security } = admin;
-  switch (action.type) {
-    case 'createTopic':
-      await admin.createTopic(action.topic);
-      return;
-    case 'addPartitions': {
-      const [result] = await admin.createPartitions([action]);
-      if (result?.error !== undefined) throw result.error;
-      return;
-    }
-    case 'alterTopic': {
-      const resource = { type: 'topic', name: action.name } as const;
-      const [result] = await admin.alterConfigs([{ resource, changes: { [action.config]: action.value } }]);
-      if (result?.error !== undefined) throw result.error;
-      return;
-    }
-    case 'createAcl':
-      await security.createAcls([action.acl]);
-      return;
-    case 'deleteAcl':
-      await security.deleteAcls(action.acl);
-      return;
-    case 'alterQuota':
-      return security.alterQuotas(action.target, { [action.name]: action.value });
-  }
 }

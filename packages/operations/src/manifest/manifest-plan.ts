@@ -1,35 +1,12 @@
 // Computes the changes that make a cluster match a manifest. Pure: the same cluster and file result in the same plan. If the cluster
 // already matches, the plan is empty.
-import type { AclEntry, NewTopicSpec, QuotaDescription } from '@tidemark/client';
-import { isMoveSetting } from '../moves/reassignment-throttle.ts';
+import type { AclEntry, QuotaDescription } from '@tidemark/client';
 import { formatAcl } from './acl-entry.ts';
+import { configChanges } from './config-plan.ts';
+import { formatCronTarget } from './cron-entry.ts';
+import { cronChanges } from './cron-plan.ts';
+import type { ManifestChange } from './manifest-change.ts';
 import { formatQuotaTarget, type Manifest, type TopicManifest } from './manifest.ts';
-
-/** One change in a plan. `remove` deletes an ACL or quota, or resets a topic setting. */
-export interface ManifestChange {
-  readonly kind: 'add' | 'change' | 'remove';
-  /** The line printed by `apply`, without its sign. */
-  readonly text: string;
-  readonly action: ManifestAction;
-}
-
-export type ManifestAction =
-  | { readonly type: 'createTopic'; readonly topic: NewTopicSpec }
-  | { readonly type: 'addPartitions'; readonly name: string; readonly totalCount: number }
-  | {
-      readonly type: 'alterTopic';
-      readonly name: string;
-      readonly config: string;
-      /** Null resets the setting to the cluster's value. */
-      readonly value: string | null;
-    }
-  | { readonly type: 'createAcl' | 'deleteAcl'; readonly acl: AclEntry }
-  | {
-      readonly type: 'alterQuota';
-      readonly target: Pick<QuotaDescription, 'user' | 'clientId' | 'ip'>;
-      readonly name: string;
-      readonly value: number | undefined;
-    };
 
 export interface ManifestPlan {
   readonly changes: readonly ManifestChange[];
@@ -37,19 +14,60 @@ export interface ManifestPlan {
   readonly conflicts: readonly string[];
 }
 
-/** `current` must contain all existing topics of `wanted`. With `prune`, ACLs and quotas that are not in the file are removed. */
+/** The topics that a manifest lists or refers to. */
+export const topicsNamedBy = ({ topics, cron = [] }: Manifest): ReadonlySet<string> =>
+  new Set([...topics.map(({ name }) => name), ...cron.map(({ topic }) => topic)]);
+
+/**
+ * `current` must contain the existing topics and groups that `wanted` names. With `prune`, its cron entries, ACLs and quotas that are not
+ * in the file are removed. Topics are created first, because settings can name them. Cron entries write records, so they follow the settings.
+ */
 export function planManifest(current: Manifest, wanted: Manifest, prune: boolean): ManifestPlan {
-  const conflicts: string[] = [];
-  const existing = new Map(current.topics.map((topic) => [topic.name, topic]));
+  const conflicts = missingTargets(current, wanted);
+  const topics = new Map(current.topics.map((topic) => [topic.name, topic]));
+  const groups = new Map(current.groups?.map(({ name, configs }) => [name, configs]));
   const changes = [
+    ...inCreationOrder(wanted.topics.filter(({ name }) => !topics.has(name))).map(creation),
     ...wanted.topics.flatMap((topic) => {
-      const now = existing.get(topic.name);
-      return now === undefined ? [creation(topic)] : alterations(now, topic, conflicts);
+      const now = topics.get(topic.name);
+      return now === undefined ? [] : alterations(now, topic, conflicts);
     }),
+    ...(wanted.groups ?? []).flatMap(({ name, configs }) =>
+      configChanges({ type: 'group', name }, groups.get(name), configs),
+    ),
+    ...(wanted.cron === undefined ? [] : cronChanges(current.cron ?? [], wanted.cron, prune)),
     ...(wanted.acls === undefined ? [] : aclChanges(current.acls ?? [], wanted.acls, prune)),
     ...(wanted.quotas === undefined ? [] : quotaChanges(current.quotas ?? [], wanted.quotas, prune)),
   ];
   return { changes, conflicts };
+}
+
+function missingTargets(current: Manifest, wanted: Manifest): string[] {
+  const counts = new Map<string, number | undefined>();
+  for (const { name, partitions } of [...current.topics, ...wanted.topics])
+    counts.set(name, partitions ?? counts.get(name));
+  return [
+    ...[...topicsNamedBy(wanted)]
+      .filter((name) => !counts.has(name))
+      .map((name) => `topic ${name} does not exist: add it to the topics of the file`),
+    ...(wanted.cron ?? [])
+      .filter(({ topic, partition }) => partition >= (counts.get(topic) ?? Infinity))
+      .map((entry) => `cron ${formatCronTarget(entry)} needs a partition below ${counts.get(entry.topic)!}`),
+  ];
+}
+
+/** Each topic follows the topic that gets its unroutable records. */
+function inCreationOrder(topics: readonly TopicManifest[]): readonly TopicManifest[] {
+  const pending = new Map(topics.map((topic) => [topic.name, topic]));
+  return topics.flatMap(({ name }) => {
+    const chain: TopicManifest[] = [];
+    for (let next = pending.get(name); next !== undefined;) {
+      pending.delete(next.name);
+      chain.push(next);
+      next = pending.get(next.configs?.['unroutable.topic.name'] ?? '');
+    }
+    return chain.reverse();
+  });
 }
 
 function creation({ name, partitions, replicas, configs = {} }: TopicManifest): ManifestChange {
@@ -85,26 +103,7 @@ function alterations(now: TopicManifest, wanted: TopicManifest, conflicts: strin
       `topic ${name} has ${now.replicas!} replicas, not ${replicas}: change them with \`tidemark reassign\`, which moves data`,
     );
   }
-  return wanted.configs === undefined ? changes : [...changes, ...configChanges(name, now, wanted.configs)];
-}
-
-function configChanges(
-  name: string,
-  { configs: now = {} }: TopicManifest,
-  wanted: Readonly<Record<string, string>>,
-): ManifestChange[] {
-  const kept = Object.keys(now).filter((config) => !isMoveSetting(config));
-  const names = [...new Set([...kept, ...Object.keys(wanted)])].sort();
-  return names
-    .filter((config) => now[config] !== wanted[config])
-    .map((config) => {
-      const value = wanted[config] ?? null;
-      return {
-        kind: now[config] === undefined ? 'add' : value === null ? 'remove' : 'change',
-        text: `topic ${name} ${config}: ${now[config] ?? '(default)'} -> ${value ?? '(default)'}`,
-        action: { type: 'alterTopic', name, config, value },
-      };
-    });
+  return [...changes, ...configChanges({ type: 'topic', name }, now.configs, wanted.configs)];
 }
 
 function aclChanges(

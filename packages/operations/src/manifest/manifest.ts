@@ -1,9 +1,11 @@
-// The manifest, a YAML document with topics, ACLs and quotas. The whole document is
+// The manifest, a YAML document with topics, group settings, cron entries, ACLs and quotas. The whole document is
 // validated before anything is changed. Unknown fields are errors, because a misspelled one would otherwise be ignored.
 import type { AclEntry, QuotaDescription } from '@tidemark/client';
-import { formatSetting, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
+import { formatSetting, groupConfigs, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
 import { invalidInputError } from '../operation-error.ts';
 import { checkAcl } from './acl-entry.ts';
+import { formatCronTarget, parseCronEntry, type CronEntry } from './cron-entry.ts';
+import { fieldsOf, sectionOf, textOf, type Fields } from './manifest-fields.ts';
 
 export interface TopicManifest {
   readonly name: string;
@@ -14,8 +16,17 @@ export interface TopicManifest {
   readonly configs?: Readonly<Record<string, string>>;
 }
 
+export interface GroupManifest {
+  readonly name: string;
+  /** All settings that differ from the cluster's. If absent, the settings are not changed. */
+  readonly configs?: Readonly<Record<string, string>>;
+}
+
 export interface Manifest {
   readonly topics: readonly TopicManifest[];
+  readonly groups?: readonly GroupManifest[];
+  /** If absent, this file does not manage cron entries. */
+  readonly cron?: readonly CronEntry[];
   /** If absent, this file does not manage ACLs. */
   readonly acls?: readonly AclEntry[];
   /** If absent, this file does not manage quotas. */
@@ -24,8 +35,6 @@ export interface Manifest {
 
 /** The file is read into memory as a whole. The limit allows about 100,000 topics. */
 export const MAX_MANIFEST_BYTES = 16 * 1024 * 1024;
-
-type Fields = Readonly<Record<string, unknown>>;
 
 const ACL_DEFAULTS = { patternType: 'literal', host: '*', permission: 'allow' } as const;
 const ACL_FIELDS = [
@@ -50,19 +59,23 @@ export async function parseManifest(text: string, source: string): Promise<Manif
     }
     throw error;
   }
-  const root = fieldsOf(value, source, ['topics', 'acls', 'quotas']);
-  const topics = listOf(root['topics'], 'topics').map(topicOf);
-  requireUnique(
-    topics.map(({ name }) => name),
-    'topics',
-  );
-  const quotas = root['quotas'] === undefined ? undefined : listOf(root['quotas'], 'quotas').map(quotaOf);
-  // Of two for the same clients only one would count.
-  requireUnique((quotas ?? []).map(formatQuotaTarget), 'quotas');
+  const root = fieldsOf(value, source, ['topics', 'groups', 'cron', 'acls', 'quotas']);
   return {
-    topics,
-    ...(root['acls'] === undefined ? {} : { acls: listOf(root['acls'], 'acls').map(aclOf) }),
-    ...(quotas === undefined ? {} : { quotas }),
+    topics: [],
+    ...sectionOf(root, 'topics', topicOf, ({ name }) => name),
+    ...sectionOf(root, 'groups', groupOf, ({ name }) => name),
+    ...sectionOf(root, 'cron', parseCronEntry, formatCronTarget),
+    ...sectionOf(root, 'acls', aclOf),
+    ...sectionOf(root, 'quotas', quotaOf, formatQuotaTarget),
+  };
+}
+
+function groupOf(value: unknown, index: number): GroupManifest {
+  const where = `groups[${index}]`;
+  const { name, configs } = fieldsOf(value, where, ['name', 'configs']);
+  return {
+    name: textOf(name, `${where}.name`),
+    ...(configs === undefined ? {} : { configs: configsOf('group', configs, `${where}.configs`) }),
   };
 }
 
@@ -74,11 +87,11 @@ function topicOf(value: unknown, index: number): TopicManifest {
     name: textOf(fields['name'], `${where}.name`),
     ...countOf(fields, 'partitions', where),
     ...countOf(fields, 'replicas', where),
-    ...(configs === undefined ? {} : { configs: configsOf(configs, `${where}.configs`) }),
+    ...(configs === undefined ? {} : { configs: configsOf('topic', configs, `${where}.configs`) }),
   };
 }
 
-function configsOf(value: unknown, where: string): Readonly<Record<string, string>> {
+function configsOf(type: 'group' | 'topic', value: unknown, where: string): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(fieldsOf(value ?? {}, where)).map(([name, setting]) => {
       const isScalar = ['string', 'number', 'boolean'].includes(typeof setting);
@@ -87,14 +100,14 @@ function configsOf(value: unknown, where: string): Readonly<Record<string, strin
       if (typeof setting === 'number' && Number.isInteger(setting) && !Number.isSafeInteger(setting)) {
         throw invalidInputError(`${where}.${name} is too large for a YAML number`, 'put it in quotes');
       }
-      return [name, asBrokersShow(name, String(setting))];
+      return [name, asBrokersShow(type, name, String(setting))];
     }),
   );
 }
 
 /** Converts `7d` to `604800000`, so that another notation of the same value is not a change. Brokers reject invalid values. */
-function asBrokersShow(name: string, text: string): string {
-  const spec = specOf(topicConfigs, name);
+function asBrokersShow(type: 'group' | 'topic', name: string, text: string): string {
+  const spec = type === 'topic' ? specOf(topicConfigs, name) : specOf(groupConfigs, name);
   const parsed = spec === undefined ? undefined : parseConfigValue(spec, text);
   return parsed?.ok === true ? formatSetting(spec!, parsed.value) : text;
 }
@@ -138,28 +151,6 @@ function quotaOf(value: unknown, index: number): QuotaDescription {
   };
 }
 
-function fieldsOf(value: unknown, where: string, allowed?: readonly string[]): Fields {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw invalidInputError(`${where} must be a mapping of names to values`);
-  }
-  const unknown = Object.keys(value).find((name) => allowed?.includes(name) === false);
-  if (unknown === undefined) return value as Fields;
-  throw invalidInputError(`${where} has an unknown field "${unknown}"`, `it can have ${allowed!.join(', ')}`);
-}
-
-function listOf(value: unknown, where: string): readonly unknown[] {
-  if (value === undefined || value === null) return [];
-  if (Array.isArray(value)) return value;
-  throw invalidInputError(`${where} must be a list`);
-}
-
-function textOf(value: unknown, where: string, canBeEmpty = false): string {
-  if (typeof value === 'string' && (canBeEmpty || value !== '')) return value;
-  if (typeof value === 'number')
-    throw invalidInputError(`${where} must be a string, not a number`, 'put it in quotes');
-  throw invalidInputError(`${where} is missing or not a string`);
-}
-
 function countOf(
   fields: Fields,
   name: 'partitions' | 'replicas',
@@ -178,11 +169,3 @@ export const formatQuotaTarget = ({ user, clientId, ip }: QuotaDescription): str
     ...(clientId === undefined ? [] : [`client ${clientId || '(default)'}`]),
     ...(ip === undefined ? [] : [`ip ${ip || '(default)'}`]),
   ].join(' ');
-
-function requireUnique(names: readonly string[], where: string): void {
-  const seen = new Set<string>();
-  for (const name of names) {
-    if (seen.has(name)) throw invalidInputError(`${where} has "${name}" twice`);
-    seen.add(name);
-  }
-}

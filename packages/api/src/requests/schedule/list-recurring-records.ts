@@ -1,19 +1,40 @@
 // ScheduleService.ListRecurringRecords.
 
 import { isFailure } from '@tidemark/core';
-import type { ListRecurringRecordsRequestOutput, ListRecurringRecordsResponse } from '@tidemark/messages';
+import {
+  MalformedRequest,
+  type ListRecurringRecordsRequestOutput,
+  type ListRecurringRecordsResponse,
+} from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { defineRequest } from '../../request.ts';
-import { handleScheduleItems, callScheduleCoordinator } from './schedule-requests.ts';
+import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { decodeScheduleContent } from './schedule-content.ts';
+import {
+  handleScheduleItems,
+  callScheduleCoordinator,
+  MAX_RECURRING_NAME_LENGTH,
+} from './schedule-requests.ts';
 
 export const listRecurringRecords = defineRequest({
   name: 'ListRecurringRecords',
   allow: onTopics('partitions', 'read'),
   async handle(
     context: BrokerContext,
-    { partitions }: ListRecurringRecordsRequestOutput,
+    { partitions, name: wanted }: ListRecurringRecordsRequestOutput,
+    call: ApiCall,
   ): Promise<ListRecurringRecordsResponse> {
+    // Limits the content of a response to one record.
+    if (wanted !== '' && partitions.length !== 1) {
+      throw new MalformedRequest(`a request with a name has ${partitions.length} partitions: send one`);
+    }
+    if (wanted.length > MAX_RECURRING_NAME_LENGTH) {
+      throw new MalformedRequest(
+        `the name has ${wanted.length} characters, above the limit of ${MAX_RECURRING_NAME_LENGTH}`,
+      );
+    }
+    const quota = wanted === '' ? undefined : await waitForByteQuota(context, call, 'consumer_byte_rate');
     const results = await handleScheduleItems(
       context,
       partitions,
@@ -22,10 +43,11 @@ export const listRecurringRecords = defineRequest({
         const listed = await callScheduleCoordinator(
           context,
           'listRecurring',
-          { destination },
+          { destination, name: wanted || undefined },
           { records: [] },
         );
         if (isFailure(listed)) return listed;
+        quota?.use('consumer_byte_rate', listed.payload?.length ?? 0);
         const records = listed.records.map(({ name, expression, timeZone, dueMs }, at) => ({
           name,
           cron: expression,
@@ -33,8 +55,9 @@ export const listRecurringRecords = defineRequest({
           nextAtMs: dueMs,
           owner: listed.owners?.[at] ?? '',
           pauseReason: listed.pauseReasons?.[at] ?? '',
+          content: listed.payload === undefined ? null : decodeScheduleContent(listed.payload),
         }));
-        return { records };
+        return { records: records.filter(({ name }) => name === (wanted || name)) };
       },
     );
     return { results };

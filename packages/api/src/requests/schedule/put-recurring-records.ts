@@ -12,9 +12,8 @@ import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { scheduleContentBytes, encodeScheduleContent } from './schedule-content.ts';
-import { handleScheduleItems, requesterOf } from './schedule-requests.ts';
+import { handleScheduleItems, MAX_RECURRING_NAME_LENGTH, requesterOf } from './schedule-requests.ts';
 
-const MAX_NAME_LENGTH = 249;
 const TIMEOUT_MS = 10_000;
 
 const recordBytes = ({ records }: PutRecurringRecordsRequestOutput): number =>
@@ -39,8 +38,8 @@ export const putRecurringRecords = defineRequest({
       () => 0,
       async (wire, destination, topic) => {
         const { name, cron: expression, timeZone, content } = wire;
-        if (name.length === 0 || name.length > MAX_NAME_LENGTH) {
-          const message = `the name of a recurring record has ${name.length} characters: use 1 to ${MAX_NAME_LENGTH}`;
+        if (name.length === 0 || name.length > MAX_RECURRING_NAME_LENGTH) {
+          const message = `the name of a recurring record has ${name.length} characters: use 1 to ${MAX_RECURRING_NAME_LENGTH}`;
           return failure('INVALID_REQUEST', message);
         }
         const { image } = context.metadata;

@@ -31,6 +31,7 @@ interface ItemResponse {
   readonly error: ErrorDetail | null;
 }
 
+export const MAX_RECURRING_NAME_LENGTH = 249;
 const MAX_ITEMS = 1_000;
 const TIMEOUT_MS = 10_000;
 const ACCEPTED_MS = 1_000;

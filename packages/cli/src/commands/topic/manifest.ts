@@ -1,7 +1,7 @@
-// Implements `tidemark topic export` and `apply`: saves topics with their settings, ACLs and quotas to a file and applies such a file.
+// Implements `tidemark topic export` and `apply`: saves the definitions of a cluster to a file and applies such a file.
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import {
-  applyChange,
+  applyChanges,
   clusterManifest,
   manifestChanges,
   MAX_MANIFEST_BYTES,
@@ -20,7 +20,11 @@ export async function exportManifest(
   names: readonly string[],
   options: { readonly file?: string },
 ): Promise<undefined> {
-  const manifest = await withAdmin(context.cluster, (admin) => clusterManifest(admin, names));
+  const manifest = await withAdmin(context.cluster, (admin) =>
+    clusterManifest(admin, names, (section, { message }) =>
+      context.io.stderr.write(`the section "${section}" is left out: ${message}\n`),
+    ),
+  );
   const text = context.output === 'json' ? `${JSON.stringify(manifest, null, 2)}\n` : toYaml(manifest);
   if (options.file === undefined) await writeWithBackpressure(context.io.stdout, text);
   else await writeFile(options.file, text);
@@ -73,10 +77,7 @@ export async function applyManifest(
       await confirm(context, `Apply ${changes.length} ${changes.length === 1 ? 'change' : 'changes'}?`);
     let applied = 0;
     try {
-      for (const change of changes) {
-        await applyChange(admin, change);
-        applied++;
-      }
+      await applyChanges(admin, changes, () => applied++);
     } finally {
       context.io.stderr.write(`Applied ${applied} of ${changes.length} changes.\n`);
     }

@@ -1,0 +1,23 @@
+// AdminService.ListConfiguredGroups. Coordinators do not know a group before its first member, but it can have configs by then.
+
+import type { ListConfiguredGroupsRequestOutput, ListConfiguredGroupsResponse } from '@tidemark/messages';
+import { checkedByHandler } from '../../access/access-rule.ts';
+import { groupsWithVisibleConfigs } from '../../access/permission-queries.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { waitForReadBarrier } from '../linearizable-reads.ts';
+
+export const listConfiguredGroups = defineRequest({
+  name: 'ListConfiguredGroups',
+  allow: checkedByHandler,
+  async handle(
+    context: NodeContext,
+    _request: ListConfiguredGroupsRequestOutput,
+    { caller }: ApiCall,
+  ): Promise<ListConfiguredGroupsResponse> {
+    const error = await waitForReadBarrier(context, { allowStale: false, timeoutMs: 0 });
+    return error === undefined
+      ? { groupIds: groupsWithVisibleConfigs(context, caller).toSorted() }
+      : { error };
+  },
+});

@@ -1,0 +1,49 @@
+// Carries out a plan.
+import type { Admin } from '@tidemark/client';
+import { toRecurringRecord } from './cron-entry.ts';
+import type { ManifestAction, ManifestChange } from './manifest-change.ts';
+
+/** Calls `onApplied` after each change. After a partial failure, `manifestChanges` returns the changes that are left. */
+export async function applyChanges(
+  admin: Admin,
+  changes: readonly ManifestChange[],
+  onApplied: () => void,
+): Promise<void> {
+  for (const [at, { action }] of changes.entries()) {
+    if (action !== changes[at - 1]?.action) await applyAction(admin, action);
+    onApplied();
+  }
+}
+
+async function applyAction(admin: Admin, action: ManifestAction): Promise<void> {
+  const { security } = admin;
+  switch (action.type) {
+    case 'createTopic':
+      await admin.createTopic(action.topic);
+      return;
+    case 'addPartitions': {
+      const [result] = await admin.createPartitions([action]);
+      if (result?.error !== undefined) throw result.error;
+      return;
+    }
+    case 'alterConfigs': {
+      const [result] = await admin.alterConfigs([action.alteration]);
+      if (result?.error !== undefined) throw result.error;
+      return;
+    }
+    case 'putCron':
+      await admin.schedules.putRecurring(toRecurringRecord(action.entry));
+      return;
+    case 'removeCron':
+      await admin.schedules.cancelRecurring(action.entry, action.entry.name);
+      return;
+    case 'createAcl':
+      await security.createAcls([action.acl]);
+      return;
+    case 'deleteAcl':
+      await security.deleteAcls(action.acl);
+      return;
+    case 'alterQuota':
+      return security.alterQuotas(action.target, { [action.name]: action.value });
+  }
+}

@@ -1,0 +1,62 @@
+// Group settings and cron entries in `topic export` and `apply`.
+import { expect } from 'chai';
+import { startServer, type ServerProcess } from '../start-server.ts';
+
+const UNCHANGED = 'No changes: the cluster matches the file.\n';
+
+describe('the definitions of a cluster on the command line', function () {
+  this.timeout(180_000);
+
+  let server: ServerProcess;
+  before(async () => {
+    server = await startServer();
+  });
+  after(() => server.dispose());
+
+  async function run(command: string, input?: string): Promise<string> {
+    const { code, stdout, stderr } = await server.cli(command.split(' '), input);
+    expect(code, stderr).to.equal(0);
+    return stdout;
+  }
+
+  /** Returns the plan, and checks that a second run changes nothing. */
+  async function apply(file: string, flags = '-y'): Promise<readonly string[]> {
+    const plan = await run(`topic apply -f - ${flags}`, file);
+    expect(await run(`topic apply -f - ${flags}`, file)).to.equal(UNCHANGED);
+    return plan === UNCHANGED ? [] : plan.trimEnd().split('\n');
+  }
+
+  it('changes the settings of a group at once, and leaves it paused', async () => {
+    const file = (retry: string): string => `
+groups: [{ name: mails, configs: { errors.deadletterqueue.topic.name: mails-dead, ${retry} } }]
+topics: [{ name: mails-dead }]`;
+    expect(await apply(file("share.retry.delays: '1s, 1m'"))).to.have.length(3);
+    await run('group alter mails --set share.paused=true');
+    expect(await apply(file('share.retry.backoff.ms: 5s'))).to.deep.equal([
+      '+ group mails share.retry.backoff.ms: (default) -> 5000',
+      '- group mails share.retry.delays: 1s, 1m -> (default)',
+    ]);
+    expect(await run('topic export'))
+      .to.include('share.retry.backoff.ms')
+      .and.not.include('share.paused');
+  });
+
+  it('restores cron entries with their bytes, and prunes only those of the named topics', async () => {
+    const file = `
+topics: [{ name: reports, partitions: 2 }, { name: other }]
+cron:
+  - { topic: reports, name: yearly, cron: '0 3 1 1 *', timeZone: Europe/Berlin, value: '{}', headers: { a: b } }
+  - { topic: reports, partition: 1, name: raw, cron: '@yearly', key: '', value: { base64: /wA= }, headers: [{ key: a }, { key: a, value: b }] }
+  - { topic: other, name: kept, cron: '@yearly' }`;
+    expect(await apply(file)).to.include('+ cron reports:0 yearly: "0 3 1 1 *" Europe/Berlin');
+    const exported = await run('topic export reports');
+    await run('topic delete reports -y');
+    expect(await apply(exported, '-y --prune')).to.have.length(3);
+    expect(await apply(file)).to.deep.equal([]);
+    expect(await apply(file.replace("'{}'", "'[]'"))).to.deep.equal(['~ cron reports:0 yearly: new value']);
+    expect(await apply('topics: [{ name: reports }]', '-y --prune')).to.deep.equal([]);
+    const empty = '{ topics: [{ name: reports }], cron: [] }';
+    expect(await apply(empty)).to.deep.equal([]);
+    expect(await apply(empty, '-y --prune')).to.have.length(2);
+  });
+});
