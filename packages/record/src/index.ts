@@ -102,3 +102,4 @@ export type {
 } from './validation-rules.ts';
 export * from './schedule-headers.ts';
 export * from './job-headers.ts';
+export { MAX_ROUTING_KEY_BYTES, ROUTING_KEY_HEADER, routingKeyOf } from './routing-key.ts';

@@ -122,6 +122,7 @@ function declareProduce(host: ProgramHost, program: Command): void {
       )
       .addOption(ignoreOption())
       .option('-k, --key <key>', 'the key of every record')
+      .option('--routing-key <key>', 'the routing key of every record, which bindings match')
       .option('-H, --header <name=value>', 'a header of every record; repeat for more', collectRepeatedOption)
       .option('-p, --partition <number>', 'write to this partition', countArgument('--partition'))
       .option(

@@ -44,6 +44,11 @@ export class QueueJob<T> {
     this.#job = job;
   }
 
+  /** Undefined if it was sent without a routing key. */
+  get routingKey(): string | undefined {
+    return this.record.routingKey;
+  }
+
   /** Aborted before another worker can get the job. A handler that returns after that has not completed the job. */
   get signal(): AbortSignal {
     return this.#job.signal;

@@ -51,12 +51,12 @@ export interface AddResult {
   readonly isDuplicate?: boolean;
 }
 
-export interface CronOptions extends Pick<AddOptions, 'headers' | 'priority'> {
+export interface CronOptions extends Pick<AddOptions, 'headers' | 'priority' | 'routingKey'> {
   /** An IANA name, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string | undefined;
 }
 
-export interface QueueRequestOptions extends Pick<AddOptions, 'headers' | 'key' | 'priority'> {
+export interface QueueRequestOptions extends Pick<AddOptions, 'headers' | 'key' | 'priority' | 'routingKey'> {
   /** How long to wait for the result. Default: `'30s'`. */
   readonly timeout?: Duration | undefined;
 }
@@ -88,7 +88,16 @@ const queueOptions = createPropertyCheck<QueueOptions<never>>(
   },
 );
 const addOptions = createPropertyCheck<AddOptions>(
-  { id: true, key: true, headers: true, delay: true, at: true, priority: true, transaction: true },
+  {
+    id: true,
+    key: true,
+    routingKey: true,
+    headers: true,
+    delay: true,
+    at: true,
+    priority: true,
+    transaction: true,
+  },
   {
     attempts: PER_QUEUE,
     backoff: PER_QUEUE,
@@ -101,13 +110,14 @@ const addOptions = createPropertyCheck<AddOptions>(
   },
 );
 const cronOptions = createPropertyCheck<CronOptions>(
-  { headers: true, priority: true, timeZone: true },
+  { headers: true, priority: true, routingKey: true, timeZone: true },
   { tz: 'use timeZone' },
 );
 const requestOptions = createPropertyCheck<QueueRequestOptions>({
   headers: true,
   key: true,
   priority: true,
+  routingKey: true,
   timeout: true,
 });
 const listOptions = createPropertyCheck<ListJobsOptions>({ limit: true, after: true });

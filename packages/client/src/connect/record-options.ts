@@ -2,7 +2,12 @@
 import { inspect } from 'node:util';
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, JOB_OWNER_HEADER, type RecordHeader } from '@tidemark/record';
-import { recordHeaders, type HeadersInput } from '../producer/producer-record.ts';
+import {
+  recordHeaders,
+  validateRoutingKey,
+  withRoutingKey,
+  type HeadersInput,
+} from '../producer/producer-record.ts';
 import { withoutRequestHeaders } from '../request/request-headers.ts';
 import { durationMs, type Duration } from './duration.ts';
 import type { TransactionBuffer, BufferedWrite } from './transaction-buffer.ts';
@@ -10,6 +15,8 @@ import type { TransactionBuffer, BufferedWrite } from './transaction-buffer.ts';
 export interface SendOptions {
   /** Jobs and records with the same key are processed one after the other. */
   readonly key?: string | undefined;
+  /** What the bindings of queues and groups match, such as `orders.eu.created`. Up to 255 bytes in UTF-8. */
+  readonly routingKey?: string | undefined;
   /** A list, such as `job.record.headers`, is copied without the job ID and the headers of a request. */
   readonly headers?: HeadersInput | undefined;
   /** Deliver after this time, up to 366 days. In a transaction, it is counted from the commit. */
@@ -24,17 +31,19 @@ export interface SendOptions {
 export function toProducerRecord(
   topic: string,
   value: Uint8Array | null,
-  { key, headers, delay, at }: SendOptions,
+  { key, routingKey, headers, delay, at }: SendOptions,
   added: readonly RecordHeader[] = [],
 ): BufferedWrite['record'] {
   if (key !== undefined && typeof key !== 'string') throw invalid(`key is ${inspect(key)}; pass a string`);
   if (at !== undefined && !(at instanceof Date)) throw invalid(`at is ${inspect(at)}; pass a Date`);
   if (at !== undefined && delay !== undefined) throw invalid('both delay and at are set; set only one');
+  const fault = validateRoutingKey(routingKey);
+  if (fault !== undefined) throw invalid(fault);
   return {
     topic,
     key: key === undefined ? null : encodeUtf8(key),
     value,
-    headers: [...ownHeaders(headers), ...added],
+    headers: [...withRoutingKey(ownHeaders(headers), routingKey), ...added],
     delayMs: delay === undefined ? undefined : durationMs('delay', delay),
     deliverAtMs: at?.getTime(),
   };

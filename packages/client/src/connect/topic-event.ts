@@ -29,6 +29,11 @@ export class TopicEvent<T> {
     this.record = record;
   }
 
+  /** Undefined if it was sent without a routing key. */
+  get routingKey(): string | undefined {
+    return this.record.routingKey;
+  }
+
   /** Aborted when the worker stops waiting for the handler: after `maxProcessingTime`, or the timeout of `close`. */
   get signal(): AbortSignal {
     return (this.#controller ??= new AbortController()).signal;

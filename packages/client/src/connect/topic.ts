@@ -24,6 +24,7 @@ const topicOptions = createPropertyCheck<TopicOptions<never>>({
 });
 const sendOptions = createPropertyCheck<SendOptions>({
   key: true,
+  routingKey: true,
   headers: true,
   delay: true,
   at: true,

@@ -2,7 +2,7 @@
 import { inspect, type InspectOptionsStylized } from 'node:util';
 import type { SpanContext } from '@opentelemetry/api';
 import { decodeUtf8Strict, partitionName, TidemarkError } from '@tidemark/core';
-import type { RecordCursor, RecordHeader } from '@tidemark/record';
+import { type RecordCursor, type RecordHeader, routingKeyOf } from '@tidemark/record';
 import { errorMessageOf } from '../handler-outcome.ts';
 import { bytesDeserializer, type Deserializer } from '../serializers.ts';
 import { traceContextIn } from '../trace-context.ts';
@@ -77,6 +77,11 @@ export class ConsumerRecord<K, V> {
     return this.valueBytes === null
       ? null
       : this.#decode('value', this.#deserializers.value, this.valueBytes);
+  }
+
+  /** The text of the header `routing-key`, which bindings match. Undefined if the record has none. */
+  get routingKey(): string | undefined {
+    return routingKeyOf(this.headers);
   }
 
   /** The value of the first header with this name, or undefined. */

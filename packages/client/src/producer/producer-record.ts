@@ -1,7 +1,13 @@
 // A record as passed by the application.
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
-import { DELAY_HEADER, DELIVER_AT_HEADER, type RecordHeader } from '@tidemark/record';
+import {
+  DELAY_HEADER,
+  DELIVER_AT_HEADER,
+  type RecordHeader,
+  MAX_ROUTING_KEY_BYTES,
+  ROUTING_KEY_HEADER,
+} from '@tidemark/record';
 import { createPropertyCheck } from '../settings/option-checks.ts';
 
 export type HeaderValue = Uint8Array | string | null;
@@ -17,6 +23,8 @@ export interface ProducerRecord<K, V> {
   /** Absent or null for a tombstone. */
   readonly value?: V | null | undefined;
   readonly headers?: HeadersInput | undefined;
+  /** What the bindings of groups match, up to 255 bytes in UTF-8. It replaces the header `routing-key`, and does not affect the partition. */
+  readonly routingKey?: string | undefined;
   /** Default: chosen by the partitioner. */
   readonly partition?: number | undefined;
   /** Milliseconds since the Unix epoch. Default: the current time. */
@@ -34,6 +42,7 @@ export const unknownRecordProperty = createPropertyCheck<ProducerRecord<never, n
     key: true,
     value: true,
     headers: true,
+    routingKey: true,
     partition: true,
     timestampMs: true,
     deliverAtMs: true,
@@ -61,6 +70,27 @@ export function recordHeaders(headers: HeadersInput | undefined): readonly Recor
   if (headers === undefined) return NO_HEADERS;
   if (isList(headers)) return headers.map(({ key, value }) => recordHeader(key, value));
   return Object.entries(headers).map(([key, value]) => recordHeader(key, value));
+}
+
+/** Replaces the header of a forwarded record. Throws TypeError unless the key is text of at most 255 bytes. */
+export function withRoutingKey(
+  headers: readonly RecordHeader[],
+  routingKey: string | undefined,
+): readonly RecordHeader[] {
+  if (routingKey === undefined) return headers;
+  const fault = validateRoutingKey(routingKey);
+  if (fault !== undefined) throw new TypeError(fault);
+  const others = headers.filter(({ key }) => key !== ROUTING_KEY_HEADER);
+  return [...others, recordHeader(ROUTING_KEY_HEADER, routingKey)];
+}
+
+/** The error message for an invalid option `routingKey`. */
+export function validateRoutingKey(routingKey: unknown): string | undefined {
+  if (routingKey === undefined) return undefined;
+  if (typeof routingKey !== 'string') return `routingKey is ${inspect(routingKey)}; pass a string`;
+  const sizeBytes = Buffer.byteLength(routingKey);
+  if (sizeBytes <= MAX_ROUTING_KEY_BYTES) return undefined;
+  return `routingKey has ${sizeBytes} bytes, above the maximum of ${MAX_ROUTING_KEY_BYTES}; use a shorter one`;
 }
 
 /** With those of the schedule, which the broker removes before the delivery. Throws TypeError if a time is not a number. */

@@ -24,7 +24,7 @@ import { ProducerIdentity, noProducerIdError } from './producer-identity.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
 import { newProducerMetrics } from './producer-metrics.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
-import { NO_HEADERS, scheduledHeaders, unknownRecordProperty } from './producer-record.ts';
+import { NO_HEADERS, scheduledHeaders, unknownRecordProperty, withRoutingKey } from './producer-record.ts';
 import type { ProducerRecord } from './producer-record.ts';
 import { ProducerSender } from './producer-sender.ts';
 import { producerSettings } from '../settings/producer-settings.ts';
@@ -391,7 +391,7 @@ export class Producer<K = Bytes, V = Bytes> {
     try {
       key = serializeOrThrow(this.#keySerializer, present.key, topic, 'key');
       value = serializeOrThrow(this.#valueSerializer, present.value, topic, 'value');
-      given = scheduledHeaders(present);
+      given = withRoutingKey(scheduledHeaders(present), present.routingKey);
     } catch (cause) {
       this.#onRejected(done, serializationError(topic, cause));
       return false;

@@ -4,7 +4,13 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Producer, type Receipt } from '@tidemark/client';
 import { RecordChecksum } from '@tidemark/operations';
-import { DELAY_HEADER, DELIVER_AT_HEADER } from '@tidemark/record';
+import {
+  DELAY_HEADER,
+  DELIVER_AT_HEADER,
+  MAX_ROUTING_KEY_BYTES,
+  ROUTING_KEY_HEADER,
+  type RecordHeader,
+} from '@tidemark/record';
 import { clientOptions, deliveryLimits, requireTopic } from '../../cluster-access.ts';
 import { parseKeyValue, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, exitCodes, usageFailure, type ExitCode } from '../../exit.ts';
@@ -27,6 +33,7 @@ export interface ProduceOptions {
   readonly input?: 'json' | 'jsonl';
   readonly ignore?: readonly IgnoredField[];
   readonly key?: string;
+  readonly routingKey?: string;
   readonly header?: readonly string[];
   readonly partition?: number;
   readonly acks?: 'all' | '1' | '0' | '-1';
@@ -50,6 +57,7 @@ interface Fixed {
   readonly key: Buffer | null;
   readonly partition: number | undefined;
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
+  readonly routingKey: RecordHeader | undefined;
   readonly tombstones: boolean;
 }
 
@@ -102,6 +110,10 @@ class Production {
         key,
         value: Buffer.from(value),
       })),
+      routingKey:
+        options.routingKey === undefined
+          ? undefined
+          : { key: ROUTING_KEY_HEADER, value: Buffer.from(options.routingKey) },
       tombstones: options.tombstone === true,
     };
   }
@@ -147,7 +159,11 @@ class Production {
     const key = fixed.key ?? record.key;
     const value = fixed.tombstones && record.value?.length === 0 ? null : record.value;
     const partition = record.partition ?? fixed.partition;
-    const headers = fixed.headers.length === 0 ? record.headers : [...fixed.headers, ...record.headers];
+    const given = fixed.headers.length === 0 ? record.headers : [...fixed.headers, ...record.headers];
+    const headers =
+      fixed.routingKey === undefined
+        ? given
+        : [...given.filter((header) => header.key !== ROUTING_KEY_HEADER), fixed.routingKey];
     this.records++;
     this.bytes += (key?.length ?? 0) + (value?.length ?? 0);
     if (this.#receipts === undefined && this.#file === undefined) {
@@ -271,6 +287,12 @@ export async function produce(
     return undefined;
   }
   const input = inputOf(options);
+  const routingKeyBytes = Buffer.byteLength(options.routingKey ?? '');
+  if (routingKeyBytes > MAX_ROUTING_KEY_BYTES)
+    throw usageFailure(
+      `--routing-key has ${routingKeyBytes} bytes, above the maximum of ${MAX_ROUTING_KEY_BYTES}`,
+      'use a shorter one',
+    );
   if (options.receipts !== undefined && (options.acks ?? context.cluster.clientConfig['acks']) === '0')
     throw usageFailure(
       '--receipts requires acknowledgements, and with acks=0 there are none',
