@@ -86,6 +86,8 @@ const notFoundErrors: ReadonlySet<ErrorName> = new Set([
 const OTHER_CONNECTION = 'give the address with --brokers HOST:PORT, and client settings with -X name=value';
 
 function hintOf(error: TidemarkError): string | undefined {
+  // No ACL helps, and the message has the command.
+  if (error.message.includes('access.mode=')) return undefined;
   // Checks the error's fields, because importing its class would load the client library with every command.
   const { addresses = [] } = error as Partial<BrokersUnreachable>;
   const isMismatch =

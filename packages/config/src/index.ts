@@ -40,5 +40,6 @@ export * from './security/security-protocol.ts';
 export * from './group/share-filter.ts';
 export * from './client/queue-consumer-configs.ts';
 export * from './group/share-retry.ts';
+export { ACCESS_MODE_CONFIG, type AccessMode } from './topic/access-mode.ts';
 export * from './topic/topic-configs.ts';
 export * from './value.ts';

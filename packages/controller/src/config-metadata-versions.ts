@@ -1,6 +1,7 @@
 // Settings that need a level of `metadata.version`. A node of an earlier version ignores what it does not know, so they would apply only on some brokers.
 
 import {
+  ACCESS_MODE_CONFIG,
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
@@ -11,6 +12,7 @@ import type { MetadataImage } from './image/metadata-image.ts';
 import { metadataVersionTooLowMessage, type VersionedFormat } from './metadata-version.ts';
 
 const formats: ReadonlyMap<string, VersionedFormat> = new Map([
+  [ACCESS_MODE_CONFIG, 'accessModes'],
   [PAUSED_CONFIG, 'shareControls'],
   [RATE_LIMIT_MAX_CONFIG, 'shareControls'],
   [RATE_LIMIT_WINDOW_CONFIG, 'shareControls'],

@@ -42,6 +42,8 @@ export const formatLevels = {
   scheduleOwners: 2,
   /** Settings that pause a share group, limit its rate, allow one attempt or hold retention, and the requests and records that enforce them. */
   shareControls: 2,
+  /** The topic setting `access.mode`. */
+  accessModes: 2,
   /** The `host.id` of a broker, in its registration. */
   hostIds: 2,
 } as const;

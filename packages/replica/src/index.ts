@@ -42,3 +42,4 @@ export { type JobTransaction, type StoredJob, readJobsInBatch } from './produce/
 export { waitForCommit, type ScheduledRecordSink } from './produce/produce.ts';
 export { LeadingReplica } from './replication/leading-replica.ts';
 export { CpuThrottle } from './search/cpu-throttle.ts';
+export { checkAccessMode, checkReadable } from './access-mode.ts';

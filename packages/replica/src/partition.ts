@@ -266,8 +266,10 @@ export class Partition implements WatchablePartition {
     if (this.#closedBy !== undefined) return;
     const before = this.#image;
     if (settings !== this.#settings) {
+      const hasNewAccessMode = settings.accessMode !== this.#settings.accessMode;
       this.#settings = settings;
       this.log.updateConfig(settings.log);
+      if (hasNewAccessMode) this.#invalidate();
     }
     this.#image = image;
     if (before.leader === image.leader && before.leaderEpoch === image.leaderEpoch) {

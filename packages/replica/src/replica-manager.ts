@@ -18,6 +18,7 @@ import {
 import { isCausedByFullDisk } from '@tidemark/log';
 import { METADATA_TOPIC } from '@tidemark/quorum';
 import { readBatchHeader } from '@tidemark/record';
+import { checkWritable } from './access-mode.ts';
 import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
 import { FetchPath, type PendingFetch } from './fetch/fetch.ts';
@@ -305,7 +306,8 @@ export class ReplicaManager implements TransactionPartitions {
     const error = partition.checkLeader(undefined) ?? partition.checkAppend('all');
     if (error !== undefined) return Promise.resolve(error);
     const batch = { at: 0, ...readBatchHeader(bytes) };
-    const appended = partition.append(bytes, [batch], { mayExceedSegment: true });
+    const appended =
+      checkWritable(partition, [batch]) ?? partition.append(bytes, [batch], { mayExceedSegment: true });
     if (!appended.ok) return Promise.resolve(appended);
     return waitForCommit(partition, appended, { clock: this.#options.clock, timeoutMs });
   }

@@ -6,11 +6,13 @@ import {
   throttledReplicas,
   type ThrottledReplicas,
   type TopicConfig,
+  type AccessMode,
 } from '@tidemark/config';
 import type { CleanupPolicy, LogConfig } from '@tidemark/log';
 
 export interface TopicSettings {
   readonly log: LogConfig;
+  readonly accessMode: AccessMode;
   /** The topic is compacted, so records without a key are rejected. */
   readonly requiresKeys: boolean;
   /** `max.message.bytes`: maximum size of a batch as sent, in bytes. */
@@ -56,6 +58,7 @@ export function topicSettings(config: TopicConfig, producerIdExpirationMs: numbe
       messageTimestampType: config.get('message.timestamp.type'),
       searchIndex: config.get('search.index.enable'),
     },
+    accessMode: config.get('access.mode'),
     requiresKeys: cleanupPolicy !== 'delete',
     maxBatchBytes: config.get('max.message.bytes'),
     timestampType: config.get('message.timestamp.type'),

@@ -193,6 +193,19 @@ describe('tidemark produce and consume', function () {
     expect(await lines(['consume', 'given', '-e', '-f', '%h\\n'])).to.deep.equal(['a=1,2=x,a=2,1=y']);
   });
 
+  it('sets the routing key, and shows and respects the access mode', async () => {
+    await topic('frozen');
+    await cli(['produce', 'frozen', '--routing-key', 'a.b', '-H', 'routing-key=old'], 'value');
+    await cli(['topic', 'alter', 'frozen', '--set', 'access.mode=read-only']);
+    expect((await cli(['topic', 'describe', 'frozen', '-o', 'table'])).stdout).to.match(/ACCESS +read-only/);
+    expect((await cli(['produce', 'frozen'], 'value')).stderr).to.include('--unset access.mode');
+    await cli(['topic', 'copy', 'frozen', 'thawed', '--create']);
+    expect(await lines(['consume', 'thawed', '-e', '-f', '%h\\n'])).to.deep.equal(['routing-key=a.b']);
+    await cli(['topic', 'alter', 'frozen', '--set', 'access.mode=write-only']);
+    const { stderr } = await cli(['message', 'find', 'frozen', '-H', 'routing-key=a.b']);
+    expect(stderr).to.include('access.mode=write-only').and.not.include('acl add');
+  });
+
   it('sends all records with the same key to one partition, with -f and with -k', async () => {
     await topic('keyed', 4);
     await cli(['produce', 'keyed', '-f', '%k %v\\n'], 'a 1\nb 2\na 3\nc 4\na 5\n');

@@ -10,6 +10,7 @@ import { kafkaTopicSpecs } from '../kafka/kafka-overrides.ts';
 import { NO_LIMIT } from '../no-limit.ts';
 import { checkOverrides, type ConfigOverrides } from '../overrides.ts';
 import { REDACTED, type ConfigProblem, type ConfigSource } from '../problem.ts';
+import { accessModeSpecs } from './access-mode.ts';
 import { throttledReplicaSpecs } from './replication-throttle.ts';
 
 /** Maps each topic setting to the broker setting that it overrides. */
@@ -62,6 +63,7 @@ export const retentionGroupsOf = (value = ''): readonly string[] =>
 
 /** Topic settings that do not override a broker setting. */
 const topicOnlySpecs = {
+  ...accessModeSpecs,
   ...throttledReplicaSpecs,
   ...kafkaTopicSpecs,
   'search.index.enable': boolean(true, {
@@ -127,17 +129,28 @@ export function checkTopicOverrides(overrides: ConfigOverrides): readonly Config
   return checkOverrides(topicConfigs, overrides, { kind: 'dynamic-topic', where: 'topic config' }).problems;
 }
 
+/** Settings that would have no effect on what coordinators write. */
+const CLIENT_TOPIC_CONFIGS = Object.keys(accessModeSpecs);
+
 /** Retention would remove the state of groups and transactions from an internal topic, so only compaction is allowed. */
 export function checkInternalTopicOverrides(
   topic: string,
   overrides: ConfigOverrides,
 ): readonly ConfigProblem[] {
   const value = overrides.get('cleanup.policy');
-  if (!isInternalTopic(topic) || value === 'compact') return [];
+  if (!isInternalTopic(topic)) return [];
   const source: ConfigSource = { kind: 'dynamic-topic', where: 'topic config' };
+  const problems = CLIENT_TOPIC_CONFIGS.filter((name) => overrides.has(name)).map((name) => ({
+    name,
+    value: overrides.get(name)!,
+    source,
+    cause: `does not apply to the internal topic ${topic}`,
+    remedy: 'Remove it.',
+  }));
+  if (value === 'compact') return problems;
   const cause = `would delete the state of groups or transactions from ${topic}`;
   const remedy = 'Keep cleanup.policy=compact.';
-  return [{ name: 'cleanup.policy', value: value ?? 'delete', source, cause, remedy }];
+  return [...problems, { name: 'cleanup.policy', value: value ?? 'delete', source, cause, remedy }];
 }
 
 /**

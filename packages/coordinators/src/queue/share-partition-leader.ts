@@ -31,6 +31,7 @@ import {
   type Partition,
   acquiredBatchBytes,
   deliverableBatches,
+  checkReadable,
 } from '@tidemark/replica';
 import { DeliveryThrottle } from './delivery-throttle.ts';
 import { stateChangeOnLoad, applyStateChange, redeliveryStateChange } from './loaded-state.ts';
@@ -170,7 +171,8 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /** Locks records for the member and reads them. Returns nothing if none are available. They must not be sent before `confirm`. */
   async deliver(member: string, acquireOptions: AcquireOptions): Promise<AcquiredBatches | Failure> {
-    const error = await this.#ready(member, acquireOptions.endsFormerLocks);
+    const error =
+      (await this.#ready(member, acquireOptions.endsFormerLocks)) ?? checkReadable(this.partition);
     if (error !== undefined) return error;
     return this.#serialize(() => this.#read(member, acquireOptions));
   }

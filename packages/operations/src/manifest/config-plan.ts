@@ -1,15 +1,17 @@
 // Plans the settings of one topic or group.
 import type { ConfigResourceRef } from '@tidemark/client';
-import { PAUSED_CONFIG } from '@tidemark/config';
+import { PAUSED_CONFIG, ACCESS_MODE_CONFIG } from '@tidemark/config';
 import { isMoveSetting } from '../moves/reassignment-throttle.ts';
 import type { ManifestChange } from './manifest-change.ts';
 
 type Configs = Readonly<Record<string, string>>;
 
-/** Throttles and pauses belong to a running operation. A deployment must neither end them nor bring them back. */
+/** Throttles, pauses and access modes belong to a running operation. A deployment must neither end them nor bring them back. */
 export const withoutTemporarySettings = (configs: Configs = {}): Configs =>
   Object.fromEntries(
-    Object.entries(configs).filter(([name]) => name !== PAUSED_CONFIG && !isMoveSetting(name)),
+    Object.entries(configs).filter(
+      ([name]) => name !== PAUSED_CONFIG && name !== ACCESS_MODE_CONFIG && !isMoveSetting(name),
+    ),
   );
 
 /** The changes share one action, because some settings are valid only together. */

@@ -1,10 +1,14 @@
 // Copies records to another topic with all their fields. The offsets are assigned by the target topic.
 import { Consumer, Producer, type Admin, type ConsumerBatch, type TopicPartition } from '@tidemark/client';
+import { ACCESS_MODE_CONFIG } from '@tidemark/config';
 import { replicationFactorOf } from '../moves/reassignment-plan.ts';
 import { isMoveSetting } from '../moves/reassignment-throttle.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
 import { resolveReadRanges, type RangeOptions, type PartitionReadRange } from '../records/record-range.ts';
+
+/** With these settings, the target would reject the copies. */
+const NOT_COPIED: ReadonlySet<string> = new Set([ACCESS_MODE_CONFIG]);
 
 /**
  * Creates or checks the target topic and returns the partitions of the source. Fails if the target has fewer partitions, because records
@@ -24,7 +28,8 @@ export async function prepareTopicCopy(
     const [described] = await admin.describeConfigs([{ type: 'topic', name: source }]);
     if (described?.error !== undefined) throw described.error;
     const own = (described?.entries ?? []).filter(
-      ({ name, source: origin }) => origin === 'dynamic-topic' && !isMoveSetting(name),
+      ({ name, source: origin }) =>
+        origin === 'dynamic-topic' && !isMoveSetting(name) && !NOT_COPIED.has(name),
     );
     await admin.createTopic({
       name: target,

@@ -271,6 +271,7 @@ export class FetchSession {
         isolationLevel: entry.request.isolationLevel,
         maxBytes: Math.min(left, entry.request.maxBytes),
         atLeastOne: bytes === 0,
+        isForClient: true,
         lease,
       };
       let outcome = await readPartition(entry.partition, range);

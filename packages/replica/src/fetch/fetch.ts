@@ -166,6 +166,7 @@ export class FetchPath {
         isolationLevel,
         maxBytes: Math.min(request.maxBytes, left),
         atLeastOne: isFirst,
+        isForClient: true,
         lease,
       };
       const reading = readPartition(partition, range);

@@ -12,6 +12,7 @@ import {
 } from '@tidemark/core';
 import type { AbortedTransaction, CommittedResult, ReadResult } from '@tidemark/log';
 import { batchRecordCount, batchSizeBytes } from '@tidemark/record';
+import { checkReadable } from '../access-mode.ts';
 import type { Partition } from '../partition.ts';
 import type { FetchOutcome, PartitionAddress } from '../requests.ts';
 
@@ -25,6 +26,8 @@ export interface ReadRange {
   readonly maxBytes: number;
   /** Return at least one batch, even if it is larger than `maxBytes`. */
   readonly atLeastOne: boolean;
+  /** The records are sent to a client, so `access.mode` applies. */
+  readonly isForClient?: boolean;
   /** See `ReadOptions`. */
   readonly lease?: BufferLease | undefined;
 }
@@ -57,7 +60,9 @@ export function readableEnd({ highWatermark, log }: Partition, isolationLevel: I
 /** Returns a promise only if the data is not in memory. Most partitions of a fetch have nothing new, and are then read in one go. */
 export function readPartition(partition: Partition, range: ReadRange): FetchOutcome | Promise<FetchOutcome> {
   const named = { topic: partition.topic, topicId: partition.topicId, partition: partition.index };
-  const error = partition.checkLeader(range.currentLeaderEpoch);
+  const error =
+    partition.checkLeader(range.currentLeaderEpoch) ??
+    (range.isForClient === true ? checkReadable(partition) : undefined);
   if (error !== undefined) return fetchFailure(named, error, partition);
   const { highWatermark, log, leaderEpoch } = partition;
   const lastStableOffset = log.lastStableOffset(highWatermark);

@@ -15,6 +15,7 @@ import {
 } from '@tidemark/core';
 import { requestKinds, defaultPeerRequestLimits } from '@tidemark/quorum';
 import type { RecordHeader } from '@tidemark/record';
+import { checkAccessMode } from '../access-mode.ts';
 import { batchedCalls, leaderOf, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
 import { checkProducible } from './produce.ts';
@@ -42,14 +43,14 @@ export interface WriteIntent {
   readonly owner: Owner | undefined;
   /** The topic from which the content is copied. The owner must be allowed to read it. */
   readonly source?: TopicName | undefined;
+  /** Produce has accepted these records for this topic, so they are not validated again. */
+  readonly isAccepted?: boolean;
 }
 
 export interface InternalWrite extends WriteIntent {
   readonly partition: PartitionIndex;
   /** Returns one batch. Called only if the write is permitted and not throttled, and the partition has a leader. */
   readonly batch: () => Promise<Uint8Array | Failure>;
-  /** Produce has accepted these records for this topic, so they are not validated again. */
-  readonly isAccepted?: boolean;
   /** Bytes that the broker has added to the content. They do not count against `max.message.bytes`. */
   readonly addedBytes?: number;
 }
@@ -113,11 +114,14 @@ export class InternalProducer {
   }
 
   /** Why a write would not be attempted now. Charges nothing. */
-  check({ topicId, owner, source }: WriteIntent): FailedWrite | undefined {
-    const topic = this.#options.image().topicById(topicId)?.name;
+  check({ topicId, owner, source, isAccepted }: WriteIntent): FailedWrite | undefined {
+    const found = this.#options.image().topicById(topicId);
+    const topic = found?.name;
     if (topic === undefined) return retriable(failure('UNKNOWN_TOPIC_ID'));
-    const internal = checkProducible(topic);
-    if (internal !== undefined) return { type: 'rejected', scope: 'destination', error: internal };
+    // An earlier attempt may have stored accepted records. Only the leader knows that, and only until it forgets the producer.
+    const closed =
+      checkProducible(topic) ?? (isAccepted === true ? undefined : checkAccessMode(found, 'write'));
+    if (closed !== undefined) return { type: 'rejected', scope: 'destination', error: closed };
     if (owner === undefined) return undefined;
     const policy = this.#policy;
     if (policy === undefined)

@@ -24,6 +24,7 @@ import {
   type ValidatedBatch,
   type ValidationRules,
 } from '@tidemark/record';
+import { checkWritable } from '../access-mode.ts';
 import { offsetAfter, type SuccessfulAppend, type Partition } from '../partition.ts';
 import type { ProduceStage, ReplicaObserver } from '../replica-observer.ts';
 import type {
@@ -224,6 +225,8 @@ export class ProducePath {
     const valid =
       validated ?? this.validate(partition.settings, bytes, nowMs, addedBytes, production.headerRule);
     if (!valid.ok) return reject(valid);
+    const readOnly = checkWritable(partition, valid.batches);
+    if (readOnly !== undefined) return reject(readOnly);
     const sent = { bytes, batches: valid.batches };
     if (mayWait && jobs === undefined && this.jobAdmission?.isNeeded(partition, valid.batches) === true) {
       return this.jobAdmission
@@ -257,11 +260,12 @@ export class ProducePath {
     if (joining === undefined) return append();
     if (!(joining instanceof Promise)) return reject(joining);
     return joining.then((outcome) => {
-      // The role may have changed in the meantime.
+      // The role and the settings may have changed in the meantime.
       const rejectedNow =
         outcome() ??
         partition.checkLeader(request.currentLeaderEpoch) ??
-        partition.checkAppend(production.acks);
+        partition.checkAppend(production.acks) ??
+        checkWritable(partition, valid.batches);
       return rejectedNow === undefined ? append() : reject(rejectedNow);
     });
   }

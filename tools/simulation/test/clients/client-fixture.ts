@@ -107,6 +107,11 @@ export class ClientFixture {
     if (altered?.error !== undefined) throw altered.error;
   }
 
+  async configureTopic(name: string, changes: Readonly<Record<string, string | null>>): Promise<void> {
+    const [altered] = await this.admin.alterConfigs([{ resource: { type: 'topic', name }, changes }]);
+    if (altered?.error !== undefined) throw altered.error;
+  }
+
   /** The committed records of a topic. */
   async records(topic: string): Promise<readonly ConsumerRecord<Uint8Array, string>[]> {
     const config = { 'isolation.level': 'read_committed', 'auto.offset.reset': 'earliest' } as const;

@@ -1,6 +1,11 @@
 // AdminService.AlterConfigs: sets and removes dynamic configs incrementally. Configs that the request does not name keep their values.
 
-import { PAUSED_CONFIG, RATE_LIMIT_MAX_CONFIG, RATE_LIMIT_WINDOW_CONFIG } from '@tidemark/config';
+import {
+  PAUSED_CONFIG,
+  RATE_LIMIT_MAX_CONFIG,
+  RATE_LIMIT_WINDOW_CONFIG,
+  ACCESS_MODE_CONFIG,
+} from '@tidemark/config';
 import type { ConfigResource } from '@tidemark/controller';
 import { failure, type Failure, isFailure } from '@tidemark/core';
 import {
@@ -31,6 +36,12 @@ const restrictsDeliveries = ({ changes }: AlterConfigsResourceOutput): boolean =
       ? value?.trim().toLowerCase() === 'true'
       : value !== undefined && (name === RATE_LIMIT_MAX_CONFIG || name === RATE_LIMIT_WINDOW_CONFIG),
   );
+
+/** Settings that cause errors which clients do not retry. Their changes, too, are in force when the request returns. */
+const ADMISSION_CONFIGS: ReadonlySet<string> = new Set([ACCESS_MODE_CONFIG]);
+
+const changesAdmission = ({ metadata }: NodeContext, { changes }: AlterConfigsResourceOutput): boolean =>
+  metadata.image.allows('accessModes') && changes.some(({ name }) => ADMISSION_CONFIGS.has(name));
 
 function checked(resource: ConfigResourceOutput | null): ConfigResource | Failure {
   switch (resource?.type) {
@@ -103,7 +114,10 @@ export const alterConfigs = defineRequest({
       isFailure(response) ? response : { results: response.resources },
     );
     const awaited = request.resources.map(
-      (each, at) => !request.validateOnly && !isFailure(results[at]) && restrictsDeliveries(each),
+      (each, at) =>
+        !request.validateOnly &&
+        !isFailure(results[at]) &&
+        (restrictsDeliveries(each) || changesAdmission(context, each)),
     );
     const unconfirmed = awaited.includes(true) ? await waitForBrokersToApply(context, call) : undefined;
     return {

@@ -7,6 +7,7 @@ import {
   type ListDeadLettersResponse,
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
+import { checkReadableTopic } from '../../access/readable-topic.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -41,6 +42,8 @@ async function list(
   const { groupId, sourceTopic, maxCount, includeContent: withContent } = request;
   const address = checkJobRequest(context, call, request, withContent ? 'read' : 'describe');
   if (isFailure(address)) return address;
+  const writeOnly = withContent ? checkReadableTopic(context, address) : undefined;
+  if (writeOnly !== undefined) return writeOnly;
   const fromOffset = checkCount('max_count', maxCount, 0) ?? checkOffset(request.fromOffset, 'from_offset');
   if (isFailure(fromOffset)) return fromOffset;
   if (withContent) await waitForByteQuota(context, call, 'consumer_byte_rate');

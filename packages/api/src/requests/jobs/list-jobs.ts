@@ -11,6 +11,7 @@ import {
 } from '@tidemark/messages';
 import type { JobState } from '@tidemark/queue';
 import { onGroup } from '../../access/access-rule.ts';
+import { checkReadableTopic } from '../../access/readable-topic.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -46,6 +47,8 @@ async function list(
   const { groupId, endOffset = Infinity, maxCount } = request;
   const address = checkJobRequest(context, call, request, 'read');
   if (isFailure(address)) return address;
+  const writeOnly = checkReadableTopic(context, address);
+  if (writeOnly !== undefined) return writeOnly;
   const fromOffset = checkCount('max_count', maxCount, 1) ?? checkOffset(request.fromOffset, 'from_offset');
   if (isFailure(fromOffset)) return fromOffset;
   await waitForByteQuota(context, call, 'consumer_byte_rate');

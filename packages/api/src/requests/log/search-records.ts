@@ -11,6 +11,7 @@ import {
 } from '@tidemark/messages';
 import type { FoundRecord, PartitionAddress, RecordSearchRequest } from '@tidemark/replica';
 import { checkedByHandler } from '../../access/access-rule.ts';
+import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -38,7 +39,8 @@ export const searchRecords = defineRequest({
     }
     const [response] = await handlePartitions(
       [request],
-      (wire, address) => permission(wire) ?? accepted(wire, address, call),
+      (wire, address) =>
+        permission(wire) ?? checkReadableTopic(context, address) ?? accepted(wire, address, call),
       ([wanted]) => Promise.all([context.recordSearch.search(wanted!)]),
       (wire, page): SearchRecordsResponse => {
         const { topic, topicId, partition } = wire;

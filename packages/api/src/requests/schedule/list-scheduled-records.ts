@@ -3,6 +3,7 @@
 import { isFailure, type Failure, type Offset } from '@tidemark/core';
 import type { ListScheduledRecordsRequestOutput, ListScheduledRecordsResponse } from '@tidemark/messages';
 import { onTopics } from '../../access/access-rule.ts';
+import { checkReadableTopic } from '../../access/readable-topic.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { waitForByteQuota } from '../../quotas/byte-quota-wait.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -33,6 +34,8 @@ export const listScheduledRecords = defineRequest({
         wire,
         destination,
       ): Promise<{ readonly records: readonly object[]; readonly topicId?: string } | Failure> => {
+        const writeOnly = includeContent ? checkReadableTopic(context, destination) : undefined;
+        if (writeOnly !== undefined) return writeOnly;
         const fromOffset = Math.max(0, wire.fromOffset) as Offset;
         const request = { destination, fromOffset, maxCount };
         const listed = await callScheduleCoordinator(context, 'list', request, { records: [] });

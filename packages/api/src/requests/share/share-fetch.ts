@@ -10,6 +10,7 @@ import {
   type ShareFetchResponseData,
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
+import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -49,7 +50,9 @@ export const shareFetch = defineRequest({
     const results = await handlePartitions(
       request.partitions,
       (wire, address): SharePartitionLeader | Failure =>
-        permission(wire) ?? context.sharePartitions.find(groupId, address),
+        permission(wire) ??
+        checkReadableTopic(context, address) ??
+        context.sharePartitions.find(groupId, address),
       async (partitions) => {
         const fetching = context.sharePartitions.fetch({
           partitions,

@@ -1,5 +1,6 @@
 // Implements `tidemark topic ...`. Commands for several topics show the outcome of each one. The first error determines the exit code.
 import type { RetentionGroupInfo } from '@tidemark/client';
+import { ACCESS_MODE_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 import {
   inspectTopic,
@@ -169,6 +170,7 @@ export async function describeTopic(
     inspectTopic(admin, name!),
   );
   const overrides = configs.filter(({ source }) => source === 'dynamic-topic');
+  const accessMode = overrides.find((each) => each.name === ACCESS_MODE_CONFIG)?.value;
   const shownConfigs = options.configs === true ? configs : overrides;
   const document = {
     ...topicRow(topic),
@@ -189,6 +191,7 @@ export async function describeTopic(
         ['topic-id', topic.topicId],
         ['partitions', rows.length],
         ['replicas', document.replicationFactor],
+        ...(accessMode === undefined ? [] : [['access', accessMode] as const]),
       ]) + holds.map((hold) => hangingIndent('RETENTION   ', holdText(hold))).join(''),
       renderTable(rows, partitionColumns, { wide }),
       shownConfigs.length === 0 ? '' : renderTable(shownConfigs, configColumns, { wide }),
