@@ -125,6 +125,7 @@ describe('produce codec', () => {
                   onDisk: true,
                   duplicate: false,
                   duplicateJobs: isr,
+                  invalidRecords: isr,
                   currentLeader: { leaderId: -1, leaderEpoch: 7 },
                 },
               ],

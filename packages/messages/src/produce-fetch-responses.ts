@@ -18,7 +18,7 @@ export interface ProducePartitionResponse {
   readonly duplicate: boolean;
   /** The records that were dropped because their job ID is taken, by their index in the request. */
   readonly duplicateJobs?: readonly number[];
-  /** The records for which the batch was rejected, by their index in it. Only Kafka's protocol reports them. */
+  /** The records for which the batch was rejected, by their index in it. */
   readonly invalidRecords?: readonly number[];
   readonly currentLeader?: LeaderHintData;
 }

@@ -34,6 +34,8 @@ export class PartitionQueue {
   isDue = false;
   /** The broker that the in-flight batches were sent to. */
   leaderId = -1;
+  /** Rejected records have left a gap in the sequence numbers of this epoch, which the leader will report. */
+  hasSequenceGap = false;
   /** Delays the next attempt after an error. */
   readonly backoff = new LeaderBackoff();
   #closed: ProducerBatch[] = [];
@@ -272,6 +274,7 @@ export class PartitionQueue {
     const from = this.#resetFrom;
     if (from === undefined) return;
     if (this.#closed.some((batch) => batch.identity !== undefined && batch.ordinal < from)) return;
+    this.hasSequenceGap = false;
     this.#resetFrom = undefined;
     this.#isKnown = false;
     this.#nextSequence = 0;

@@ -1,6 +1,13 @@
 // Decides what happens to batches after a produce request: complete, fail, split or retry, with the same or new sequence numbers.
 // Synchronous and free of I/O.
-import { invariant, partitionName, TidemarkError, type Clock, type ErrorName } from '@tidemark/core';
+import {
+  invariant,
+  partitionName,
+  TidemarkError,
+  type Clock,
+  type ErrorName,
+  type Failure,
+} from '@tidemark/core';
 import { failureFromDetail } from '@tidemark/grpc';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
@@ -29,8 +36,8 @@ export interface ProduceResponseHandlerOptions {
   ) => void;
   /** The batch has left the queue's window. Its memory can be reused. */
   readonly onReleased: (batch: ProducerBatch) => void;
-  /** Splits a batch that is too large into two. */
-  readonly split: (batch: ProducerBatch) => readonly ProducerBatch[];
+  /** See `splitBatch`. */
+  readonly split: (batch: ProducerBatch, second?: ReadonlySet<number>) => readonly ProducerBatch[];
   /** The queue has batches to retry. */
   readonly onGivenBack: (queue: PartitionQueue) => void;
 }
@@ -113,9 +120,34 @@ export class ProduceResponseHandler {
       this.#succeedAll(entry, result, result.duplicateJobs);
       return;
     }
+    if (this.#failRecords(entry, result.invalidRecords, failed)) return;
     const hint = result.currentLeader;
     const learned = hint !== null && metadata.learnLeader(result, hint);
     this.#failedAll(entry, TidemarkError.from(failed), result.error?.retriable === true, learned);
+  }
+
+  /**
+   * Fails only the records that the leader has named, and resends the others. Returns false if the error concerns whole batches, as it always does
+   * in a transaction.
+   */
+  #failRecords({ queue, batches }: SentBatches, indexes: readonly number[], failed: Failure): boolean {
+    const { identity, split, onSettled, onReleased, onGivenBack } = this.#options;
+    if (indexes.length === 0 || identity?.isTransactional === true) return false;
+    queue.hasSequenceGap = true;
+    const [batch, ...later] = batches as [ProducerBatch, ...ProducerBatch[]];
+    const invalid = new Set(indexes.filter((index) => index >= 0 && index < batch.recordCount));
+    if (batch.settled || invalid.size === 0 || invalid.size === batch.recordCount) return false;
+    const [rest, rejected] = split(batch, invalid) as [ProducerBatch, ProducerBatch];
+    // An earlier attempt may still arrive, and be valid by then. With the same first sequence number, only one of the two can be stored.
+    shareSequence(batch, [rest]);
+    rest.attempts = batch.attempts;
+    queue.replace(batch, [rest]);
+    for (const each of later) queue.reenqueue(each);
+    onSettled(rejected, undefined, TidemarkError.from(failed));
+    onReleased(rejected);
+    onReleased(batch);
+    onGivenBack(queue);
+    return true;
   }
 
   /** The batches were appended consecutively. */
@@ -189,7 +221,8 @@ export class ProduceResponseHandler {
       if (!batch.settled) this.#options.onSettled(batch, undefined, error);
       this.#options.onReleased(batch);
     } else {
-      this.#pause(queue, atOnce || this.leadsElsewhere(queue));
+      const isExpected = queue.hasSequenceGap && error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER';
+      if (!isExpected) this.#pause(queue, atOnce || this.leadsElsewhere(queue));
       queue.reenqueue(batch);
       this.#options.onGivenBack(queue);
     }
@@ -231,7 +264,7 @@ function leaveSequence({ queue, batch }: SentBatch, verdict: ProduceErrorAction)
   return verdict === 'fail' ? queue.abandonSequence(batch) : queue.resetSequence(batch);
 }
 
-/** The parts have as many records as the batch, so together they take its sequence numbers. */
+/** The parts take the sequence numbers of the batch, in order. */
 function shareSequence({ identity }: ProducerBatch, parts: readonly ProducerBatch[]): void {
   if (identity === undefined) return;
   let { baseSequence } = identity;

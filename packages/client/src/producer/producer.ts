@@ -171,7 +171,7 @@ export class Producer<K = Bytes, V = Bytes> {
       metrics,
       onSettled: (batch, receipt, error) => this.#settled(batch, receipt, error),
       onReleased: (batch) => this.#released(batch),
-      split: (batch) => this.#split(batch),
+      split: (batch, second) => this.#split(batch, second),
     });
     this.#undelivered = new UndeliveredBatches({
       clock,
@@ -468,9 +468,12 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#onSpaceAvailable.clear();
   }
 
-  #split(batch: ProducerBatch): readonly ProducerBatch[] {
-    const parts = splitBatch(batch, this.#codecs, (topicPartition, capacityBytes) =>
-      this.#accumulator.newBatch({ ...topicPartition, capacityBytes }),
+  #split(batch: ProducerBatch, second?: ReadonlySet<number>): readonly ProducerBatch[] {
+    const parts = splitBatch(
+      batch,
+      this.#codecs,
+      (topicPartition, capacityBytes) => this.#accumulator.newBatch({ ...topicPartition, capacityBytes }),
+      second,
     );
     this.#flushes.split(batch, parts);
     return parts;

@@ -201,6 +201,7 @@ function writeProduceResponse(writer: MessageWriter, response: ProduceResponseDa
     nested.bool(11, result.duplicate);
     if (result.currentLeader !== undefined) writeLeaderHint(nested, 12, result.currentLeader);
     if (result.duplicateJobs !== undefined) nested.packedInts(13, result.duplicateJobs);
+    if (result.invalidRecords !== undefined) nested.packedInts(14, result.invalidRecords);
     writer.message(1, nested);
   }
   writer.int(2, response.throttleMs);

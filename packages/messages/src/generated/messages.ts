@@ -3054,6 +3054,7 @@ export interface ProducePartitionResult {
   'duplicate'?: (boolean);
   'currentLeader'?: (LeaderHint | null);
   'duplicateJobs'?: (number)[];
+  'invalidRecords'?: (number)[];
 }
 
 export interface ProducePartitionResultOutput {
@@ -3070,6 +3071,7 @@ export interface ProducePartitionResultOutput {
   'duplicate': (boolean);
   'currentLeader': (LeaderHintOutput | null);
   'duplicateJobs': (number)[];
+  'invalidRecords': (number)[];
 }
 
 export interface ProduceRecordsRequest {
