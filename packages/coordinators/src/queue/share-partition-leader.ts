@@ -18,13 +18,12 @@ import {
 } from '@tidemark/core';
 import {
   DEFAULT_PRIORITY,
-  SharePartition,
+  type SharePartition,
   type Acknowledgement,
   type AcquiredRange,
   type MemberLeaveReason,
   type SharePartitionSettings,
   type SharePartitionStatus,
-  type ShareSnapshot,
 } from '@tidemark/queue';
 import {
   type PartitionWatcher,
@@ -34,7 +33,6 @@ import {
   checkReadable,
 } from '@tidemark/replica';
 import { DeliveryThrottle } from './delivery-throttle.ts';
-import { stateChangeOnLoad, applyStateChange, redeliveryStateChange } from './loaded-state.ts';
 import { PendingDeadLetters, type PausedDeadLetters } from './pending-dead-letters.ts';
 import { checkRedeliverable } from './redelivery-check.ts';
 import type {
@@ -49,6 +47,7 @@ import type {
 } from './share-leader-types.ts';
 import { ShareRecordReader } from './share-record-reader.ts';
 import { LOW_MEMORY_LIMITS, withPriorities, type ShareGroupSettings } from './share-settings.ts';
+import { ShareStateStore } from './share-state-store.ts';
 
 /** A request looks for records for this time before others have their turn, in ms. */
 const READ_MS = 100;
@@ -60,13 +59,13 @@ const NOTHING: AcquiredBatches = { acquired: [], parts: [], sizeBytes: 0, locked
 export class SharePartitionLeader implements PartitionWatcher {
   readonly #options: SharePartitionLeaderOptions;
   readonly #sleeper: Sleeper;
+  readonly #store: ShareStateStore;
   readonly #reader: ShareRecordReader;
   readonly #throttle: DeliveryThrottle;
   readonly #timer: DeadlineTimer;
   /** Resolves when the state is loaded, or with the reason why it cannot be. */
   readonly #loaded: Promise<Failure | undefined>;
   #records: SharePartition | undefined;
-  #state: ShareSnapshot | undefined;
   #deadLetters: PendingDeadLetters | undefined;
   /** Members since whose first request the state cannot have been replaced, because that needs a group without members. */
   readonly #members = new Set<string>();
@@ -75,13 +74,8 @@ export class SharePartitionLeader implements PartitionWatcher {
   #ended: Failure | undefined;
   /** Members read one after the other, so that no two of them read the same records. */
   #queueTail: Promise<unknown> = Promise.resolve();
-  /** Responses that wait until the state is stored. */
-  #pending: ((outcome: Failure | undefined) => void)[] = [];
-  #isStoring = false;
   readonly #cancellations: (() => Promise<CancelOutcome | Failure>)[] = [];
   #pendingCancel: Promise<readonly (CancelOutcome | Failure)[]> | undefined;
-  /** Offsets of finished records that are to be delivered again. */
-  #redelivered: number[] = [];
   /** Members that wait for records, in the order of their requests. */
   readonly #waiting = new Set<() => void>();
   #usedAtMs: number;
@@ -94,6 +88,13 @@ export class SharePartitionLeader implements PartitionWatcher {
     const { clock, onFatal } = options;
     this.#options = options;
     this.#sleeper = new Sleeper(clock);
+    this.#store = new ShareStateStore({
+      ...options,
+      sleeper: this.#sleeper,
+      time: () => this.#time,
+      settings: () => this.#settings,
+      end: (why) => this.end(why),
+    });
     this.#reader = new ShareRecordReader({ ...options, settings: () => this.#groupSettings });
     this.#throttle = new DeliveryThrottle({
       ...options,
@@ -165,7 +166,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Whether the partition was not used since then, and has no records that need attention. */
   isIdleSince(atMs: number): boolean {
     const { locked = 0, waiting = 0, dead = 0 } = this.status ?? {};
-    const isUsed = locked + waiting + dead > 0 || this.#isStoring || this.#waiting.size > 0;
+    const isUsed = locked + waiting + dead > 0 || this.#store.isStoring || this.#waiting.size > 0;
     return this.#usedAtMs < atMs && !isUsed;
   }
 
@@ -201,7 +202,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Resolves with the delivery when it is stored, or without records if the member has gone meanwhile. */
   async confirm(member: string, delivery: AcquiredBatches): Promise<AcquiredBatches | Failure> {
     if (delivery.acquired.length === 0) return delivery;
-    const failed = await this.#stored();
+    const failed = await this.#store.stored();
     if (!this.#unconfirmed.delete(delivery)) return failed ?? NOTHING;
     if (failed === undefined) return delivery;
     this.takeBack(member, delivery.acquired);
@@ -230,7 +231,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#changed();
     if (failed !== undefined) return failed;
     this.#throttle.acknowledged(acknowledgements);
-    const unstored = await this.#stored();
+    const unstored = await this.#store.stored();
     if (unstored === undefined || !acknowledgements.some(({ types }) => types.includes('release')))
       return unstored;
     // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
@@ -244,18 +245,14 @@ export class SharePartitionLeader implements PartitionWatcher {
    * `SharePartition.checkRedelivery`. The state is loaded again afterwards. Members keep their records.
    */
   async redeliver(offsets: readonly number[]): Promise<Failure | undefined> {
-    const failed = await this.#inTime((resolve) => void this.#loaded.then(resolve));
+    const failed = await this.#store.inTime(this.#loaded);
     if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended;
     const records = this.#records!;
     records.settings = this.#settings;
     if (records.needsPriorities) await this.#serialize(() => this.#reader.lookAhead(records, READ_BYTES));
-    const error =
-      (await checkRedeliverable(this.#options.partition, this.#reader, offsets)) ??
-      this.ended ??
-      records.checkRedelivery([...this.#redelivered, ...offsets]);
-    if (error !== undefined) return error;
-    this.#redelivered.push(...records.finishedOf(offsets));
-    return this.#stored();
+    return (
+      (await checkRedeliverable(this.partition, this.#reader, offsets)) ?? this.#store.redeliver(offsets)
+    );
   }
 
   /** Does what needs no member: loads the state, which writes pending dead letters, and looks for records that expire. */
@@ -271,7 +268,7 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   /** Does not change the state of the record. */
   async describe(offset: number): Promise<DescribedRecord | Failure> {
-    const failed = await this.#inTime((resolve) => void this.#loaded.then(resolve));
+    const failed = await this.#store.inTime(this.#loaded);
     if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
     const { deadlineMs, ...described } = this.#records!.describe(offset);
     const { pausedDeadLetters } = this;
@@ -287,8 +284,8 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Until `deadlineMs`, it inspects the records whose state is not certain without that. */
   async observe(deadlineMs: number): Promise<ObservedRecords | Failure> {
     const { clock } = this.#options;
-    const checked = this.#loaded.then((failed) => failed ?? this.#checkState());
-    const failed = await this.#inTime((resolve) => void checked.then(resolve));
+    const checked = this.#loaded.then((failed) => failed ?? this.#store.check());
+    const failed = await this.#store.inTime(checked);
     if (failed !== undefined) return failed;
     const records = this.#records!;
     records.settings = this.#settings;
@@ -306,9 +303,9 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   async progress(): Promise<RecordProgress | Failure> {
     const checked = this.#loaded.then(
-      (failed) => failed ?? (this.#members.size > 0 ? undefined : this.#checkState()),
+      (failed) => failed ?? (this.#members.size > 0 ? undefined : this.#store.check()),
     );
-    const failed = await this.#inTime((resolve) => void checked.then(resolve));
+    const failed = await this.#store.inTime(checked);
     if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
     const records = this.#records!;
     records.settings = this.#settings;
@@ -341,7 +338,7 @@ export class SharePartitionLeader implements PartitionWatcher {
       return Promise.all(this.#cancellations.splice(0).map((each) => each()));
     });
     const outcome = (await this.#pendingCancel)[at]!;
-    return isFailure(outcome) ? outcome : ((await this.#stored()) ?? outcome);
+    return isFailure(outcome) ? outcome : ((await this.#store.stored()) ?? outcome);
   }
 
   /** The member has not received these records. */
@@ -424,7 +421,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     this.#sleeper.close();
     this.#timer.cancel();
     this.#throttle.close();
-    for (const respond of this.#pending.splice(0)) respond(why);
+    this.#store.close(why);
     while (this.#waiting.size > 0) this.wakeNext();
     this.#options.onEnd();
   }
@@ -453,47 +450,32 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   async #load(): Promise<Failure | undefined> {
-    const { id, partition, leading, states, deadLetters, onFatal } = this.#options;
-    const state = await states.read(id, leading.leaderEpoch, this.#sleeper);
-    if (this.#ended !== undefined) return this.#ended;
-    if (isFailure(state)) {
-      this.end(state);
-      return state;
-    }
-    // Writes need only the epochs.
-    this.#state = { ...state, batches: [], pages: undefined } as ShareSnapshot;
-    const change = stateChangeOnLoad(state, partition.highWatermark, partition.log.logEndOffset);
-    const failed = change && (await states.write(id, state, change, this.#sleeper));
-    const cancelled = failed ?? (this.#options.cancelled && (await this.#options.cancelled())) ?? [];
-    if (isFailure(cancelled)) this.end(cancelled);
-    if (isFailure(cancelled) || this.ended !== undefined) return this.ended;
-    this.#records = new SharePartition(applyStateChange(state, change), this.#settings, this.#time);
-    this.#records.logStartMoved(partition.log.logStartOffset);
-    for (const { firstOffset, lastOffset } of cancelled) {
-      this.#records.cancel(firstOffset, Math.min(lastOffset, partition.log.logEndOffset - 1));
-    }
+    const { id, partition, deadLetters, onFatal } = this.#options;
+    const records = await this.#store.load();
+    if (isFailure(records)) this.end(records);
+    if (isFailure(records) || this.#ended !== undefined) return this.#ended;
+    this.#records = records;
     this.#deadLetters = new PendingDeadLetters({
-      records: this.#records,
+      records,
       origin: { groupId: id.groupId, partition },
       sleeper: this.#sleeper,
       writer: deadLetters,
       onFatal,
       topic: () => this.#deadLetterTopic,
-      stored: () => this.#stored(),
+      stored: () => this.#store.stored(),
       clock: this.#options.clock,
       onError: this.#options.onError,
     });
     partition.watch(this);
-    if (cancelled.length > 0) this.#unlocked();
-    else this.#changed();
+    this.#changed();
     return undefined;
   }
 
   async #ready(member: string, endsFormerLocks = false): Promise<Failure | undefined> {
     this.#usedAtMs = this.#options.clock.monotonicMs();
     if (!this.#members.has(member)) {
-      const checked = this.#loaded.then((failed) => failed ?? this.#checkState());
-      const failed = await this.#inTime((resolve) => void checked.then(resolve));
+      const checked = this.#loaded.then((failed) => failed ?? this.#store.check());
+      const failed = await this.#store.inTime(checked);
       if (failed !== undefined) return failed;
       if (endsFormerLocks && !this.#members.has(member)) this.memberGone(member, 'closed');
       this.#members.add(member);
@@ -501,20 +483,6 @@ export class SharePartitionLeader implements PartitionWatcher {
     const failed = this.#ended;
     if (failed === undefined) this.#records!.settings = this.#settings;
     return failed;
-  }
-
-  /** An operator may have changed the offsets of the group since the state was loaded. */
-  async #checkState(): Promise<Failure | undefined> {
-    const { id, states } = this.#options;
-    const state = await states.committed(id, this.#sleeper);
-    if (this.#ended !== undefined) return this.#ended;
-    const known = this.#state!;
-    const isSame =
-      !isFailure(state) &&
-      state.stateEpoch === known.stateEpoch &&
-      state.createTimestampMs === known.createTimestampMs;
-    if (!isSame) this.end(isFailure(state) ? state : failure('FENCED_STATE_EPOCH'));
-    return this.ended;
   }
 
   #serialize<T>(read: () => Promise<T>): Promise<T> {
@@ -570,7 +538,7 @@ export class SharePartitionLeader implements PartitionWatcher {
         return delivery;
       }
       // The next leader continues here. No response depends on it.
-      if (records.settings.inspection !== undefined) void this.#stored();
+      if (records.settings.inspection !== undefined) void this.#store.stored();
       // There may be records behind control batches, or behind records that the filter passed over.
       if (records.nextOffset === firstOffset) return NOTHING;
       if (clock.monotonicMs() >= endMs) {
@@ -592,55 +560,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     onError(failure('POLICY_VIOLATION', message), `delivering ${name} to share group ${id.groupId}`);
   }
 
-  /** Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. */
-  #stored(): Promise<Failure | undefined> {
-    if (this.#ended !== undefined) return Promise.resolve(this.#ended);
-    const { clock, onFatal } = this.#options;
-    return this.#inTime((resolve) => {
-      this.#pending.push(resolve);
-      if (this.#isStoring) return;
-      this.#isStoring = true;
-      // At the end of the event loop's turn, so that the acknowledgements and the delivery of a request are written together.
-      clock.setTimer(0, () => void this.#store().catch(onFatal));
-    });
-  }
-
-  /** Resolves with the outcome that `start` reports, or with REQUEST_TIMED_OUT. */
-  #inTime(start: (resolve: (outcome: Failure | undefined) => void) => void): Promise<Failure | undefined> {
-    const { clock, writeTimeoutMs } = this.#options;
-    return new Promise((resolve) => {
-      const timer = clock.setTimer(writeTimeoutMs, () => resolve(TOO_LATE));
-      start((outcome) => {
-        timer.cancel();
-        resolve(outcome);
-      });
-    });
-  }
-
-  /** Writes changes one after the other. Those that arrive during a write are written together. */
-  async #store(): Promise<void> {
-    const { id, states } = this.#options;
-    while (this.#pending.length > 0) {
-      const records = this.#records!;
-      let change = records.takeChanges(this.#time);
-      const redelivered = records.finishedOf(this.#redelivered.splice(0));
-      if (redelivered.length > 0) {
-        change = redeliveryStateChange(change ?? { ...records.completion, batches: [] }, redelivered);
-      }
-      const responses = this.#pending;
-      this.#pending = [];
-      const failed = change && (await states.write(id, this.#state!, change, this.#sleeper));
-      if (failed !== undefined) this.end(failed);
-      for (const respond of responses) respond(failed && this.#ended);
-      if (redelivered.length > 0) this.end(RELOADING);
-    }
-    this.#isStoring = false;
-  }
-
   /** No response depends on this, but without it, the next leader would keep the locks. */
   #unlocked(): void {
     this.#changed();
-    if (this.#records !== undefined) void this.#stored();
+    if (this.#records !== undefined) void this.#store.stored();
   }
 
   /** After every change: sets the next deadline, and wakes a member if it can get records. */
@@ -657,10 +580,3 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (this.isStalled) this.#logStall();
   }
 }
-
-/** Kafka's clients repeat a request after this error. */
-const RELOADING = failure('NOT_LEADER_OR_FOLLOWER', 'the state of the share group is loaded again');
-const TOO_LATE = failure(
-  'REQUEST_TIMED_OUT',
-  'the state of the share group could not be read or stored within share.coordinator.write.timeout.ms',
-);

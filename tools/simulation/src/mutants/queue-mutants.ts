@@ -13,15 +13,15 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'an acknowledgement of a queue is confirmed before it is stored',
     file: 'coordinators/dist/queue/share-partition-leader.js',
-    find: 'const unstored = await this.#stored();',
-    replace: 'void this.#stored(); const unstored = undefined;',
+    find: 'const unstored = await this.#store.stored();',
+    replace: 'void this.#store.stored(); const unstored = undefined;',
     expected: ['finished-record-delivered'],
   },
   {
     name: 'records are sent before their delivery is stored',
     file: 'coordinators/dist/queue/share-partition-leader.js',
-    find: 'const failed = await this.#stored();',
-    replace: 'void this.#stored(); const failed = undefined;',
+    find: 'const failed = await this.#store.stored();',
+    replace: 'void this.#store.stored(); const failed = undefined;',
     expected: ['delivery-not-counted', 'record-locked-twice'],
   },
   {

@@ -1,0 +1,147 @@
+// The stored state of one share partition, as its leader uses it: loaded once, and then changed by one write at a time.
+//
+// Contract: every call settles. After a failed write, or when the state was replaced, `end` is called, and the owner must call `close`.
+
+import type { Sleeper } from '@tidemark/async';
+import { failure, isFailure, type Failure, type ShardTime } from '@tidemark/core';
+import { SharePartition, type SharePartitionSettings, type ShareSnapshot } from '@tidemark/queue';
+import { applyStateChange, redeliveryStateChange, stateChangeOnLoad } from './loaded-state.ts';
+import type { SharePartitionLeaderOptions } from './share-leader-types.ts';
+
+export interface ShareStateStoreOptions extends Pick<
+  SharePartitionLeaderOptions,
+  'cancelled' | 'clock' | 'id' | 'leading' | 'onFatal' | 'partition' | 'states' | 'writeTimeoutMs'
+> {
+  readonly sleeper: Sleeper;
+  readonly time: () => ShardTime;
+  readonly settings: () => SharePartitionSettings;
+  /** The state in memory must not be used any more. */
+  readonly end: (why: Failure) => void;
+}
+
+type Respond = (outcome: Failure | undefined) => void;
+
+/** Kafka's clients repeat a request after this error. */
+const RELOADING = failure('NOT_LEADER_OR_FOLLOWER', 'the state of the share group is loaded again');
+const TOO_LATE = failure(
+  'REQUEST_TIMED_OUT',
+  'the state of the share group could not be read or stored within share.coordinator.write.timeout.ms',
+);
+
+export class ShareStateStore {
+  readonly #options: ShareStateStoreOptions;
+  #records: SharePartition | undefined;
+  /** Without batches: writes need only the epochs. */
+  #state: ShareSnapshot | undefined;
+  /** Responses that wait until the state is stored. */
+  #pending: Respond[] = [];
+  #isStoring = false;
+  /** Offsets of finished records that are to be delivered again. */
+  readonly #redelivered: number[] = [];
+  #closed: Failure | undefined;
+
+  constructor(options: ShareStateStoreOptions) {
+    this.#options = options;
+  }
+
+  get isStoring(): boolean {
+    return this.#isStoring;
+  }
+
+  /** Call this once. */
+  async load(): Promise<SharePartition | Failure> {
+    const { id, partition, leading, states, sleeper, settings, time } = this.#options;
+    const state = await states.read(id, leading.leaderEpoch, sleeper);
+    if (this.#closed !== undefined) return this.#closed;
+    if (isFailure(state)) return state;
+    this.#state = { ...state, batches: [], pages: undefined } as ShareSnapshot;
+    const change = stateChangeOnLoad(state, partition.highWatermark, partition.log.logEndOffset);
+    const failed = change && (await states.write(id, state, change, sleeper));
+    const cancelled = failed ?? (this.#options.cancelled && (await this.#options.cancelled())) ?? [];
+    if (isFailure(cancelled)) return cancelled;
+    const records = new SharePartition(applyStateChange(state, change), settings(), time());
+    this.#records = records;
+    records.logStartMoved(partition.log.logStartOffset);
+    for (const { firstOffset, lastOffset } of cancelled) {
+      records.cancel(firstOffset, Math.min(lastOffset, partition.log.logEndOffset - 1));
+    }
+    if (cancelled.length > 0) void this.stored();
+    return records;
+  }
+
+  /** Fails if an operator has changed the offsets of the group since the state was loaded. */
+  async check(): Promise<Failure | undefined> {
+    const { id, states, sleeper, end } = this.#options;
+    const state = await states.committed(id, sleeper);
+    const known = this.#state!;
+    const isSame =
+      !isFailure(state) &&
+      state.stateEpoch === known.stateEpoch &&
+      state.createTimestampMs === known.createTimestampMs;
+    if (!isSame) end(isFailure(state) ? state : failure('FENCED_STATE_EPOCH'));
+    return this.#closed;
+  }
+
+  /** Resolves when everything that has changed so far is stored. After REQUEST_TIMED_OUT the outcome is unknown. */
+  stored(): Promise<Failure | undefined> {
+    if (this.#closed !== undefined) return Promise.resolve(this.#closed);
+    const { clock, onFatal } = this.#options;
+    return this.#withTimeout((resolve) => {
+      this.#pending.push(resolve);
+      if (this.#isStoring) return;
+      this.#isStoring = true;
+      // At the end of the event loop's turn, so that the acknowledgements and the delivery of a request are written together.
+      clock.setTimer(0, () => void this.#store().catch(onFatal));
+    });
+  }
+
+  /** Stores finished records as available, after which the state has to be loaded again. See `SharePartition.checkRedelivery` for the errors. */
+  redeliver(offsets: readonly number[]): Promise<Failure | undefined> {
+    const records = this.#records!;
+    const error = this.#closed ?? records.checkRedelivery([...this.#redelivered, ...offsets]);
+    if (error !== undefined) return Promise.resolve(error);
+    this.#redelivered.push(...records.finishedOf(offsets));
+    return this.stored();
+  }
+
+  /** Resolves with the outcome of a read, or with REQUEST_TIMED_OUT. */
+  inTime(read: Promise<Failure | undefined>): Promise<Failure | undefined> {
+    return this.#withTimeout((resolve) => void read.then(resolve));
+  }
+
+  close(why: Failure): void {
+    this.#closed = why;
+    for (const respond of this.#pending.splice(0)) respond(why);
+  }
+
+  #withTimeout(start: (resolve: Respond) => void): Promise<Failure | undefined> {
+    const { clock, writeTimeoutMs } = this.#options;
+    return new Promise((resolve) => {
+      const timer = clock.setTimer(writeTimeoutMs, () => resolve(TOO_LATE));
+      start((outcome) => {
+        timer.cancel();
+        resolve(outcome);
+      });
+    });
+  }
+
+  /** Writes changes one after the other. Changes that arrive during a write are written together. */
+  async #store(): Promise<void> {
+    const { id, states, sleeper, time, end } = this.#options;
+    while (this.#pending.length > 0) {
+      const records = this.#records!;
+      let change = records.takeChanges(time());
+      const redelivered = records.finishedOf(this.#redelivered.splice(0));
+      if (redelivered.length > 0) {
+        change = redeliveryStateChange(change ?? { ...records.completion, batches: [] }, redelivered);
+      }
+      const responses = this.#pending;
+      this.#pending = [];
+      const failed = change && (await states.write(id, this.#state!, change, sleeper));
+      if (failed !== undefined) end(failed);
+      for (const respond of responses) respond(failed && this.#closed);
+      if (redelivered.length > 0) end(RELOADING);
+    }
+    this.#isStoring = false;
+  }
+}
