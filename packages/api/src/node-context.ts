@@ -8,6 +8,7 @@ import type { MetadataNode } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
 import type { ReplicaManager } from '@tidemark/replica';
 import type { Authorizer } from './access/authorizer.ts';
+import type { ClientConnections } from './connections/client-connections.ts';
 import type { RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
 import type { FetchReaders } from './requests/log/fetch-readers.ts';
@@ -36,6 +37,7 @@ export interface NodeContext {
   readonly quotas: ClientQuotas;
   /** Measures produce and fetch traffic by partition and client. */
   readonly traffic: TrafficMeter;
+  readonly connections: ClientConnections;
   /** Undefined if the node has no real disk. Rejects with the file system's error. */
   readonly logDirSpace?: (() => Promise<LogDirSpace>) | undefined;
   /** Returns the address in the notation in which callers' addresses are compared with ACLs, or undefined if it is no IP address. */

@@ -3,6 +3,7 @@
 
 import { setMaxListeners } from 'node:events';
 import {
+  ClientConnections,
   ClientQuotas,
   FetchReaders,
   forwardedRequests,
@@ -97,6 +98,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     authorizer: authorizerOf({ config, metadata }),
     quotas,
     traffic: new TrafficMeter(clock),
+    connections: new ClientConnections(self, clock),
     canonicalAddress,
     version: VERSION,
     listenerName: 'CLIENT',

@@ -240,6 +240,13 @@ const cases: Readonly<Record<string, Case>> = {
     CLUSTER,
   ),
   'AdminService/DescribeTraffic': on(adminService.DescribeTraffic, {}, onCluster('describe'), CLUSTER),
+  'AdminService/ListConnections': on(adminService.ListConnections, {}, onCluster('describe'), CLUSTER),
+  'AdminService/CloseConnection': on(
+    adminService.CloseConnection,
+    { id: 'none' },
+    onCluster('alter'),
+    CLUSTER,
+  ),
   'AdminService/DescribeLogDirs': on(adminService.DescribeLogDirs, {}, onCluster('describe'), CLUSTER),
   'AdminService/UnregisterBroker': on(
     adminService.UnregisterBroker,

@@ -53,6 +53,7 @@ describe('command line', () => {
       'transaction',
       'top',
       'disk',
+      'connection',
       'quorum',
       'debug',
       'log',
@@ -184,7 +185,7 @@ describe('completion', () => {
   };
 
   it('suggests commands, subcommands and options with the typed prefix', async () => {
-    expect(await words('co')).to.deep.equal(['consume', 'completion']);
+    expect(await words('co')).to.deep.equal(['consume', 'connection', 'completion']);
     expect(await words('topic', '')).to.include.members(['create', 'list', 'describe', 'alter', 'delete']);
     expect(await words('quorum', '')).to.deep.equal([
       'status',

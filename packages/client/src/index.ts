@@ -107,6 +107,7 @@ export type { CancelJobOutcome, JobIdCalls, LocatedJob } from './admin/job-ids.t
 export type * from './admin/security.ts';
 export type * from './admin/admin-types.ts';
 export type * from './admin/usage-types.ts';
+export type * from './admin/client-connections.ts';
 export type {
   GroupInfo,
   GroupList,

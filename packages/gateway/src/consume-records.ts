@@ -68,6 +68,7 @@ class ConsumingClient implements StreamHandler {
     const { caller } = this.#stream;
     const { connection, release } = connectStream(this.#context, caller);
     this.#release = release;
+    caller.connection?.addGroup(join.groupId);
     const brokerCount = Math.max(1, this.#context.gateway.brokerCount());
     const Member = join.isShared ? ShareGroupMember : ConsumerGroupMember;
     this.#member = new Member({

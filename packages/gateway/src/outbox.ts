@@ -42,6 +42,7 @@ export class Outbox {
 
   record(waiting: Waiting): void {
     this.#records.push(waiting);
+    this.#stream.caller.connection?.addRead(waiting.record.topic, sizeOf(waiting.record));
     this.#send();
   }
 

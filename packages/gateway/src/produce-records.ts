@@ -85,7 +85,10 @@ class ProducingClient implements StreamHandler {
     this.#requests.push(waiting);
     this.#waitingBytes += bytes;
     if (this.#waitingBytes >= MAX_WAITING_BYTES) this.#stream.pause();
-    records.forEach(({ key, value, headers, timestampMs, deliverAtMs, delayMs }, at) => {
+    const { connection } = this.#stream.caller;
+    records.forEach((plain, at) => {
+      const { key, value, headers, timestampMs, deliverAtMs, delayMs } = plain;
+      const contentBytes = sizeOf(plain, 0);
       const record = {
         topic,
         partition,
@@ -98,6 +101,7 @@ class ProducingClient implements StreamHandler {
       };
       this.#producer!.send(record, (error, receipt) => {
         waiting.receipts[at] = receiptOf(error, receipt);
+        if (error == null) connection?.addWritten(topic, contentBytes);
         waiting.missing -= 1;
         if (waiting.missing === 0) this.#respond();
       });
@@ -167,9 +171,9 @@ class ProducingClient implements StreamHandler {
   }
 }
 
-function sizeOf({ key, value, headers }: PlainRecordOutput): number {
-  let bytes = RECORD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
-  for (const each of headers) bytes += RECORD_BYTES + each.key.length + (each.value?.length ?? 0);
+function sizeOf({ key, value, headers }: PlainRecordOutput, overheadBytes = RECORD_BYTES): number {
+  let bytes = overheadBytes + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const each of headers) bytes += overheadBytes + each.key.length + (each.value?.length ?? 0);
   return bytes;
 }
 

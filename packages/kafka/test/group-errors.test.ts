@@ -44,7 +44,7 @@ async function onResponse(key: number, version: number, run: () => Promise<objec
     metadata: { image: { groupConfigs: () => new Map<string, string>() } },
     config: { isSet: () => false },
   };
-  const call = { version, run, caller, context, software: { name: '' } } as unknown as KafkaCall;
+  const call = { version, run, caller, context } as unknown as KafkaCall;
   const response = await Promise.resolve()
     .then(() => handler.handle(call, request))
     .catch((thrown: unknown) =>

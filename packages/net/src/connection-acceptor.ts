@@ -31,6 +31,8 @@ export interface PeerConnection {
   readonly remoteAddress: string;
   /** The peer's verified certificate. Undefined if it was not requested or not provided. */
   readonly certificate: X509Certificate | undefined;
+  /** Missing in the simulator, and for calls that other nodes forward. */
+  readonly socket?: Socket;
 }
 
 export interface ConnectionAcceptorOptions {
@@ -168,7 +170,7 @@ export class ConnectionAcceptor {
       socket.destroy();
       return;
     }
-    const peer = { remoteAddress, certificate };
+    const peer = { remoteAddress, certificate, socket };
     if (this.#onConnection !== undefined) {
       this.#onConnection(socket, peer);
       return;

@@ -30,6 +30,8 @@ type Fetched = Pick<FetchOutcome, 'parts' | 'sizeBytes' | 'nextOffset'> & {
 /** Counts the traffic of one client. */
 export interface CallerTraffic extends AppendObserver {
   fetched(outcomes: readonly Fetched[]): void;
+  /** Counts records that a member of a share group has acquired. */
+  delivered(topic: string, partition: number, bytes: number, records: number): void;
 }
 
 export class TrafficMeter {
@@ -46,22 +48,34 @@ export class TrafficMeter {
   }
 
   /** Call once for each stream or unary call. */
-  of({ principal, clientId }: Caller): CallerTraffic {
+  of({ principal, clientId, connection }: Caller): CallerTraffic {
     // The client's window is looked up every time, because its entry may have been removed in the meantime.
+    const addOut = (
+      topic: string,
+      partition: number,
+      bytes: number,
+      records: number,
+      nowMs: number,
+    ): void => {
+      this.#partitions.window(topic, partition, nowMs)?.addOut(bytes, records, nowMs);
+      this.#clients.window(principal, clientId, nowMs)?.addOut(bytes, records, nowMs);
+      connection?.addRead(topic, bytes);
+    };
     return {
       appended: (topic, partition, bytes, records) => {
         const nowMs = this.#clock.monotonicMs();
         this.#partitions.window(topic, partition, nowMs)?.addIn(bytes, records, nowMs);
         this.#clients.window(principal, clientId, nowMs)?.addIn(bytes, records, nowMs);
+        connection?.addWritten(topic, bytes);
       },
+      delivered: (topic, partition, bytes, records) =>
+        addOut(topic, partition, bytes, records, this.#clock.monotonicMs()),
       fetched: (outcomes) => {
         const nowMs = this.#clock.monotonicMs();
         for (const outcome of outcomes) {
           const { topic, partition, sizeBytes } = outcome;
           if (sizeBytes === 0 || topic === undefined) continue;
-          const records = recordsOf(outcome);
-          this.#partitions.window(topic, partition, nowMs)?.addOut(sizeBytes, records, nowMs);
-          this.#clients.window(principal, clientId, nowMs)?.addOut(sizeBytes, records, nowMs);
+          addOut(topic, partition, sizeBytes, recordsOf(outcome), nowMs);
         }
       },
     };

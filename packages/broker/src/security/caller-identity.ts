@@ -2,10 +2,11 @@
 // identity provider. Listeners that require authentication reject unknown clients, except on open calls.
 
 import { status } from '@grpc/grpc-js';
-import type { Caller } from '@tidemark/api';
+import type { Caller, ClientConnections } from '@tidemark/api';
 import { ANONYMOUS, isSasl, isTls, listenerProtocol, type BrokerConfig } from '@tidemark/config';
 import { CLIENT_ID_HEADER } from '@tidemark/grpc';
 import { normalizeIpAddress, subjectOf, type PeerConnection } from '@tidemark/net';
+import { GrpcConnections } from '../grpc/grpc-connections.ts';
 import type { AnyServerCall, CallRejection } from './auth-interceptor.ts';
 import { CertificatePrincipals } from './certificate-principals.ts';
 import type { JwtAuthenticator } from './jwt-authenticator.ts';
@@ -23,6 +24,7 @@ export interface CallerIdentifierOptions {
   readonly config: BrokerConfig;
   readonly listenerName: string;
   readonly connectionOf: (peer: string) => PeerConnection | undefined;
+  readonly connections: ClientConnections;
   readonly sessions: TokenSessions;
   /** Undefined if OAUTHBEARER is not enabled. */
   readonly tokens: JwtAuthenticator | undefined;
@@ -34,7 +36,8 @@ export function createCallerIdentifier(
   call: AnyServerCall,
   isOpen: boolean,
 ) => IdentifiedCaller | CallRejection | Promise<IdentifiedCaller | CallRejection> {
-  const { config, listenerName, connectionOf, sessions, tokens } = options;
+  const { config, listenerName, connectionOf, connections, sessions, tokens } = options;
+  const clients = new GrpcConnections(connections, listenerName);
   const protocol = listenerProtocol(config, listenerName);
   const principals = isTls(protocol) ? new CertificatePrincipals(config, listenerName) : undefined;
   const known = new WeakMap<PeerConnection, string | undefined>();
@@ -54,10 +57,14 @@ export function createCallerIdentifier(
     const connection = connectionOf(call.getPeer());
     // The connection has just closed, so the client will not receive this error.
     if (connection === undefined) return { code: status.UNAVAILABLE, details: 'the connection is closed' };
-    const of = (principal: string, session?: TokenSession): IdentifiedCaller => ({
-      caller: { principal, host: normalizeIpAddress(connection.remoteAddress), clientId: clientIdOf(call) },
-      session,
-    });
+    const client = clients.of(connection, call.metadata);
+    const of = (principal: string, session?: TokenSession): IdentifiedCaller => {
+      const host = normalizeIpAddress(connection.remoteAddress);
+      const caller = { principal, host, clientId: clientIdOf(call), connection: client };
+      // A health check or a renewed login does not make the connection anonymous.
+      if (client !== undefined && !isOpen) connections.identify(client, caller);
+      return { caller, session };
+    };
     if (isOpen) return of(ANONYMOUS);
     if (!isSasl(protocol)) {
       const principal = certified(connection);

@@ -2,6 +2,7 @@
 // is checked by `api`.
 
 import { status } from '@grpc/grpc-js';
+import type { ClientConnections } from '@tidemark/api';
 import type { BrokerConfig } from '@tidemark/config';
 import type { PeerConnection } from '@tidemark/net';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
@@ -16,6 +17,7 @@ export interface ClientAuthInterceptorOptions {
   readonly config: BrokerConfig;
   readonly listenerName: string;
   readonly connectionOf: (peer: string) => PeerConnection | undefined;
+  readonly connections: ClientConnections;
   readonly sessions: TokenSessions;
   /** Undefined if OAUTHBEARER is not enabled. */
   readonly tokens: JwtAuthenticator | undefined;

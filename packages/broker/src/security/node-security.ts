@@ -150,6 +150,7 @@ export class NodeSecurity {
       config,
       listenerName: name,
       connectionOf,
+      connections: context.connections,
       sessions: this.#logins.sessions,
       tokens: this.#tokens,
       streams: this.#streams,

@@ -6,6 +6,7 @@ import { declareBrokerCommands } from './broker.ts';
 import { declareClusterCommands } from './cluster.ts';
 import { orderOptionGroups, type ProgramHost } from './command.ts';
 import { declareCompletionCommands } from './completion.ts';
+import { declareConnectionCommands } from './connection.ts';
 import { declareDlqCommands } from './dlq.ts';
 import { declareGroupCommands } from './group.ts';
 import { declareMessageCommands } from './message.ts';
@@ -47,6 +48,7 @@ export function makeProgram(host: ProgramHost): Command {
   declareClusterCommands(host, program);
   declareBrokerCommands(host, program);
   declareUsageCommands(host, program);
+  declareConnectionCommands(host, program);
   declarePartitionCommands(host, program);
   declareReassignCommands(host, program);
   declareQuorumCommands(host, program);

@@ -39,6 +39,7 @@ import type {
   TopicReference,
 } from './admin-types.ts';
 import { AnyBroker } from './any-broker.ts';
+import { ConnectionCalls } from './client-connections.ts';
 import { alterConfigsOf, describeConfigsOf, listConfiguredGroupsOf } from './configs.ts';
 import { DeadLetterCalls } from './dead-letters.ts';
 import type {
@@ -121,6 +122,8 @@ export class Admin {
   readonly #transactions: TransactionCalls;
   /** Users, ACLs and quotas. */
   readonly security: SecurityCalls;
+  /** The connections of clients to the brokers. */
+  readonly connections: ConnectionCalls;
   /** Records that are delivered later. */
   readonly schedules: ScheduleCalls;
   /** The jobs of queues. */
@@ -142,6 +145,12 @@ export class Admin {
     this.security = new SecurityCalls(this.#any);
     this.schedules = new ScheduleCalls(this.#calls, this.#settings);
     const { apiTimeoutMs } = this.#settings;
+    const brokers = async () => (await this.describeCluster({ allowStale: true })).brokers;
+    this.connections = new ConnectionCalls(
+      this.#wiring.connections,
+      brokers,
+      this.#settings.requestTimeoutMs,
+    );
     this.jobs = new JobCalls(this, this.#calls, this.#wiring, apiTimeoutMs);
     this.deadLetters = new DeadLetterCalls(this, this.#calls, this.#wiring.random, apiTimeoutMs);
     this.jobIds = new JobIdCalls(this, this.#calls, this.#wiring.clock, apiTimeoutMs);

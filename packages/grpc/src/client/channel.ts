@@ -13,7 +13,7 @@ import {
   type ClientUnaryCall,
   type Interceptor,
 } from '@grpc/grpc-js';
-import { MAX_TIMER_MS, TidemarkError, type Clock, type Timer } from '@tidemark/core';
+import { MAX_TIMER_MS, TidemarkError, VERSION, type Clock, type Timer } from '@tidemark/core';
 import { secureConnection, type TlsConnectionOptions } from '@tidemark/net';
 import { ConnectorCredentials } from '../grpc-internals/connector-credentials.ts';
 import { allowPreframedMessages } from '../grpc-internals/preframed-messages.ts';
@@ -64,10 +64,11 @@ const KEEPALIVE_TIMEOUT_MS = 5000;
  * The grpc-js options for all channels. Retries, proxies and service configs are disabled. Callers retry themselves, because only they know
  * the required order.
  */
-function grpcOptions(options: ChannelOptions): Record<string, number> {
+function grpcOptions(options: ChannelOptions): Record<string, number | string> {
   // grpc-js passes these values to Node's timers, which would run after 1 ms if the delay exceeded this limit.
   const maxReconnectBackoffMs = Math.min(options.maxReconnectBackoffMs ?? 1000, MAX_TIMER_MS);
   return {
+    'grpc.primary_user_agent': `tidemark-js/${VERSION}`,
     'grpc.keepalive_time_ms': KEEPALIVE_MS,
     'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
     'grpc.initial_reconnect_backoff_ms': Math.min(50, maxReconnectBackoffMs),

@@ -44,11 +44,11 @@ export const apiVersionsHandler = (handlers: () => Iterable<Handler>): Handler =
       maxVersion: versions[1],
     }));
   return defineHandler(apiVersions, {
-    handle({ version, context: { metadata }, software }, { clientSoftwareName, clientSoftwareVersion }) {
+    handle({ version, context: { metadata }, caller }, { clientSoftwareName, clientSoftwareVersion }) {
       const isValid =
         version < 3 || (SOFTWARE.test(clientSoftwareName) && SOFTWARE.test(clientSoftwareVersion));
       if (!isValid) return { errorCode: errorTable.INVALID_REQUEST.code, apiKeys: [] };
-      if (version >= 3) software.name = clientSoftwareName;
+      if (version >= 3) caller.connection?.setSoftware(clientSoftwareName, clientSoftwareVersion);
       const features = featuresOf(metadata.image);
       return {
         errorCode: 0,

@@ -108,7 +108,6 @@ export class Connection implements ReceiveAllocation {
   #producer: ProducerStream | undefined;
   #clientId = '';
   #caller: Caller;
-  readonly #software = { name: '' };
   /** A request other than Produce is being handled, or its response is being sent. */
   #isBusy = false;
   /** The next request is large, and waits for those of other connections. */
@@ -193,6 +192,12 @@ export class Connection implements ReceiveAllocation {
     queueMicrotask(() => this.#proceed());
   }
 
+  #identify(): void {
+    const { caller } = this;
+    if (caller.connection !== undefined)
+      this.#options.context.connections.identify(caller.connection, caller);
+  }
+
   get #mustWait(): boolean {
     return this.#isClosed || this.#isPaused || this.#isBusy || this.#isQueued || this.#isDraining;
   }
@@ -258,6 +263,7 @@ export class Connection implements ReceiveAllocation {
     const reader = new WireReader(message);
     const header = requestHeader.read(reader, 1);
     this.#clientId = (header.clientId ?? '').slice(0, MAX_CLIENT_ID);
+    this.#identify();
     if (this.#isClosed && ONLY_READ.has(header.apiKey)) return;
     const handler = this.#options.handlers.get(header.apiKey);
     const isOffered =
@@ -311,6 +317,8 @@ export class Connection implements ReceiveAllocation {
     const slot = this.#slot();
     slot.taken = () => {
       onTaken();
+      // The request may have completed the authentication.
+      this.#identify();
       this.#isBusy = false;
       this.#decodedBytes = 0;
       this.#activeAtMs = this.#options.context.clock.monotonicMs();
@@ -374,7 +382,6 @@ export class Connection implements ReceiveAllocation {
       fetchSessions,
       shareSessions,
       connection: this,
-      software: this.#software,
       caller: call.caller,
       version: apiVersion,
       run: (definition, request) => runRequest(context, definition, request, call, onDenied),

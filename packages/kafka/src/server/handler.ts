@@ -16,8 +16,6 @@ export interface KafkaCall {
   readonly shareSessions: ShareSessionCache;
   /** Identifies the connection. */
   readonly connection: object;
-  /** The client library on this connection, from ApiVersions (KIP-511). The name is empty if it is unknown. */
-  readonly software: { name: string };
   /** Undefined if the listener has no SASL. */
   readonly sasl: SaslSession | undefined;
   /** The version of the request, which is also that of the response. */

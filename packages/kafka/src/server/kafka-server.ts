@@ -74,7 +74,14 @@ export class KafkaServer {
       stream.destroy();
       return;
     }
-    const connection = new Connection({
+    const client = context.connections.add({
+      protocol: 'kafka',
+      listenerName: context.listenerName,
+      host,
+      port: peer.socket?.remotePort ?? 0,
+      destroy: () => connection.destroy(),
+    });
+    const connection: Connection = new Connection({
       stream,
       context,
       handlers,
@@ -87,10 +94,13 @@ export class KafkaServer {
       scheduler: this.#scheduler,
       shareSessions: this.#shareSessions,
       sasl: sasl === undefined ? undefined : new SaslSession(sasl, host),
-      caller: { principal, host, clientId: '' },
+      caller: { principal, host, clientId: '', connection: client },
     });
     this.#connections.add(connection);
-    stream.onClose(() => this.#connections.delete(connection));
+    stream.onClose(() => {
+      this.#connections.delete(connection);
+      context.connections.remove(client);
+    });
   }
 
   /** Stops the server's timer. Connections stay open. */

@@ -362,6 +362,22 @@ export interface CancelScheduledRecordsResponseOutput {
   'results': (ScheduleChangeOutput)[];
 }
 
+export interface CloseConnectionRequest {
+  'id'?: (string);
+}
+
+export interface CloseConnectionRequestOutput {
+  'id': (string);
+}
+
+export interface CloseConnectionResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface CloseConnectionResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
 export interface CloseDeadLettersRequest {
   'groupId'?: (string);
   'topic'?: (string);
@@ -602,6 +618,48 @@ export interface ConfigSynonymOutput {
   'value': (string);
   'source': (ConfigSourceOutput);
   'dynamicDefault': (boolean);
+}
+
+export interface ConnectionDescription {
+  'id'?: (string);
+  'principal'?: (string);
+  'clientId'?: (string);
+  'protocol'?: (string);
+  'listenerName'?: (string);
+  'host'?: (string);
+  'port'?: (number);
+  'softwareName'?: (string);
+  'softwareVersion'?: (string);
+  'connectTimestampMs'?: (number);
+  'groupIds'?: (string)[];
+  'topics'?: (ConnectionTopic)[];
+}
+
+export interface ConnectionDescriptionOutput {
+  'id': (string);
+  'principal': (string);
+  'clientId': (string);
+  'protocol': (string);
+  'listenerName': (string);
+  'host': (string);
+  'port': (number);
+  'softwareName': (string);
+  'softwareVersion': (string);
+  'connectTimestampMs': (number);
+  'groupIds': (string)[];
+  'topics': (ConnectionTopicOutput)[];
+}
+
+export interface ConnectionTopic {
+  'topic'?: (string);
+  'writtenBytes'?: (number);
+  'readBytes'?: (number);
+}
+
+export interface ConnectionTopicOutput {
+  'topic': (string);
+  'writtenBytes': (number);
+  'readBytes': (number);
 }
 
 export interface ConsumeAcknowledge {
@@ -2370,6 +2428,24 @@ export interface ListConfiguredGroupsResponse {
 export interface ListConfiguredGroupsResponseOutput {
   'error': (ErrorDetailOutput | null);
   'groupIds': (string)[];
+}
+
+export interface ListConnectionsRequest {
+  'cursor'?: (number);
+}
+
+export interface ListConnectionsRequestOutput {
+  'cursor': (number);
+}
+
+export interface ListConnectionsResponse {
+  'connections'?: (ConnectionDescription)[];
+  'nextCursor'?: (number);
+}
+
+export interface ListConnectionsResponseOutput {
+  'connections': (ConnectionDescriptionOutput)[];
+  'nextCursor': (number);
 }
 
 export interface ListDeadLettersRequest {

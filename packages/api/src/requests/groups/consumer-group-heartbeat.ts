@@ -20,6 +20,7 @@ export const consumerGroupHeartbeat = defineRequest({
     request: ConsumerGroupHeartbeatRequestOutput,
     call: ApiCall,
   ): Promise<ConsumerGroupHeartbeatResponse> {
+    call.caller.connection?.addGroup(request.groupId);
     const { memberEpoch, clientId, rackId, rebalanceTimeoutMs, maxWaitMs, ownedPartitions } = request;
     return memberHeartbeat(context, call, {
       groupId: groupIdOf(request.groupId),

@@ -15,6 +15,7 @@ export const heartbeat = defineRequest({
     request: HeartbeatRequestOutput,
     call: ApiCall,
   ): Promise<HeartbeatResponse> {
+    call.caller.connection?.addGroup(request.groupId);
     const response = await callGroupCoordinator<'heartbeat'>(context, call, {
       type: 'heartbeat',
       groupId: groupIdOf(request.groupId),

@@ -16,6 +16,7 @@ export const shareGroupHeartbeat = defineRequest({
     { groupId, memberId, memberEpoch, clientId, rackId, ...request }: ShareGroupHeartbeatRequestOutput,
     call: ApiCall,
   ): Promise<ShareGroupHeartbeatResponse> {
+    call.caller.connection?.addGroup(groupId);
     const topics = request.subscribedTopics?.names;
     return memberHeartbeat(context, call, {
       isShare: true,

@@ -14,6 +14,7 @@ import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import { releaseMemoryWhenSent } from '../log/fetch.ts';
 import { handlePartitions, checkPartitionCount, type WirePartition } from '../partition-validation.ts';
 import { checkShareMember, toSharePartitionResponse } from './share-requests.ts';
@@ -40,6 +41,7 @@ export const shareFetch = defineRequest({
     const maxBytes = Math.min(request.maxBytes || Infinity, context.config.get('fetch.max.bytes'));
     const rejected = await checkShareMember(context, request);
     if (rejected !== undefined) return rejected;
+    call.caller.connection?.addGroup(groupId);
     const permission = topicPermission(context, call.caller, 'read');
     const quota = context.quotas.of(call.caller);
     if (quota.waitMs('consumer_byte_rate') > 0) {
@@ -74,6 +76,7 @@ export const shareFetch = defineRequest({
         rateLimited = partitions[0]?.isRateLimited ?? false;
         releaseMemoryWhenSent(context, call, sizeBytes);
         if (call.isClosed) takeBack(memberId, partitions, deliveries);
+        else countTraffic(context.traffic.of(call.caller), partitions, deliveries);
         for (const each of deliveries) {
           if (!isFailure(each)) lockedAtMs = Math.min(lockedAtMs, each.lockedAtMs);
         }
@@ -107,6 +110,19 @@ function takeBack(
 ): void {
   for (const [at, delivery] of deliveries.entries()) {
     if (!isFailure(delivery)) partitions[at]!.takeBack(memberId, delivery.acquired);
+  }
+}
+
+function countTraffic(
+  traffic: CallerTraffic,
+  partitions: readonly SharePartitionLeader[],
+  deliveries: readonly (AcquiredBatches | Failure)[],
+): void {
+  for (const [at, delivery] of deliveries.entries()) {
+    if (isFailure(delivery) || delivery.sizeBytes === 0) continue;
+    const { topic, index } = partitions[at]!.partition;
+    const records = delivery.acquired.reduce((sum, each) => sum + each.lastOffset + 1 - each.firstOffset, 0);
+    traffic.delivered(topic, index, delivery.sizeBytes, records);
   }
 }
 

@@ -44,7 +44,7 @@ export const consumerGroupHeartbeat = defineApi({
 });
 
 export const consumerGroupHeartbeatHandler = defineHandler(consumerGroupHeartbeat, {
-  async handle({ run, caller, context, software, version }, request) {
+  async handle({ run, caller, context, version }, request) {
     const { groupId, memberEpoch, subscribedTopicNames, subscribedTopicRegex, topicPartitions } = request;
     if (groupId === '') throw new TidemarkError('INVALID_REQUEST', "GroupId can't be empty.");
     // Before version 1, the coordinator creates the ID of a new member.
@@ -53,7 +53,10 @@ export const consumerGroupHeartbeatHandler = defineHandler(consumerGroupHeartbea
     const owned = topicPartitions?.flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => ({ topic: '', topicId, partition })),
     );
-    const timing = heartbeatTimingFor(software.name, configuredHeartbeatMs(context, groupId, 'consumer'));
+    const timing = heartbeatTimingFor(
+      caller.connection?.software.name,
+      configuredHeartbeatMs(context, groupId, 'consumer'),
+    );
     const response = await run(requests.consumerGroupHeartbeat, {
       groupId,
       memberId,

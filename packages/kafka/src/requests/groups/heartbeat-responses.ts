@@ -18,7 +18,7 @@ const JAVA: HeartbeatTiming = { maxWaitMs: 1_400, minIntervalMs: 1_500 };
 const OTHERS: HeartbeatTiming = { maxWaitMs: 1_000, minIntervalMs: 1_500 };
 
 /** With a longer `intervalMs`, members learn of changes only with their next heartbeat, as on Kafka. */
-export function heartbeatTimingFor(softwareName: string, intervalMs = 0): HeartbeatTiming {
+export function heartbeatTimingFor(softwareName: string | undefined, intervalMs = 0): HeartbeatTiming {
   const { maxWaitMs, minIntervalMs } = softwareName === 'apache-kafka-java' ? JAVA : OTHERS;
   return { maxWaitMs, minIntervalMs: Math.max(minIntervalMs, intervalMs) };
 }

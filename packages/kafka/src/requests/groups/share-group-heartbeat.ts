@@ -36,10 +36,13 @@ export const shareGroupHeartbeat = defineApi({
 });
 
 export const shareGroupHeartbeatHandler = defineHandler(shareGroupHeartbeat, {
-  async handle({ run, caller, context, software }, request) {
+  async handle({ run, caller, context }, request) {
     const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = request;
     if (groupId === '') throw new TidemarkError('INVALID_REQUEST', "GroupId can't be empty.");
-    const timing = heartbeatTimingFor(software.name, configuredHeartbeatMs(context, groupId, 'share'));
+    const timing = heartbeatTimingFor(
+      caller.connection?.software.name,
+      configuredHeartbeatMs(context, groupId, 'share'),
+    );
     const response = await run(requests.shareGroupHeartbeat, {
       groupId,
       memberId,

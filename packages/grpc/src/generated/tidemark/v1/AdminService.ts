@@ -4,6 +4,8 @@ import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
 import type { AlterConfigsRequest as _tidemark_v1_AlterConfigsRequest, AlterConfigsRequestOutput as _tidemark_v1_AlterConfigsRequestOutput } from '@tidemark/messages';
 import type { AlterConfigsResponse as _tidemark_v1_AlterConfigsResponse, AlterConfigsResponseOutput as _tidemark_v1_AlterConfigsResponseOutput } from '@tidemark/messages';
+import type { CloseConnectionRequest as _tidemark_v1_CloseConnectionRequest, CloseConnectionRequestOutput as _tidemark_v1_CloseConnectionRequestOutput } from '@tidemark/messages';
+import type { CloseConnectionResponse as _tidemark_v1_CloseConnectionResponse, CloseConnectionResponseOutput as _tidemark_v1_CloseConnectionResponseOutput } from '@tidemark/messages';
 import type { CreatePartitionsRequest as _tidemark_v1_CreatePartitionsRequest, CreatePartitionsRequestOutput as _tidemark_v1_CreatePartitionsRequestOutput } from '@tidemark/messages';
 import type { CreatePartitionsResponse as _tidemark_v1_CreatePartitionsResponse, CreatePartitionsResponseOutput as _tidemark_v1_CreatePartitionsResponseOutput } from '@tidemark/messages';
 import type { CreateTopicsRequest as _tidemark_v1_CreateTopicsRequest, CreateTopicsRequestOutput as _tidemark_v1_CreateTopicsRequestOutput } from '@tidemark/messages';
@@ -24,6 +26,8 @@ import type { ElectLeadersRequest as _tidemark_v1_ElectLeadersRequest, ElectLead
 import type { ElectLeadersResponse as _tidemark_v1_ElectLeadersResponse, ElectLeadersResponseOutput as _tidemark_v1_ElectLeadersResponseOutput } from '@tidemark/messages';
 import type { ListConfiguredGroupsRequest as _tidemark_v1_ListConfiguredGroupsRequest, ListConfiguredGroupsRequestOutput as _tidemark_v1_ListConfiguredGroupsRequestOutput } from '@tidemark/messages';
 import type { ListConfiguredGroupsResponse as _tidemark_v1_ListConfiguredGroupsResponse, ListConfiguredGroupsResponseOutput as _tidemark_v1_ListConfiguredGroupsResponseOutput } from '@tidemark/messages';
+import type { ListConnectionsRequest as _tidemark_v1_ListConnectionsRequest, ListConnectionsRequestOutput as _tidemark_v1_ListConnectionsRequestOutput } from '@tidemark/messages';
+import type { ListConnectionsResponse as _tidemark_v1_ListConnectionsResponse, ListConnectionsResponseOutput as _tidemark_v1_ListConnectionsResponseOutput } from '@tidemark/messages';
 import type { ListPartitionReassignmentsRequest as _tidemark_v1_ListPartitionReassignmentsRequest, ListPartitionReassignmentsRequestOutput as _tidemark_v1_ListPartitionReassignmentsRequestOutput } from '@tidemark/messages';
 import type { ListPartitionReassignmentsResponse as _tidemark_v1_ListPartitionReassignmentsResponse, ListPartitionReassignmentsResponseOutput as _tidemark_v1_ListPartitionReassignmentsResponseOutput } from '@tidemark/messages';
 import type { ReassignPartitionsRequest as _tidemark_v1_ReassignPartitionsRequest, ReassignPartitionsRequestOutput as _tidemark_v1_ReassignPartitionsRequestOutput } from '@tidemark/messages';
@@ -35,6 +39,8 @@ import type { UpgradeMetadataVersionResponse as _tidemark_v1_UpgradeMetadataVers
 
 export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation {
   AlterConfigs: grpc.handleUnaryCall<_tidemark_v1_AlterConfigsRequestOutput, _tidemark_v1_AlterConfigsResponse>;
+  
+  CloseConnection: grpc.handleUnaryCall<_tidemark_v1_CloseConnectionRequestOutput, _tidemark_v1_CloseConnectionResponse>;
   
   CreatePartitions: grpc.handleUnaryCall<_tidemark_v1_CreatePartitionsRequestOutput, _tidemark_v1_CreatePartitionsResponse>;
   
@@ -56,6 +62,8 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   
   ListConfiguredGroups: grpc.handleUnaryCall<_tidemark_v1_ListConfiguredGroupsRequestOutput, _tidemark_v1_ListConfiguredGroupsResponse>;
   
+  ListConnections: grpc.handleUnaryCall<_tidemark_v1_ListConnectionsRequestOutput, _tidemark_v1_ListConnectionsResponse>;
+  
   ListPartitionReassignments: grpc.handleUnaryCall<_tidemark_v1_ListPartitionReassignmentsRequestOutput, _tidemark_v1_ListPartitionReassignmentsResponse>;
   
   ReassignPartitions: grpc.handleUnaryCall<_tidemark_v1_ReassignPartitionsRequestOutput, _tidemark_v1_ReassignPartitionsResponse>;
@@ -68,6 +76,7 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
 
 export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   AlterConfigs: MethodDefinition<_tidemark_v1_AlterConfigsRequest, _tidemark_v1_AlterConfigsResponse, _tidemark_v1_AlterConfigsRequestOutput, _tidemark_v1_AlterConfigsResponseOutput>
+  CloseConnection: MethodDefinition<_tidemark_v1_CloseConnectionRequest, _tidemark_v1_CloseConnectionResponse, _tidemark_v1_CloseConnectionRequestOutput, _tidemark_v1_CloseConnectionResponseOutput>
   CreatePartitions: MethodDefinition<_tidemark_v1_CreatePartitionsRequest, _tidemark_v1_CreatePartitionsResponse, _tidemark_v1_CreatePartitionsRequestOutput, _tidemark_v1_CreatePartitionsResponseOutput>
   CreateTopics: MethodDefinition<_tidemark_v1_CreateTopicsRequest, _tidemark_v1_CreateTopicsResponse, _tidemark_v1_CreateTopicsRequestOutput, _tidemark_v1_CreateTopicsResponseOutput>
   DeleteTopics: MethodDefinition<_tidemark_v1_DeleteTopicsRequest, _tidemark_v1_DeleteTopicsResponse, _tidemark_v1_DeleteTopicsRequestOutput, _tidemark_v1_DeleteTopicsResponseOutput>
@@ -78,6 +87,7 @@ export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   DescribeTraffic: MethodDefinition<_tidemark_v1_DescribeTrafficRequest, _tidemark_v1_DescribeTrafficResponse, _tidemark_v1_DescribeTrafficRequestOutput, _tidemark_v1_DescribeTrafficResponseOutput>
   ElectLeaders: MethodDefinition<_tidemark_v1_ElectLeadersRequest, _tidemark_v1_ElectLeadersResponse, _tidemark_v1_ElectLeadersRequestOutput, _tidemark_v1_ElectLeadersResponseOutput>
   ListConfiguredGroups: MethodDefinition<_tidemark_v1_ListConfiguredGroupsRequest, _tidemark_v1_ListConfiguredGroupsResponse, _tidemark_v1_ListConfiguredGroupsRequestOutput, _tidemark_v1_ListConfiguredGroupsResponseOutput>
+  ListConnections: MethodDefinition<_tidemark_v1_ListConnectionsRequest, _tidemark_v1_ListConnectionsResponse, _tidemark_v1_ListConnectionsRequestOutput, _tidemark_v1_ListConnectionsResponseOutput>
   ListPartitionReassignments: MethodDefinition<_tidemark_v1_ListPartitionReassignmentsRequest, _tidemark_v1_ListPartitionReassignmentsResponse, _tidemark_v1_ListPartitionReassignmentsRequestOutput, _tidemark_v1_ListPartitionReassignmentsResponseOutput>
   ReassignPartitions: MethodDefinition<_tidemark_v1_ReassignPartitionsRequest, _tidemark_v1_ReassignPartitionsResponse, _tidemark_v1_ReassignPartitionsRequestOutput, _tidemark_v1_ReassignPartitionsResponseOutput>
   UnregisterBroker: MethodDefinition<_tidemark_v1_UnregisterBrokerRequest, _tidemark_v1_UnregisterBrokerResponse, _tidemark_v1_UnregisterBrokerRequestOutput, _tidemark_v1_UnregisterBrokerResponseOutput>

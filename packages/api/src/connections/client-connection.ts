@@ -1,0 +1,86 @@
+// What a broker knows about one connection of a client, with either protocol. Its size is limited, whatever the client sends.
+
+/** The part of a connection that its protocol adapter provides. */
+export interface ConnectionEndpoint {
+  readonly protocol: 'grpc' | 'kafka';
+  readonly listenerName: string;
+  readonly host: string;
+  readonly port: number;
+  /** Closes the connection at once. Pending requests get no response. */
+  readonly destroy: () => void;
+}
+
+/** Record bytes since the connection was opened. */
+export interface TopicUsage {
+  writtenBytes: number;
+  readBytes: number;
+}
+
+/** Further topics are counted together, under the empty name. */
+const MAX_TOPICS = 32;
+const MAX_GROUPS = 8;
+const MAX_GROUP_ID_LENGTH = 255;
+const MAX_SOFTWARE_LENGTH = 64;
+
+export class ClientConnection {
+  readonly id: string;
+  /** Increases with each connection of the process. */
+  readonly sequence: number;
+  readonly endpoint: ConnectionEndpoint;
+  readonly connectTimestampMs: number;
+  readonly #topics = new Map<string, TopicUsage>();
+  readonly #groupIds = new Set<string>();
+  #software = { name: '', version: '' };
+  /** Of the latest request. Only `ClientConnections.identify` changes it. */
+  identity = { principal: '', clientId: '' };
+
+  constructor(id: string, sequence: number, endpoint: ConnectionEndpoint, connectTimestampMs: number) {
+    this.id = id;
+    this.sequence = sequence;
+    this.endpoint = endpoint;
+    this.connectTimestampMs = connectTimestampMs;
+  }
+
+  get topics(): ReadonlyMap<string, Readonly<TopicUsage>> {
+    return this.#topics;
+  }
+
+  get groupIds(): ReadonlySet<string> {
+    return this.#groupIds;
+  }
+
+  /** The client library as it names itself. Empty if unknown. */
+  get software(): { readonly name: string; readonly version: string } {
+    return this.#software;
+  }
+
+  setSoftware(name: string, version: string): void {
+    this.#software = {
+      name: name.slice(0, MAX_SOFTWARE_LENGTH),
+      version: version.slice(0, MAX_SOFTWARE_LENGTH),
+    };
+  }
+
+  addWritten(topic: string, bytes: number): void {
+    this.#usageOf(topic).writtenBytes += bytes;
+  }
+
+  addRead(topic: string, bytes: number): void {
+    this.#usageOf(topic).readBytes += bytes;
+  }
+
+  /** The client has acted as a member of this group. */
+  addGroup(groupId: string): void {
+    if (this.#groupIds.size < MAX_GROUPS && groupId.length <= MAX_GROUP_ID_LENGTH)
+      this.#groupIds.add(groupId);
+  }
+
+  #usageOf(topic: string): TopicUsage {
+    let usage = this.#topics.get(topic);
+    if (usage !== undefined) return usage;
+    if (topic !== '' && this.#topics.size >= MAX_TOPICS) return this.#usageOf('');
+    usage = { writtenBytes: 0, readBytes: 0 };
+    this.#topics.set(topic, usage);
+    return usage;
+  }
+}

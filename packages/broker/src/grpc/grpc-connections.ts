@@ -1,0 +1,38 @@
+// Adds the connections of a gRPC listener to the node's `ClientConnections`, each with its first call.
+
+import type { Metadata } from '@grpc/grpc-js';
+import type { ClientConnection, ClientConnections } from '@tidemark/api';
+import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
+
+/** The first product of a user-agent header (RFC 9110), such as `grpc-go/1.64.0`. */
+const PRODUCT = /^([^\s/]*)\/?(\S*)/;
+
+export class GrpcConnections {
+  readonly #connections: ClientConnections;
+  readonly #listenerName: string;
+  readonly #known = new WeakMap<PeerConnection, ClientConnection>();
+
+  constructor(connections: ClientConnections, listenerName: string) {
+    this.#connections = connections;
+    this.#listenerName = listenerName;
+  }
+
+  /** `metadata` belongs to a call on the connection. Returns undefined if the connection has no open socket. */
+  of(peer: PeerConnection, metadata: Metadata): ClientConnection | undefined {
+    const { socket, remoteAddress } = peer;
+    const known = this.#known.get(peer);
+    if (known !== undefined || socket === undefined || socket.destroyed) return known;
+    const connection = this.#connections.add({
+      protocol: 'grpc',
+      listenerName: this.#listenerName,
+      host: normalizeIpAddress(remoteAddress),
+      port: socket.remotePort ?? 0,
+      destroy: () => void socket.destroy(),
+    });
+    const [, name = '', version = ''] = PRODUCT.exec(String(metadata.get('user-agent')[0] ?? ''))!;
+    connection.setSoftware(name, version);
+    this.#known.set(peer, connection);
+    socket.once('close', () => this.#connections.remove(connection));
+    return connection;
+  }
+}
