@@ -166,6 +166,7 @@ const cases: Readonly<Record<string, Case>> = {
     GROUP,
   ),
   'LogService/CloseDeadLetters': on(logService.CloseDeadLetters, { groupId: 'payers' }, group('read'), GROUP),
+  'LogService/ShareSeek': on(logService.ShareSeek, { groupId: 'payers' }, group('read'), GROUP),
   'LogService/ShareRedeliver': on(logService.ShareRedeliver, { groupId: 'payers' }, group('read'), GROUP),
   'ClusterService/GetMetadata': on(
     clusterService.GetMetadata,
@@ -456,6 +457,7 @@ const elsewhere: Readonly<Record<string, string>> = {
   'LogService/ShareStream': 'a stream, below',
   'ClusterService/WatchMetadata': 'a stream, below',
   'GroupService/CommitOffsets': 'two questions, below',
+  'GroupService/SeekGroup': 'two questions, below',
   'GroupService/FetchOffsets': 'two questions, below',
   'GroupService/DeleteOffsets': 'two questions, below',
   'GroupService/RefreshOffsets': 'two questions, below',
@@ -663,6 +665,19 @@ describe('RPC authorization', () => {
         'orders -1',
         'secrets 7',
       ]);
+    });
+
+    it('requires permission for the group and the topics to move a group', async () => {
+      const partitions = ['orders', 'secrets'].map((name) => ({ topic: name, partition: 0, offset: 0 }));
+      const request = { groupId: 'moved', partitions };
+      const commit = { groupId: 'moved', generationId: -1, offsets: partitions };
+      await secured.admin.call(groupService.CommitOffsets, commit);
+      await secured.allow(topic('read'));
+      expect((await ann.call(groupService.SeekGroup, request)).error?.name).to.equal(GROUP);
+      await secured.allow(group('read', 'moved'));
+      const { results } = await ann.call(groupService.SeekGroup, request);
+      expect(results.map(({ error }) => error?.name)).to.deep.equal([undefined, TOPIC]);
+      expect((await ann.call(logService.ShareSeek, request)).results[1]!.error?.name).to.equal(TOPIC);
     });
 
     it('requires permission for the group and the topics to change the offsets of a share group', async () => {

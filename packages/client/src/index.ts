@@ -108,6 +108,7 @@ export type * from './admin/security.ts';
 export type * from './admin/admin-types.ts';
 export type * from './admin/usage-types.ts';
 export type * from './admin/client-connections.ts';
+export type * from './admin/group-seeks.ts';
 export type {
   GroupInfo,
   GroupList,

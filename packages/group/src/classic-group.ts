@@ -69,6 +69,8 @@ export class ClassicGroup {
   /** Set during the initial rebalance delay: how much longer the delay can still be extended. */
   initialDelayLeftMs: number | undefined;
   hasNewMember = false;
+  /** A commit without a member ID was accepted since the group was last empty. Fencing members does not stop such commits. */
+  hasOutsideCommits = false;
   syncDeadlineMs = Infinity;
   pendingAssignment: PendingAssignment | undefined;
   /** A lower bound for the group's deadlines. Heartbeats do not update it. */

@@ -69,6 +69,8 @@ export interface OffsetToCommit {
   readonly offset: number;
   readonly leaderEpoch: number;
   readonly metadata: string;
+  /** In a seek: the group only moves forward, and must have finished the records before this offset. */
+  readonly skipFrom?: number | undefined;
 }
 
 export interface CommitOffsetsRequest extends PendingRequest<'commitOffsets'> {
@@ -79,6 +81,8 @@ export interface CommitOffsetsRequest extends PendingRequest<'commitOffsets'> {
   readonly offsets: readonly OffsetToCommit[];
   /** Replaces `offsets.retention.minutes` for these offsets, and counts from the commit. */
   readonly retentionMs?: number | undefined;
+  /** An operator moves the group, which may have members. See `handlers/seek.ts`. */
+  readonly isSeek?: boolean | undefined;
   /** The offsets become visible when this producer's transaction commits. */
   readonly producer?: { readonly producerId: number; readonly producerEpoch: number } | undefined;
 }

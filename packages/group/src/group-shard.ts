@@ -3,15 +3,8 @@
 // Contract: that of `Shard`. Before `activate`, requests fail with COORDINATOR_LOAD_IN_PROGRESS, and after `resign` with
 // NOT_COORDINATOR. Reads return committed state.
 
-import {
-  type Failure,
-  failure,
-  invariant,
-  type Shard,
-  type ShardTime,
-  TimelineMap,
-  type TopicPartition,
-} from '@tidemark/core';
+import { type Failure, failure, invariant, type Shard, type ShardTime, TimelineMap } from '@tidemark/core';
+import { classicFencing } from './classic-fencing.ts';
 import { ClassicGroup } from './classic-group.ts';
 import { ClassicGroups } from './classic-groups.ts';
 import { describeConsumerGroup, listedConsumerGroup } from './consumer/consumer-description.ts';
@@ -35,6 +28,7 @@ import type {
 } from './group-request.ts';
 import type { GroupSettings } from './group-settings.ts';
 import { endTransaction } from './handlers/end-transaction.ts';
+import { lookUpOffsets, type FetchedOffsets } from './handlers/fetch-offsets.ts';
 import { handleHeartbeat } from './handlers/heartbeat.ts';
 import { handleJoinGroup } from './handlers/join.ts';
 import { handleLeaveGroup } from './handlers/leave.ts';
@@ -47,26 +41,17 @@ import {
   type OffsetsOwner,
 } from './handlers/offsets.ts';
 import { refreshIntervalMs, refreshOffsets } from './handlers/refresh-offsets.ts';
+import { seekGroup } from './handlers/seek.ts';
 import { handleSyncGroup } from './handlers/sync.ts';
 import { NewTopicTracker } from './new-topic-tracker.ts';
-import { offsetKey, parseOffsetKey } from './offset-key.ts';
+import { offsetKey } from './offset-key.ts';
 import { offsetTombstones } from './offset-tombstones.ts';
 import { PendingOffsets } from './pending-offsets.ts';
 import { failPendingRequests } from './rebalance.ts';
 import { decodeGroupRecord, encodeGroupRecord } from './record-codec.ts';
-import { deletedTopicOffsetRecords, hasReadDeletedTopic, type DeletedTopic } from './recreated-topics.ts';
+import { deletedTopicOffsetRecords, type DeletedTopic } from './recreated-topics.ts';
 import { checkRequest } from './request-check.ts';
 import type { UninitializedShares } from './share/share-group-partitions.ts';
-
-export type FetchedOffset = TopicPartition & {
-  readonly committed: CommittedOffset | undefined;
-  /** An open transaction may replace the offset. */
-  readonly isPending: boolean;
-  /** The group has read a deleted topic with the same name. Without a committed offset, it starts at the beginning of the partition. */
-  readonly isRecreated: boolean;
-};
-
-export type FetchedOffsets = { readonly ok: true; readonly offsets: readonly FetchedOffset[] } | Failure;
 
 type RequestOfGroup = Exclude<
   GroupRequest,
@@ -274,6 +259,11 @@ export class GroupShard implements Shard<GroupShardTypes> {
         handleLeaveGroup(group, request, context);
         break;
       case 'commitOffsets':
+        if (request.isSeek === true) {
+          const offsets = { latest: this.#offsets.latest(group.groupId), pending: this.#pendingOffsets };
+          seekGroup(classicFencing(group, context), request, offsets, context);
+          break;
+        }
         commitOffsets(group, request, this.#offsets.latest(group.groupId), this.#pendingOffsets, context);
         return;
       case 'deleteOffsets':
@@ -295,7 +285,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
   /** Handles a request for a group that does not exist. */
   #handleWithout(request: RequestOfGroup, context: GroupContext): void {
     const { groupId } = request;
-    if (request.type === 'commitOffsets') {
+    if (request.type === 'commitOffsets' && request.isSeek !== true) {
       commitOffsets(undefined, request, this.#offsets.latest(groupId), this.#pendingOffsets, context);
       return;
     }
@@ -397,22 +387,11 @@ export class GroupShard implements Shard<GroupShardTypes> {
   fetchOffsets(groupId: GroupId, partitions: readonly OffsetPartition[] | undefined): FetchedOffsets {
     const error = this.#notServing();
     if (error !== undefined) return error;
-    const committed = this.#offsets.committed(groupId);
-    const pending = this.#pendingOffsets.partitions(groupId);
-    const offsetAt = (key: string) => ({ committed: committed.get(key), isPending: pending.has(key) });
-    const offsets =
-      partitions === undefined
-        ? [...new Set([...committed.keys(), ...pending])].map((key) => ({
-            ...parseOffsetKey(key),
-            ...offsetAt(key),
-            isRecreated: false,
-          }))
-        : partitions.map((topicPartition) => ({
-            topic: topicPartition.topic,
-            partition: topicPartition.partition,
-            ...offsetAt(offsetKey(topicPartition)),
-            isRecreated: hasReadDeletedTopic(committed, topicPartition),
-          }));
+    const offsets = lookUpOffsets(
+      this.#offsets.committed(groupId),
+      this.#pendingOffsets.partitions(groupId),
+      partitions,
+    );
     return { ok: true, offsets };
   }
 

@@ -59,11 +59,12 @@ export class PendingOffsets {
     return new Set(keys.map((key) => parseKey(key).place));
   }
 
-  /** Tombstones for the pending offsets of a partition, or of the whole group. */
-  tombstones(groupId: GroupId, key?: TopicPartition): readonly PendingOffsetRecord[] {
+  /** Tombstones for the pending offsets of a partition, or of the whole group, as far as they are below `endOffset`. */
+  tombstones(groupId: GroupId, key?: TopicPartition, endOffset = Infinity): readonly PendingOffsetRecord[] {
     const wanted = key === undefined ? undefined : offsetKey(key);
-    return [...this.#offsets.latest(groupId).keys()]
-      .map(parseKey)
+    return [...this.#offsets.latest(groupId)]
+      .filter(([, { value }]) => value.offset.offset < endOffset)
+      .map(([name]) => parseKey(name))
       .filter((pending) => wanted === undefined || pending.place === wanted)
       .map(({ producerId, place: key }) => tombstone(groupId, producerId, key));
   }

@@ -24,6 +24,8 @@ export type RebalanceCause =
   | { readonly type: 'assignmentNotStored'; readonly detail: string }
   /** The last member with the consumer protocol (KIP-848) has left. */
   | { readonly type: 'groupDowngraded' }
+  /** An operator has moved the group, which fenced this member. */
+  | { readonly type: 'offsetsMoved'; readonly memberId: MemberId }
   // Only with the consumer protocol:
   | { readonly type: 'subscriptionChanged'; readonly memberId: MemberId }
   /** The member did not revoke its partitions within its rebalance timeout. */

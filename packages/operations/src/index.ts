@@ -118,7 +118,14 @@ export {
   type PartitionEnd,
 } from './partitions/unstable-partitions.ts';
 export { closeDeadJobs } from './queues/dead-jobs.ts';
-export { queueOverview, inspectQueue, setQueuePaused, requireQueue, type QueueRow } from './queues/queues.ts';
+export {
+  queueOverview,
+  inspectQueue,
+  setQueuePaused,
+  dropQueueBacklog,
+  requireQueue,
+  type QueueRow,
+} from './queues/queues.ts';
 export {
   MAX_RECORDS_PER_LINE,
   formatReceiptLine,

@@ -47,3 +47,5 @@ export {
 export { decodePage, type StatePage } from './state/state-page.ts';
 export type { StoredRateWindow } from './state/rate-window-record.ts';
 export type { SharePartitionSettings } from './share-partition-settings.ts';
+export { RevokedLocks } from './revoked-locks.ts';
+export { rewindStateChange, type ShareSeek } from './share-seek.ts';

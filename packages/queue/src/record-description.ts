@@ -1,4 +1,4 @@
-// What a share group knows about a single record, for operators.
+// What a share group knows about single records, for operators.
 
 import type { AcquisitionLocks } from './acquisition-locks.ts';
 import {
@@ -12,6 +12,7 @@ import {
   type RecordState,
   type RecordStates,
 } from './record-states.ts';
+import type { LockedRange } from './revoked-locks.ts';
 
 /** `passed`: before the start offset of the group. Acknowledged, archived, or written before the group began. */
 export type DescribedRecordState =
@@ -56,4 +57,23 @@ export function describeRecord(
   if (state !== ACQUIRED && state !== WAITING) return described;
   const { member, deadlineMs } = locks.get(hold);
   return { ...described, member, deadlineMs };
+}
+
+export function lockedRanges(
+  states: RecordStates,
+  locks: AcquisitionLocks,
+  firstOffset: number,
+  endOffset: number,
+): readonly LockedRange[] {
+  const ranges: LockedRange[] = [];
+  for (const { first, last, state, hold } of states.runsFrom(firstOffset, true)) {
+    if (first >= endOffset) break;
+    if (state !== ACQUIRED) continue;
+    ranges.push({
+      member: locks.get(hold).member!,
+      firstOffset: first,
+      lastOffset: Math.min(last, endOffset - 1),
+    });
+  }
+  return ranges;
 }

@@ -11,7 +11,7 @@ import { ChangedRecords } from './changed-records.ts';
 import { DeadLetters, type DeadLetter } from './dead-letters.ts';
 import { JobStates } from './job-states.ts';
 import { LastErrors } from './last-errors.ts';
-import { describeRecord, type RecordDescription } from './record-description.ts';
+import { describeRecord, lockedRanges, type RecordDescription } from './record-description.ts';
 import { RecordInspection, recordsBefore, type InspectedRecords } from './record-inspection.ts';
 import {
   ACKNOWLEDGED,
@@ -30,7 +30,9 @@ import {
   WAITING,
   type StateRun,
 } from './record-states.ts';
+import type { LockedRange } from './revoked-locks.ts';
 import type { SharePartitionSettings } from './share-partition-settings.ts';
+import { checkSkipDistance, hasNoHistory, type ShareSeek } from './share-seek.ts';
 import { allStateBatches, type PagedState } from './state/paged-state.ts';
 import {
   includesOffset,
@@ -88,7 +90,7 @@ export class SharePartition {
     this.jobs = new JobStates(this.#states, this.#locks, this.#errors, this.#cancelled);
     this.#inspection = new RecordInspection(this.#states, settings.inspection !== undefined);
     this.#changed = new ChangedRecords(this.#states, this.#locks, this.#inspection);
-    for (const batch of allStateBatches(state)) this.#restore(batch, time);
+    for (const batch of allStateBatches(state)) if (!hasNoHistory(batch)) this.#restore(batch, time);
     this.#advance();
   }
 
@@ -379,6 +381,27 @@ export class SharePartition {
     ranges.splice(at, 0, { firstOffset, lastOffset });
     this.#finishCancelled(this.#states.end);
     this.#advance();
+  }
+
+  /** Finishes the records that a seek passes over. Pending dead letters are still written. POLICY_VIOLATION if the state would grow too much. */
+  skip({ offset, skipFrom = 0, keepsLocked }: ShareSeek): Failure | undefined {
+    const states = this.#states;
+    if (skipFrom > states.start) {
+      const error = this.checkCancellation() ?? checkSkipDistance(states, skipFrom);
+      if (error !== undefined) return error;
+      states.extendTo(skipFrom);
+    }
+    this.#eachRun(skipFrom, offset - 1, (run) => {
+      if (!isTerminal(run.state) && !(keepsLocked && run.state === ACQUIRED)) this.#finish(run, ACKNOWLEDGED);
+    });
+    this.#skip(states.end, offset - 1);
+    this.#finishCancelled(states.end);
+    this.#advance();
+    return undefined;
+  }
+
+  locked(firstOffset: number, endOffset: number): readonly LockedRange[] {
+    return lockedRanges(this.#states, this.#locks, firstOffset, endOffset);
   }
 
   /** POLICY_VIOLATION if `cancel` must not divide the stored state any further. */

@@ -325,9 +325,9 @@ describe('tidemark group and consume -g', function () {
     try {
       consumer.subscribe(['orders']);
       expect(await consumer.poll({ timeoutMs: 20_000 })).to.have.length(10);
-      const seek = await cli(['group', 'seek', 'busy', '--topic', 'orders', '--to', 'end', '--execute']);
-      expect(seek).to.include({ code: 1 });
-      expect(seek.stderr).to.match(/group busy has members: till-7 \(.*\)/);
+      const clone = await cli(['group', 'clone', 'billing', 'busy']);
+      expect(clone).to.include({ code: 1 });
+      expect(clone.stderr).to.match(/group busy has members: till-7 \(.*\)/);
       expect(await cli(['group', 'delete', 'busy', '-y'])).to.include({ code: 1 });
       const explained = await cli(['group', 'explain', 'busy']);
       expect(explained.stdout).to.match(/till-7 .* joined/);

@@ -68,38 +68,7 @@ subscribed topics count, including those without a member.`,
       .addArgument(group()),
     async () => (await load()).explainGroupCommand,
   );
-  setLazyAction(
-    host,
-    withClusterOptions(groups.command('seek'), ['table', 'wide', 'json', 'jsonl', 'yaml'])
-      .description('Change the offsets of a group without members; shows a plan by default')
-      .addArgument(group())
-      .option(
-        '--topic <topic[:partition]>',
-        'only this topic or partition; repeat for more (default: all that the group has read)',
-        collectRepeatedOption,
-      )
-      .option('--to <position>', OFFSET_GRAMMAR)
-      .option('--to-group <group>', 'use the offsets of this group')
-      .option('--dry-run', 'show the plan without changing anything (default)')
-      .option('--execute', 'apply the plan')
-      .option('-y, --yes', 'the same as --execute')
-      .addHelpText(
-        'after',
-        `
-Examples:
-  tidemark group seek billing --to start
-  tidemark group seek billing --topic orders:0 --to @-1h --execute`,
-      ),
-    async () => (await loadSeek()).seekGroup,
-  );
-  setLazyAction(
-    host,
-    withClusterOptions(groups.command('clone'))
-      .description('Create a group with the committed offsets of another one')
-      .addArgument(group())
-      .addArgument(new Argument('<new-group>', 'ID of the new group')),
-    async () => (await loadSeek()).cloneGroup,
-  );
+  declareGroupSeeks(host, groups);
   declareGroupConfigs(host, groups);
   setLazyAction(
     host,
@@ -135,5 +104,49 @@ Examples:
   tidemark group alter workers --set share.auto.offset.reset=earliest`,
       ),
     async () => (await loadConfigs()).alterGroup,
+  );
+}
+
+function declareGroupSeeks(host: ProgramHost, groups: Command): void {
+  setLazyAction(
+    host,
+    withClusterOptions(groups.command('seek'), ['table', 'wide', 'json', 'jsonl', 'yaml'])
+      .description('Change the offsets of a group, also while it runs; shows a plan by default')
+      .addArgument(group())
+      .option(
+        '--topic <topic[:partition]>',
+        'only this topic or partition; repeat for more (default: all that the group has read)',
+        collectRepeatedOption,
+      )
+      .option('--to <position>', OFFSET_GRAMMAR)
+      .option('--to-group <group>', 'use the offsets of this group')
+      .option('--dry-run', 'show the plan without changing anything (default)')
+      .option('--execute', 'apply the plan')
+      .option('-y, --yes', 'the same as --execute')
+      .addHelpText(
+        'after',
+        `
+Examples:
+  tidemark group seek billing --to start
+  tidemark group seek billing --topic orders:0 --to @-1h --execute`,
+      ),
+    async () => (await loadSeek()).seekGroup,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(groups.command('skip'))
+      .description('Skip one record that a group cannot process, also while it runs')
+      .addArgument(group())
+      .addArgument(new Argument('<record>', 'TOPIC:PARTITION:OFFSET'))
+      .option('-y, --yes', 'skip the confirmation'),
+    async () => (await loadSeek()).skipRecord,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(groups.command('clone'))
+      .description('Create a group with the committed offsets of another one')
+      .addArgument(group())
+      .addArgument(new Argument('<new-group>', 'ID of the new group')),
+    async () => (await loadSeek()).cloneGroup,
   );
 }

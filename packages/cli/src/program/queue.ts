@@ -72,6 +72,14 @@ A queue is a topic and the share group with the same name.`,
   );
   setLazyAction(
     host,
+    withClusterOptions(queues.command('drain'))
+      .description('Remove all waiting and retrying jobs; active, delayed and dead jobs stay')
+      .addArgument(queue())
+      .option('-y, --yes', 'skip the confirmation'),
+    async () => (await load()).drainQueue,
+  );
+  setLazyAction(
+    host,
     withClusterOptions(queues.command('find'))
       .description('Show the unfinished or dead job with an ID')
       .addArgument(queue())

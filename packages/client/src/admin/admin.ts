@@ -42,6 +42,7 @@ import { AnyBroker } from './any-broker.ts';
 import { ConnectionCalls } from './client-connections.ts';
 import { alterConfigsOf, describeConfigsOf, listConfiguredGroupsOf } from './configs.ts';
 import { DeadLetterCalls } from './dead-letters.ts';
+import { GroupSeekCalls } from './group-seeks.ts';
 import type {
   CommittedOffset,
   GroupInfo,
@@ -126,6 +127,8 @@ export class Admin {
   readonly connections: ConnectionCalls;
   /** Records that are delivered later. */
   readonly schedules: ScheduleCalls;
+  /** Moves groups while their members keep running. */
+  readonly groups: GroupSeekCalls;
   /** The jobs of queues. */
   readonly jobs: JobCalls;
   /** The dead letters of share groups. */
@@ -151,6 +154,7 @@ export class Admin {
       brokers,
       this.#settings.requestTimeoutMs,
     );
+    this.groups = new GroupSeekCalls(this, this.#groups, this.#calls, apiTimeoutMs);
     this.jobs = new JobCalls(this, this.#calls, this.#wiring, apiTimeoutMs);
     this.deadLetters = new DeadLetterCalls(this, this.#calls, this.#wiring.random, apiTimeoutMs);
     this.jobIds = new JobIdCalls(this, this.#calls, this.#wiring.clock, apiTimeoutMs);
@@ -599,7 +603,7 @@ export class Admin {
     );
   }
 
-  /** Sets the group's committed offsets. Fails with UNKNOWN_MEMBER_ID while the group has members. */
+  /** Sets the group's committed offsets. Fails with UNKNOWN_MEMBER_ID while the group has members; use `groups.seek` then. */
   alterGroupOffsets(
     groupId: string,
     offsets: readonly OffsetToCommit[],

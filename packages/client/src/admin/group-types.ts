@@ -71,6 +71,7 @@ export type RebalanceCauseName =
   | 'revocation-timed-out'
   | 'topics-changed'
   | 'partitions-initialized'
+  | 'offsets-moved'
   | 'unknown';
 
 export interface RebalanceInfo {

@@ -3,7 +3,7 @@
 import { TidemarkError } from '@tidemark/core';
 import { decodeAssignment, subscribedTopics } from '@tidemark/group';
 import { errorFromDetail, groupService, throwFromDetail } from '@tidemark/grpc';
-import type { GroupDescriptionOutput, RebalanceCauseOutput } from '@tidemark/messages';
+import type { GroupDescriptionOutput, RebalanceCauseOutput, SeekGroupPartition } from '@tidemark/messages';
 import { committedOffset } from '../group/committed-offsets.ts';
 import {
   CoordinatorCalls,
@@ -46,6 +46,7 @@ const CAUSES: Readonly<Partial<Record<RebalanceCauseOutput, RebalanceCauseName>>
   REBALANCE_CAUSE_REVOCATION_TIMED_OUT: 'revocation-timed-out',
   REBALANCE_CAUSE_TOPICS_CHANGED: 'topics-changed',
   REBALANCE_CAUSE_PARTITIONS_INITIALIZED: 'partitions-initialized',
+  REBALANCE_CAUSE_OFFSETS_MOVED: 'offsets-moved',
 };
 
 export class GroupCalls {
@@ -176,6 +177,18 @@ export class GroupCalls {
         }),
         options,
       ),
+    );
+    throwFromDetail(response.error);
+    return response.results.map(partitionOutcome);
+  }
+
+  /** For consumer groups, with or without members. */
+  async seek(
+    groupId: string,
+    partitions: readonly SeekGroupPartition[],
+  ): Promise<readonly PartitionOutcome[]> {
+    const response = await this.#coordinated(groupId, (calls, options) =>
+      calls.call(groupService.SeekGroup, () => ({ groupId, partitions: [...partitions] }), options),
     );
     throwFromDetail(response.error);
     return response.results.map(partitionOutcome);

@@ -330,6 +330,11 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.call(() => setPaused(this.#clients, this.name, false));
   }
 
+  /** Removes all waiting and retrying jobs, while workers keep running. Active, delayed and dead jobs stay. */
+  drain(): Promise<void> {
+    return this.#ifUsed(({ groups }) => groups.drainQueue(this.name), undefined);
+  }
+
   /** Whether the queue is paused, by this process or any other. */
   isPaused(): Promise<boolean> {
     return this.#clients.call(() => isPaused(this.#clients.provisioner, this.name));

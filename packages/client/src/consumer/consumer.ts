@@ -255,7 +255,9 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     this.#requireGroup();
     const { identity } = this.#group!;
     const { groupId, instanceId } = this.#settings.group!;
-    const { memberId, generation: generationId } = identity;
+    const { memberId, generation } = identity;
+    // With -1, the group would accept the offsets of a member that it has removed. No member has generation 0.
+    const generationId = this.#group!.isMember ? Math.max(0, generation) : generation;
     return { groupId, memberId, generationId, groupInstanceId: instanceId };
   }
 

@@ -34,7 +34,9 @@ export function splitOffsetsRequest(
   if (request.type === 'commitOffsets') {
     const bytesOf = ({ topic, metadata }: OffsetToCommit): number =>
       ownBytes + topic.length + MAX_UNIT_BYTES * metadata.length;
-    return cutAt(request.offsets, maxBytes, bytesOf).map((offsets) => ({ ...request, offsets }));
+    // The batch of a seek also removes members.
+    const offsetsBytes = request.isSeek === true ? maxBytes / 4 : maxBytes;
+    return cutAt(request.offsets, offsetsBytes, bytesOf).map((offsets) => ({ ...request, offsets }));
   }
   const partitionBytes = ownBytes + (request.type === 'refreshOffsets' ? offsetMetadataMaxBytes : 0);
   const chunks = cutAt(request.partitions, maxBytes, ({ topic }) => partitionBytes + topic.length);

@@ -5,6 +5,7 @@ import type {
   SharePartition,
   AcquiredRange,
   RecordDescription,
+  RevokedLocks,
   SharePartitionId,
   StateBatch,
 } from '@tidemark/queue';
@@ -27,6 +28,8 @@ export interface SharePartitionLeaderOptions {
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
   readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
   readonly permits: PermitSource;
+  /** Outlives this instance, because the state is loaded again after a seek. */
+  readonly revoked: RevokedLocks;
   /** Reads the ranges of records that must never be delivered to this group. */
   readonly cancelled?: (() => Promise<readonly StateBatch[] | Failure>) | undefined;
   /** `share.coordinator.write.timeout.ms` */

@@ -24,6 +24,7 @@ import {
   type MemberLeaveReason,
   type SharePartitionSettings,
   type SharePartitionStatus,
+  type ShareSeek,
 } from '@tidemark/queue';
 import {
   type PartitionWatcher,
@@ -227,7 +228,8 @@ export class SharePartitionLeader implements PartitionWatcher {
   ): Promise<Failure | undefined> {
     const error = await this.#ready(member);
     if (error !== undefined) return error;
-    const failed = this.#records!.acknowledge(member, acknowledgements, this.#time);
+    const valid = this.#store.withoutRevoked(member, acknowledgements);
+    const failed = this.#records!.acknowledge(member, valid, this.#time);
     this.#changed();
     if (failed !== undefined) return failed;
     this.#throttle.acknowledged(acknowledgements);
@@ -253,6 +255,12 @@ export class SharePartitionLeader implements PartitionWatcher {
     return (
       (await checkRedeliverable(this.partition, this.#reader, offsets)) ?? this.#store.redeliver(offsets)
     );
+  }
+
+  /** See `ShareStateStore.seek`. */
+  async seek(seek: ShareSeek): Promise<Failure | undefined> {
+    const failed = await this.#store.inTime(this.#loaded.then((error) => error ?? this.#store.check()));
+    return failed ?? this.#serialize(() => this.#store.seek(seek)).finally(() => this.#changed());
   }
 
   /** Does what needs no member: loads the state, which writes pending dead letters, and looks for records that expire. */

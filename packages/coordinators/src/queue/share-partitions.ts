@@ -4,12 +4,15 @@
 
 import { PeriodicTask } from '@tidemark/async';
 import { failure, isFailure, partitionName, type Clock, type Failure } from '@tidemark/core';
-import type {
-  Acknowledgement,
-  MemberLeaveReason,
-  SharePartitionId,
-  SharePartitionStatus,
-  StateBatch,
+import {
+  RevokedLocks,
+  shareStateKey,
+  type Acknowledgement,
+  type MemberLeaveReason,
+  type SharePartitionId,
+  type SharePartitionStatus,
+  type StateBatch,
+  type ShareSeek,
 } from '@tidemark/queue';
 import type {
   LeadershipListener,
@@ -81,6 +84,8 @@ export class SharePartitions implements LeadershipListener {
     deletedCount: new Map<string, number>(),
     filteredCount: new Map<string, number>(),
   };
+  /** By share partition, from the end of its leader until the next one is created or the locks have expired. */
+  readonly #revoked = new Map<string, RevokedLocks>();
   #memory = { isLow: false, checkedAtMs: -Infinity };
   /** Reads the cancelled jobs of a queue, which is a topic and the group with the same name. */
   cancelledJobs: ((partition: Partition) => Promise<readonly StateBatch[] | Failure>) | undefined;
@@ -130,11 +135,16 @@ export class SharePartitions implements LeadershipListener {
     const { groups, leading } = led;
     const known = groups.get(groupId);
     if (known !== undefined) return known;
+    const id = { groupId, topicId: partition.topicId, partition: partition.index };
+    const key = shareStateKey(id);
+    const revoked = this.#revoked.get(key) ?? new RevokedLocks();
+    this.#revoked.delete(key);
     const leader = new SharePartitionLeader({
       ...options,
       partition,
       leading,
-      id: { groupId, topicId: partition.topicId, partition: partition.index },
+      id,
+      revoked,
       settings: settingsForTopic(
         () => settings(groupId),
         () => partition.settings.recordTtlMs,
@@ -143,6 +153,7 @@ export class SharePartitions implements LeadershipListener {
       cancelled: cancelledJobs && groupId === partition.topic ? () => cancelledJobs(partition) : undefined,
       onEnd: () => {
         if (groups.get(groupId) === leader) groups.delete(groupId);
+        if (revoked.prune(options.clock.monotonicMs())) this.#revoked.set(key, revoked);
         for (const count of COUNTS) addTo(this.#past[count], groupId, leader[count]);
       },
     });
@@ -176,6 +187,18 @@ export class SharePartitions implements LeadershipListener {
     if (isFailure(leader)) return leader;
     const first = offsets.reduce((least, offset) => Math.min(least, offset), Infinity);
     return this.retention.during(leader.partition, groupId, first, () => leader.redeliver(offsets));
+  }
+
+  /** See `ShareStateStore.seek`. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  async seek(groupId: string, address: PartitionAddress, seek: ShareSeek): Promise<Failure | undefined> {
+    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
+    const leader = this.find(groupId, address);
+    if (isFailure(leader)) return leader;
+    const failed = await this.retention.during(leader.partition, groupId, seek.offset, () =>
+      leader.seek(seek),
+    );
+    // The state in memory was outdated. The client's retry loads the current one.
+    return failed?.error === 'FENCED_STATE_EPOCH' ? failure('LEADER_NOT_AVAILABLE', failed.message) : failed;
   }
 
   /** See `SharePartitionLeader.activate`. Does not wait. */
@@ -325,7 +348,9 @@ export class SharePartitions implements LeadershipListener {
   }
 
   #dropIdle(): Promise<void> {
-    const sinceMs = this.#options.clock.monotonicMs() - IDLE_MS;
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [key, revoked] of this.#revoked) if (!revoked.prune(nowMs)) this.#revoked.delete(key);
+    const sinceMs = nowMs - IDLE_MS;
     const idle = failure('LEADER_NOT_AVAILABLE', 'the state of the share group was not used for a long time');
     for (const leader of this.#leaders()) if (leader.isIdleSince(sinceMs)) leader.end(idle);
     return Promise.resolve();

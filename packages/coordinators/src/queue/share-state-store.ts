@@ -4,13 +4,20 @@
 
 import type { Sleeper } from '@tidemark/async';
 import { failure, isFailure, type Failure, type ShardTime } from '@tidemark/core';
-import { SharePartition, type SharePartitionSettings, type ShareSnapshot } from '@tidemark/queue';
+import {
+  rewindStateChange,
+  SharePartition,
+  type Acknowledgement,
+  type ShareSeek,
+  type SharePartitionSettings,
+  type ShareSnapshot,
+} from '@tidemark/queue';
 import { applyStateChange, redeliveryStateChange, stateChangeOnLoad } from './loaded-state.ts';
 import type { SharePartitionLeaderOptions } from './share-leader-types.ts';
 
 export interface ShareStateStoreOptions extends Pick<
   SharePartitionLeaderOptions,
-  'cancelled' | 'clock' | 'id' | 'leading' | 'onFatal' | 'partition' | 'states' | 'writeTimeoutMs'
+  'cancelled' | 'clock' | 'id' | 'leading' | 'onFatal' | 'partition' | 'revoked' | 'states' | 'writeTimeoutMs'
 > {
   readonly sleeper: Sleeper;
   readonly time: () => ShardTime;
@@ -38,6 +45,8 @@ export class ShareStateStore {
   #isStoring = false;
   /** Offsets of finished records that are to be delivered again. */
   readonly #redelivered: number[] = [];
+  /** The records from this offset on are to be delivered as if they were new. */
+  #rewindOffset = Infinity;
   #closed: Failure | undefined;
 
   constructor(options: ShareStateStoreOptions) {
@@ -104,6 +113,33 @@ export class ShareStateStore {
     return this.stored();
   }
 
+  /**
+   * Moves the group, and resolves when that is stored. The state has to be loaded again if records are to be delivered again. Fails with
+   * OFFSET_OUT_OF_RANGE after the end of the log, and with the errors of `SharePartition.skip`. No read may be in progress.
+   */
+  async seek(seek: ShareSeek): Promise<Failure | undefined> {
+    const { partition, settings } = this.#options;
+    const { offset, skipFrom, keepsLocked } = seek;
+    const records = this.#records!;
+    records.settings = settings();
+    const locked = keepsLocked ? [] : records.locked(skipFrom ?? 0, offset);
+    const error = this.#closed ?? checkSeekOffset(partition, offset) ?? records.skip(seek);
+    if (error !== undefined) return error;
+    this.#revoke(locked);
+    if (skipFrom === undefined) this.#rewindOffset = Math.max(offset, partition.log.logStartOffset);
+    return this.stored();
+  }
+
+  /** See `RevokedLocks`. */
+  withoutRevoked(member: string, acknowledgements: readonly Acknowledgement[]): readonly Acknowledgement[] {
+    const { revoked, clock } = this.#options;
+    if (!revoked.prune(clock.monotonicMs())) return acknowledgements;
+    return revoked.filter(member, acknowledgements, (offset, deliveryCount) => {
+      const held = this.#records!.describe(offset);
+      return held.member === member && held.deliveryCount === (deliveryCount ?? held.deliveryCount);
+    });
+  }
+
   /** Resolves with the outcome of a read, or with REQUEST_TIMED_OUT. */
   inTime(read: Promise<Failure | undefined>): Promise<Failure | undefined> {
     return this.#withTimeout((resolve) => void read.then(resolve));
@@ -112,6 +148,11 @@ export class ShareStateStore {
   close(why: Failure): void {
     this.#closed = why;
     for (const respond of this.#pending.splice(0)) respond(why);
+  }
+
+  #revoke(locked: ReturnType<SharePartition['locked']>): void {
+    const { revoked, clock, settings } = this.#options;
+    revoked.add(locked, clock.monotonicMs() + settings().lockMs);
   }
 
   #withTimeout(start: (resolve: Respond) => void): Promise<Failure | undefined> {
@@ -135,13 +176,33 @@ export class ShareStateStore {
       if (redelivered.length > 0) {
         change = redeliveryStateChange(change ?? { ...records.completion, batches: [] }, redelivered);
       }
+      const rewinds = this.#rewindOffset < records.endOffset;
+      if (rewinds) {
+        this.#revoke(records.locked(this.#rewindOffset, Infinity));
+        change = rewindStateChange(
+          change ?? { ...records.completion, batches: [] },
+          this.#rewindOffset,
+          records.endOffset,
+        );
+      }
+      this.#rewindOffset = Infinity;
       const responses = this.#pending;
       this.#pending = [];
       const failed = change && (await states.write(id, this.#state!, change, sleeper));
       if (failed !== undefined) end(failed);
       for (const respond of responses) respond(failed && this.#closed);
-      if (redelivered.length > 0) end(RELOADING);
+      if (redelivered.length > 0 || rewinds) end(RELOADING);
     }
     this.#isStoring = false;
   }
+}
+
+function checkSeekOffset(
+  { highWatermark, log }: ShareStateStoreOptions['partition'],
+  offset: number,
+): Failure | undefined {
+  if (offset <= highWatermark) return undefined;
+  // The high watermark of a new leader can lag behind that of the previous one.
+  const error = offset <= log.logEndOffset ? 'OFFSET_NOT_AVAILABLE' : 'OFFSET_OUT_OF_RANGE';
+  return failure(error, `offset ${offset} is after the end of the partition, ${highWatermark}`);
 }

@@ -179,7 +179,8 @@ export class ConsumerGroups {
   /** Handles other requests for an existing group. */
   handle(request: NonHeartbeatRequest, offsets: GroupOffsets, context: GroupContext): void {
     const { groupId, type } = request;
-    if (type === 'join' || type === 'leave') this.#updateTopicsFirst(groupId, context);
+    const isSeek = type === 'commitOffsets' && request.isSeek === true;
+    if (type === 'join' || type === 'leave' || isSeek) this.#updateTopicsFirst(groupId, context);
     const live = this.find(groupId)!;
     const own = this.#context(live, context);
     const tombstones = (): readonly ConsumerGroupRecord[] => this.tombstones(groupId);

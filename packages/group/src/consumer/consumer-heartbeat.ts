@@ -74,6 +74,7 @@ function report(
   context: ConsumerContext,
 ): void {
   const { memberId, memberEpoch, requestId, owned, mayDescribe, principal = '', clientHost } = request;
+  if (live.state.members.size === 0) live.hasOutsideCommits = false;
   if (replaces !== undefined) replaceStaticMember(live, replaces, memberId, context);
   const type = live.state.members.has(memberId) ? 'subscriptionChanged' : 'memberJoined';
   const isNew = updateMember(live, request, context);

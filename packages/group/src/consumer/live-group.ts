@@ -59,6 +59,8 @@ export class LiveGroup {
   readonly matches = new Map<string, PatternMatches>();
   /** A lower bound for the deadlines of the sessions. */
   earliestDeadlineMs = Infinity;
+  /** A commit without a member ID was accepted since the group was last empty. Fencing members does not stop such commits. */
+  hasOutsideCommits = false;
 
   constructor(state: ConsumerGroup) {
     this.state = state;

@@ -7,8 +7,10 @@ import type { CommittedOffset } from '../group-record.ts';
 import type { LeavingMember, GroupResult, NonHeartbeatRequest } from '../group-request.ts';
 import { deleteOffsets, groupTombstones, storeOffsets, type OffsetsOwner } from '../handlers/offsets.ts';
 import { refreshOffsets } from '../handlers/refresh-offsets.ts';
+import { seekGroup } from '../handlers/seek.ts';
 import type { PendingOffsets } from '../pending-offsets.ts';
 import { classicHeartbeat, classicJoin, classicSync } from './classic-member.ts';
+import { consumerFencing } from './consumer-fencing.ts';
 import type { ConsumerGroupRecord } from './consumer-group-record.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import { removeMember } from './consumer-heartbeat.ts';
@@ -32,7 +34,12 @@ export function handleNonHeartbeatRequest(
   const { requestId, groupId } = request;
   switch (request.type) {
     case 'commitOffsets': {
+      if (request.isSeek === true) {
+        seekGroup(consumerFencing(live, context), request, { latest, pending }, context);
+        return;
+      }
       const error = checkConsumerCommit(live, request);
+      if (error === undefined && request.memberId === NO_MEMBER_ID) live.hasOutsideCommits = true;
       if (error === undefined) storeOffsets(request, latest, pending, context);
       else context.replies.push({ type: request.type, requestId, response: error });
       return;

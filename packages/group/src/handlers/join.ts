@@ -106,7 +106,10 @@ function addMember(
   context: GroupContext,
 ): void {
   const { instanceId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs, protocols } = request;
-  if (group.members.size === 0) group.protocolType = request.protocolType;
+  if (group.members.size === 0) {
+    group.protocolType = request.protocolType;
+    group.hasOutsideCommits = false;
+  }
   if (group.initialDelayLeftMs !== undefined) group.hasNewMember = true;
   group.add({
     memberId,

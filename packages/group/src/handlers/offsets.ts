@@ -1,6 +1,6 @@
 // CommitOffsets, OffsetDelete, DeleteGroups and offset expiry. They only return records; the offsets are stored in the shard's timeline.
 
-import { failure, type Failure, type ShardTime, type TopicId } from '@tidemark/core';
+import { failure, type Failure, type ShardTime, type TopicId, type TopicPartition } from '@tidemark/core';
 import { CONSUMER_PROTOCOL_TYPE, type ClassicGroup } from '../classic-group.ts';
 import { NO_MEMBER_ID, type GroupId } from '../group-ids.ts';
 import type { GroupContext } from '../group-output.ts';
@@ -58,23 +58,39 @@ export function commitOffsets(
     return;
   }
   const member = group?.members.get(memberId);
+  if (group !== undefined && member === undefined) group.hasOutsideCommits = true;
   if (member?.isNew === false) member.deadlineMs = context.time.nowMs + member.sessionTimeoutMs;
   storeOffsets(request, offsets, pending, context);
 }
 
 /** Stores the offsets of a commit that the group has accepted. `stored` are the group's offsets so far. */
 export function storeOffsets(
-  { requestId, groupId, producer, offsets, retentionMs }: CommitOffsetsRequest,
+  request: CommitOffsetsRequest,
   stored: Offsets,
   pending: PendingOffsets,
   context: GroupContext,
 ): void {
+  const partitions = writeOffsets(request, stored, pending, context);
+  context.replies.push({
+    type: 'commitOffsets',
+    requestId: request.requestId,
+    response: { ok: true, partitions },
+  });
+}
+
+/** Adds the records of the offsets to the output. Returns the result of each offset. */
+export function writeOffsets(
+  { groupId, producer, offsets, retentionMs }: CommitOffsetsRequest,
+  stored: Offsets,
+  pending: PendingOffsets,
+  context: GroupContext,
+): readonly (TopicPartition & { readonly outcome: GroupResult })[] {
   const { time, settings } = context;
   const expiry =
     retentionMs === undefined
       ? {}
       : { expireTimestampMs: Math.max(0, Math.min(time.timestampMs + retentionMs, Number.MAX_SAFE_INTEGER)) };
-  const partitions = offsets.map((requested) => {
+  return offsets.map((requested) => {
     const { topic, partition, topicId, offset, leaderEpoch, metadata } = requested;
     const wrong = checkOffset(requested, settings);
     if (wrong !== undefined) return { topic, partition, outcome: wrong };
@@ -91,7 +107,9 @@ export function storeOffsets(
     };
     if (producer === undefined) {
       context.records.push({ type: 'offset', groupId, topic, partition, value });
-      context.records.push(...pending.tombstones(groupId, requested));
+      // A skip must not take the group back behind the results of an open transaction.
+      const replacedTo = requested.skipFrom === undefined ? Infinity : offset;
+      context.records.push(...pending.tombstones(groupId, requested, replacedTo));
     } else {
       const { producerId, producerEpoch } = producer;
       const topicPartition = { groupId, topic, partition, producerId };
@@ -103,7 +121,6 @@ export function storeOffsets(
     }
     return { topic, partition, outcome: DONE };
   });
-  context.replies.push({ type: 'commitOffsets', requestId, response: { ok: true, partitions } });
 }
 
 /** Same rules as Kafka's `ClassicGroup.validateOffsetCommit`. */

@@ -3430,6 +3430,7 @@ export const RebalanceCause = {
   REBALANCE_CAUSE_REVOCATION_TIMED_OUT: 'REBALANCE_CAUSE_REVOCATION_TIMED_OUT',
   REBALANCE_CAUSE_TOPICS_CHANGED: 'REBALANCE_CAUSE_TOPICS_CHANGED',
   REBALANCE_CAUSE_PARTITIONS_INITIALIZED: 'REBALANCE_CAUSE_PARTITIONS_INITIALIZED',
+  REBALANCE_CAUSE_OFFSETS_MOVED: 'REBALANCE_CAUSE_OFFSETS_MOVED',
 } as const;
 
 export type RebalanceCause =
@@ -3461,6 +3462,8 @@ export type RebalanceCause =
   | 12
   | 'REBALANCE_CAUSE_PARTITIONS_INITIALIZED'
   | 13
+  | 'REBALANCE_CAUSE_OFFSETS_MOVED'
+  | 14
 
 export type RebalanceCauseOutput = typeof RebalanceCause[keyof typeof RebalanceCause]
 
@@ -3902,6 +3905,44 @@ export interface SearchRecordsResponseOutput {
   'skippedBytes': (number);
 }
 
+export interface SeekGroupPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+  'skipFrom'?: (number);
+  '_skipFrom'?: "skipFrom";
+}
+
+export interface SeekGroupPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'offset': (number);
+  'skipFrom'?: (number);
+  '_skipFrom'?: "skipFrom";
+}
+
+export interface SeekGroupRequest {
+  'groupId'?: (string);
+  'partitions'?: (SeekGroupPartition)[];
+}
+
+export interface SeekGroupRequestOutput {
+  'groupId': (string);
+  'partitions': (SeekGroupPartitionOutput)[];
+}
+
+export interface SeekGroupResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (GroupPartitionResult)[];
+}
+
+export interface SeekGroupResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (GroupPartitionResultOutput)[];
+}
+
 export interface ShareAcknowledgePartition {
   'topic'?: (string);
   'topicId'?: (string);
@@ -4284,6 +4325,46 @@ export interface ShareRedeliverResponse {
 }
 
 export interface ShareRedeliverResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (ShareAcknowledgeResultOutput)[];
+}
+
+export interface ShareSeekPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+  'skipFrom'?: (number);
+  '_skipFrom'?: "skipFrom";
+}
+
+export interface ShareSeekPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'offset': (number);
+  'skipFrom'?: (number);
+  '_skipFrom'?: "skipFrom";
+}
+
+export interface ShareSeekRequest {
+  'groupId'?: (string);
+  'partitions'?: (ShareSeekPartition)[];
+  'keepsLocked'?: (boolean);
+}
+
+export interface ShareSeekRequestOutput {
+  'groupId': (string);
+  'partitions': (ShareSeekPartitionOutput)[];
+  'keepsLocked': (boolean);
+}
+
+export interface ShareSeekResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (ShareAcknowledgeResult)[];
+}
+
+export interface ShareSeekResponseOutput {
   'error': (ErrorDetailOutput | null);
   'results': (ShareAcknowledgeResultOutput)[];
 }

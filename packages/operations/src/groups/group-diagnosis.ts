@@ -22,6 +22,7 @@ const CAUSES: Readonly<Record<RebalanceInfo['cause'], string>> = {
   'subscription-changed': 'changed its subscription',
   'revocation-timed-out': 'did not give up its partitions within its rebalance timeout',
   'topics-changed': 'subscribed topics were created, deleted or extended',
+  'offsets-moved': 'had to join again because an operator moved the group',
   'partitions-initialized': 'new partitions can be read',
   unknown: 'rebalanced for a reason that this version does not know',
 };

@@ -1,4 +1,4 @@
-// Plans and applies changes to the committed offsets of a group, or to where a share group continues. The group must have no members.
+// Plans and applies changes to the committed offsets of a group, or to where a share group continues.
 import type { Admin, GroupInfo, OffsetToCommit, PartitionOutcome, TopicPartition } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
@@ -23,20 +23,24 @@ export interface SeekRow extends TopicPartition {
 export interface OffsetReset {
   readonly groupId: string;
   readonly isShare: boolean;
+  readonly hasMembers: boolean;
+  /** A running group may pass the planned offsets before they are applied, and must not go back to them. */
+  readonly forwardOnly: boolean;
   readonly wanted: readonly OffsetToCommit[];
   /** The preview, ordered by topic and partition. */
   readonly rows: readonly SeekRow[];
 }
 
-/** `spec` is a position, or another group whose offsets are copied. Without selectors, covers all partitions that have an offset. */
+/** `spec` is a position, or another group whose offsets are copied. Without selectors, covers all partitions that have an offset or a member. */
 export async function planOffsetReset(
   admin: Admin,
   groupId: string,
   spec: OffsetSpec | { readonly kind: 'group'; readonly groupId: string },
   selectors: readonly TopicSelector[] = [],
 ): Promise<OffsetReset> {
-  await requireNoMembers(admin, groupId);
-  const isShare = await isShareGroup(admin, groupId);
+  const group = await findGroup(admin, groupId);
+  const isShare = group?.type === 'share';
+  const hasMembers = (group?.members.length ?? 0) > 0;
   const committed = await currentOffsets(admin, groupId, isShare);
   const from = new Map(committed.map((each) => [formatPartition(each), each.offset]));
   let wanted: readonly OffsetToCommit[];
@@ -48,13 +52,22 @@ export async function planOffsetReset(
         : new Set((await selectPartitions(admin, selectors, [])).map((each) => formatPartition(each)));
     wanted = others.filter((each) => names?.has(formatPartition(each)) ?? true);
   } else {
-    const partitions = await selectPartitions(admin, selectors, committed);
+    const assigned = group?.members.flatMap((member) => member.partitions) ?? [];
+    const read = new Map([...assigned, ...committed].map((each) => [formatPartition(each), each]));
+    const partitions = await selectPartitions(admin, selectors, [...read.values()]);
     wanted = await resolvePositions(admin, partitions, spec, await requireOffsetRanges(admin, partitions));
   }
   if (wanted.length === 0) {
     throw new OperationError({ type: 'no-offsets-to-reset' }, `group ${groupId} has no committed offsets`);
   }
-  return { groupId, isShare, wanted, rows: previewOf(wanted, from) };
+  return {
+    groupId,
+    isShare,
+    hasMembers,
+    forwardOnly: spec.kind === 'end',
+    wanted,
+    rows: previewOf(wanted, from),
+  };
 }
 
 /** Plans to give a new group the offsets of `source`. */
@@ -69,13 +82,24 @@ export async function planGroupClone(admin: Admin, source: string, target: strin
       `group ${target} already has committed offsets`,
     );
   }
-  return { groupId: target, isShare, wanted, rows: previewOf(wanted, new Map()) };
+  return {
+    groupId: target,
+    isShare,
+    hasMembers: false,
+    forwardOnly: false,
+    wanted,
+    rows: previewOf(wanted, new Map()),
+  };
 }
 
 export function applyOffsetReset(
   admin: Admin,
-  { groupId, isShare, wanted }: OffsetReset,
+  { groupId, isShare, hasMembers, forwardOnly, wanted }: OffsetReset,
 ): Promise<readonly PartitionOutcome[]> {
+  if (hasMembers) {
+    const targets = wanted.map(({ topic, partition, offset }) => ({ topic, partition, to: offset }));
+    return admin.groups.seek(groupId, targets, { forwardOnly });
+  }
   if (!isShare) return admin.alterGroupOffsets(groupId, wanted);
   const starts = wanted.map(({ offset, ...at }) => ({ ...at, startOffset: offset }));
   return admin.alterShareGroupOffsets(groupId, starts);
@@ -127,8 +151,7 @@ export async function findGroup(admin: Admin, groupId: string): Promise<GroupInf
   }
 }
 
-/** Throws if the group has members, because offsets can be changed from outside only while it has none. */
-export async function requireNoMembers(admin: Admin, groupId: string): Promise<void> {
+async function requireNoMembers(admin: Admin, groupId: string): Promise<void> {
   const members = (await findGroup(admin, groupId))?.members ?? [];
   if (members.length === 0) return;
   const names = members.map(memberName);

@@ -96,6 +96,7 @@ const causes: Readonly<Record<Cause['type'], RebalanceCause>> = {
   subscriptionChanged: 'REBALANCE_CAUSE_SUBSCRIPTION_CHANGED',
   revocationTimedOut: 'REBALANCE_CAUSE_REVOCATION_TIMED_OUT',
   topicsChanged: 'REBALANCE_CAUSE_TOPICS_CHANGED',
+  offsetsMoved: 'REBALANCE_CAUSE_OFFSETS_MOVED',
   partitionsInitialized: 'REBALANCE_CAUSE_PARTITIONS_INITIALIZED',
 };
 

@@ -1,5 +1,5 @@
-// Implements `tidemark group seek` and `clone`: changes a group's committed offsets, or where a share group continues. `seek` shows the
-// changes and applies them only with --execute. The group must not have any members.
+// Implements `tidemark group seek`, `skip` and `clone`: changes a group's committed offsets, or where a share group continues. `seek` shows the
+// changes and applies them only with --execute.
 import type { Admin, PartitionOutcome } from '@tidemark/client';
 import {
   applyOffsetReset,
@@ -12,7 +12,8 @@ import { withAdmin } from '../../cluster-access.ts';
 import { parsePositionOption, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
 import { renderList } from '../../output/report.ts';
-import { parseTopicSelector } from '../../partition-selection.ts';
+import { parseRecordAddress, parseTopicSelector } from '../../partition-selection.ts';
+import { confirm } from '../confirmation.ts';
 import { seekColumns } from './group-view.ts';
 
 export interface SeekOptions {
@@ -63,6 +64,11 @@ async function apply(
     context.io.stdout,
     renderList(context.output ?? 'table', reset.rows, seekColumns),
   );
+  if (reset.hasMembers && !reset.isShare) {
+    context.io.stderr.write(
+      `${reset.groupId} is running: affected members join again, and repeat uncommitted records of their other partitions\n`,
+    );
+  }
   if (!execute) {
     context.io.stderr.write('nothing was changed; add --execute or -y to apply the changes\n');
     return undefined;
@@ -81,6 +87,18 @@ function report(
     `${outcomes.length - failed.length} of ${outcomes.length} partitions of ${groupId} were set; see \`tidemark group describe ${groupId}\`\n`,
   );
   return failed.length === 0 ? undefined : exitCodes.failure;
+}
+
+export async function skipRecord(
+  context: CommandContext,
+  [groupId, name]: readonly string[],
+  { yes }: { readonly yes?: boolean },
+): Promise<undefined> {
+  const record = parseRecordAddress(name!);
+  if (yes !== true) await confirm(context, `Skip ${name!} in group ${groupId!}? It gets no dead letter.`);
+  await withAdmin(context.cluster, (admin) => admin.groups.skip(groupId!, record));
+  context.io.stderr.write(`${groupId!} will not receive ${name!} any more\n`);
+  return undefined;
 }
 
 export async function cloneGroup(

@@ -1,10 +1,17 @@
-// Implements `tidemark queue list`, `describe`, `pause` and `resume`.
+// Implements `tidemark queue list`, `describe`, `drain`, `pause` and `resume`.
 import { jobStates, type JobState, type JobWorker } from '@tidemark/client';
-import { inspectQueue, queueOverview, setQueuePaused, type QueueRow } from '@tidemark/operations';
+import {
+  dropQueueBacklog,
+  inspectQueue,
+  queueOverview,
+  setQueuePaused,
+  type QueueRow,
+} from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { terminalSize, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
+import { confirm } from '../confirmation.ts';
 
 const countText = (row: QueueRow, state: JobState): string =>
   row.isUpperBound && row[state] > 0 && (state === 'waiting' || state === 'dead')
@@ -61,6 +68,17 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
     queue.workers.length === 0 ? '' : renderTable(queue.workers, workerColumns, { wide }),
   ];
   await writeWithBackpressure(context.io.stdout, renderDocument(context.output ?? 'table', queue, sections));
+  return undefined;
+}
+
+export async function drainQueue(
+  context: CommandContext,
+  [name]: readonly string[],
+  { yes }: { readonly yes?: boolean },
+): Promise<undefined> {
+  if (yes !== true) await confirm(context, `Remove all waiting and retrying jobs of ${name!}?`);
+  await withAdmin(context.cluster, (admin) => dropQueueBacklog(admin, name!));
+  context.io.stderr.write(`removed the waiting and retrying jobs of ${name!}\n`);
   return undefined;
 }
 

@@ -32,6 +32,8 @@ import type { ListGroupsRequest as _tidemark_v1_ListGroupsRequest, ListGroupsReq
 import type { ListGroupsResponse as _tidemark_v1_ListGroupsResponse, ListGroupsResponseOutput as _tidemark_v1_ListGroupsResponseOutput } from '@tidemark/messages';
 import type { RefreshOffsetsRequest as _tidemark_v1_RefreshOffsetsRequest, RefreshOffsetsRequestOutput as _tidemark_v1_RefreshOffsetsRequestOutput } from '@tidemark/messages';
 import type { RefreshOffsetsResponse as _tidemark_v1_RefreshOffsetsResponse, RefreshOffsetsResponseOutput as _tidemark_v1_RefreshOffsetsResponseOutput } from '@tidemark/messages';
+import type { SeekGroupRequest as _tidemark_v1_SeekGroupRequest, SeekGroupRequestOutput as _tidemark_v1_SeekGroupRequestOutput } from '@tidemark/messages';
+import type { SeekGroupResponse as _tidemark_v1_SeekGroupResponse, SeekGroupResponseOutput as _tidemark_v1_SeekGroupResponseOutput } from '@tidemark/messages';
 import type { ShareGroupHeartbeatRequest as _tidemark_v1_ShareGroupHeartbeatRequest, ShareGroupHeartbeatRequestOutput as _tidemark_v1_ShareGroupHeartbeatRequestOutput } from '@tidemark/messages';
 import type { ShareGroupHeartbeatResponse as _tidemark_v1_ShareGroupHeartbeatResponse, ShareGroupHeartbeatResponseOutput as _tidemark_v1_ShareGroupHeartbeatResponseOutput } from '@tidemark/messages';
 import type { SyncGroupRequest as _tidemark_v1_SyncGroupRequest, SyncGroupRequestOutput as _tidemark_v1_SyncGroupRequestOutput } from '@tidemark/messages';
@@ -68,6 +70,8 @@ export interface GroupServiceHandlers extends grpc.UntypedServiceImplementation 
   
   RefreshOffsets: grpc.handleUnaryCall<_tidemark_v1_RefreshOffsetsRequestOutput, _tidemark_v1_RefreshOffsetsResponse>;
   
+  SeekGroup: grpc.handleUnaryCall<_tidemark_v1_SeekGroupRequestOutput, _tidemark_v1_SeekGroupResponse>;
+  
   ShareGroupHeartbeat: grpc.handleUnaryCall<_tidemark_v1_ShareGroupHeartbeatRequestOutput, _tidemark_v1_ShareGroupHeartbeatResponse>;
   
   SyncGroup: grpc.handleUnaryCall<_tidemark_v1_SyncGroupRequestOutput, _tidemark_v1_SyncGroupResponse>;
@@ -90,6 +94,7 @@ export interface GroupServiceDefinition extends grpc.ServiceDefinition {
   LeaveGroup: MethodDefinition<_tidemark_v1_LeaveGroupRequest, _tidemark_v1_LeaveGroupResponse, _tidemark_v1_LeaveGroupRequestOutput, _tidemark_v1_LeaveGroupResponseOutput>
   ListGroups: MethodDefinition<_tidemark_v1_ListGroupsRequest, _tidemark_v1_ListGroupsResponse, _tidemark_v1_ListGroupsRequestOutput, _tidemark_v1_ListGroupsResponseOutput>
   RefreshOffsets: MethodDefinition<_tidemark_v1_RefreshOffsetsRequest, _tidemark_v1_RefreshOffsetsResponse, _tidemark_v1_RefreshOffsetsRequestOutput, _tidemark_v1_RefreshOffsetsResponseOutput>
+  SeekGroup: MethodDefinition<_tidemark_v1_SeekGroupRequest, _tidemark_v1_SeekGroupResponse, _tidemark_v1_SeekGroupRequestOutput, _tidemark_v1_SeekGroupResponseOutput>
   ShareGroupHeartbeat: MethodDefinition<_tidemark_v1_ShareGroupHeartbeatRequest, _tidemark_v1_ShareGroupHeartbeatResponse, _tidemark_v1_ShareGroupHeartbeatRequestOutput, _tidemark_v1_ShareGroupHeartbeatResponseOutput>
   SyncGroup: MethodDefinition<_tidemark_v1_SyncGroupRequest, _tidemark_v1_SyncGroupResponse, _tidemark_v1_SyncGroupRequestOutput, _tidemark_v1_SyncGroupResponseOutput>
 }

@@ -42,6 +42,8 @@ import type { ShareFetchRequest as _tidemark_v1_ShareFetchRequest, ShareFetchReq
 import type { ShareFetchResponse as _tidemark_v1_ShareFetchResponse, ShareFetchResponseOutput as _tidemark_v1_ShareFetchResponseOutput } from '@tidemark/messages';
 import type { ShareRedeliverRequest as _tidemark_v1_ShareRedeliverRequest, ShareRedeliverRequestOutput as _tidemark_v1_ShareRedeliverRequestOutput } from '@tidemark/messages';
 import type { ShareRedeliverResponse as _tidemark_v1_ShareRedeliverResponse, ShareRedeliverResponseOutput as _tidemark_v1_ShareRedeliverResponseOutput } from '@tidemark/messages';
+import type { ShareSeekRequest as _tidemark_v1_ShareSeekRequest, ShareSeekRequestOutput as _tidemark_v1_ShareSeekRequestOutput } from '@tidemark/messages';
+import type { ShareSeekResponse as _tidemark_v1_ShareSeekResponse, ShareSeekResponseOutput as _tidemark_v1_ShareSeekResponseOutput } from '@tidemark/messages';
 import type { ShareStreamRequest as _tidemark_v1_ShareStreamRequest, ShareStreamRequestOutput as _tidemark_v1_ShareStreamRequestOutput } from '@tidemark/messages';
 import type { ShareStreamResponse as _tidemark_v1_ShareStreamResponse, ShareStreamResponseOutput as _tidemark_v1_ShareStreamResponseOutput } from '@tidemark/messages';
 
@@ -86,6 +88,8 @@ export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
   
   ShareRedeliver: grpc.handleUnaryCall<_tidemark_v1_ShareRedeliverRequestOutput, _tidemark_v1_ShareRedeliverResponse>;
   
+  ShareSeek: grpc.handleUnaryCall<_tidemark_v1_ShareSeekRequestOutput, _tidemark_v1_ShareSeekResponse>;
+  
   ShareStream: grpc.handleBidiStreamingCall<_tidemark_v1_ShareStreamRequestOutput, _tidemark_v1_ShareStreamResponse>;
   
 }
@@ -111,5 +115,6 @@ export interface LogServiceDefinition extends grpc.ServiceDefinition {
   ShareDescribeRecords: MethodDefinition<_tidemark_v1_ShareDescribeRecordsRequest, _tidemark_v1_ShareDescribeRecordsResponse, _tidemark_v1_ShareDescribeRecordsRequestOutput, _tidemark_v1_ShareDescribeRecordsResponseOutput>
   ShareFetch: MethodDefinition<_tidemark_v1_ShareFetchRequest, _tidemark_v1_ShareFetchResponse, _tidemark_v1_ShareFetchRequestOutput, _tidemark_v1_ShareFetchResponseOutput>
   ShareRedeliver: MethodDefinition<_tidemark_v1_ShareRedeliverRequest, _tidemark_v1_ShareRedeliverResponse, _tidemark_v1_ShareRedeliverRequestOutput, _tidemark_v1_ShareRedeliverResponseOutput>
+  ShareSeek: MethodDefinition<_tidemark_v1_ShareSeekRequest, _tidemark_v1_ShareSeekResponse, _tidemark_v1_ShareSeekRequestOutput, _tidemark_v1_ShareSeekResponseOutput>
   ShareStream: MethodDefinition<_tidemark_v1_ShareStreamRequest, _tidemark_v1_ShareStreamResponse, _tidemark_v1_ShareStreamRequestOutput, _tidemark_v1_ShareStreamResponseOutput>
 }
