@@ -1,5 +1,6 @@
 export { type Authorizer, AclAuthorizer, aclAuthorizerOf, allowAllAuthorizer } from './access/authorizer.ts';
 export { ANONYMOUS_CALLER, type Caller } from './access/caller.ts';
+export { NamespaceAuthorizer } from './access/namespace-authorizer.ts';
 export { ownerPolicy } from './access/owner-policy.ts';
 export type { ClientConnection } from './connections/client-connection.ts';
 export { ClientConnections } from './connections/client-connections.ts';
@@ -22,7 +23,12 @@ export { TrafficMeter } from './traffic/traffic-meter.ts';
 export { partitionHealth, type PartitionHealth } from './requests/cluster/partition-health.ts';
 export { checkDuplicates } from './requests/duplicate-limit.ts';
 export { mayRepeatPartition } from './requests/partition-validation.ts';
-export { allowedOperations, groupsWithVisibleConfigs, mayJoinGroup } from './access/permission-queries.ts';
+export {
+  allowedOperations,
+  groupsWithVisibleConfigs,
+  mayJoinGroup,
+  visibleTopicId,
+} from './access/permission-queries.ts';
 export { featuresOf, METADATA_FEATURE } from './requests/cluster/features.ts';
 export { configuredHeartbeatMs } from './requests/groups/member-heartbeat.ts';
 export type { AddedPartitions } from './requests/transactions/add-partitions-as-broker.ts';

@@ -84,7 +84,8 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     maxThrottledBytes(config),
   );
   metadata.onImage(({ access }, previous) => {
-    if (access.quotas !== previous.access.quotas) quotas.changed();
+    if (access.quotas !== previous.access.quotas || access.namespaces !== previous.access.namespaces)
+      quotas.changed();
   });
   const shared: ProcessContext = {
     ...process,
@@ -98,14 +99,14 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     authorizer: authorizerOf({ config, metadata }),
     quotas,
     traffic: new TrafficMeter(clock),
-    connections: new ClientConnections(self, clock),
+    connections: new ClientConnections(self, clock, () => metadata.image.access),
     canonicalAddress,
     version: VERSION,
     listenerName: 'CLIENT',
     listenerKind: 'CLIENT',
   };
   if (broker === undefined) return shared;
-  broker.internalProducer.usePolicy(ownerPolicy(shared));
+  broker.internalProducer.usePolicy({ ...ownerPolicy(shared), storage: broker.namespaces.storage });
   return { ...shared, ...broker, codecs, fetchReaders: new FetchReaders(clock) };
 }
 

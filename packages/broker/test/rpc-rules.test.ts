@@ -84,6 +84,9 @@ const TOPIC = 'TOPIC_AUTHORIZATION_FAILED';
 const GROUP = 'GROUP_AUTHORIZATION_FAILED';
 const TRANSACTIONAL_ID = 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED';
 const CLUSTER = 'status PERMISSION_DENIED';
+
+const ofCluster = (method: object, operation: Binding['operation'], request = {}): Case =>
+  on(method, request, onCluster(operation), CLUSTER);
 const partition = { topic: 'orders', partition: 0 };
 const rejectedTopicConfig = { resource: { type: 'CONFIG_RESOURCE_TYPE_TOPIC', name: 'orders' } };
 const salt = Buffer.alloc(24);
@@ -174,12 +177,7 @@ const cases: Readonly<Record<string, Case>> = {
     topic('describe'),
     TOPIC,
   ),
-  'ClusterService/DescribeClusterHealth': on(
-    clusterService.DescribeClusterHealth,
-    {},
-    onCluster('describe'),
-    CLUSTER,
-  ),
+  'ClusterService/DescribeClusterHealth': ofCluster(clusterService.DescribeClusterHealth, 'describe'),
   'AdminService/CreateTopics': on(
     adminService.CreateTopics,
     { topics: [{ name: 'new', partitionCount: 1 }], validateOnly: true },
@@ -222,60 +220,32 @@ const cases: Readonly<Record<string, Case>> = {
     topic('describe'),
     'empty',
   ),
-  'AdminService/ElectLeaders': on(
-    adminService.ElectLeaders,
-    { type: 'ELECTION_TYPE_PREFERRED', partitions: [] },
-    onCluster('alter'),
-    CLUSTER,
-  ),
-  'AdminService/ReassignPartitions': on(
-    adminService.ReassignPartitions,
-    { partitions: [{ ...partition, brokerIds: [1] }] },
-    onCluster('alter'),
-    CLUSTER,
-  ),
-  'AdminService/ListPartitionReassignments': on(
-    adminService.ListPartitionReassignments,
-    {},
-    onCluster('describe'),
-    CLUSTER,
-  ),
-  'AdminService/DescribeTraffic': on(adminService.DescribeTraffic, {}, onCluster('describe'), CLUSTER),
-  'AdminService/ListConnections': on(adminService.ListConnections, {}, onCluster('describe'), CLUSTER),
-  'AdminService/CloseConnection': on(
-    adminService.CloseConnection,
-    { id: 'none' },
-    onCluster('alter'),
-    CLUSTER,
-  ),
-  'AdminService/DescribeLogDirs': on(adminService.DescribeLogDirs, {}, onCluster('describe'), CLUSTER),
-  'AdminService/UnregisterBroker': on(
-    adminService.UnregisterBroker,
-    { brokerId: 77 },
-    onCluster('alter'),
-    CLUSTER,
-  ),
-  'AdminService/UpgradeMetadataVersion': on(
-    adminService.UpgradeMetadataVersion,
-    { validateOnly: true },
-    onCluster('alter'),
-    CLUSTER,
-  ),
+  'AdminService/ElectLeaders': ofCluster(adminService.ElectLeaders, 'alter', {
+    type: 'ELECTION_TYPE_PREFERRED',
+    partitions: [],
+  }),
+  'AdminService/ReassignPartitions': ofCluster(adminService.ReassignPartitions, 'alter', {
+    partitions: [{ ...partition, brokerIds: [1] }],
+  }),
+  'AdminService/ListPartitionReassignments': ofCluster(adminService.ListPartitionReassignments, 'describe'),
+  'AdminService/DescribeTraffic': ofCluster(adminService.DescribeTraffic, 'describe'),
+  'AdminService/ListConnections': ofCluster(adminService.ListConnections, 'describe'),
+  'AdminService/CloseConnection': ofCluster(adminService.CloseConnection, 'alter', { id: 'none' }),
+  'AdminService/DescribeLogDirs': ofCluster(adminService.DescribeLogDirs, 'describe'),
+  'AdminService/UnregisterBroker': ofCluster(adminService.UnregisterBroker, 'alter', { brokerId: 77 }),
+  'AdminService/UpgradeMetadataVersion': ofCluster(adminService.UpgradeMetadataVersion, 'alter', {
+    validateOnly: true,
+  }),
   'AdminService/DeleteTopics': on(
     adminService.DeleteTopics,
     { topics: [{ name: 'orders' }] },
     topic('delete'),
     TOPIC,
   ),
-  'QuorumService/DescribeQuorum': on(
-    quorumService.DescribeQuorum,
-    { allowStale: true },
-    onCluster('describe'),
-    CLUSTER,
-  ),
-  'QuorumService/AddVoter': on(quorumService.AddVoter, {}, onCluster('alter'), CLUSTER),
-  'QuorumService/RemoveVoter': on(quorumService.RemoveVoter, {}, onCluster('alter'), CLUSTER),
-  'QuorumService/TransferLeadership': on(quorumService.TransferLeadership, {}, onCluster('alter'), CLUSTER),
+  'QuorumService/DescribeQuorum': ofCluster(quorumService.DescribeQuorum, 'describe', { allowStale: true }),
+  'QuorumService/AddVoter': ofCluster(quorumService.AddVoter, 'alter'),
+  'QuorumService/RemoveVoter': ofCluster(quorumService.RemoveVoter, 'alter'),
+  'QuorumService/TransferLeadership': ofCluster(quorumService.TransferLeadership, 'alter'),
   'GroupService/FindCoordinator': on(
     groupService.FindCoordinator,
     { groupIds: ['payers'] },
@@ -421,33 +391,21 @@ const cases: Readonly<Record<string, Case>> = {
     onCluster('alter'),
     CLUSTER,
   ),
-  'SecurityService/DescribeScramCredentials': on(
-    securityService.DescribeScramCredentials,
-    {},
-    onCluster('describe'),
-    CLUSTER,
-  ),
-  'SecurityService/CreateAcls': on(securityService.CreateAcls, { acls: [] }, onCluster('alter'), CLUSTER),
-  'SecurityService/DeleteAcls': on(
-    securityService.DeleteAcls,
-    { filters: [{ principal: 'User:nobody' }] },
-    onCluster('alter'),
-    CLUSTER,
-  ),
-  'SecurityService/DescribeAcls': on(securityService.DescribeAcls, {}, onCluster('describe'), CLUSTER),
-  'SecurityService/ExplainAccess': on(securityService.ExplainAccess, {}, onCluster('describe'), CLUSTER),
-  'SecurityService/AlterClientQuotas': on(
-    securityService.AlterClientQuotas,
-    { alterations: [] },
-    onCluster('alter-configs'),
-    CLUSTER,
-  ),
-  'SecurityService/DescribeClientQuotas': on(
-    securityService.DescribeClientQuotas,
-    {},
-    onCluster('describe-configs'),
-    CLUSTER,
-  ),
+  'SecurityService/DescribeScramCredentials': ofCluster(securityService.DescribeScramCredentials, 'describe'),
+  'SecurityService/CreateAcls': ofCluster(securityService.CreateAcls, 'alter', { acls: [] }),
+  'SecurityService/DeleteAcls': ofCluster(securityService.DeleteAcls, 'alter', {
+    filters: [{ principal: 'User:nobody' }],
+  }),
+  'SecurityService/DescribeAcls': ofCluster(securityService.DescribeAcls, 'describe'),
+  'SecurityService/ExplainAccess': ofCluster(securityService.ExplainAccess, 'describe'),
+  'SecurityService/AlterClientQuotas': ofCluster(securityService.AlterClientQuotas, 'alter-configs', {
+    alterations: [],
+  }),
+  'SecurityService/AlterNamespace': ofCluster(securityService.AlterNamespace, 'alter'),
+  'SecurityService/DeleteNamespace': ofCluster(securityService.DeleteNamespace, 'alter'),
+  'SecurityService/UnlockUser': ofCluster(securityService.UnlockUser, 'alter'),
+  'SecurityService/DescribeNamespaces': ofCluster(securityService.DescribeNamespaces, 'describe'),
+  'SecurityService/DescribeClientQuotas': ofCluster(securityService.DescribeClientQuotas, 'describe-configs'),
 };
 
 /** RPCs that are tested below or fully covered by their rule. */

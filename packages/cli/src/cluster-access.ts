@@ -29,6 +29,7 @@ export function clientOptions(
 ): ClientOptions {
   return {
     brokers: cluster.brokers,
+    namespace: cluster.namespace,
     config: { ...CLIENT_ID, ...firstContact(cluster), ...config, ...cluster.clientConfig, ...required },
   };
 }
@@ -67,7 +68,7 @@ const anyClient: ConfigKeys = {
  * `-X` settings are meant for the producer or consumer. The admin client uses those it supports. Names unknown to all clients are rejected.
  */
 function adminOptions(cluster: ClusterSettings): AdminOptions {
-  const { brokers, timeoutMs, clientConfig } = cluster;
+  const { brokers, namespace, timeoutMs, clientConfig } = cluster;
   const known = Object.entries(clientConfig).filter(([name]) => {
     if (name in adminConfigs.specs) return true;
     if (name in anyClient.specs) return false;
@@ -79,6 +80,7 @@ function adminOptions(cluster: ClusterSettings): AdminOptions {
   });
   return {
     brokers,
+    namespace,
     config: {
       ...CLIENT_ID,
       ...firstContact(cluster),

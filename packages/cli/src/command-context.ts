@@ -32,6 +32,8 @@ export function terminalSize({ stdout }: Pick<CommandIo, 'stdout'>): {
 export interface ClusterSettings {
   /** `host:port` of one or more brokers for the first connection. */
   readonly brokers: readonly string[];
+  /** `--namespace` */
+  readonly namespace?: string | undefined;
   /** Timeout for one administrative request, in ms. */
   readonly timeoutMs: number;
   /** True if the user has set a timeout. The command then keeps trying until it expires, even if no broker can be reached. */

@@ -57,6 +57,7 @@ describe('command line', () => {
       'quorum',
       'debug',
       'log',
+      'namespace',
       'bench',
       'completion',
     ]) {
@@ -96,6 +97,7 @@ describe('command line', () => {
       [['consume', 'x', '-f', '%z'], 'no %z'],
       [['consume', 'x', '--from', 'middle'], '"middle" is not a position'],
       [['produce', 'x', '-f', '%k %v', '-k', 'k'], '--key and %k'],
+      [['namespace', 'alter', 'x'], 'there is nothing to change'],
       [['topic', 'alter', 'x'], 'there is nothing to change'],
       [['topic', 'alter', 'x', '--set', 'a=1', '--unset', 'a'], 'both set and unset'],
       [['topic', 'create', 'x', '-c', 'retention'], 'not of the form name=value'],

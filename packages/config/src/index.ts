@@ -31,6 +31,7 @@ export * from './problem.ts';
 export * from './security/principal-mapping.ts';
 export * from './security/principals.ts';
 export * from './properties.ts';
+export { referencedNames } from './referenced-names.ts';
 export * from './topic/replication-throttle.ts';
 export { parseQuantity, suggestQuantity } from './quantity.ts';
 export * from './resolve.ts';

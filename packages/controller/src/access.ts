@@ -13,6 +13,12 @@ import {
 import { int32, int64, copiedBytes, enumOf } from './field-codecs.ts';
 import { ImageTable, type ImageTables } from './image/image-table.ts';
 import type { PersistentMap } from './image/persistent-map.ts';
+import {
+  type Namespace,
+  namespaceTable,
+  type NamespaceUser,
+  namespaceUserTable,
+} from './namespaces/namespace-tables.ts';
 
 export const scramName = {
   /** Empty for the decoy credential. Its salt is the secret from which salts for unknown users are derived. */
@@ -93,7 +99,14 @@ export interface AccessImage {
   readonly previousScram: PersistentMap<string, PreviousScramCredential>;
   readonly acls: PersistentMap<string, AclBinding>;
   readonly quotas: PersistentMap<string, ClientQuota>;
+  readonly namespaces: PersistentMap<string, Namespace>;
+  /** By principal. */
+  readonly namespaceUsers: PersistentMap<string, NamespaceUser>;
 }
+
+/** Whether a decision of the authorizer may have changed. */
+export const havePermissionsChanged = (now: AccessImage, before: AccessImage): boolean =>
+  now.acls !== before.acls || now.namespaceUsers !== before.namespaceUsers;
 
 // The separator must not occur in the parts. The handlers reject names with control characters.
 export const scramKey = ({ user, mechanism }: ScramName): string => `${mechanism}\0${user}`;
@@ -124,6 +137,8 @@ export function accessImageOf(tables: ImageTables): AccessImage {
     previousScram: previousScramTable.of({ tables }),
     acls: aclTable.of({ tables }),
     quotas: quotaTable.of({ tables }),
+    namespaces: namespaceTable.of({ tables }),
+    namespaceUsers: namespaceUserTable.of({ tables }),
   };
 }
 

@@ -52,6 +52,8 @@ export {
 } from './image/metadata-image.ts';
 export { checkImageInvariants } from './image/image-invariants.ts';
 export { formatLevels, metadataVersionTooLowMessage, type VersionedFormat } from './metadata-version.ts';
+export { namespaceNotFound, partitionCountOf, topicsInNamespace } from './namespaces/namespace-rules.ts';
+export { type Namespace, namespaceLimitNames, type NamespaceLimits } from './namespaces/namespace-tables.ts';
 export { PersistentMap } from './image/persistent-map.ts';
 export {
   changePartition,
@@ -71,6 +73,7 @@ export {
   acceptedScramCredentials,
   aclKey,
   CLUSTER_RESOURCE,
+  havePermissionsChanged,
   IP_QUOTA,
   DECOY_CREDENTIAL_KEY,
   EMPTY_ACCESS_IMAGE,

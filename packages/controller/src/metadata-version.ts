@@ -32,6 +32,8 @@ export const formatLevels = {
   shareStatePages: 2,
   /** The request to verify a replica, and damaged replicas in ReportOfflineReplicas. */
   replicaRepair: 2,
+  /** Namespaces: their metadata records and commands, and the requests with which brokers measure and empty them. */
+  namespaces: 2,
   /** Job IDs: their state in `__share_group_state`, and the requests between leaders and to the coordinators of `__schedules`. */
   jobIds: 2,
   /** The owners of dead-letter settings: their metadata records, and the fields of commands that name the client. */

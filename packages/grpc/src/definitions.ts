@@ -14,7 +14,7 @@ import type { ScheduleServiceDefinition } from './generated/tidemark/v1/Schedule
 import type { RecordServiceDefinition } from './generated/tidemark/v1/RecordService.ts';
 import type { SecurityServiceDefinition } from './generated/tidemark/v1/SecurityService.ts';
 import type { TransactionServiceDefinition } from './generated/tidemark/v1/TransactionService.ts';
-import { ServiceCodecs } from './service-codecs.ts';
+import { ServiceCodecs, type MethodSchema } from './service-codecs.ts';
 
 /** A serialized google.protobuf.FileDescriptorSet. */
 export const descriptorSet: Buffer = Buffer.from(descriptorSetBase64, 'base64');
@@ -36,3 +36,6 @@ export const securityService = service('tidemark.v1.SecurityService') as Securit
 export const transactionService = service('tidemark.v1.TransactionService') as TransactionServiceDefinition;
 export const healthService = service('grpc.health.v1.Health') as HealthDefinition;
 export const reflectionService = service('grpc.reflection.v1.ServerReflection') as ServerReflectionDefinition;
+
+/** All methods of the services above, with the fields of their messages. */
+export const methodSchemas = (): readonly MethodSchema[] => codecs.schemas();

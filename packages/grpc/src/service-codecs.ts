@@ -13,8 +13,26 @@ const conversion: protobuf.IConversionOptions = {
   oneofs: true,
 };
 
+/** The fields of a message, for code that walks a schema. */
+export interface MessageShape {
+  readonly name: string;
+  readonly fields: readonly {
+    readonly name: string;
+    /** The name of a scalar type, an enum or a message. */
+    readonly type: string;
+    readonly kind: 'single' | 'list' | 'map';
+    readonly message: MessageShape | undefined;
+  }[];
+}
+
+export interface MethodSchema extends MethodDefinition<object, object> {
+  readonly request: MessageShape;
+  readonly response: MessageShape;
+}
+
 export class ServiceCodecs {
   readonly #root: protobuf.Root;
+  readonly #methods = new Map<string, readonly [protobuf.Method, MethodDefinition<object, object>]>();
 
   /** `json` is the output of `Root.toJSON` in protobufjs. */
   constructor(json: string) {
@@ -25,8 +43,35 @@ export class ServiceCodecs {
   /** `name` is fully qualified. Throws if the root does not contain the service. */
   service(name: string): ServiceDefinition {
     const service = this.#root.lookupService(name);
-    return Object.fromEntries(service.methodsArray.map((method) => [method.name, methodOf(name, method)]));
+    return Object.fromEntries(
+      service.methodsArray.map((method) => {
+        const definition = methodOf(name, method);
+        this.#methods.set(definition.path, [method, definition]);
+        return [method.name, definition];
+      }),
+    );
   }
+
+  /** The methods of the services that were created so far. Their messages must not be recursive. */
+  schemas(): readonly MethodSchema[] {
+    return Array.from(this.#methods.values(), ([method, definition]) => ({
+      ...definition,
+      request: shapeOf(method.resolvedRequestType!),
+      response: shapeOf(method.resolvedResponseType!),
+    }));
+  }
+}
+
+function shapeOf(message: protobuf.Type): MessageShape {
+  return {
+    name: message.name,
+    fields: message.fieldsArray.map(({ name, type, map, repeated, resolvedType }) => ({
+      name,
+      type,
+      kind: map ? 'map' : repeated ? 'list' : 'single',
+      message: resolvedType instanceof protobuf.Type ? shapeOf(resolvedType) : undefined,
+    })),
+  };
 }
 
 function methodOf(serviceName: string, method: protobuf.Method): MethodDefinition<object, object> {

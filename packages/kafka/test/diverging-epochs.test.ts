@@ -1,7 +1,7 @@
 // `lastFetchedEpoch` in a log with several leader epochs, which the single broker of the differential test does not have.
 
 import { expect } from 'chai';
-import type { BrokerContext } from '@tidemark/api';
+import { type BrokerContext, ANONYMOUS_CALLER } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
 import { errorDetail, type FetchPartitionOutput } from '@tidemark/messages';
 import type { fetch } from '../src/generated/apis.ts';
@@ -36,6 +36,7 @@ function read({ topic, topicId, partition, fetchOffset }: FetchPartitionOutput) 
 const call = {
   context: { clock: { monotonicMs: () => 0 } } as unknown as BrokerContext,
   version: 12,
+  caller: ANONYMOUS_CALLER,
   fetchSessions: new FetchSessionCache(10),
   run: (
     { name }: { name: string },

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { BrokerContext } from '@tidemark/api';
+import { type BrokerContext, ANONYMOUS_CALLER } from '@tidemark/api';
 import type { FetchPartitionResponse, FetchRequestOutput } from '@tidemark/messages';
 import { fetchHandler } from '../src/requests/fetch.ts';
 import { FetchSessionCache } from '../src/server/fetch-session-cache.ts';
@@ -23,6 +23,7 @@ describe('the isolation level of a Fetch request', () => {
     let requested: FetchRequestOutput | undefined;
     const call = {
       version: 12,
+      caller: ANONYMOUS_CALLER,
       fetchSessions: new FetchSessionCache(0),
       context: { clock: { monotonicMs: () => 0 } } as unknown as BrokerContext,
       run: (_: unknown, request: FetchRequestOutput) => {

@@ -1,7 +1,7 @@
 // Errors of requests for records: each must be one after which clients do what Tidemark's own client does.
 
 import { expect } from 'chai';
-import type { BrokerContext } from '@tidemark/api';
+import { type BrokerContext, ANONYMOUS_CALLER } from '@tidemark/api';
 import { errorTable, type ErrorName } from '@tidemark/core';
 import { errorDetail, type FetchPartitionResponse, type ProducePartitionResponse } from '@tidemark/messages';
 import { fetchHandler } from '../src/requests/fetch.ts';
@@ -17,6 +17,7 @@ const callWith = (response: object): KafkaCall =>
   ({
     context,
     version: 12,
+    caller: ANONYMOUS_CALLER,
     fetchSessions: new FetchSessionCache(0),
     run: () => Promise.resolve(response),
   }) as unknown as KafkaCall;

@@ -35,6 +35,7 @@ import {
   type ScheduledRecordSink,
   type PendingProduce,
 } from './produce/produce.ts';
+import type { StorageLimit } from './produce/storage-limit.ts';
 import { TransactionVerifications } from './produce/transaction-verifications.ts';
 import type {
   TransactionVerifier,
@@ -278,6 +279,10 @@ export class ReplicaManager implements TransactionPartitions {
 
   useJobAdmission(admission: JobAdmission): void {
     this.#produce.jobAdmission = admission;
+  }
+
+  useStorageLimit(limit: StorageLimit): void {
+    this.#produce.storageLimit = limit;
   }
 
   appendMarker(

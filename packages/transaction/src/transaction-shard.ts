@@ -202,16 +202,21 @@ export class TransactionShard implements Shard<TransactionShardTypes> {
 
   /**
    * Removes transactional IDs that were not used for `transactional.id.expiration.ms`, except those with an unfinished transaction. Call it
-   * again while it returns records.
+   * again while it returns records. `isDeleted` selects further IDs, regardless of their last use.
    */
-  expire({ timestampMs }: ShardTime, maxRecords = this.#settings.maxRecordsPerWrite): TransactionOutput {
+  expire(
+    { timestampMs }: ShardTime,
+    maxRecords = this.#settings.maxRecordsPerWrite,
+    isDeleted?: (transactionalId: string) => boolean,
+  ): TransactionOutput {
     const records: TransactionRecord[] = [];
     if (this.#serving !== 'active') return NO_OUTPUT;
     for (const owner of this.#transactions.latestOwners()) {
       if (records.length >= maxRecords) break;
       const transactionalId = owner as TransactionalId;
       const current = this.#latest(transactionalId)!;
-      const isUnused = timestampMs - current.updateTimestampMs >= this.#settings.expirationMs;
+      const isUnused =
+        isDeleted?.(owner) === true || timestampMs - current.updateTimestampMs >= this.#settings.expirationMs;
       if (isUnused && isIdle(current)) records.push({ transactionalId, value: undefined });
     }
     return { ...this.#output(), records };

@@ -20,11 +20,16 @@ export interface AccessDecision {
     | 'denied-by-acl'
     | 'no-acl-allows'
     | 'no-acl-found'
-    | 'internal-topic';
+    | 'internal-topic'
+    | 'own-namespace'
+    | 'outside-namespace'
+    | 'locked-user';
   readonly acl?: AclBinding;
 }
 
 export interface Authorizer {
+  /** False if no check is needed now, because the caller may do everything. */
+  restricts(caller: Caller): boolean;
   /** Returns the same decision as `allows` with its reason. Slower, because it does not use the cache. */
   explain(caller: Caller, operation: AclOperation, type: AclResourceType, name: string): AccessDecision;
   allows(caller: Caller, operation: AclOperation, type: AclResourceType, name: string): boolean;
@@ -33,6 +38,7 @@ export interface Authorizer {
 }
 
 export const allowAllAuthorizer: Authorizer = {
+  restricts: () => false,
   explain: () => ({ allowed: true, reason: 'no-authorizer' }),
   allows: () => true,
   allowsSome: () => true,
@@ -93,6 +99,10 @@ export class AclAuthorizer implements Authorizer {
   constructor(options: AclAuthorizerOptions) {
     this.#options = options;
     this.#superUsers = new Set(options.superUsers);
+  }
+
+  restricts(): boolean {
+    return true;
   }
 
   allows(caller: Caller, operation: AclOperation, type: AclResourceType, name: string): boolean {

@@ -45,3 +45,11 @@ export const groupsWithVisibleConfigs = (
   metadata.image
     .configuredGroups()
     .filter((groupId) => authorizer.allows(caller, 'describe-configs', 'group', groupId));
+
+/** Empty if the topic does not exist or the client may not describe it. */
+export const visibleTopicId = (
+  { authorizer, metadata }: Pick<NodeContext, 'authorizer' | 'metadata'>,
+  caller: Caller,
+  topic: string,
+): string =>
+  authorizer.allows(caller, 'describe', 'topic', topic) ? (metadata.image.topicByName(topic)?.id ?? '') : '';

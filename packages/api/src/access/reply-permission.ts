@@ -5,17 +5,16 @@ import { decodeUtf8, encodeUtf8, REPLY_TOPIC_HEADER } from '@tidemark/core';
 import type { HeaderRule, RecordHeader } from '@tidemark/record';
 import type { NodeContext } from '../node-context.ts';
 import { authorizationErrorMessage } from './authorization-messages.ts';
-import { allowAllAuthorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 
 const KEY = encodeUtf8(REPLY_TOPIC_HEADER);
 
-/** Undefined without an authorizer. */
+/** Undefined if the caller may do everything. */
 export function replyPermission(
   context: Pick<NodeContext, 'authorizer' | 'config' | 'metrics'>,
   caller: Caller,
 ): HeaderRule | undefined {
-  if (context.authorizer === allowAllAuthorizer) return undefined;
+  if (!context.authorizer.restricts(caller)) return undefined;
   return {
     keyPrefix: KEY,
     check: (header) => {

@@ -5,7 +5,6 @@ import { type AclOperation, failure, type Failure, type TopicId } from '@tidemar
 import type { NodeContext } from '../node-context.ts';
 import type { TopicNameResolver } from './access-rule.ts';
 import { topicAuthorizationErrorMessage } from './authorization-messages.ts';
-import { allowAllAuthorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 
 /**
@@ -17,18 +16,17 @@ export type TopicPermission = (wire: {
   readonly topicId: string;
 }) => Failure | undefined;
 
-const always: TopicPermission = () => undefined;
-
 export function topicPermission(
   { authorizer, metadata, metrics }: Pick<NodeContext, 'authorizer' | 'metadata' | 'metrics'>,
   caller: Caller,
   operation: AclOperation,
 ): TopicPermission {
-  if (authorizer === allowAllAuthorizer) return always;
   const isDenied = (topic: string): boolean => !authorizer.allows(caller, operation, 'topic', topic);
   const isKnown = (topic: string): boolean => authorizer.allows(caller, 'describe', 'topic', topic);
   const topicNames = topicNameResolver(() => metadata.image);
   return (wire) => {
+    // A user can be added to a namespace while its stream is open.
+    if (!authorizer.restricts(caller)) return undefined;
     const denied = topicNames(wire).find(isDenied);
     if (denied === undefined) return undefined;
     metrics.security.rejectedCall('denied');

@@ -2,8 +2,11 @@
 //
 // Contract: a protocol adapter calls `add`, then `identify` whenever the identity may have changed, and `remove` when the connection closes.
 
-import type { BrokerId, Clock } from '@tidemark/core';
+import { type AccessImage, EMPTY_ACCESS_IMAGE } from '@tidemark/controller';
+import { type BrokerId, type Clock, failure, type Failure } from '@tidemark/core';
 import { ClientConnection, type ConnectionEndpoint } from './client-connection.ts';
+
+const REJECTION_GRACE_MS = 1_000;
 
 export class ClientConnections {
   readonly #clock: Clock;
@@ -11,9 +14,11 @@ export class ClientConnections {
   readonly #idPrefix: string;
   readonly #open = new Map<string, ClientConnection>();
   readonly #countByPrincipal = new Map<string, number>();
+  readonly #access: () => AccessImage;
   #sequence = 0;
 
-  constructor(self: BrokerId, clock: Clock) {
+  constructor(self: BrokerId, clock: Clock, access = () => EMPTY_ACCESS_IMAGE) {
+    this.#access = access;
     this.#clock = clock;
     this.#idPrefix = `${self}-${Math.floor(clock.wallMs()).toString(36)}-`;
   }
@@ -31,14 +36,21 @@ export class ClientConnections {
     return connection;
   }
 
-  identify(connection: ClientConnection, { principal, clientId }: ClientConnection['identity']): void {
+  /** Returns an error if the user's namespace has too many connections. The adapter must then reject the request and close the connection. */
+  identify(
+    connection: ClientConnection,
+    { principal, clientId }: ClientConnection['identity'],
+  ): Failure | undefined {
     const { id, identity } = connection;
-    if (principal === identity.principal && clientId === identity.clientId) return;
+    if (principal === identity.principal && clientId === identity.clientId) return undefined;
     // Requests can still be handled after their connection has closed.
-    if (!this.#open.has(id)) return;
+    if (!this.#open.has(id)) return undefined;
+    const error = principal === identity.principal ? undefined : this.#checkLimit(principal);
+    if (error !== undefined) return error;
     this.#count(connection, -1);
     connection.identity = { principal, clientId };
     this.#count(connection, 1);
+    return undefined;
   }
 
   /** Idempotent. */
@@ -49,6 +61,14 @@ export class ClientConnections {
   close(connection: ClientConnection): void {
     this.remove(connection);
     connection.endpoint.destroy();
+  }
+
+  /** Closes a connection that `identify` has rejected once the client has had time to read the error, unless it was accepted by then. */
+  closeRejected(connection: ClientConnection): void {
+    const { principal } = connection.identity;
+    this.#clock.setTimer(REJECTION_GRACE_MS, () => {
+      if (connection.identity.principal === principal) this.close(connection);
+    });
   }
 
   find(id: string): ClientConnection | undefined {
@@ -62,6 +82,22 @@ export class ClientConnections {
 
   countOf(principal: string): number {
     return this.#countByPrincipal.get(principal) ?? 0;
+  }
+
+  #checkLimit(principal: string): Failure | undefined {
+    const { namespaces, namespaceUsers } = this.#access();
+    const namespace = namespaceUsers.get(principal)?.namespace;
+    const limit = namespace == null ? undefined : namespaces.get(namespace)?.limits.maxConnections;
+    if (limit === undefined) return undefined;
+    let open = 0;
+    for (const [user, count] of this.#countByPrincipal) {
+      if (namespaceUsers.get(user)?.namespace === namespace) open += count;
+    }
+    if (open < limit) return undefined;
+    return failure(
+      'THROTTLING_QUOTA_EXCEEDED',
+      `namespace ${namespace} has ${open} connections to this broker and a limit of ${limit}: close a client, or raise --max-connections of the namespace`,
+    );
   }
 
   #count({ identity: { principal } }: ClientConnection, change: 1 | -1): void {

@@ -6,8 +6,15 @@ import type { BrokerConfig } from '@tidemark/config';
 import { IP_QUOTA, type AccessImage, type QuotaName } from '@tidemark/controller';
 import { type Clock, TidemarkError } from '@tidemark/core';
 import type { Caller } from '../access/caller.ts';
+import { namespaceOfCaller } from '../access/namespace-authorizer.ts';
 import type { RequestMetrics } from '../ports.ts';
-import { findIpQuota, findQuota, type ResolvedQuota } from './quota-lookup.ts';
+import {
+  findIpQuota,
+  findQuota,
+  type ResolvedQuota,
+  findNamespaceQuota,
+  NAMESPACE_ENTITY,
+} from './quota-lookup.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** Burst after an idle period, in seconds of the rate. For mutations and connections it equals Kafka's default of 11 quota windows of 1 s. */
@@ -75,9 +82,10 @@ export class ClientQuotas {
     this.#maxHeldBytes = heldBytes;
   }
 
-  /** True if no quotas are defined. */
+  /** True if neither quotas nor namespaces are defined. */
   get isOff(): boolean {
-    return this.#access().quotas.size === 0;
+    const { quotas, namespaces } = this.#access();
+    return quotas.size === 0 && namespaces.size === 0;
   }
 
   /**
@@ -85,14 +93,19 @@ export class ClientQuotas {
    * again. Otherwise clients would stay blocked for as long as the old rate demanded.
    */
   changed(): void {
-    const { quotas } = this.#access();
+    const access = this.#access();
     for (const [key, { name, quota }] of this.#buckets) {
-      if (quotas.get(quota.entity)?.values.get(name) !== quota.limit) this.#buckets.delete(key);
+      const limit =
+        quota.entity === NAMESPACE_ENTITY
+          ? findNamespaceQuota(access, name, quota.sharedBy)?.limit
+          : access.quotas.get(quota.entity)?.values.get(name);
+      if (limit !== quota.limit) this.#buckets.delete(key);
     }
     for (const end of [...this.#pauses]) end();
   }
 
-  of({ principal, clientId }: Caller): CallerQuotas {
+  of(caller: Caller): CallerQuotas {
+    const { principal, clientId } = caller;
     // Caches the lookup until the quotas change, because a stream checks its quotas several times for each message.
     let seen: AccessImage['quotas'] | undefined;
     let found: Partial<Record<QuotaName, ResolvedQuota | 'none'>> = {};
@@ -107,16 +120,22 @@ export class ClientQuotas {
         findQuota(access, name, principal.replace(/^User:/, ''), clientId) ?? 'none');
       return quota === 'none' ? undefined : this.#bucket(name, quota);
     };
-    const waitMs = (name: QuotaName): number => bucket(name)?.waitMs(this.#clock.monotonicMs()) ?? 0;
+    const waitMs = (name: QuotaName): number =>
+      Math.max(
+        bucket(name)?.waitMs(this.#clock.monotonicMs()) ?? 0,
+        this.#namespaceBucket(caller, name)?.waitMs(this.#clock.monotonicMs()) ?? 0,
+      );
     return {
       waitMs,
       use: (name, amount) => {
         const mine = bucket(name);
-        if (mine === undefined) return 0;
+        const shared = this.#namespaceBucket(caller, name);
+        if (mine === undefined && shared === undefined) return 0;
         const nowMs = this.#clock.monotonicMs();
         // Converts ms into percent of one CPU: 1 % is 10 ms per second.
-        mine.use(name === 'request_percentage' ? amount / 10 : amount, nowMs);
-        return mine.waitMs(nowMs);
+        mine?.use(name === 'request_percentage' ? amount / 10 : amount, nowMs);
+        shared?.use(amount, nowMs);
+        return Math.max(mine?.waitMs(nowMs) ?? 0, shared?.waitMs(nowMs) ?? 0);
       },
       ready: async (name, isClosed = never) => {
         if (waitMs(name) > 0) this.#metrics.throttled(name);
@@ -185,6 +204,13 @@ export class ClientQuotas {
       const timer = this.#clock.setTimer(ms, end);
       this.#pauses.add(end);
     });
+  }
+
+  #namespaceBucket(caller: Caller, name: QuotaName): TokenBucket | undefined {
+    const access = this.#access();
+    const namespace = namespaceOfCaller(access, caller);
+    const quota = namespace == null ? undefined : findNamespaceQuota(access, name, namespace);
+    return quota && this.#bucket(name, quota);
   }
 
   #bucket(name: QuotaName, quota: ResolvedQuota): TokenBucket {

@@ -45,3 +45,20 @@ export function findIpQuota({ quotas }: AccessImage, ip: string): ResolvedQuota 
   }
   return undefined;
 }
+
+/** No `quotaKey` has this value. */
+export const NAMESPACE_ENTITY = 'namespace';
+
+/** The limit that all users of a namespace share. It applies in addition to their own quotas. */
+export function findNamespaceQuota(
+  { namespaces }: AccessImage,
+  name: QuotaName,
+  namespace: string,
+): ResolvedQuota | undefined {
+  if (name !== 'producer_byte_rate' && name !== 'consumer_byte_rate') return undefined;
+  const limit =
+    namespaces.get(namespace)?.limits[
+      name === 'producer_byte_rate' ? 'producerByteRate' : 'consumerByteRate'
+    ];
+  return limit === undefined ? undefined : { limit, entity: NAMESPACE_ENTITY, sharedBy: namespace };
+}

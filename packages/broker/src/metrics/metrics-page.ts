@@ -11,6 +11,7 @@ import { writeConsumerGroupMetrics } from './consumer-group-metrics.ts';
 import { EventLoopDelay } from './event-loop-delay.ts';
 import type { AddGauge } from './gauge.ts';
 import { addGroupGauges } from './group-gauges.ts';
+import { addNamespaceGauges } from './namespace-gauges.ts';
 import { addNodeGauges, type NodeGaugeSources } from './node-gauges.ts';
 import { writePartitionMetrics } from './partition-metrics.ts';
 import { writePeerMetrics } from './peer-metrics.ts';
@@ -90,6 +91,7 @@ export class MetricsPage {
     addGroupGauges(add, this.#sources.context);
     addTransactionGauges(add, this.#sources.context);
     addShareGauges(add, this.#sources.context);
+    addNamespaceGauges(add, this.#sources.context);
     addScheduleGauges(add, this.#sources.context);
     this.#eventLoop.add(add);
     return registry;

@@ -58,12 +58,15 @@ export function createCallerIdentifier(
     // The connection has just closed, so the client will not receive this error.
     if (connection === undefined) return { code: status.UNAVAILABLE, details: 'the connection is closed' };
     const client = clients.of(connection, call.metadata);
-    const of = (principal: string, session?: TokenSession): IdentifiedCaller => {
+    const of = (principal: string, session?: TokenSession): IdentifiedCaller | CallRejection => {
       const host = normalizeIpAddress(connection.remoteAddress);
       const caller = { principal, host, clientId: clientIdOf(call), connection: client };
       // A health check or a renewed login does not make the connection anonymous.
-      if (client !== undefined && !isOpen) connections.identify(client, caller);
-      return { caller, session };
+      if (client === undefined || isOpen) return { caller, session };
+      const error = connections.identify(client, caller);
+      if (error === undefined) return { caller, session };
+      connections.closeRejected(client);
+      return { code: status.RESOURCE_EXHAUSTED, details: error.message };
     };
     if (isOpen) return of(ANONYMOUS);
     if (!isSasl(protocol)) {

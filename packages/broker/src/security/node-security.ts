@@ -6,6 +6,7 @@ import {
   type Authorizer,
   type BrokerContext,
   type OnDenied,
+  NamespaceAuthorizer,
 } from '@tidemark/api';
 import { ANONYMOUS, isSasl, listenerProtocol, type Listener } from '@tidemark/config';
 import { acceptedScramCredentials, type ScramCredential } from '@tidemark/controller';
@@ -46,8 +47,9 @@ export interface ServiceListeners {
 type Parts = Pick<ProcessContext, 'authorizer' | 'config' | 'clock' | 'log' | 'metadata' | 'metrics'>;
 
 export function authorizerOf({ config, metadata }: Pick<Parts, 'config' | 'metadata'>): Authorizer {
-  if (config.get('authorizer.class.name') === '') return allowAllAuthorizer;
-  return aclAuthorizerOf({ config, metadata });
+  const acls =
+    config.get('authorizer.class.name') === '' ? allowAllAuthorizer : aclAuthorizerOf({ config, metadata });
+  return new NamespaceAuthorizer(acls, () => metadata.image.access);
 }
 
 export class NodeSecurity {

@@ -50,6 +50,7 @@ export const durationArgument = (what: string): ((text: string) => number) =>
 
 interface SharedOptions {
   readonly brokers?: string;
+  readonly namespace?: string;
   readonly timeout?: number;
   readonly output?: OutputFormat;
   readonly progress?: boolean;
@@ -124,6 +125,14 @@ export function withClusterOptions(
     .addOption(connection('--tls-key <file>', 'private key, if it is not in the certificate file'));
 }
 
+/** Adds `--namespace` to the command and to its subcommands, as far as they connect to a cluster. */
+export function addNamespaceOption(host: ProgramHost, command: Command): void {
+  for (const each of command.commands) addNamespaceOption(host, each);
+  if (!command.options.some(({ long }) => long === '--brokers')) return;
+  const option = new Option('--namespace <name>', 'use names within this namespace (env TIDEMARK_NAMESPACE)');
+  command.addOption(option.default(host.io.environment['TIDEMARK_NAMESPACE']).helpGroup(CONNECTION));
+}
+
 /** Returns the options of the command and its parents. The command's own values take precedence. */
 function allOptions(command: Command): object {
   const path: Command[] = [];
@@ -149,6 +158,7 @@ export function makeContext(host: ProgramHost, options: SharedOptions): CommandC
     progress: options.progress ?? false,
     cluster: {
       brokers: parseBrokers(options.brokers ?? host.io.environment['TIDEMARK_BROKERS'] ?? DEFAULT_BROKERS),
+      namespace: options.namespace || undefined,
       timeoutMs: options.timeout ?? DEFAULT_TIMEOUT_MS,
       patient: options.timeout !== undefined,
       clientConfig: clientSettings(host, options),

@@ -4,12 +4,13 @@ import { VERSION } from '@tidemark/core';
 import { declareBenchCommands } from './bench.ts';
 import { declareBrokerCommands } from './broker.ts';
 import { declareClusterCommands } from './cluster.ts';
-import { orderOptionGroups, type ProgramHost } from './command.ts';
+import { orderOptionGroups, type ProgramHost, addNamespaceOption } from './command.ts';
 import { declareCompletionCommands } from './completion.ts';
 import { declareConnectionCommands } from './connection.ts';
 import { declareDlqCommands } from './dlq.ts';
 import { declareGroupCommands } from './group.ts';
 import { declareMessageCommands } from './message.ts';
+import { declareNamespaceCommands } from './namespace.ts';
 import { declarePartitionCommands } from './partition.ts';
 import { declareQueueCommands } from './queue.ts';
 import { declareQuorumCommands } from './quorum.ts';
@@ -21,6 +22,21 @@ import { declareServerCommands } from './server.ts';
 import { declareTopicCommands } from './topic.ts';
 import { declareTransactionCommands } from './transaction.ts';
 import { declareUsageCommands } from './usage.ts';
+
+/** The others concern the whole cluster. A restart check, for example, must not overlook the partitions of other namespaces. */
+const IN_NAMESPACE = [
+  'topic',
+  'produce',
+  'consume',
+  'verify',
+  'message',
+  'group',
+  'queue',
+  'dlq',
+  'schedule',
+  'transaction',
+  'bench',
+];
 
 export function makeProgram(host: ProgramHost): Command {
   const program = new Command('tidemark')
@@ -53,8 +69,12 @@ export function makeProgram(host: ProgramHost): Command {
   declareReassignCommands(host, program);
   declareQuorumCommands(host, program);
   declareSecurityCommands(host, program);
+  declareNamespaceCommands(host, program);
   declareBenchCommands(host, program);
   declareCompletionCommands(host, program);
+  for (const command of program.commands) {
+    if (IN_NAMESPACE.includes(command.name())) addNamespaceOption(host, command);
+  }
   program.addHelpText(
     'after',
     `

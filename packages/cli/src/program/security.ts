@@ -9,13 +9,16 @@ import {
   withClusterOptions,
   type ProgramHost,
 } from './command.ts';
+import { declareUnlockUser } from './namespace.ts';
 
 const loadUsers = () => import('../commands/security/user.ts');
 const loadAcls = () => import('../commands/security/acl.ts');
 const loadQuotas = () => import('../commands/security/quota.ts');
 
 export function declareSecurityCommands(host: ProgramHost, program: Command): void {
-  declareUsers(host, program.command('user').description('Manage users and passwords (SCRAM)'));
+  const users = program.command('user').description('Manage users and passwords (SCRAM)');
+  declareUsers(host, users);
+  declareUnlockUser(host, users);
   declareAcls(host, program.command('acl').description('Manage access control lists (ACLs)'));
   declareQuotas(host, program.command('quota').description('Manage client quotas'));
 }

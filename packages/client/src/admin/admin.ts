@@ -56,6 +56,7 @@ import type {
 import { GroupCalls } from './groups.ts';
 import { JobIdCalls } from './job-ids.ts';
 import { JobCalls } from './jobs.ts';
+import { NamespaceCalls } from './namespaces.ts';
 import type { PartitionOutcome } from './partition-outcome.ts';
 import { partitionSituations, type PartitionSituation } from './partition-situation.ts';
 import type {
@@ -125,6 +126,8 @@ export class Admin {
   readonly security: SecurityCalls;
   /** The connections of clients to the brokers. */
   readonly connections: ConnectionCalls;
+  /** Namespaces with their users, defaults and limits. */
+  readonly namespaces: NamespaceCalls;
   /** Records that are delivered later. */
   readonly schedules: ScheduleCalls;
   /** Moves groups while their members keep running. */
@@ -146,6 +149,7 @@ export class Admin {
     this.#groups = new GroupCalls(this.#wiring, this.#settings);
     this.#transactions = new TransactionCalls(this.#wiring, this.#settings);
     this.security = new SecurityCalls(this.#any);
+    this.namespaces = new NamespaceCalls(this.#any, options.namespace);
     this.schedules = new ScheduleCalls(this.#calls, this.#settings);
     const { apiTimeoutMs } = this.#settings;
     const brokers = async () => (await this.describeCluster({ allowStale: true })).brokers;

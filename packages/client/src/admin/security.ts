@@ -57,7 +57,7 @@ export interface AccessQuestion {
 
 export interface AccessAnswer {
   readonly allowed: boolean;
-  /** no-authorizer, super-user, allowed-by-acl, denied-by-acl, no-acl-allows, no-acl-found or internal-topic. */
+  /** no-authorizer, super-user, allowed-by-acl, denied-by-acl, no-acl-allows, no-acl-found, internal-topic, own-namespace, outside-namespace or locked-user. */
   readonly reason: string;
   /** The ACL that decides, if any. */
   readonly acl?: AclEntry | undefined;

@@ -15,7 +15,7 @@ import type { TransactionBuffer } from './transaction-buffer.ts';
 
 export interface ConnectOptions extends Pick<
   ClientOptions,
-  'channel' | 'clock' | 'config' | 'random' | 'transport'
+  'channel' | 'clock' | 'config' | 'namespace' | 'random' | 'transport'
 > {
   /** Receives the errors of handlers, and errors of workers, which try again. If it fails itself, that becomes a process warning. Default: emits a process warning. */
   readonly onError?: ErrorListener | undefined;
@@ -23,6 +23,7 @@ export interface ConnectOptions extends Pick<
 
 const connectOptions = createPropertyCheck<ConnectOptions>({
   config: true,
+  namespace: true,
   onError: true,
   channel: true,
   clock: true,

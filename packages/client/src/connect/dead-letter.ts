@@ -1,5 +1,5 @@
 // The dead letter of a record that a processor of a topic has failed to process. Its headers have the names of those of share groups.
-import { encodeUtf8, EXPIRATION_HEADER, REPLY_TOPIC_HEADER } from '@tidemark/core';
+import { encodeUtf8, EXPIRATION_HEADER, REPLY_TOPIC_HEADER, qualifiedName } from '@tidemark/core';
 import {
   DEAD_LETTER_HEADER_PREFIX as PREFIX,
   isScheduleHeader,
@@ -17,12 +17,13 @@ export function buildDeadLetter(
   topic: string,
   record: ConsumerRecord<unknown, unknown>,
   { group, attempt, error }: { readonly group: string; readonly attempt: number; readonly error: unknown },
+  namespace?: string,
 ): BufferedWrite['record'] {
   const origin = Object.entries({
-    topic: record.topic,
+    topic: qualifiedName(namespace, record.topic),
     partition: record.partition,
     offset: record.offset,
-    group,
+    group: qualifiedName(namespace, group),
     'delivery.count': attempt,
     reason: error instanceof UnrecoverableError ? 'rejected' : 'deliveries exhausted',
     message: errorMessageWithCauses(error).slice(0, MAX_MESSAGE_CHARACTERS),

@@ -287,11 +287,16 @@ export class TopicProcessor<T> implements WorkerLoop {
       }
     }
     if (this.#isFinal(failure)) {
-      const letter = buildDeadLetter(deadLetterTopic, record, {
-        group,
-        attempt: failure.attempt,
-        error: failure.error,
-      });
+      const letter = buildDeadLetter(
+        deadLetterTopic,
+        record,
+        {
+          group,
+          attempt: failure.attempt,
+          error: failure.error,
+        },
+        this.#clients.options.namespace,
+      );
       round.writes.push({ record: letter, setUp: this.#setUpDeadLetters });
       round.records.push(record);
       return true;

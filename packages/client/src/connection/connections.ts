@@ -1,6 +1,7 @@
 // Connections of a client: one per address, created on first use and shared. `close` closes all of them.
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { CallDefinition, CallOptions } from '@tidemark/grpc';
+import { namespaceTransport } from '../namespace/namespace-transport.ts';
 import { FirstContact } from './first-contact.ts';
 import type { Connection, Transport } from './transport.ts';
 
@@ -17,16 +18,19 @@ export interface ConnectionsOptions {
   readonly bootstrap: readonly string[];
   /** `bootstrap.timeout.ms` */
   readonly bootstrapTimeoutMs: number;
+  readonly namespace?: string | undefined;
 }
 
 export class Connections {
   readonly firstContact: FirstContact;
+  readonly namespace: string | undefined;
   readonly #transport: Transport;
   readonly #connections = new Map<string, Connection>();
   #closed = false;
 
-  constructor({ transport, clock, bootstrap, bootstrapTimeoutMs }: ConnectionsOptions) {
-    this.#transport = transport;
+  constructor({ transport, clock, bootstrap, bootstrapTimeoutMs, namespace }: ConnectionsOptions) {
+    this.namespace = namespace;
+    this.#transport = namespace === undefined ? transport : namespaceTransport(transport, namespace);
     this.firstContact = new FirstContact({
       clock,
       bootstrap,

@@ -1,7 +1,7 @@
 // Sends queued batches, using one stream per leader. `ProduceResponseHandler` handles the responses. Event-driven: new batches, responses, metadata
 // changes and expired backoffs call `wake`, and a single pass then sends everything that may be sent. A new leader ends the backoff of its
 // partition and of the leading broker.
-import { BufferPool, DeadlineTimer, TidemarkError, type Timer } from '@tidemark/core';
+import { BufferPool, DeadlineTimer, TidemarkError, type Timer, qualifiedName } from '@tidemark/core';
 import { encodeProduceStreamRequest, type ProduceEntry } from '@tidemark/grpc';
 import type { BuildOptions, Codecs } from '@tidemark/record';
 import type { Connections } from '../connection/connections.ts';
@@ -290,10 +290,10 @@ export class ProducerSender {
   }
 
   #entry(queue: PartitionQueue, batches: readonly ProducerBatch[], broker: Broker): ProduceEntry {
-    const { metadata } = this.#options;
+    const { connections, metadata } = this.#options;
     queue.leaderId = broker.id;
     return {
-      topic: queue.topic,
+      topic: qualifiedName(connections.namespace, queue.topic),
       topicId: metadata.topic(queue.topic)?.id ?? '',
       partition: queue.partition,
       currentLeaderEpoch: metadata.partition(queue.topic, queue.partition)?.leaderEpoch ?? -1,
@@ -314,7 +314,7 @@ export class ProducerSender {
         for (const { batches } of sent) for (const batch of batches) batch.uncopied -= 1;
       },
       traceParentOf(sent),
-      settings.transactionalId,
+      qualifiedName(this.#options.connections.namespace, settings.transactionalId),
     );
     metrics.requestsSent += 1;
     metrics.requestsInFlight += 1;

@@ -1,5 +1,5 @@
 // Sends replies to requests. Created with the first reply, because most consumers send none.
-import { partitionName, TidemarkError } from '@tidemark/core';
+import { partitionName, TidemarkError, localName } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import { recordHeaders, type HeadersInput } from '../producer/producer-record.ts';
@@ -33,7 +33,7 @@ export class ReplySender {
     value: Bytes | null,
     { headers, evenIfLate = false }: ReplyOptions,
   ): Promise<boolean> {
-    const address = addressOf(to);
+    const address = addressOf(to, this.#options.namespace);
     requireBytes(value);
     const isLate = this.#isLate(address);
     if (isLate && !evenIfLate) return false;
@@ -53,7 +53,7 @@ export class ReplySender {
 
   /** See `Consumer.isAwaited`. */
   async areAwaited(by: Requested): Promise<boolean> {
-    const address = addressOf(by);
+    const address = addressOf(by, this.#options.namespace);
     return !this.#isLate(address) && !(await this.#requesters.isGone(address));
   }
 
@@ -77,9 +77,19 @@ function requireBytes(value: unknown): void {
   throw new TidemarkError('INVALID_RECORD', text);
 }
 
-function addressOf({ headers, topic, partition, offset }: Requested): ReplyAddress {
+function addressOf(
+  { headers, topic, partition, offset }: Requested,
+  namespace: string | undefined,
+): ReplyAddress {
   const address = replyAddress(headers);
-  if (address !== undefined) return address;
+  const replyTopic = address && localName(namespace, address.topic);
+  if (address !== undefined && replyTopic !== undefined) return { ...address, topic: replyTopic };
   const name = `${partitionName(topic, partition)}@${offset}`;
+  if (address !== undefined) {
+    throw new TidemarkError(
+      'TOPIC_AUTHORIZATION_FAILED',
+      `${name} expects its reply in ${address.topic}, which is outside of namespace ${namespace}`,
+    );
+  }
   throw new TidemarkError('INVALID_REQUEST', `${name} is not a request: it has no header for replies`);
 }

@@ -1,7 +1,7 @@
 // Sends requests over topics and waits for their replies. The replies to all requesters share a topic. Each requester reads one of its partitions and
 // ignores the replies to others.
 import { Buffer } from 'node:buffer';
-import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
+import { TidemarkError, type Clock, type Timer, qualifiedName } from '@tidemark/core';
 import { Admin } from '../admin/admin.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { Consumer, type Assignment } from '../consumer/consumer.ts';
@@ -126,7 +126,7 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
     // The request has timed out in the meantime, or the requester was closed.
     if (!this.#pending.has(id)) return;
     const headers = requestHeaders({
-      topic: this.#topic,
+      topic: qualifiedName(this.#options.namespace, this.#topic),
       partition,
       correlationId: Buffer.from(id),
       requesterId: this.#id,

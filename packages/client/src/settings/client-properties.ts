@@ -9,6 +9,7 @@ const setting = (name: string): string => `use config: { '${name}': ... }`;
 /** The properties of all client classes. `test/settings/config-types.test.ts` makes the compiler compare them with the option types. */
 const properties = {
   brokers: true,
+  namespace: true,
   config: true,
   groupId: true,
   topics: true,

@@ -15,6 +15,11 @@ import { requireNonEmptyList } from './option-checks.ts';
 export interface ClientOptions extends MisplacedSettings {
   /** Bootstrap addresses as `host:port`, tried in turn. List at least two to tolerate a failed broker. */
   readonly brokers: readonly string[];
+  /**
+   * Adds this name and a dot to all topics, groups and transactional IDs, and removes them from results. Lists contain only what is in the namespace.
+   * Error messages, ACLs and record headers have the full names.
+   */
+  readonly namespace?: string | undefined;
   /** Settings by their Kafka names, e.g. `{ 'request.timeout.ms': 10_000 }`. */
   readonly config?: ClientConfigOptions | undefined;
   /** Source of time. Default: the system clock. */
@@ -46,10 +51,11 @@ export const clockOf = ({ clock }: Pick<ClientOptions, 'clock'>): Clock => clock
 
 /** The options with which a client creates another one. Settings that only one kind of client has are left out. */
 export function sharedOptions(options: ClientOptions): ClientOptions {
-  const { brokers, clock, random, channel, transport, skipTopicCreation } = options;
+  const { brokers, namespace, clock, random, channel, transport, skipTopicCreation } = options;
   const config = Object.entries(options.config ?? {}).filter(([name]) => name in clientConfigs.specs);
   return {
     brokers,
+    namespace,
     clock,
     random,
     channel,
@@ -79,7 +85,13 @@ export function createWiring(options: ClientOptions): Wiring {
       ...options.channel,
     });
   const bootstrapTimeoutMs = config.getInt('bootstrap.timeout.ms');
-  const connections = new Connections({ transport, clock, bootstrap, bootstrapTimeoutMs });
+  const connections = new Connections({
+    transport,
+    clock,
+    bootstrap,
+    bootstrapTimeoutMs,
+    namespace: options.namespace,
+  });
   const metadata = new ClusterMetadata({
     connections,
     bootstrap,

@@ -35,6 +35,7 @@ import { applyRecords } from '../image/image-builder.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
+import { checkReferences } from '../namespaces/namespace-rules.ts';
 import { changePartition } from '../partitions/partition-change.ts';
 import { topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
@@ -126,7 +127,8 @@ export const alterConfigs = defineCommand({
         all.push(change);
       }
       if (emptied.has(keyOf(resource))) all.push(...unnamed(target, all));
-      const altered = alter(image, target, all);
+      const values = new Map(all.map(({ name, value = '' }) => [name, value]));
+      const altered = checkReferences(image, resource.name, values) ?? alter(image, target, all);
       if (!altered.ok) return { ...altered, resource };
       const owners = deadLetterRecords(image, resource, all, altered.records, owner);
       if (isFailure(owners)) return { ...owners, resource };
@@ -192,7 +194,7 @@ function findTarget({ type, name }: ConfigResource, image: MetadataImage): Targe
     if (name === '') return failure('INVALID_REQUEST', 'The ID of the group is empty.');
     return {
       table: groupConfigs,
-      current: image.groupConfigs(name),
+      current: image.groupOverrides(name),
       check: (overrides) => [...checkGroupOverrides(overrides), ...checkGroupFilter(overrides)],
       record: (key, value) => ({ type: 'groupConfig', groupId: name, name: key, value }),
     };

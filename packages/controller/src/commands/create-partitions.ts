@@ -87,11 +87,11 @@ function place(
     );
   }
   // Check the quota before computing the placement, but consume it only if the placement succeeds.
-  const overQuota = quota.checkLimit(added);
+  const overQuota = quota.checkLimit(topic.name, added);
   if (overQuota !== undefined) return overQuota;
   const placement = manual
     ? manualPlacement(context.image, assignments, existing, factor)
     : automaticPlacement(context, added, factor);
-  if (placement.ok) quota.charge(added);
+  if (placement.ok) quota.charge(topic.name, added);
   return placement;
 }

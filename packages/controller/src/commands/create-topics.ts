@@ -24,6 +24,7 @@ import { int32, resultCodec, signedVarint, textMap } from '../field-codecs.ts';
 import { topicCollisionKey, type MetadataImage, type TopicImage } from '../image/metadata-image.ts';
 import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
+import { checkReferences, checkReservedPrefix } from '../namespaces/namespace-rules.ts';
 import { PartitionQuota } from '../partitions/partition-quota.ts';
 import {
   automaticPlacement,
@@ -93,11 +94,15 @@ export const createTopics = defineCommand({
     const created = new Map<string, TopicId>();
     for (const { name } of topics) named.set(name, (named.get(name) ?? 0) + 1);
 
-    const results = topics.map((topic): TopicResult => {
+    const results = topics.map((requested): TopicResult => {
+      const topic = withNamespaceDefaults(requested, context.image);
       const { name } = topic;
       const known = topic.topicId === undefined ? undefined : context.image.topicById(topic.topicId);
       if (known?.name === name && !validateOnly) return existing(known);
-      const error = rejectName(name, named, newNames, context.image);
+      const error =
+        rejectName(name, named, newNames, context.image) ??
+        checkReservedPrefix(context.image, name) ??
+        checkReferences(context.image, name, topic.configs);
       if (error !== undefined) return { ...error, name };
       const placement = place(topic, quota, context);
       if (!placement.ok) return { ...placement, name };
@@ -110,7 +115,7 @@ export const createTopics = defineCommand({
         if (tooNew !== undefined) return { ...tooNew, name };
       }
 
-      quota.charge(replicas.length);
+      quota.charge(name, replicas.length);
       newNames.set(topicCollisionKey(name), name);
       const result = { ok: true, name, partitionCount: replicas.length, replicationFactor } as const;
       if (validateOnly) return { ...result, topicId: undefined };
@@ -134,6 +139,11 @@ export const createTopics = defineCommand({
 });
 export type CreateTopicsCommand = CommandOf<typeof createTopics>;
 export type CreateTopicsResponse = ResponseOf<typeof createTopics>;
+
+function withNamespaceDefaults(topic: NewTopic, image: MetadataImage): NewTopic {
+  const defaults = image.namespaceOf(topic.name)?.topicDefaults;
+  return defaults === undefined ? topic : { ...topic, configs: new Map([...defaults, ...topic.configs]) };
+}
 
 /** The topic was already created by an earlier attempt whose response was lost. */
 function existing({ id, name, partitions }: TopicImage): TopicResult {
@@ -170,7 +180,9 @@ function place(topic: NewTopic, quota: PartitionQuota, context: CommandContext):
     if (partitionCount > 0 || replicationFactor > 0) {
       return failure('INVALID_REQUEST', 'Set either the two counts or the assignments, not both.');
     }
-    return quota.checkLimit(assignments.length) ?? manualPlacement(image, assignments, 0, undefined);
+    return (
+      quota.checkLimit(topic.name, assignments.length) ?? manualPlacement(image, assignments, 0, undefined)
+    );
   }
   if (!Number.isInteger(partitionCount) || partitionCount < 0) {
     return failure(
@@ -187,7 +199,7 @@ function place(topic: NewTopic, quota: PartitionQuota, context: CommandContext):
   const count = partitionCount || config.get('num.partitions');
   // Check the quota first, so that a request for 2^31 partitions is rejected without computing the placement.
   return (
-    quota.checkLimit(count) ??
+    quota.checkLimit(topic.name, count) ??
     automaticPlacement(
       context,
       count,

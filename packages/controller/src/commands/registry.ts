@@ -23,6 +23,8 @@ export { alterConfigs, type ConfigResource } from './alter-configs.ts';
 export { allocateProducerIds } from './allocate-producer-ids.ts';
 export { alterScramCredentials, type ScramResult } from './alter-scram-credentials.ts';
 export { rotateScramCredentials, type ScramRotation } from './rotate-scram-credentials.ts';
+export { alterNamespace } from './alter-namespace.ts';
+export { closeNamespace, purgeNamespace, unlockUser } from './delete-namespace.ts';
 export { createAcls } from './create-acls.ts';
 export { deleteAcls, type AclFilter } from './delete-acls.ts';
 export { alterClientQuotas, type QuotaAlteration } from './alter-client-quotas.ts';

@@ -8,10 +8,13 @@ import {
   type ProducerId,
   type TopicId,
   type TopicName,
+  namespacePart,
 } from '@tidemark/core';
 import { EMPTY_ACCESS_IMAGE, type AccessImage } from '../access.ts';
 import type { Endpoint } from '../field-codecs.ts';
 import { formatLevels, type VersionedFormat } from '../metadata-version.ts';
+import { withGroupDefaults } from '../namespaces/group-defaults.ts';
+import type { Namespace } from '../namespaces/namespace-tables.ts';
 import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
 import { deadLetterOwnerTable, type DeadLetterOwner, groupConfigTable } from './group-tables.ts';
 import type { ImageTables } from './image-table.ts';
@@ -200,8 +203,22 @@ export class MetadataImage {
     return this.parts.brokerConfigs.get(id === '' ? null : id) ?? NO_CONFIGS;
   }
 
-  /** The overrides of a group. It need not exist. */
+  /** The namespace of a topic, group or transactional ID, which need not exist. */
+  namespaceOf(name: string): Namespace | undefined {
+    const { namespaces } = this.parts.access;
+    return namespaces.size === 0 ? undefined : namespaces.get(namespacePart(name));
+  }
+
+  /** The overrides of a group, and the defaults of its namespace. The group need not exist. */
   groupConfigs(groupId: string): ReadonlyMap<string, string> {
+    return withGroupDefaults(
+      this.groupOverrides(groupId),
+      this.namespaceOf(groupId)?.groupDefaults ?? NO_CONFIGS,
+    );
+  }
+
+  /** Only what was set for the group itself. */
+  groupOverrides(groupId: string): ReadonlyMap<string, string> {
     return groupConfigTable.of(this.parts).get(groupId)?.configs ?? NO_CONFIGS;
   }
 

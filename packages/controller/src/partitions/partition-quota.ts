@@ -1,23 +1,29 @@
-// Enforces `max.partitions.per.request` and `max.cluster.partitions`. Counts all topics of a request together, so that many small topics
-// have the same limit as a large one (see KIP-599).
+// Enforces `max.partitions.per.request`, `max.cluster.partitions` and the limits of namespaces. Counts all topics of a request together, so that
+// many small topics have the same limit as a large one (see KIP-599).
 
 import { failure, type Failure } from '@tidemark/core';
 import type { CommandContext } from '../commands/command.ts';
+import type { MetadataImage } from '../image/metadata-image.ts';
+import { partitionCountOf, topicsInNamespace } from '../namespaces/namespace-rules.ts';
 
 export class PartitionQuota {
   readonly #perRequest: number;
   readonly #ofCluster: number;
   readonly #existing: number;
+  readonly #image: MetadataImage;
+  /** Existing and accepted partitions. */
+  readonly #ofNamespaces = new Map<string, number>();
   #taken = 0;
 
   constructor({ image, config }: CommandContext) {
     this.#perRequest = config.get('max.partitions.per.request');
     this.#ofCluster = config.get('max.cluster.partitions');
     this.#existing = image.partitionCount;
+    this.#image = image;
   }
 
   /** Returns an error if `count` more partitions would exceed a limit. */
-  checkLimit(count: number): Failure | undefined {
+  checkLimit(topic: string, count: number): Failure | undefined {
     const taken = this.#taken + count;
     if (taken > this.#perRequest) {
       return failure(
@@ -25,17 +31,45 @@ export class PartitionQuota {
         `The request would create ${taken} partitions, above the limit of ${this.#perRequest} (max.partitions.per.request).`,
       );
     }
+    const namespace = this.#image.namespaceOf(topic);
+    if (namespace !== undefined) {
+      const {
+        name,
+        limits: { maxPartitions = Infinity },
+      } = namespace;
+      const total = this.#countIn(name) + count;
+      if (total > maxPartitions) {
+        return failure(
+          'POLICY_VIOLATION',
+          `Namespace ${name} would have ${total} partitions, above its limit of ${maxPartitions}. Delete a topic, or raise --max-partitions of the namespace.`,
+        );
+      }
+    }
     if (this.#existing + taken > this.#ofCluster) {
+      // The users of a namespace must not learn how many partitions others have.
+      const state =
+        namespace === undefined
+          ? `has ${this.#existing} partitions and would have ${this.#existing + taken},`
+          : 'would be';
       return failure(
         'POLICY_VIOLATION',
-        `The cluster has ${this.#existing} partitions and would have ${this.#existing + taken}, above the limit of ${this.#ofCluster} (max.cluster.partitions).`,
+        `The cluster ${state} above the limit of ${this.#ofCluster} (max.cluster.partitions).`,
       );
     }
     return undefined;
   }
 
   /** Counts partitions that were accepted by `checkLimit`. */
-  charge(count: number): void {
+  charge(topic: string, count: number): void {
     this.#taken += count;
+    const name = this.#image.namespaceOf(topic)?.name;
+    if (name !== undefined) this.#ofNamespaces.set(name, this.#countIn(name) + count);
+  }
+
+  #countIn(namespace: string): number {
+    const count =
+      this.#ofNamespaces.get(namespace) ?? partitionCountOf(topicsInNamespace(this.#image, namespace));
+    this.#ofNamespaces.set(namespace, count);
+    return count;
   }
 }

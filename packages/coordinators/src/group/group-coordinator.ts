@@ -2,7 +2,7 @@
 // offset retention, and the offsets of deleted topics.
 
 import { PeriodicTask } from '@tidemark/async';
-import type { MetadataImage } from '@tidemark/controller';
+import { type MetadataImage, havePermissionsChanged } from '@tidemark/controller';
 import {
   failure,
   isFailure,
@@ -275,7 +275,7 @@ export class GroupCoordinator {
     }
     for (const served of this.#coordinator.partitions) {
       if (names.size > 0) served.topicsChanged(image, names);
-      if (image.access.acls !== previous.access.acls) served.aclsChanged();
+      if (havePermissionsChanged(image.access, previous.access)) served.aclsChanged();
     }
   }
 }

@@ -101,10 +101,10 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
     return undefined;
   }
 
-  /** Removes transactional IDs that are past `transactional.id.expiration.ms`. */
-  async expire(): Promise<void> {
+  /** Removes transactional IDs that are past `transactional.id.expiration.ms`, or that `isDeleted` selects. */
+  async expire(isDeleted?: (transactionalId: string) => boolean): Promise<void> {
     await this.writeAll(
-      (time, maxRecords) => this.#shard.expire(time, maxRecords),
+      (time, maxRecords) => this.#shard.expire(time, maxRecords, isDeleted),
       this.#parts.settings.maxRecordsPerWrite,
     );
   }

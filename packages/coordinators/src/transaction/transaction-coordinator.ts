@@ -96,6 +96,11 @@ export class TransactionCoordinator {
     return { transactions, failure: listed.find(isFailure) };
   }
 
+  /** Removes the selected transactional IDs, except those with an unfinished transaction. */
+  async remove(isDeleted: (transactionalId: string) => boolean): Promise<void> {
+    for (const served of this.#coordinator.partitions) await served.expire(isDeleted);
+  }
+
   /** Returns up to `maxCount` prepared transactions whose outcome a live producer should find out now. */
   pollCheckBacks(
     maxCount: number,

@@ -16,11 +16,10 @@ export function addPattern(
 ): Failure | undefined {
   if (live.state.patterns.has(pattern)) return undefined;
   const matches = new PatternMatches(pattern, topics);
-  const topicCount = matches.unchecked.size;
   const matched = matches.step(topics);
   if (isFailure(matched)) return matched;
   if (matches.unchecked.size > 0) {
-    const message = `The topic pattern ${pattern.slice(0, 100)} is too complex for ${topicCount} topics.`;
+    const message = `The topic pattern ${pattern.slice(0, 100)} is too complex for the number of topics.`;
     return failure('INVALID_REGULAR_EXPRESSION', message);
   }
   live.matches.set(pattern, matches);

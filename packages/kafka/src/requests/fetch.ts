@@ -153,14 +153,21 @@ function partitionsOf({ topics }: RequestOf<typeof fetch>): FetchedPartition[] {
 const NOTHING = { errorCode: 0, sessionId: 0, responses: [], nodeEndpoints: [] };
 
 export const fetchHandler = defineHandler(fetch, {
-  async handle({ context, run, version, fetchSessions }, request) {
+  async handle({ context, run, version, fetchSessions, caller }, request) {
     const { sessionId, sessionEpoch, maxWaitMs, minBytes, maxBytes } = request;
     const now = (): number => context.clock.monotonicMs();
     const partitions = partitionsOf(request);
     const forgotten = request.forgottenTopicsData.flatMap(({ topic, topicId, partitions: indexes }) =>
       indexes.map((partition) => ({ topic, topicId, partition })),
     );
-    const session = { sessionId, sessionEpoch, usesTopicIds: version >= 13, partitions, forgotten };
+    const session = {
+      sessionId,
+      sessionEpoch,
+      usesTopicIds: version >= 13,
+      partitions,
+      forgotten,
+      principal: caller.principal,
+    };
     const fetching = fetchSessions.begin(session, now());
     if (typeof fetching === 'string') return { ...NOTHING, errorCode: errorTable[fetching].code };
     // A client ends a session with an empty request.

@@ -192,10 +192,12 @@ export class Connection implements ReceiveAllocation {
     queueMicrotask(() => this.#proceed());
   }
 
-  #identify(): void {
+  /** Returns false if it has closed the connection, because the user may not open another one. */
+  #identify(): boolean {
     const { caller } = this;
-    if (caller.connection !== undefined)
-      this.#options.context.connections.identify(caller.connection, caller);
+    const error = caller.connection && this.#options.context.connections.identify(caller.connection, caller);
+    if (error !== undefined) this.fail(new ProtocolError(error.message));
+    return error === undefined;
   }
 
   get #mustWait(): boolean {
@@ -263,7 +265,7 @@ export class Connection implements ReceiveAllocation {
     const reader = new WireReader(message);
     const header = requestHeader.read(reader, 1);
     this.#clientId = (header.clientId ?? '').slice(0, MAX_CLIENT_ID);
-    this.#identify();
+    if (!this.#identify()) return;
     if (this.#isClosed && ONLY_READ.has(header.apiKey)) return;
     const handler = this.#options.handlers.get(header.apiKey);
     const isOffered =

@@ -19,6 +19,8 @@ const NO_SESSION = 0;
 const MAX_INT32 = 2 ** 31 - 1;
 
 export interface SessionRequest {
+  /** Only the user that has opened a session can use or close it. */
+  readonly principal?: string;
   readonly sessionId: number;
   readonly sessionEpoch: number;
   readonly usesTopicIds: boolean;
@@ -68,7 +70,8 @@ export class FetchSessionCache {
   /** Returns the name of the error if the client has to begin a new session. */
   begin(request: SessionRequest, nowMs: number): SessionFetch | ErrorName {
     const { sessionId, sessionEpoch, usesTopicIds, partitions, forgotten } = request;
-    const session = this.#sessions.get(sessionId);
+    const found = this.#sessions.get(sessionId);
+    const session = found?.principal === request.principal ? found : undefined;
     if (sessionEpoch === INITIAL_EPOCH || sessionEpoch === FINAL_EPOCH) {
       if (session !== undefined) this.#remove(session);
       return sessionEpoch === FINAL_EPOCH || partitions.length === 0
@@ -99,14 +102,14 @@ export class FetchSessionCache {
   }
 
   #create(
-    { usesTopicIds, partitions }: SessionRequest,
+    { usesTopicIds, partitions, principal }: SessionRequest,
     results: readonly FetchPartitionResponse[],
     nowMs: number,
   ): SessionResponse {
     let id: number;
     do id = this.#drawId();
     while (this.#sessions.has(id));
-    const session = new FetchSession(id, usesTopicIds, nowMs);
+    const session = new FetchSession(id, usesTopicIds, nowMs, principal);
     session.update(partitions, []);
     // A request that contains a partition twice gets errors, and no session.
     const isValid = session.partitionCount === partitions.length;

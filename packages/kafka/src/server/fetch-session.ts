@@ -30,14 +30,16 @@ export class FetchSession {
   readonly id: number;
   /** Whether the client names topics by ID. */
   readonly usesTopicIds: boolean;
+  readonly principal: string | undefined;
   readonly createdAtMs: number;
   lastUsedMs: number;
   /** The epoch of the next request. */
   epoch = 1;
   readonly #partitions = new Map<string, SessionPartition>();
 
-  constructor(id: number, usesTopicIds: boolean, nowMs: number) {
+  constructor(id: number, usesTopicIds: boolean, nowMs: number, principal?: string) {
     this.id = id;
+    this.principal = principal;
     this.usesTopicIds = usesTopicIds;
     this.createdAtMs = nowMs;
     this.lastUsedMs = nowMs;

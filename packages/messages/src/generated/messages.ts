@@ -203,6 +203,38 @@ export interface AlterConfigsResultOutput {
   'error': (ErrorDetailOutput | null);
 }
 
+export interface AlterNamespaceRequest {
+  'namespace'?: (string);
+  'create'?: (boolean);
+  'addUsers'?: (string)[];
+  'removeUsers'?: (string)[];
+  'limits'?: (NamespaceLimits | null);
+  'topicDefaults'?: (NamespaceDefault)[];
+  'groupDefaults'?: (NamespaceDefault)[];
+  'adopt'?: (boolean);
+  'allowAnonymous'?: (boolean);
+}
+
+export interface AlterNamespaceRequestOutput {
+  'namespace': (string);
+  'create': (boolean);
+  'addUsers': (string)[];
+  'removeUsers': (string)[];
+  'limits': (NamespaceLimitsOutput | null);
+  'topicDefaults': (NamespaceDefaultOutput)[];
+  'groupDefaults': (NamespaceDefaultOutput)[];
+  'adopt': (boolean);
+  'allowAnonymous': (boolean);
+}
+
+export interface AlterNamespaceResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface AlterNamespaceResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
 export interface AlterScramCredentialResult {
   'user'?: (string);
   'mechanism'?: (string);
@@ -986,6 +1018,22 @@ export interface DeleteGroupsResponseOutput {
   'results': (DeleteGroupResultOutput)[];
 }
 
+export interface DeleteNamespaceRequest {
+  'namespace'?: (string);
+}
+
+export interface DeleteNamespaceRequestOutput {
+  'namespace': (string);
+}
+
+export interface DeleteNamespaceResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface DeleteNamespaceResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
 export interface DeleteOffsetsRequest {
   'groupId'?: (string);
   'partitions'?: (GroupPartition)[];
@@ -1284,6 +1332,26 @@ export interface DescribeLogDirsResponseOutput {
   'logDirs': (LogDirDescriptionOutput)[];
 }
 
+export interface DescribeNamespacesRequest {
+  'namespace'?: (string);
+}
+
+export interface DescribeNamespacesRequestOutput {
+  'namespace': (string);
+}
+
+export interface DescribeNamespacesResponse {
+  'error'?: (ErrorDetail | null);
+  'namespaces'?: (DescribedNamespace)[];
+  'lockedUsers'?: (string)[];
+}
+
+export interface DescribeNamespacesResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'namespaces': (DescribedNamespaceOutput)[];
+  'lockedUsers': (string)[];
+}
+
 export interface DescribeProducersRequest {
   'partitions'?: (PartitionName)[];
 }
@@ -1544,6 +1612,32 @@ export interface DescribedMemberOutput {
   'awaited': (boolean);
   'consumer': (DescribedConsumerOutput | null);
   'sessionRemainingMs': (number);
+}
+
+export interface DescribedNamespace {
+  'namespace'?: (string);
+  'users'?: (string)[];
+  'limits'?: (NamespaceLimits | null);
+  'topicDefaults'?: (NamespaceDefault)[];
+  'groupDefaults'?: (NamespaceDefault)[];
+  'deleting'?: (boolean);
+  'topicCount'?: (number);
+  'partitionCount'?: (number);
+  'storageBytes'?: (number);
+  'anonymousListeners'?: (string)[];
+}
+
+export interface DescribedNamespaceOutput {
+  'namespace': (string);
+  'users': (string)[];
+  'limits': (NamespaceLimitsOutput | null);
+  'topicDefaults': (NamespaceDefaultOutput)[];
+  'groupDefaults': (NamespaceDefaultOutput)[];
+  'deleting': (boolean);
+  'topicCount': (number);
+  'partitionCount': (number);
+  'storageBytes': (number);
+  'anonymousListeners': (string)[];
 }
 
 export interface DescribedScramCredential {
@@ -2762,6 +2856,44 @@ export interface MemberAssignment {
 export interface MemberAssignmentOutput {
   'memberId': (string);
   'assignment': (Uint8Array);
+}
+
+export interface NamespaceDefault {
+  'name'?: (string);
+  'value'?: (string);
+  '_value'?: "value";
+}
+
+export interface NamespaceDefaultOutput {
+  'name': (string);
+  'value'?: (string);
+  '_value'?: "value";
+}
+
+export interface NamespaceLimits {
+  'maxPartitions'?: (number);
+  'maxStorageBytes'?: (number);
+  'producerByteRate'?: (number);
+  'consumerByteRate'?: (number);
+  'maxConnections'?: (number);
+  '_maxPartitions'?: "maxPartitions";
+  '_maxStorageBytes'?: "maxStorageBytes";
+  '_producerByteRate'?: "producerByteRate";
+  '_consumerByteRate'?: "consumerByteRate";
+  '_maxConnections'?: "maxConnections";
+}
+
+export interface NamespaceLimitsOutput {
+  'maxPartitions'?: (number);
+  'maxStorageBytes'?: (number);
+  'producerByteRate'?: (number);
+  'consumerByteRate'?: (number);
+  'maxConnections'?: (number);
+  '_maxPartitions'?: "maxPartitions";
+  '_maxStorageBytes'?: "maxStorageBytes";
+  '_producerByteRate'?: "producerByteRate";
+  '_consumerByteRate'?: "consumerByteRate";
+  '_maxConnections'?: "maxConnections";
 }
 
 export interface NewPartitions {
@@ -4686,6 +4818,22 @@ export interface TxnOffsetCommitResponse {
 export interface TxnOffsetCommitResponseOutput {
   'error': (ErrorDetailOutput | null);
   'results': (GroupPartitionResultOutput)[];
+}
+
+export interface UnlockUserRequest {
+  'user'?: (string);
+}
+
+export interface UnlockUserRequestOutput {
+  'user': (string);
+}
+
+export interface UnlockUserResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface UnlockUserResponseOutput {
+  'error': (ErrorDetailOutput | null);
 }
 
 export interface UnregisterBrokerRequest {

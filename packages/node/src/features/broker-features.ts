@@ -5,12 +5,14 @@ import { defaultCoordinatorLimits } from '@tidemark/coordinators';
 import type { Feature, FeatureContext } from './feature.ts';
 import { groupFeatureSettings, openGroups, type GroupServices } from './groups.ts';
 import { openJobs, type JobServices } from './jobs.ts';
+import { type NamespaceServices, openNamespaces } from './namespaces.ts';
 import { openSchedules, scheduleFeatureSettings, type ScheduleServices } from './schedules.ts';
 import { openShareGroups, shareFeatureSettings, type ShareServices } from './share-groups.ts';
 import { openTransactions, transactionFeatureSettings, type TransactionServices } from './transactions.ts';
 
 export type FeatureServices = GroupServices &
   TransactionServices &
+  NamespaceServices &
   ShareServices &
   ScheduleServices &
   JobServices;
@@ -33,6 +35,7 @@ export function featureSettings(config: BrokerConfig) {
 export function openFeatures(context: FeatureContext, settings: FeatureSettings): Feature<FeatureServices> {
   const groups = openGroups(context, settings.groups);
   const transactions = openTransactions(context, settings.transactions, groups.services);
+  const namespaces = openNamespaces(context, groups.services, transactions.services);
   const shares = openShareGroups(context, settings.shares, groups.services);
   const schedules = openSchedules(context, settings.schedules);
   const jobs = openJobs(context, settings.shares, shares.services, schedules.services);
@@ -40,13 +43,15 @@ export function openFeatures(context: FeatureContext, settings: FeatureSettings)
     services: {
       ...groups.services,
       ...transactions.services,
+      ...namespaces.services,
       ...shares.services,
       ...schedules.services,
       ...jobs.services,
     },
     close: async () => {
       // Members can wait for a rebalance longer than the grace period, so their requests end first.
-      for (const feature of [groups, jobs, transactions, shares, schedules]) await feature.close();
+      for (const feature of [groups, jobs, transactions, shares, schedules, namespaces])
+        await feature.close();
     },
   };
 }

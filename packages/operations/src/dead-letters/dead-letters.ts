@@ -1,6 +1,6 @@
 // Reads the dead letters of a share group from its dead-letter topic. Other groups can use the same topic.
 import { Consumer, readDeadLetterHeaders, type Admin, type ConsumerRecord } from '@tidemark/client';
-import { isTopicName } from '@tidemark/core';
+import { isTopicName, localName } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
 import { resolveReadRanges } from '../records/record-range.ts';
@@ -60,7 +60,9 @@ export async function readDeadLetters(
     for await (const batch of consumer.batches({ signal, withEmpty: true })) {
       for (const record of batch) {
         const letter =
-          record.offset < (open.get(batch.partition) ?? 0) ? letterOf(record, groupId) : undefined;
+          record.offset < (open.get(batch.partition) ?? 0)
+            ? letterOf(record, groupId, admin.namespaces.current)
+            : undefined;
         if (letter !== undefined) visit(letter);
       }
       if (batch.lastOffset + 1 >= (open.get(batch.partition) ?? 0)) open.delete(batch.partition);
@@ -71,13 +73,17 @@ export async function readDeadLetters(
   }
 }
 
-function letterOf(copy: ConsumerRecord<Uint8Array, Uint8Array>, groupId: string): DeadLetter | undefined {
+function letterOf(
+  copy: ConsumerRecord<Uint8Array, Uint8Array>,
+  groupId: string,
+  namespace: string | undefined,
+): DeadLetter | undefined {
   const { topic, partition, offset, topicId, deliveryCount, message, ...headers } = readDeadLetterHeaders(
     copy.headers,
   );
-  if (headers.groupId !== groupId) return undefined;
+  if (localName(namespace, headers.groupId) !== groupId) return undefined;
   return {
-    origin: `${topic}:${partition}:${offset}`,
+    origin: `${localName(namespace, topic) ?? topic}:${partition}:${offset}`,
     topicId,
     deliveryCount: deliveryCount || 0,
     reason: message,

@@ -103,7 +103,11 @@ export async function clusterManifest(
     topics,
     ...(groupIds && { groups: (await settingsOf(admin, 'group', groupIds)).map(exported) }),
     ...(cron && { cron }),
-    ...(isWhole && { acls: await security.describeAcls(), quotas: await security.describeQuotas() }),
+    ...(isWhole &&
+      admin.namespaces.current === undefined && {
+        acls: await security.describeAcls(),
+        quotas: await security.describeQuotas(),
+      }),
   };
 }
 
@@ -114,6 +118,12 @@ export async function manifestChanges(
   { prune }: { readonly prune: boolean },
 ): Promise<readonly ManifestChange[]> {
   const { security } = admin;
+  if (admin.namespaces.current !== undefined && (wanted.acls ?? wanted.quotas) !== undefined) {
+    throw new OperationError(
+      { type: 'manifest-conflict' },
+      'nothing was changed: acls and quotas apply to the whole cluster; remove them, or apply them without a namespace',
+    );
+  }
   const topics = await topicsOf(admin, topicsNamedBy(wanted));
   // Reading cron entries needs leaders and the permission to read records.
   const scheduled = new Set(wanted.cron?.map(({ topic }) => topic));

@@ -50,6 +50,8 @@ export const requestKinds = {
   brokerBarrier: 70,
   sharePermits: 71,
   sharePermitReports: 72,
+  namespaceStorage: 73,
+  namespaceContents: 74,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);

@@ -19,6 +19,7 @@ import { checkAccessMode } from '../access-mode.ts';
 import { batchedCalls, leaderOf, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
 import { checkProducible } from './produce.ts';
+import type { StorageLimit } from './storage-limit.ts';
 
 export interface InternalProducerOptions extends CallContext {
   /** Resolves when `image` contains everything that was committed at the time of the call. */
@@ -32,6 +33,8 @@ export interface OwnerPolicy {
   authorize(owner: Owner, operation: 'read' | 'write', topic: TopicName): Failure | undefined;
   /** Returns undefined unless the header names a topic for replies that the owner may not use. */
   authorizeHeader(owner: Owner, header: RecordHeader): Failure | undefined;
+  /** Applies to new records. Copies are exempt, because retention may wait for a dead letter before it frees space. */
+  readonly storage?: StorageLimit | undefined;
   /** The time until `producer_byte_rate` allows the next write, in ms. */
   throttleMs(owner: Owner): number;
   charge(owner: Owner, bytes: number): void;
@@ -128,7 +131,7 @@ export class InternalProducer {
       return retriable(failure('BROKER_NOT_AVAILABLE', 'this broker is still starting'));
     const denied =
       policy.authorize(owner, 'write', topic) ??
-      (source === undefined ? undefined : policy.authorize(owner, 'read', source));
+      (source === undefined ? policy.storage?.check(topic) : policy.authorize(owner, 'read', source));
     if (denied !== undefined) return { type: 'rejected', scope: 'destination', error: denied };
     const throttleMs = policy.throttleMs(owner);
     return throttleMs > 0 ? { type: 'throttled', throttleMs } : undefined;

@@ -40,6 +40,7 @@ import type { FirstSequenceValidator } from './first-sequence-validator.ts';
 import { type AdmittedJobs, type JobAdmission, JOB_ID_CLAIM_LOST } from './job-admission.ts';
 import { withoutRecords, type PartitionBatches } from './job-batches.ts';
 import { stageScheduledBatches, type ProducedBatches } from './scheduled-batches.ts';
+import { checkStorage, type StorageLimit } from './storage-limit.ts';
 import type { TransactionVerifications } from './transaction-verifications.ts';
 import type { ValidationQueue, ValidationResult } from './validation-queue.ts';
 
@@ -101,6 +102,7 @@ export class ProducePath {
   readonly #validations: ValidationQueue | undefined;
   /** Without it, scheduled records are ordinary ones. */
   schedules: ScheduledRecordSink | undefined;
+  storageLimit: StorageLimit | undefined;
   /** Without it, job IDs are ordinary headers. */
   jobAdmission: JobAdmission | undefined;
 
@@ -225,7 +227,8 @@ export class ProducePath {
     const valid =
       validated ?? this.validate(partition.settings, bytes, nowMs, addedBytes, production.headerRule);
     if (!valid.ok) return reject(valid);
-    const readOnly = checkWritable(partition, valid.batches);
+    const readOnly =
+      checkWritable(partition, valid.batches) ?? checkStorage(this.storageLimit, partition, valid.batches);
     if (readOnly !== undefined) return reject(readOnly);
     const sent = { bytes, batches: valid.batches };
     if (mayWait && jobs === undefined && this.jobAdmission?.isNeeded(partition, valid.batches) === true) {

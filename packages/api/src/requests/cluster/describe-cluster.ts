@@ -1,6 +1,12 @@
 // ClusterService.DescribeCluster: lists the nodes with their roles and counts unhealthy partitions.
 
-import type { BrokerImage, MetadataImage } from '@tidemark/controller';
+import {
+  type BrokerImage,
+  type MetadataImage,
+  partitionCountOf,
+  type TopicImage,
+  topicsInNamespace,
+} from '@tidemark/controller';
 import type { NodeId } from '@tidemark/core';
 import type {
   ClusterNode,
@@ -10,7 +16,9 @@ import type {
   NodeEndpoint,
 } from '@tidemark/messages';
 import { allowAuthenticated } from '../../access/access-rule.ts';
-import { defineRequest } from '../../request.ts';
+import type { Caller } from '../../access/caller.ts';
+import { namespaceOfCaller } from '../../access/namespace-authorizer.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
 import { isQuorumLeader } from '../quorum/describe-quorum.ts';
 import type { QuorumContext } from '../quorum/quorum-context.ts';
@@ -23,14 +31,17 @@ export const describeCluster = defineRequest({
   async handle(
     context: QuorumContext,
     request: DescribeClusterRequestOutput,
+    { caller }: Pick<ApiCall, 'caller'>,
   ): Promise<DescribeClusterResponse> {
     const error = await waitForReadBarrier(context, request);
     const { metadata, config, clusterId, version } = context;
     const { image, quorum } = metadata;
+    const topics = countedTopics(image, caller);
     const { offline, underMinIsr, underReplicated } = partitionHealth(
       image,
       config,
       isQuorumLeader(context) ? metadata.sessions?.offlineReplicas(image) : undefined,
+      topics,
     );
     return {
       ...(error === undefined ? {} : { error }),
@@ -39,8 +50,8 @@ export const describeCluster = defineRequest({
       brokers: describeBrokers(context, image),
       metadataOffset: image.offset,
       version,
-      topicCount: image.topicCount,
-      partitionCount: image.partitionCount,
+      topicCount: topics.length,
+      partitionCount: partitionCountOf(topics),
       nodes: nodeResponses(context),
       features: featureLevels(image),
       offlinePartitionCount: offline.count,
@@ -49,6 +60,12 @@ export const describeCluster = defineRequest({
     };
   },
 });
+
+function countedTopics(image: MetadataImage, caller: Caller): readonly TopicImage[] {
+  const namespace = namespaceOfCaller(image.access, caller);
+  if (namespace === undefined) return [...image.topics()];
+  return namespace === null ? [] : topicsInNamespace(image, namespace);
+}
 
 function featureLevels(image: MetadataImage): FeatureLevel[] {
   return [...image.parts.features]

@@ -12,6 +12,7 @@ import {
   type MetadataImage,
   type PartitionImage,
   type ReportedReplica,
+  type TopicImage,
 } from '@tidemark/controller';
 import { partitionName } from '@tidemark/core';
 
@@ -56,6 +57,7 @@ export function partitionHealth(
   image: MetadataImage,
   config: BrokerConfig,
   unopened: readonly ReportedReplica[] = [],
+  topics: Iterable<TopicImage> = image.topics(),
 ): PartitionHealth {
   const closed = new Set(unopened.map((each) => `${each.topicId}-${each.partition}@${each.brokerId}`));
   const common = brokerConfigWith(config, image.brokerConfigs(''), new Map());
@@ -63,7 +65,7 @@ export function partitionHealth(
   const offline = new Counter();
   const underMinIsr = new Counter();
   const underReplicated = new Counter();
-  for (const { name, id, partitions, configs } of image.topics()) {
+  for (const { name, id, partitions, configs } of topics) {
     const topic: TopicConfig = configs.size === 0 ? withoutOverrides : topicConfigOf(common, configs);
     for (const partition of partitions) {
       const { isr, replicas, leader } = partition;

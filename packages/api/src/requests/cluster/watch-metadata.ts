@@ -4,6 +4,7 @@
 // A broker that has lost contact with the controller has no new metadata. It ends all watches and rejects new ones, so that clients watch
 // another broker. It still serves GetMetadata, which keeps clients working while there is no controller.
 
+import { havePermissionsChanged } from '@tidemark/controller';
 import { TidemarkError } from '@tidemark/core';
 import type { WatchMetadataRequestOutput, WatchMetadataResponse } from '@tidemark/messages';
 import { topicPermission } from '../../access/topic-permission.ts';
@@ -52,7 +53,7 @@ export const watchMetadata = defineStream({
       const isSame =
         parts.topics === previous.parts.topics &&
         parts.brokers === previous.parts.brokers &&
-        parts.access.acls === previous.parts.access.acls;
+        !havePermissionsChanged(image.access, previous.access);
       // Other changes, such as producer ids and quotas, do not affect the response.
       if (!isSame || controllerOf(context) !== controllerId) changed();
     });

@@ -7,6 +7,7 @@ import type {
   GroupPartitionsOutput,
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
+import { visibleTopicId } from '../../access/permission-queries.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { groupIdOf, instanceIdOf, memberIdOf, topicIdOf } from './group-requests.ts';
@@ -35,16 +36,20 @@ export const consumerGroupHeartbeat = defineRequest({
       instanceId: instanceIdOf(request.groupInstanceId),
       assignor: request.serverAssignor === '' ? undefined : request.serverAssignor,
       takesOver: request.takesOver,
-      owned: ownedPartitions === null ? undefined : keysOf(context, ownedPartitions),
+      owned: ownedPartitions === null ? undefined : keysOf(context, call, ownedPartitions),
     });
   },
 });
 
 /** Partitions of topics that do not exist any more are left out. The member will lose them anyway. */
-function keysOf({ metadata }: BrokerContext, { partitions }: GroupPartitionsOutput): PartitionSet {
+function keysOf(
+  context: BrokerContext,
+  { caller }: ApiCall,
+  { partitions }: GroupPartitionsOutput,
+): PartitionSet {
   const keys = new Set<PartitionKey>();
   for (const { topic, topicId, partition } of partitions) {
-    const id = topicIdOf(topicId) ?? metadata.image.topicByName(topic)?.id;
+    const id = topicIdOf(topicId || visibleTopicId(context, caller, topic));
     if (id !== undefined) keys.add(partitionKey(id, partition));
   }
   return keys;

@@ -1,5 +1,6 @@
 // GroupService.JoinGroup. Responds when the other members have rejoined, or after the rebalance timeout.
 
+import { CONSUMER_PROTOCOL_TYPE } from '@tidemark/group';
 import {
   failureDetail,
   type JoinGroupRequestOutput,
@@ -9,6 +10,7 @@ import {
 import { onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkEmbeddedTopics } from './embedded-topics.ts';
 import { callGroupCoordinator, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 
 export const joinGroup = defineRequest({
@@ -20,6 +22,12 @@ export const joinGroup = defineRequest({
     call: ApiCall,
   ): Promise<JoinGroupResponse> {
     const { clientId, groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs, protocolType, reason } = request;
+    const denied =
+      protocolType === CONSUMER_PROTOCOL_TYPE
+        ? checkEmbeddedTopics(context, call.caller, request.protocols)
+        : undefined;
+    if (denied !== undefined)
+      return { error: failureDetail(denied), memberId: request.memberId, generationId: -1 };
     const response = await callGroupCoordinator<'join'>(context, call, {
       type: 'join',
       groupId: groupIdOf(request.groupId),

@@ -1,10 +1,11 @@
 // GroupService.SyncGroup. Responds when the group leader's assignment is committed.
 
-import type { Generation } from '@tidemark/group';
+import { type Generation, CONSUMER_PROTOCOL_TYPE } from '@tidemark/group';
 import { failureDetail, type SyncGroupRequestOutput, type SyncGroupResponse } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkEmbeddedTopics } from './embedded-topics.ts';
 import { callGroupCoordinator, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 
 export const syncGroup = defineRequest({
@@ -16,6 +17,11 @@ export const syncGroup = defineRequest({
     call: ApiCall,
   ): Promise<SyncGroupResponse> {
     const { protocolType, protocolName, assignments } = request;
+    // The coordinator rejects a protocol type that is not the group's. Older clients send none.
+    const denied = ['', CONSUMER_PROTOCOL_TYPE].includes(protocolType)
+      ? checkEmbeddedTopics(context, call.caller, assignments)
+      : undefined;
+    if (denied !== undefined) return { error: failureDetail(denied) };
     const response = await callGroupCoordinator<'sync'>(context, call, {
       type: 'sync',
       groupId: groupIdOf(request.groupId),

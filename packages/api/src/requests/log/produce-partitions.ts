@@ -158,7 +158,7 @@ export function startProduce(
         charge: (bytes) => void arrival.quota.use('producer_byte_rate', bytes),
         chargeTime: (workedMs) => void arrival.quota.use('request_percentage', workedMs),
         supportsJoin: !partitionsAdded,
-        headerRule: permission.headerRule,
+        headerRule: permission.headerRule(),
         trace,
         traffic: arrival.traffic,
       });

@@ -3,7 +3,6 @@
 import { failure, type Failure } from '@tidemark/core';
 import type { HeaderRule } from '@tidemark/record';
 import { authorizationErrorMessage } from '../../access/authorization-messages.ts';
-import { allowAllAuthorizer } from '../../access/authorizer.ts';
 import type { Caller } from '../../access/caller.ts';
 import { replyPermission } from '../../access/reply-permission.ts';
 import { topicPermission, type TopicPermission } from '../../access/topic-permission.ts';
@@ -12,7 +11,7 @@ import type { BrokerContext } from '../../node-context.ts';
 export interface ProducePermission {
   readonly principal: string;
   readonly topic: TopicPermission;
-  readonly headerRule: HeaderRule | undefined;
+  readonly headerRule: () => HeaderRule | undefined;
   /** Returns undefined if the request has no transactional ID (''). */
   readonly transactionalId: (id: string) => Failure | undefined;
 }
@@ -22,9 +21,9 @@ export function producePermission(context: BrokerContext, caller: Caller): Produ
   return {
     principal: caller.principal,
     topic: topicPermission(context, caller, 'write'),
-    headerRule: replyPermission(context, caller),
+    headerRule: () => replyPermission(context, caller),
     transactionalId: (id) => {
-      if (id === '' || authorizer === allowAllAuthorizer) return undefined;
+      if (id === '') return undefined;
       if (authorizer.allows(caller, 'write', 'transactional-id', id)) return undefined;
       metrics.security.rejectedCall('denied');
       const message = authorizationErrorMessage(caller, 'write', 'transactional-id', id);

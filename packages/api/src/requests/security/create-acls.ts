@@ -9,7 +9,6 @@ import {
   type CreateAclsResponse,
 } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
-import { allowAllAuthorizer } from '../../access/authorizer.ts';
 import { validateIpAddress } from '../../access/ip-address-validation.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
@@ -46,7 +45,8 @@ export const createAcls = defineRequest({
   ): Promise<CreateAclsResponse> {
     const wanted = acls.map((acl) => bindingOf(context, acl));
     const bindings = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
-    if (bindings.length > 0 && context.authorizer === allowAllAuthorizer) {
+    const unenforced = context.config.get('authorizer.class.name') === '';
+    if (bindings.length > 0 && unenforced) {
       context.log.warn(
         {},
         'ACLs were created but are not enforced, because no authorizer is configured (authorizer.class.name)',
@@ -57,7 +57,7 @@ export const createAcls = defineRequest({
       results: resultsInRequestOrder(wanted, response).map((result) =>
         isFailure(result) ? { error: failureDetail(result) } : {},
       ),
-      unenforced: context.authorizer === allowAllAuthorizer,
+      unenforced,
     };
   },
 });

@@ -1,6 +1,6 @@
 // DescribeShareGroupOffsets, AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932).
 
-import { requests, type BrokerContext } from '@tidemark/api';
+import { requests, type BrokerContext, visibleTopicId } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';
 import type { PartitionIndex, TopicId } from '@tidemark/core';
 import type { ShareGroupOffset, ResponseError } from '@tidemark/messages';
@@ -158,8 +158,8 @@ const topicResponses = (offsets: readonly ShareGroupOffset[]) =>
   }));
 
 export const describeShareGroupOffsetsHandler = defineHandler(describeShareGroupOffsets, {
-  async handle({ run, context }, { groups }) {
-    const topicIdOf = (topic: string): string => context.metadata.image.topicByName(topic)?.id ?? '';
+  async handle({ run, context, caller }, { groups }) {
+    const topicIdOf = (topic: string): string => visibleTopicId(context, caller, topic);
     return {
       groups: await Promise.all(
         groups.map(async (group) => {
@@ -180,7 +180,7 @@ export const describeShareGroupOffsetsHandler = defineHandler(describeShareGroup
 });
 
 export const alterShareGroupOffsetsHandler = defineHandler(alterShareGroupOffsets, {
-  async handle({ run, context }, { groupId, topics }) {
+  async handle({ run, context, caller }, { groupId, topics }) {
     const named = topics.flatMap(({ topicName, partitions }) =>
       partitions.map(({ partitionIndex, startOffset }) => ({
         topic: topicName,
@@ -201,7 +201,7 @@ export const alterShareGroupOffsetsHandler = defineHandler(alterShareGroupOffset
       ...status(error),
       responses: responses.map(({ topic, partitions }) => ({
         topicName: topic,
-        topicId: context.metadata.image.topicByName(topic)?.id ?? '',
+        topicId: visibleTopicId(context, caller, topic),
         partitions,
       })),
     };
@@ -210,7 +210,7 @@ export const alterShareGroupOffsetsHandler = defineHandler(alterShareGroupOffset
 });
 
 export const deleteShareGroupOffsetsHandler = defineHandler(deleteShareGroupOffsets, {
-  async handle({ run, context }, { groupId, topics }) {
+  async handle({ run, context, caller }, { groupId, topics }) {
     const { error, results = [] } = await run(requests.deleteShareGroupOffsets, {
       groupId,
       topics: [...new Set(topics.map(({ topicName }) => topicName))].map((topic) => ({ topic })),
@@ -219,7 +219,7 @@ export const deleteShareGroupOffsetsHandler = defineHandler(deleteShareGroupOffs
       ...status(error),
       responses: results.map(({ topic = '', error: failed }) => ({
         topicName: topic,
-        topicId: context.metadata.image.topicByName(topic)?.id ?? '',
+        topicId: visibleTopicId(context, caller, topic),
         ...status(failed),
       })),
     };

@@ -1,0 +1,49 @@
+// Confines the users of a namespace to it, with or without ACLs. They may do everything with its topics, groups and transactional IDs that no ACL
+// denies, and nothing else: neither an ACL nor `super.users` gives them more. Other principals are left to the ACLs.
+import type { AccessImage } from '@tidemark/controller';
+import { type AclOperation, type AclResourceType, isInNamespace } from '@tidemark/core';
+import type { AccessDecision, Authorizer } from './authorizer.ts';
+import type { Caller } from './caller.ts';
+
+/** Undefined for a user outside of namespaces, and null for a locked one. */
+export const namespaceOfCaller = (
+  { namespaceUsers }: AccessImage,
+  { principal }: Pick<Caller, 'principal'>,
+): string | null | undefined =>
+  namespaceUsers.size === 0 ? undefined : namespaceUsers.get(principal)?.namespace;
+
+export class NamespaceAuthorizer implements Authorizer {
+  readonly #acls: Authorizer;
+  readonly #access: () => AccessImage;
+
+  constructor(acls: Authorizer, access: () => AccessImage) {
+    this.#acls = acls;
+    this.#access = access;
+  }
+
+  restricts(caller: Caller): boolean {
+    return this.#acls.restricts(caller) || namespaceOfCaller(this.#access(), caller) !== undefined;
+  }
+
+  allows(caller: Caller, operation: AclOperation, type: AclResourceType, name: string): boolean {
+    return namespaceOfCaller(this.#access(), caller) === undefined
+      ? this.#acls.allows(caller, operation, type, name)
+      : this.explain(caller, operation, type, name).allowed;
+  }
+
+  allowsSome(caller: Caller, operation: AclOperation, type: AclResourceType): boolean {
+    const namespace = namespaceOfCaller(this.#access(), caller);
+    if (namespace === undefined) return this.#acls.allowsSome(caller, operation, type);
+    return namespace !== null && type !== 'cluster';
+  }
+
+  explain(caller: Caller, operation: AclOperation, type: AclResourceType, name: string): AccessDecision {
+    const namespace = namespaceOfCaller(this.#access(), caller);
+    if (namespace === undefined) return this.#acls.explain(caller, operation, type, name);
+    if (namespace === null) return { allowed: false, reason: 'locked-user' };
+    if (type === 'cluster' || !isInNamespace(namespace, name))
+      return { allowed: false, reason: 'outside-namespace' };
+    const decision = this.#acls.explain(caller, operation, type, name);
+    return decision.reason === 'denied-by-acl' ? decision : { allowed: true, reason: 'own-namespace' };
+  }
+}

@@ -1,0 +1,2 @@
+export { NamespaceContents } from './namespace-contents.ts';
+export { NamespaceStorage } from './namespace-storage.ts';

@@ -1,0 +1,49 @@
+// How each request keeps the users of a namespace out of other namespaces. Add a new request here. If `isolation.test.ts` then finds that it is never
+// denied, teach `generated-requests.ts` its fields. If it changes a new kind of state, add that to `victim.ts`.
+
+export interface Coverage {
+  /** It names a resource or needs a permission on the cluster, and fails with an authorization error. */
+  readonly denied: readonly string[];
+  /** It leaves out what the user may not see. */
+  readonly filtered: readonly string[];
+  /** It concerns only the connection or the brokers. */
+  readonly public: readonly string[];
+}
+
+const names = (text: string): readonly string[] => text.trim().split(/\s+/);
+
+export const grpcCoverage: Coverage = {
+  denied: names(`
+    AddOffsetsToTxn AddPartitionsToTxn AddVoter AlterClientQuotas AlterConfigs AlterNamespace AlterScramCredentials
+    AlterShareGroupOffsets CancelJobs CancelRecurringRecords CancelScheduledRecords CloseConnection CloseDeadLetters CommitOffsets ConsumeRecords
+    ConsumerGroupHeartbeat CountJobs CreateAcls CreatePartitions CreateTopics DeleteAcls DeleteGroups DeleteNamespace
+    DeleteOffsets DeleteRecords DeleteShareGroupOffsets DeleteTopics DescribeAcls DescribeClientQuotas DescribeClusterHealth
+    DescribeConfigs DescribeGroups DescribeLogDirs DescribeNamespaces DescribeProducers DescribeQuorum DescribeReaders
+    DescribeScramCredentials DescribeShareGroupOffsets DescribeTraffic DescribeTransactions ElectLeaders EndTxn ExplainAccess
+    Fetch FetchOffsets FetchStream FindCoordinator FindJobs FindTransactionCoordinators GetMetadata Heartbeat InitProducerId
+    JoinGroup LeaveGroup ListConnections ListDeadLetters ListJobs ListOffsets ListPartitionReassignments ListRecurringRecords ListScheduledRecords
+    OffsetForLeaderEpoch PrepareTxn Produce ProduceRecords ProduceStream PutRecurringRecords ReassignPartitions RefreshOffsets
+    RemoveVoter RescheduleRecords SearchRecords SeekGroup ShareSeek ShareAcknowledge ShareDescribeRecords ShareFetch ShareGroupHeartbeat
+    ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
+    WatchMetadata`),
+  filtered: names(`
+    DescribeReplicas ListConfiguredGroups ListGroups ListTransactions PollPreparedTransactions`),
+  public: names(`
+    Check DescribeCluster FinishAuthentication ServerReflectionInfo StartAuthentication Watch`),
+};
+
+export const kafkaCoverage: Coverage = {
+  denied: names(`
+    AddOffsetsToTxn AddPartitionsToTxn AlterClientQuotas AlterConfigs AlterPartitionReassignments AlterReplicaLogDirs
+    AlterShareGroupOffsets AlterUserScramCredentials ConsumerGroupDescribe ConsumerGroupHeartbeat CreateAcls CreatePartitions
+    CreateTopics DeleteAcls DeleteGroups DeleteRecords DeleteShareGroupOffsets DeleteTopics DescribeAcls DescribeClientQuotas
+    DescribeConfigs DescribeGroups DescribeLogDirs DescribeProducers DescribeQuorum DescribeShareGroupOffsets
+    DescribeTopicPartitions DescribeTransactions DescribeUserScramCredentials ElectLeaders EndTxn Fetch FindCoordinator Heartbeat
+    IncrementalAlterConfigs InitProducerId JoinGroup LeaveGroup ListOffsets ListPartitionReassignments
+    Metadata OffsetCommit OffsetDelete OffsetFetch OffsetForLeaderEpoch Produce ShareAcknowledge ShareFetch ShareGroupDescribe
+    ShareGroupHeartbeat SyncGroup TxnOffsetCommit UnregisterBroker UpdateFeatures WriteTxnMarkers`),
+  filtered: names(`
+    ListConfigResources ListGroups ListTransactions`),
+  public: names(`
+    ApiVersions DescribeCluster SaslAuthenticate SaslHandshake`),
+};

@@ -1,0 +1,210 @@
+// The users of namespaces on a broker without ACLs: their limits, the command line, and what is left after a deletion.
+import { Admin, connect, Consumer, Producer, UnrecoverableError } from '@tidemark/client';
+import { clusterService, logService } from '@tidemark/grpc';
+import { expect } from 'chai';
+import { batchOf } from '../../../packages/broker/test/harness.ts';
+import { fetch } from '../../../packages/kafka/src/generated/apis.ts';
+import { until } from '../../eventually.ts';
+import { runInProcess } from '../start-server.ts';
+import { loginOf, NamespaceBroker } from './namespace-broker.ts';
+import { populate } from './victim.ts';
+
+const failureOf = (promise: Promise<unknown>): Promise<string> => promise.then(() => 'no error', String);
+
+describe('users of namespaces, without ACLs', function () {
+  this.timeout(30_000);
+  let broker: NamespaceBroker;
+  const operatorCli = (line: string) => runInProcess([...line.split(' '), '--brokers', broker.brokers[0]!]);
+  const userBrokers = () => [`127.0.0.1:${broker.secured.port('CLIENT_SASL')}`];
+
+  before(async () => {
+    broker = await NamespaceBroker.start({ 'auto.create.topics.enable': 'true' });
+    await broker.operator.createTopic({ name: 'outside', partitions: 3 });
+  });
+  afterEach(() => broker.closeClients());
+  after(() => broker.stop());
+
+  it('are not created unnoticed where clients need no authentication', async () => {
+    const { code, stderr } = await operatorCli('namespace create open');
+    expect([code, stderr.includes('CLIENT have access without authentication')], stderr).to.deep.equal([
+      1,
+      true,
+    ]);
+    await operatorCli('namespace create open --allow-anonymous');
+    expect((await operatorCli('namespace list')).stdout).to.include('not isolated');
+    expect(await failureOf(broker.operator.namespaces.alter('open', { addUsers: ['ANONYMOUS'] }))).to.include(
+      'cannot be confined',
+    );
+  });
+
+  it('see only their own topics and counts, and cannot send replies elsewhere', async () => {
+    const options = await broker.create('own', { limits: { maxPartitions: 1 } });
+    const user = await broker.secured.as('own');
+    await user.call(clusterService.GetMetadata, {
+      topics: ['own.a', 'own.b', 'owner.c'].map((name) => ({ name })),
+    });
+    expect(
+      (await broker.operator.listTopics()).map(({ name }) => name).filter((name) => name.startsWith('own')),
+    ).to.deep.equal(['own.a']);
+    expect(await user.call(clusterService.DescribeCluster, {})).to.include({
+      topicCount: 1,
+      partitionCount: 1,
+    });
+    const sent = broker
+      .own(new Producer(options))
+      .send({ topic: 'a', value: 'x', headers: { kafka_replyTopic: 'outside' } });
+    expect(await failureOf(sent)).to.include('may not write to topic outside');
+  });
+
+  it('are confined on streams that were open before', async () => {
+    await broker.secured.createUser('early', 'early-password');
+    const producer = broker.own(new Producer({ brokers: userBrokers(), config: loginOf('early') }));
+    await producer.send({ topic: 'outside', value: 'before' });
+    await broker.create('late', { users: ['late', 'early'] });
+    expect(await failureOf(producer.send({ topic: 'outside', value: 'after' }))).to.include(
+      'TOPIC_AUTHORIZATION_FAILED',
+    );
+    expect(await failureOf(broker.create('second', { users: ['early'] }))).to.include('is in namespace late');
+  });
+
+  it('cannot use the fetch session of another user', async () => {
+    await Promise.all([broker.create('one'), broker.create('two')]);
+    await broker.operator.createTopic({ name: 'one.a' });
+    const [one, two] = [await broker.kafka('one'), await broker.kafka('two')];
+    const topics = [
+      { topic: 'one.a', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 100 }] },
+    ] as never;
+    const { sessionId } = await one.call(fetch, 8, { sessionEpoch: 0, topics });
+    expect((await two.call(fetch, 8, { sessionId, sessionEpoch: 1 })).errorCode).to.equal(70);
+    expect((await one.call(fetch, 8, { sessionId, sessionEpoch: 1 })).errorCode).to.equal(0);
+  });
+
+  it('share the throughput of their namespace, which their own quotas do not raise', async () => {
+    await broker.create('slow', {
+      users: ['slow', 'slower'],
+      limits: { producerByteRate: 1_000, consumerByteRate: 1_000 },
+    });
+    await broker.operator.security.alterQuotas({ user: 'slower' }, { producer_byte_rate: 1e9 });
+    await broker.operator.createTopic({ name: 'slow.a' });
+    const [first, second] = [await broker.secured.as('slow'), await broker.secured.as('slower')];
+    const request = {
+      acks: 'ACKS_LEADER' as const,
+      partitions: [{ topic: 'slow.a', batches: batchOf(['x'.repeat(920)]) }],
+    };
+    expect((await first.call(logService.Produce, request)).throttleMs).to.equal(0);
+    expect((await second.call(logService.Produce, request)).throttleMs).to.be.above(0);
+    const fetched = await first.call(logService.Fetch, {
+      partitions: [{ topic: 'slow.a' }],
+      minBytes: 1_500,
+      maxWaitMs: 5_000,
+    });
+    expect(fetched.throttleMs).to.be.above(0);
+    await broker.operator.namespaces.alter('slow', { limits: { producerByteRate: null } });
+    expect((await second.call(logService.Produce, request)).throttleMs).to.equal(0);
+  });
+
+  it('share a limit on connections over both protocols', async () => {
+    await broker.create('few', { users: ['few', 'fewer'], limits: { maxConnections: 1 } });
+    const first = await broker.kafka('few');
+    await (
+      await broker.kafka('few')
+    ).closed;
+    const other = await broker.secured.as('fewer');
+    const call = () => failureOf(other.call(clusterService.DescribeCluster, {}));
+    expect(await call()).to.include('has 1 connections to this broker and a limit of 1');
+    first.socket.destroy();
+    await until(async () => (await call()) === 'no error', 10_000);
+  });
+
+  it('share a classic group with clients that use full names', async () => {
+    const options = await broker.create('mixed');
+    await broker.operator.createTopic({ name: 'mixed.a', partitions: 2 });
+    const config = { ...options.config, 'group.protocol': 'classic', 'heartbeat.interval.ms': 50 } as const;
+    const short = broker.own(new Consumer({ ...options, config, groupId: 'g' }));
+    const full = broker.own(new Consumer({ brokers: options.brokers, config, groupId: 'mixed.g' }));
+    short.subscribe(/^a$/);
+    full.subscribe(['mixed.a']);
+    await until(async () => {
+      await Promise.all([short, full].map((each) => each.poll({ timeoutMs: 20 })));
+      return (
+        [short, full].flatMap((each) => each.assignment.map(({ topic }) => topic)).join() === 'a,mixed.a'
+      );
+    }, 20_000);
+  });
+
+  it('work with the command line', async () => {
+    const created = await operatorCli(
+      'namespace create team --user ann --allow-anonymous --max-storage 1GiB --topic-default retention.ms=2d',
+    );
+    const config = loginOf('ann', /: (\w+)\n/.exec(created.stdout)![1]);
+    const cli = async (line: string, input?: string): Promise<string> => {
+      const login = Object.entries(config).flatMap((entry) => ['-X', entry.join('=')]);
+      const scope = line.startsWith('namespace') ? [] : ['--namespace', 'team'];
+      const { code, stdout, stderr } = await runInProcess(
+        [...line.split(' '), ...scope, '--brokers', userBrokers()[0]!, ...login],
+        input,
+      );
+      expect(code, `${line}: ${stderr}`).to.equal(0);
+      expect(stdout, line).not.to.match(/team\.|outside/);
+      return stdout;
+    };
+    await cli('topic create jobs -p 1');
+    await cli('produce jobs', '"first"\n');
+    const queue = broker
+      .own(connect(userBrokers(), { namespace: 'team', config, onError: () => undefined }))
+      .queue('jobs');
+    const worker = queue.process(() => Promise.reject(new UnrecoverableError('no')));
+    await until(async () => (await cli('dlq list jobs').catch(() => '')).includes('jobs:0:0'), 10_000);
+    await worker.close();
+    expect(await cli('consume jobs --from start -e')).to.include('first');
+    expect(await cli('namespace describe team')).to.include('jobs, jobs-dead');
+    for (const line of [
+      'topic list',
+      'topic describe jobs',
+      'topic export',
+      'group list',
+      'group describe jobs',
+      'queue list',
+      'queue describe jobs',
+      'message trace jobs:0:0',
+      'dlq resend jobs jobs:0:0',
+    ]) {
+      expect(await cli(line), line).to.include('jobs');
+    }
+    await cli('transaction list');
+    await cli('schedule list jobs');
+    await cli('topic delete jobs -y');
+  });
+
+  it('are locked by a deletion, after which a new namespace with that name is empty', async () => {
+    const { operator, secured } = broker;
+    const options = await broker.create('gone', { limits: { maxPartitions: 9 } });
+    await populate(broker, options, 'old');
+    await secured.allow({
+      resourceType: 'topic',
+      resourceName: 'gone.orders',
+      principal: 'User:partner',
+      operation: 'read',
+    });
+    const asked = await operatorCli('namespace delete gone');
+    expect(asked.stderr).to.match(/old, orders[^]*billing, old, orders[^]*old, tx[^]*confirmation needed/);
+    expect(await operatorCli('namespace delete gone -y')).to.include({ stdout: 'deleted namespace gone\n' });
+    expect(await operator.security.describeCredentials(['gone'])).to.deep.equal([]);
+    expect(await operator.security.describeAcls()).to.deep.equal([]);
+
+    // Without `adopt`, this fails if any name is left.
+    await operator.namespaces.create('gone', { allowAnonymous: true });
+    expect(await operator.namespaces.describe('gone')).to.deep.include({
+      users: [],
+      limits: {},
+      topicCount: 0,
+    });
+    // The new password stands for a certificate that is still valid.
+    await secured.createUser('gone', 'gone-password');
+    const former = broker.own(new Admin({ ...options, namespace: undefined }));
+    expect(await former.listTopics()).to.deep.equal([]);
+    expect(await failureOf(former.createTopic({ name: 'gone.a' }))).to.include('AUTHORIZATION_FAILED');
+    await operatorCli('user unlock gone');
+    expect(await former.listTopics()).not.to.deep.equal([]);
+  });
+});

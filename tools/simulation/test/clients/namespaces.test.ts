@@ -1,0 +1,147 @@
+// Namespaces on three brokers: the client's option, defaults, limits, and a deletion that is interrupted.
+import { expect } from 'chai';
+import { Admin, connect, type NewNamespace, Producer, UnrecoverableError } from '@tidemark/client';
+import { ClientFixture, failureOf } from './client-fixture.ts';
+
+async function createShop(fixture: ClientFixture, settings: NewNamespace = {}) {
+  await fixture.admin.namespaces.create('shop', { allowAnonymous: true, ...settings });
+  const application = fixture.process('application');
+  const options = { ...application.options, namespace: 'shop' };
+  const { brokers, clock, random, transport, namespace } = options;
+  const tidemark = connect(brokers, { clock, random, transport, namespace, onError: () => undefined });
+  return { application, options, tidemark, admin: new Admin(options) };
+}
+
+async function namesIn(admin: Admin): Promise<readonly string[]> {
+  return [
+    ...(await admin.listTopics()).filter(({ internal }) => !internal).map(({ name }) => name),
+    ...(await admin.listGroups()).groups.map(({ groupId }) => groupId),
+    ...(await admin.listConfiguredGroups()),
+    ...(await admin.listTransactions()).transactions.map(({ transactionalId }) => transactionalId),
+  ];
+}
+
+describe('a namespace', () => {
+  it('contains everything that its clients create, until a repeated deletion removes it', () =>
+    ClientFixture.run(async (fixture) => {
+      const { application, tidemark, admin } = await createShop(fixture);
+      const [queue, events] = [tidemark.queue<string, string>('jobs'), tidemark.topic<string>('events')];
+      const seen: string[] = [];
+      queue.process(({ data }) => {
+        if (data === 'bad') throw new UnrecoverableError('bad');
+        seen.push(data);
+        return `re: ${data}`;
+      });
+      events.process('audit', ({ data, transaction }) => queue.add(data, { transaction }));
+      await events.send('event');
+      await queue.add('bad');
+      await queue.add('delayed', { delay: '1s', id: 'x' });
+      await queue.cron('yearly', '0 0 1 1 *', 'tick');
+      expect(await queue.request('ping')).to.equal('re: ping');
+      await fixture.until(async () => seen.length === 3 && (await queue.counts()).dead === 1);
+      expect(await queue.resendAll()).to.equal(1);
+      expect(await admin.describeGroup('audit')).to.include({ groupId: 'audit' });
+      const full = await namesIn(fixture.admin);
+      await fixture.admin.createTopic({ name: 'shopping.list' });
+      expect((await namesIn(admin)).map((name) => `shop.${name}`)).to.have.members(full);
+
+      application.kill();
+      let restarted: Promise<void> | undefined;
+      fixture.onCommitted((topic) => {
+        if (topic === '__transaction_state') restarted ??= fixture.restartBrokers();
+      });
+      const { namespaces } = fixture.admin;
+      expect(await failureOf(namespaces.delete('shop'))).not.to.equal('no error');
+      await fixture.pause(15_000);
+      expect(await namespaces.describe('shop')).to.include({ deleting: true });
+      expect(await failureOf(createShop(fixture))).to.include('is being deleted');
+      await namespaces.delete('shop');
+      await fixture.pause(500);
+      expect(await namesIn(fixture.admin)).to.deep.equal(['shopping.list']);
+      expect(await namespaces.list()).to.deep.equal([]);
+    }));
+
+  it('limits partitions, and the storage on all brokers together, also after a failover', () =>
+    ClientFixture.run(async (fixture) => {
+      const { admin, options } = await createShop(fixture, {
+        limits: { maxPartitions: 4, maxStorageBytes: 1_000 },
+      });
+      const created = await admin.createTopics(
+        [3, 2, 1].map((partitions) => ({ name: `t${partitions}`, partitions, replicationFactor: 3 })),
+      );
+      expect(created.map(({ error }) => error?.error)).to.deep.equal([
+        undefined,
+        'POLICY_VIOLATION',
+        undefined,
+      ]);
+      const producer = new Producer(options);
+      for (const partition of [0, 1, 2]) {
+        await producer.send({ topic: 't3', partition, value: 'x'.repeat(300) });
+        await fixture.pause(1_500);
+      }
+      const send = () => failureOf(producer.send({ topic: 't1', value: 'x' }));
+      expect(await send()).to.include('has a limit of 1000');
+      fixture.hosts[0]!.end('kill');
+      await fixture.pause(15_000);
+      expect(await send()).to.include('has a limit of 1000');
+      await admin.deleteTopics(['t3']);
+      await fixture.pause(1_500);
+      expect(await send()).to.equal('no error');
+    }));
+
+  it('has defaults, which the settings of a topic or group override', () =>
+    ClientFixture.run(async (fixture) => {
+      const { admin } = await createShop(fixture, {
+        topicDefaults: { 'retention.ms': '1000', 'retention.bytes': '2000' },
+        groupDefaults: { 'share.delivery.count.limit': '2', 'share.retry.delays': '1s' },
+      });
+      const settings = async (type: 'topic' | 'group') => {
+        const [described] = await admin.describeConfigs([{ type, name: 'a' }]);
+        return described!.entries
+          .filter(({ source }) => source === `dynamic-${type}`)
+          .map(({ name, value }) => `${name}=${value}`);
+      };
+      await admin.createTopic({ name: 'a', configs: { 'retention.ms': '5' } });
+      expect(await settings('topic')).to.have.members(['retention.ms=5', 'retention.bytes=2000']);
+      await fixture.configureGroup('shop.a', { 'share.retry.backoff.ms': '7' });
+      await admin.namespaces.alter('shop', { groupDefaults: { 'share.delivery.count.limit': '3' } });
+      expect(await settings('group')).to.have.members([
+        'share.delivery.count.limit=3',
+        'share.retry.backoff.ms=7',
+      ]);
+      expect(
+        await failureOf(admin.namespaces.alter('shop', { topicDefaults: { 'retention.ms': 'long' } })),
+      ).to.include('INVALID_CONFIG');
+    }));
+
+  it('adopts existing names only on request, and allows no collisions or references across its border', () =>
+    ClientFixture.run(async (fixture) => {
+      const { admin } = fixture;
+      const create = (adopt: boolean) =>
+        failureOf(admin.namespaces.create('shop', { allowAnonymous: true, adopt }));
+      await admin.createTopic({ name: 'shop.a', configs: { 'share.retention.groups': 'audit' } });
+      expect(await create(false)).to.include('(topics: 1)');
+      expect(await create(true)).to.include('names audit, which must be in namespace shop');
+      await fixture.configureTopic('shop.a', { 'share.retention.groups': null });
+      await admin.createTopic({ name: 'shop_b' });
+      expect(await create(true)).to.include('shop_b conflicts');
+      await admin.deleteTopics(['shop_b']);
+      expect(await create(true)).to.equal('no error');
+      expect(await failureOf(admin.createTopic({ name: 'shop_b' }))).to.include('shop_b conflicts');
+      expect(await failureOf(admin.namespaces.create('shop.eu'))).to.include('is not a namespace name');
+      expect(
+        await failureOf(fixture.configureTopic('shop.a', { 'share.retention.groups': 'shop.g, audit' })),
+      ).to.include('must be in namespace shop');
+      expect(
+        await failureOf(fixture.configureGroup('audit', { 'errors.deadletterqueue.topic.name': 'shop.a' })),
+      ).to.include('must not be in a namespace');
+    }));
+
+  it('needs metadata.version 2', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        expect(await failureOf(createShop(fixture))).to.include('needs metadata.version 2');
+      },
+      { isLevel1: true },
+    ));
+});
