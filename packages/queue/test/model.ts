@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import type { ShardTime } from '@tidemark/core';
 import {
   mergeBatches,
+  rewindStateChange,
   SharePartition,
   type AcknowledgeType,
   type ShareState,
@@ -113,7 +114,8 @@ export class ShareModel {
     const dice = prng.below(100);
     if (dice < 15) this.#append();
     else if (dice < 45) this.#fetch(member);
-    else if (dice < 80) this.#acknowledgeSome(member);
+    else if (dice < 78) this.#acknowledgeSome(member);
+    else if (dice < 80) this.#seek();
     else if (dice < 88) this.#pass(10 * prng.below(60));
     else if (dice < 90) this.#changeFilter();
     else if (dice < 93) this.#leave(member);
@@ -326,6 +328,28 @@ export class ShareModel {
 
   #storedBatch(at: number): StateBatch | undefined {
     return this.#stored.batches.find(({ firstOffset, lastOffset }) => firstOffset <= at && at <= lastOffset);
+  }
+
+  /** An operator skips some records, drops the backlog, or moves the group in either direction. */
+  #seek(): void {
+    const prng = this.#prng;
+    const offset = this.#logStart + prng.below(this.#logEnd + 1 - this.#logStart);
+    const skipFrom = prng.pick([undefined, 0, Math.min(this.#windowEnd, Math.max(0, offset - 3))]);
+    const keepsLocked = prng.below(2) === 0;
+    expect(this.#partition.skip({ offset, skipFrom, keepsLocked })).equal(undefined);
+    this.#enterWindow();
+    for (const [at, record] of this.#records) {
+      const stays =
+        record.state === 'dead' || record.state === 'archived' || (keepsLocked && record.state === 'locked');
+      if (at >= (skipFrom ?? 0) && at < offset && !stays)
+        Object.assign(record, { state: 'accepted', looksAvailable: false });
+    }
+    if (skipFrom !== undefined || offset >= this.#windowEnd) return;
+    this.#store();
+    this.#compare();
+    this.#stored = rewindStateChange({ ...this.#stored, completeCount: 0 }, offset, this.#windowEnd);
+    for (const at of this.#records.keys()) if (at >= offset) this.#records.delete(at);
+    this.#restart();
   }
 
   #deleteRecords(): void {
