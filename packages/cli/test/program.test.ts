@@ -203,6 +203,7 @@ describe('completion', () => {
       'lag',
       'explain',
       'seek',
+      'skip',
       'clone',
       'configs',
       'alter',

@@ -18,6 +18,8 @@ export interface CommittedOffset {
   readonly topicId?: TopicId | undefined;
   /** The group has read a deleted topic with the same name. Only set for partition 0 (`recreated-topics.ts`). */
   readonly isRecreated?: true;
+  /** An operator has moved the group, and no member has committed this partition since. */
+  readonly isMoved?: true;
 }
 
 export interface StoredMember {

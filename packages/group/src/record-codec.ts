@@ -58,6 +58,8 @@ const offsetValue = new StoredFormat(
      * `offsets.retention.minutes`, as they do to every commit, so it needs no level of `metadata.version`.
      */
     expireTimestampMs: tag(10_001, int64),
+    /** The value is empty. Earlier versions ignore this tag, too. */
+    moved: tag(10_002, rest),
   }),
   { lastVersion: TAGGED_VALUE_VERSION, flexibleSince: TAGGED_VALUE_VERSION },
 );
@@ -123,8 +125,9 @@ function encodeOffset(value: CommittedOffset): Uint8Array {
   const { offset, leaderEpoch, metadata, commitTimestampMs, expireTimestampMs, topicId, isRecreated } = value;
   const topicIdBytes = topicId === undefined ? undefined : topicIdToBytes(topicId);
   const recreated = topicId !== undefined && isRecreated === true ? new Uint8Array(0) : undefined;
+  const moved = topicId !== undefined && value.isMoved === true ? new Uint8Array(0) : undefined;
   return offsetValue.encode(
-    { offset, leaderEpoch, metadata, commitTimestampMs, topicIdBytes, recreated, expireTimestampMs },
+    { offset, leaderEpoch, metadata, commitTimestampMs, topicIdBytes, recreated, expireTimestampMs, moved },
     topicId === undefined && expireTimestampMs === undefined ? VALUE_VERSION : TAGGED_VALUE_VERSION,
   );
 }
@@ -186,6 +189,7 @@ function decodeOffset(encoded: Uint8Array): CommittedOffset {
     metadata,
     commitTimestampMs,
     ...(expireTimestampMs < 0 ? {} : { expireTimestampMs }),
+    ...(fields.moved === undefined ? {} : { isMoved: true as const }),
   };
   const topicId = decodeTopicId(fields.topicIdBytes);
   if (topicId === undefined) return value;

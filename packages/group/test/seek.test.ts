@@ -87,10 +87,18 @@ for (const protocol of ['classic', 'consumer']) {
       expect(group.seek(3)).to.equal('ok');
       for (const step of [() => undefined, () => group.failOver(), () => group.join(protocol)]) {
         step();
+        expect(group.commit(11, { ...member, generation: -1 })).not.to.equal('ok');
         expect(group.commit(11, member)).not.to.equal('ok');
         expect(group.commit(11, { ...member, producer })).not.to.equal('ok');
       }
       expect(group.offset).to.equal(3);
+    });
+
+    it('accepts the commits of admin clients and of members that have joined again', () => {
+      group.seek(3);
+      expect(group.commit(4, {})).to.equal('ok');
+      expect(group.commit(11, { ...member, generation: -1 })).not.to.equal('ok');
+      expect(group.commit(5, group.join(protocol))).to.equal('ok');
     });
 
     it('stores the fencing with a retry after a failed write', () => {

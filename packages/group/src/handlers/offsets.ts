@@ -78,9 +78,15 @@ export function storeOffsets(
   });
 }
 
+/** An empty group accepts commits without a generation. Kafka's Java consumer sends one from `onPartitionsLost`, with its member ID. */
+const FENCED_BY_SEEK = failure(
+  'UNKNOWN_MEMBER_ID',
+  'An operator has moved the group. The member must join again before it commits.',
+);
+
 /** Adds the records of the offsets to the output. Returns the result of each offset. */
 export function writeOffsets(
-  { groupId, producer, offsets, retentionMs }: CommitOffsetsRequest,
+  { groupId, memberId, generation, producer, offsets, retentionMs, isSeek = false }: CommitOffsetsRequest,
   stored: Offsets,
   pending: PendingOffsets,
   context: GroupContext,
@@ -94,6 +100,8 @@ export function writeOffsets(
     const { topic, partition, topicId, offset, leaderEpoch, metadata } = requested;
     const wrong = checkOffset(requested, settings);
     if (wrong !== undefined) return { topic, partition, outcome: wrong };
+    const isMoved = isSeek || (generation < 0 && stored.get(offsetKey(requested))?.isMoved === true);
+    if (isMoved && memberId !== NO_MEMBER_ID) return { topic, partition, outcome: FENCED_BY_SEEK };
     const commitTimestampMs = time.timestampMs;
     const isRecreated = partition === 0 && hasReadDeletedTopic(stored, requested);
     const value = {
@@ -104,6 +112,7 @@ export function writeOffsets(
       topicId,
       ...expiry,
       ...(isRecreated ? { isRecreated } : {}),
+      ...(isMoved ? { isMoved } : {}),
     };
     if (producer === undefined) {
       context.records.push({ type: 'offset', groupId, topic, partition, value });
