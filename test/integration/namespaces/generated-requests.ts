@@ -22,7 +22,7 @@ export interface Target {
   readonly selectsAll: boolean;
 }
 
-const BATCH = batchOf(['intruder']);
+const NOW_MS = Date.now();
 
 /** `path` is `parent.field`. */
 function textAt(path: string, target: Target): string {
@@ -61,12 +61,13 @@ function numberAt(path: string, { subject, producerId }: Target): number {
   return values.find(([pattern]) => pattern.test(path))?.[1] ?? 0;
 }
 
-function bytesAt(path: string, { topic }: Target): Uint8Array {
+function bytesAt(path: string, { topic, flags, producerId }: Target): Uint8Array {
   const none = { userData: undefined, ownedPartitions: [], generation: -1, rack: undefined };
   if (path.endsWith('.metadata')) return encodeSubscription({ ...none, topics: [topic] });
   if (path.endsWith('.assignment'))
     return encodeAssignment({ ...none, partitions: [{ topic, partition: 0 as PartitionIndex }] });
-  return BATCH;
+  const producer = { producerId, producerEpoch: 0, baseSequence: 0, isTransactional: true };
+  return batchOf(['intruder'], { timestampMs: NOW_MS, ...(flags && producer) });
 }
 
 function scalarAt(path: string, type: string, target: Target): unknown {

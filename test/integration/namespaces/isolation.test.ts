@@ -121,7 +121,9 @@ describe('isolation of namespaces', function () {
       if (request === undefined) continue;
       const text = textOf(request);
       const [hasName, hasId] = [text.includes('bank'), text.includes(bank.topicId)];
-      const isOwn = !hasName && !hasId && (text.includes('shop.') || text.includes(shopTopicId));
+      const hasProducer = /"(producerId"|batches"|records":")/.test(text);
+      const isOwn =
+        !hasProducer && !hasName && !hasId && (text.includes('shop.') || text.includes(shopTopicId));
       if (isOwn || sent.has(text)) continue;
       sent.add(text);
       const response = textOf(await send(request as never));

@@ -18,7 +18,10 @@ describe('users of namespaces, without ACLs', function () {
   const userBrokers = () => [`127.0.0.1:${broker.secured.port('CLIENT_SASL')}`];
 
   before(async () => {
-    broker = await NamespaceBroker.start({ 'auto.create.topics.enable': 'true' });
+    broker = await NamespaceBroker.start({
+      'auto.create.topics.enable': 'true',
+      'log.retention.check.interval.ms': '200',
+    });
     await broker.operator.createTopic({ name: 'outside', partitions: 3 });
   });
   afterEach(() => broker.closeClients());
@@ -101,6 +104,20 @@ describe('users of namespaces, without ACLs', function () {
     expect(fetched.throttleMs).to.be.above(0);
     await broker.operator.namespaces.alter('slow', { limits: { producerByteRate: null } });
     expect((await second.call(logService.Produce, request)).throttleMs).to.equal(0);
+  });
+
+  it('can free the storage of a full namespace by deleting records', async () => {
+    const options = await broker.create('full', { limits: { maxStorageBytes: 100 } });
+    const [producer, admin] = [broker.own(new Producer(options)), broker.own(new Admin(options))];
+    const send = () => failureOf(producer.send({ topic: 'a', partition: 0, value: 'x'.repeat(100) }));
+    await send();
+    expect((await admin.namespaces.describe('full')).storageBytes).to.be.above(100);
+    expect(await send()).to.include('POLICY_VIOLATION');
+    await broker.secured.admin.call(logService.DeleteRecords, {
+      partitions: [{ topic: 'full.a', beforeOffset: 1 }],
+    });
+    await until(async () => (await admin.namespaces.describe('full')).storageBytes === 0, 10_000);
+    expect(await send()).to.equal('no error');
   });
 
   it('share a limit on connections over both protocols', async () => {
@@ -203,7 +220,7 @@ describe('users of namespaces, without ACLs', function () {
     await secured.createUser('gone', 'gone-password');
     const former = broker.own(new Admin({ ...options, namespace: undefined }));
     expect(await former.listTopics()).to.deep.equal([]);
-    expect(await failureOf(former.createTopic({ name: 'gone.a' }))).to.include('AUTHORIZATION_FAILED');
+    expect(await failureOf(former.createTopic({ name: 'gone.a' }))).to.include('the user is locked');
     await operatorCli('user unlock gone');
     expect(await former.listTopics()).not.to.deep.equal([]);
   });

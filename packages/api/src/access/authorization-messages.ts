@@ -2,7 +2,7 @@
 // sent or may describe.
 
 import type { AclOperation, AclResourceType } from '@tidemark/core';
-import { needsExactAcl } from './authorizer.ts';
+import { needsExactAcl, type Authorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 
 const actions: Readonly<Record<AclOperation, string>> = {
@@ -32,6 +32,11 @@ export function authorizationErrorMessage(
   const text = `${principal} may not ${actions[operation]} ${resourceText(type, resource)}`;
   if (!needsExactAcl(operation, type, resource ?? '')) return text;
   return `${text}: an internal topic needs an ACL with its exact name`;
+}
+
+export function withHint(message: string, authorizer: Authorizer, caller: Caller): string {
+  const hint = authorizer.hint?.(caller);
+  return hint === undefined ? message : `${message} (${hint})`;
 }
 
 function resourceText(type: AclResourceType, name: string | undefined): string {

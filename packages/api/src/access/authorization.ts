@@ -22,7 +22,11 @@ import type {
   ResourceRule,
   TopicNameResolver,
 } from './access-rule.ts';
-import { authorizationErrorMessage, topicAuthorizationErrorMessage } from './authorization-messages.ts';
+import {
+  authorizationErrorMessage,
+  topicAuthorizationErrorMessage,
+  withHint,
+} from './authorization-messages.ts';
 import type { Authorizer } from './authorizer.ts';
 import type { Caller } from './caller.ts';
 
@@ -105,6 +109,10 @@ export class Authorization {
     return this.#allows(operation, 'cluster', CLUSTER_RESOURCE);
   }
 
+  #error(type: AclResourceType, message: string): ResponseError {
+    return errorDetail(errors[type], withHint(message, this.#parts.authorizer, this.#parts.caller));
+  }
+
   #denied<Response>(field: ErrorField<Response>, error: ResponseError): Denied<Response> {
     this.#parts.onDenied();
     return { response: errorResponse(field, error) };
@@ -117,10 +125,7 @@ export class Authorization {
     const { authorizer, caller } = this.#parts;
     if (this.#onCluster(operation) || authorizer.allowsSome(caller, onTopic, 'topic'))
       return permitted(request);
-    return this.#denied(
-      error,
-      errorDetail(errors.cluster, authorizationErrorMessage(caller, onTopic, 'topic')),
-    );
+    return this.#denied(error, this.#error('cluster', authorizationErrorMessage(caller, onTopic, 'topic')));
   }
 
   #resource<Request, Response>(
@@ -132,7 +137,7 @@ export class Authorization {
     if (name === '' && ifUnnamed !== undefined) return this.check(ifUnnamed, request);
     if (this.#allows(operation, type, name)) return permitted(request);
     const text = authorizationErrorMessage(this.#parts.caller, operation, type, name);
-    return this.#denied(rule.error, errorDetail(errors[type], text));
+    return this.#denied(rule.error, this.#error(type, text));
   }
 
   #items<Request, Response>(
@@ -212,10 +217,10 @@ export class Authorization {
     if (rejected === undefined) return undefined;
     const { caller } = this.#parts;
     if (type !== 'topic')
-      return errorDetail(errors[type], authorizationErrorMessage(caller, operation, type, rejected));
+      return this.#error(type, authorizationErrorMessage(caller, operation, type, rejected));
     const topic = { denied: rejected, given: given.name, topicId: given.topicId ?? '' };
     const isKnown = (name: string): boolean => this.#allows('describe', 'topic', name);
-    return errorDetail(errors.topic, topicAuthorizationErrorMessage(caller, operation, topic, isKnown));
+    return this.#error('topic', topicAuthorizationErrorMessage(caller, operation, topic, isKnown));
   }
 }
 

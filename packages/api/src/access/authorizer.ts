@@ -30,6 +30,8 @@ export interface AccessDecision {
 export interface Authorizer {
   /** False if no check is needed now, because the caller may do everything. */
   restricts(caller: Caller): boolean;
+  /** What to add to the caller's authorization errors, if ACLs are not their only cause. */
+  hint?(caller: Caller): string | undefined;
   /** Returns the same decision as `allows` with its reason. Slower, because it does not use the cache. */
   explain(caller: Caller, operation: AclOperation, type: AclResourceType, name: string): AccessDecision;
   allows(caller: Caller, operation: AclOperation, type: AclResourceType, name: string): boolean;

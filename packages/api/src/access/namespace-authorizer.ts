@@ -25,6 +25,14 @@ export class NamespaceAuthorizer implements Authorizer {
     return this.#acls.restricts(caller) || namespaceOfCaller(this.#access(), caller) !== undefined;
   }
 
+  hint(caller: Caller): string | undefined {
+    const namespace = namespaceOfCaller(this.#access(), caller);
+    if (namespace === null) return 'the user is locked, because it was removed from its namespace';
+    return (
+      namespace && `the user is confined to namespace ${namespace}, whose names begin with "${namespace}."`
+    );
+  }
+
   allows(caller: Caller, operation: AclOperation, type: AclResourceType, name: string): boolean {
     return namespaceOfCaller(this.#access(), caller) === undefined
       ? this.#acls.allows(caller, operation, type, name)

@@ -4,7 +4,7 @@ import type { MetadataImage } from '@tidemark/controller';
 import { type AclOperation, failure, type Failure, type TopicId } from '@tidemark/core';
 import type { NodeContext } from '../node-context.ts';
 import type { TopicNameResolver } from './access-rule.ts';
-import { topicAuthorizationErrorMessage } from './authorization-messages.ts';
+import { topicAuthorizationErrorMessage, withHint } from './authorization-messages.ts';
 import type { Caller } from './caller.ts';
 
 /**
@@ -33,7 +33,7 @@ export function topicPermission(
     const topic = { denied, given: wire.topic, topicId: wire.topicId };
     return failure(
       'TOPIC_AUTHORIZATION_FAILED',
-      topicAuthorizationErrorMessage(caller, operation, topic, isKnown),
+      withHint(topicAuthorizationErrorMessage(caller, operation, topic, isKnown), authorizer, caller),
     );
   };
 }

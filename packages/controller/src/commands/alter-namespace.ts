@@ -171,6 +171,9 @@ function userRecords(
         `${JSON.stringify(principal.slice(0, 255))} is not the name of a single user.`,
       );
     }
+    // The intended user would stay unconfined.
+    if (principal.startsWith('User:User:'))
+      return failure('INVALID_REQUEST', 'Name the users without "User:".');
     const other = image.access.namespaceUsers.get(principal)?.namespace ?? namespace;
     if (other !== namespace) {
       return failure(

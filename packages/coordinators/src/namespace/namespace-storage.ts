@@ -23,6 +23,7 @@ export class NamespaceStorage {
   /** A broker that does not respond keeps its last sizes until it is fenced. */
   #ofBrokers = new Map<BrokerId, Sizes>();
   #totals = new Map<string, number>();
+  #measuring: Promise<ReadonlyMap<string, number>> | undefined;
   #task: PeriodicTask | undefined;
 
   constructor(options: Options) {
@@ -49,8 +50,12 @@ export class NamespaceStorage {
     );
   }
 
-  /** Returns the bytes by namespace. Partitions without a leader are missing. */
-  async measure(): Promise<ReadonlyMap<string, number>> {
+  /** Returns the bytes by namespace. Partitions without a leader are missing. Concurrent calls share their requests. */
+  measure(): Promise<ReadonlyMap<string, number>> {
+    return (this.#measuring ??= this.#measure().finally(() => (this.#measuring = undefined)));
+  }
+
+  async #measure(): Promise<ReadonlyMap<string, number>> {
     const brokers = this.#options
       .image()
       .brokers()
@@ -90,7 +95,7 @@ export class NamespaceStorage {
     if (bytes < limit) return undefined;
     return failure(
       'POLICY_VIOLATION',
-      `namespace ${namespace.name} stores ${bytes} bytes and has a limit of ${limit}: delete records or topics, or raise --max-storage of the namespace`,
+      `namespace ${namespace.name} stores ${bytes} bytes and has a limit of ${limit}: delete a topic, lower its retention, or raise --max-storage of the namespace`,
     );
   }
 

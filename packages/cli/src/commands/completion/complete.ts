@@ -22,8 +22,8 @@ interface Position {
   readonly option: Option | undefined;
   /** Number of complete positional arguments. */
   readonly given: number;
-  /** The value of `--brokers`, if given. */
-  readonly brokers: string | undefined;
+  /** The values of the options so far, by their long names. */
+  readonly values: ReadonlyMap<string | undefined, string>;
 }
 
 function findOption(command: Command, word: string): Option | undefined {
@@ -35,14 +35,14 @@ function locate(program: Command, words: readonly string[]): Position {
   let command = program;
   let option: Option | undefined;
   let given = 0;
-  let brokers: string | undefined;
+  const values = new Map<string | undefined, string>();
   for (const word of words) {
     if (option !== undefined) {
-      if (option.long === '--brokers') brokers = word;
+      values.set(option.long, word);
       option = undefined;
     } else if (word.startsWith('-')) {
       const found = findOption(command, word);
-      if (found?.long === '--brokers' && word.includes('=')) brokers = word.slice(word.indexOf('=') + 1);
+      if (word.includes('=')) values.set(found?.long, word.slice(word.indexOf('=') + 1));
       if (found?.required === true && !word.includes('=')) option = found;
     } else {
       const next = command.commands.find((child) => child.name() === word || child.aliases().includes(word));
@@ -50,7 +50,7 @@ function locate(program: Command, words: readonly string[]): Position {
       else command = next;
     }
   }
-  return { command, option, given, brokers };
+  return { command, option, given, values };
 }
 
 function visible(commands: readonly Command[]): readonly Candidate[] {
@@ -73,13 +73,17 @@ const LOOKUP_TIMEOUT_MS = 1_000;
 /** Returns names from the cluster. */
 async function named(
   context: CommandContext,
-  brokers: string | undefined,
+  { command, values }: Position,
   check: (admin: Admin) => Promise<readonly Candidate[]>,
 ): Promise<readonly Candidate[]> {
   const { withAdmin } = await import('../../cluster-access.ts');
   const settings = {
     ...context.cluster,
-    brokers: parseBrokers(brokers ?? context.io.environment['TIDEMARK_BROKERS'] ?? DEFAULT_BROKERS),
+    namespace:
+      (values.get('--namespace') ?? (command.getOptionValue('namespace') as string | undefined)) || undefined,
+    brokers: parseBrokers(
+      values.get('--brokers') ?? context.io.environment['TIDEMARK_BROKERS'] ?? DEFAULT_BROKERS,
+    ),
     timeoutMs: LOOKUP_TIMEOUT_MS,
   };
   try {
@@ -92,6 +96,10 @@ async function named(
 
 async function topicNames(admin: Admin): Promise<readonly Candidate[]> {
   return (await admin.listTopics()).map(({ name }) => ({ word: name }));
+}
+
+async function namespaceNames(admin: Admin): Promise<readonly Candidate[]> {
+  return (await admin.namespaces.list()).map(({ name }) => ({ word: name }));
 }
 
 async function groupIds(admin: Admin): Promise<readonly Candidate[]> {
@@ -113,6 +121,8 @@ const lookups: Readonly<Record<string, (admin: Admin) => Promise<readonly Candid
   group: groupIds,
   '--group': groupIds,
   '--to-group': groupIds,
+  namespace: namespaceNames,
+  '--namespace': namespaceNames,
   voter: replicaIds('voters'),
   '--node': replicaIds('observers'),
 };
@@ -127,7 +137,7 @@ async function candidates(
   const { command, option } = position;
   if (option !== undefined) {
     const check = lookups[option.long ?? ''];
-    if (check !== undefined) return named(context, position.brokers, check);
+    if (check !== undefined) return named(context, position, check);
     return (option.argChoices ?? []).map((word) => ({ word }));
   }
   if (current.startsWith('-')) return optionsOf(command);
@@ -137,7 +147,7 @@ async function candidates(
     declared[position.given] ?? (declared.at(-1)?.variadic === true ? declared.at(-1) : undefined);
   if (argument === undefined) return [];
   const check = lookups[argument.name()];
-  if (check !== undefined) return named(context, position.brokers, check);
+  if (check !== undefined) return named(context, position, check);
   return (argument.argChoices ?? []).map((word) => ({ word }));
 }
 
