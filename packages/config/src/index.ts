@@ -44,3 +44,8 @@ export * from './group/share-retry.ts';
 export { ACCESS_MODE_CONFIG, type AccessMode } from './topic/access-mode.ts';
 export * from './topic/topic-configs.ts';
 export * from './value.ts';
+export {
+  MAX_UNROUTABLE_HOPS,
+  UNROUTABLE_POLICY_CONFIG,
+  UNROUTABLE_TOPIC_CONFIG,
+} from './topic/unroutable-configs.ts';

@@ -6,6 +6,8 @@ import {
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
   RETENTION_GROUPS_CONFIG,
+  UNROUTABLE_POLICY_CONFIG,
+  UNROUTABLE_TOPIC_CONFIG,
 } from '@tidemark/config';
 import { failure, type Failure } from '@tidemark/core';
 import type { MetadataImage } from './image/metadata-image.ts';
@@ -13,6 +15,8 @@ import { metadataVersionTooLowMessage, type VersionedFormat } from './metadata-v
 
 const formats: ReadonlyMap<string, VersionedFormat> = new Map([
   [ACCESS_MODE_CONFIG, 'accessModes'],
+  [UNROUTABLE_POLICY_CONFIG, 'unroutableRecords'],
+  [UNROUTABLE_TOPIC_CONFIG, 'unroutableRecords'],
   [PAUSED_CONFIG, 'shareControls'],
   [RATE_LIMIT_MAX_CONFIG, 'shareControls'],
   [RATE_LIMIT_WINDOW_CONFIG, 'shareControls'],

@@ -46,6 +46,8 @@ export const formatLevels = {
   shareControls: 2,
   /** The topic setting `access.mode`. */
   accessModes: 2,
+  /** The settings for unroutable records and their owners, and forwarded records in control records and in `__schedules`. */
+  unroutableRecords: 2,
   /** The `host.id` of a broker, in its registration. */
   hostIds: 2,
 } as const;

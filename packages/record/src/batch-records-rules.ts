@@ -4,13 +4,21 @@
 import { encodeUtf8, failure, type Failure } from '@tidemark/core';
 import { BATCH_HEADER_BYTES } from './batch-header.ts';
 import { validateTimestamp } from './batch-header-rules.ts';
+import { MAX_ROUTING_KEY_BYTES, ROUTING_KEY_HEADER } from './routing-key.ts';
 import type { BatchValidationError, ValidatedBatch, ValidationRules } from './validation-rules.ts';
 import { decompressBorrowed } from './compression-type.ts';
 import { JOB_ID_HEADER } from './job-headers.ts';
 import { MIN_RECORD_BYTES, RecordFrame } from './record-frame.ts';
-import { hasHeaderWithPrefix, readHeaders, byteView } from './record-header.ts';
+import {
+  hasHeaderWithPrefix,
+  readHeaders,
+  byteView,
+  visitHeaders,
+  type HeaderVisitor,
+} from './record-header.ts';
 
 const JOB_ID_KEY = encodeUtf8(JOB_ID_HEADER);
+const ROUTING_KEY = encodeUtf8(ROUTING_KEY_HEADER);
 /** Readers build all headers of a record at once. One takes 2 bytes before compression, but over 100 as objects. */
 const MAX_HEADERS = 100_000;
 
@@ -85,6 +93,9 @@ function walkFault(
       batch.hasMarkedHeader = hasHeaderWithPrefix(bytes, frame, markedHeader);
     }
     if (frame.headerCount > 0 && dense) batch.hasJobId ||= hasHeaderWithPrefix(bytes, frame, JOB_ID_KEY);
+    if (dense && at - frame.headersAt > MAX_ROUTING_KEY_BYTES) {
+      visitHeaders(bytes, frame, batch, markLongRoutingKey);
+    }
     if (headerRule !== undefined && hasHeaderWithPrefix(bytes, frame, headerRule.keyPrefix)) {
       for (const header of readHeaders(bytes, frame)) {
         const fault = headerRule.check(header);
@@ -121,6 +132,18 @@ function walkFault(
   return { error: 'INVALID_TIMESTAMP', text, records: invalidRecords(bytes, start, end, batch, rules) };
 }
 
+const markLongRoutingKey: HeaderVisitor<ValidatedBatch> = (
+  batch,
+  bytes,
+  keyAt,
+  keyLength,
+  _valueAt,
+  valueLength,
+) => {
+  if (valueLength <= MAX_ROUTING_KEY_BYTES || keyLength !== ROUTING_KEY.length) return;
+  batch.hasLongRoutingKey ||= ROUTING_KEY.every((byte, at) => byte === bytes[keyAt + at]);
+};
+
 /**
  * The maximum timestamp goes into the time index, so it must be correct. That of a client is corrected. As in Kafka, it is -1 if all records are
  * from before 1970. Batches with LogAppendTime have the broker's timestamp.
@@ -148,7 +171,7 @@ function outOfLimits(smallest: number, largest: number, rules: ValidationRules):
 }
 
 /** Limits the size of the response. */
-const MAX_INVALID_RECORDS = 1_000;
+export const MAX_INVALID_RECORDS = 1_000;
 
 /** See `BatchValidationError.records`. Reads the batch a second time, so that valid batches do not pay for it. */
 function invalidRecords(

@@ -53,6 +53,8 @@ export type ValidatedBatch = Omit<BatchHeader, 'maxTimestamp'> & {
   hasMarkedHeader?: boolean;
   /** Whether a record may have `JOB_ID_HEADER`. Undefined if that is not known. */
   hasJobId?: boolean;
+  /** Whether a client has sent a routing key above `MAX_ROUTING_KEY_BYTES`. */
+  hasLongRoutingKey?: boolean;
   /** The size of the records of a compressed batch, once they were decompressed. */
   inflatedBytes?: number;
 };

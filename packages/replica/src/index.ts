@@ -2,6 +2,7 @@ export * from './fetch/fetch-purgatory.ts';
 export { fetchSizeBytes } from './fetch/fetch.ts';
 export * from './fetch/fetch-session.ts';
 export * from './produce/internal-producer.ts';
+export type * from './produce/write-intent.ts';
 export * from './partition.ts';
 export { sizeOfBatchesAt } from './fetch/partition-read.ts';
 export * from './replica-manager.ts';

@@ -17,8 +17,6 @@ import {
 } from '@tidemark/core';
 import { isCausedByFullDisk } from '@tidemark/log';
 import { METADATA_TOPIC } from '@tidemark/quorum';
-import { readBatchHeader } from '@tidemark/record';
-import { checkWritable } from './access-mode.ts';
 import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
 import { FetchPath, type PendingFetch } from './fetch/fetch.ts';
@@ -28,6 +26,7 @@ import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
 import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
 import type { Partition, LeadershipListener } from './partition.ts';
 import { FirstSequenceValidator } from './produce/first-sequence-validator.ts';
+import { appendInternal } from './produce/internal-append.ts';
 import type { JobAdmission } from './produce/job-admission.ts';
 import {
   waitForCommit,
@@ -43,6 +42,7 @@ import type {
   TransactionPartition,
   TransactionPartitions,
 } from './produce/transactions.ts';
+import { UnroutableRecords } from './produce/unroutable-records.ts';
 import { ValidationQueue } from './produce/validation-queue.ts';
 import type { ReplicaManagerOptions } from './replica-manager-options.ts';
 import { IsrProposals } from './replication/isr-proposals.ts';
@@ -97,6 +97,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly requestBudget: ByteBudget;
   /** Reserved by fetches. The code that sends the response releases the bytes. */
   readonly responseBudget: ByteBudget;
+  readonly unroutable: UnroutableRecords;
   /** What retention, compaction and DeleteRecords must keep. */
   readonly floors: RetentionFloors;
 
@@ -199,6 +200,7 @@ export class ReplicaManager implements TransactionPartitions {
       options.observer,
       options.batchWorker && new ValidationQueue(clock, options.batchWorker),
     );
+    this.unroutable = this.#produce.unroutable = this.#newUnroutableRecords();
     this.#fetch = new FetchPath(
       find,
       this.#purgatory,
@@ -310,11 +312,10 @@ export class ReplicaManager implements TransactionPartitions {
     if (isFailure(partition)) return Promise.resolve(partition);
     const error = partition.checkLeader(undefined) ?? partition.checkAppend('all');
     if (error !== undefined) return Promise.resolve(error);
-    const batch = { at: 0, ...readBatchHeader(bytes) };
-    const appended =
-      checkWritable(partition, [batch]) ?? partition.append(bytes, [batch], { mayExceedSegment: true });
+    const { clock, codecs } = this.#options;
+    const appended = appendInternal(this.#produce, partition, bytes, clock.wallMs(), codecs);
     if (!appended.ok) return Promise.resolve(appended);
-    return waitForCommit(partition, appended, { clock: this.#options.clock, timeoutMs });
+    return waitForCommit(partition, appended, { clock, timeoutMs });
   }
 
   fetch(request: FetchRequest): PendingFetch {
@@ -456,6 +457,17 @@ export class ReplicaManager implements TransactionPartitions {
   /** A method, so that the flag is read again after every await. */
   #isEnded(): boolean {
     return this.#isClosed;
+  }
+
+  #newUnroutableRecords(): UnroutableRecords {
+    const { codecs, settings } = this.#options;
+    return new UnroutableRecords({
+      codecs,
+      settings,
+      image: () => this.image,
+      // No topic has bindings yet.
+      route: () => undefined,
+    });
   }
 
   #setQuotas(image: MetadataImage): void {

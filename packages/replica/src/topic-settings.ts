@@ -13,6 +13,8 @@ import type { CleanupPolicy, LogConfig } from '@tidemark/log';
 export interface TopicSettings {
   readonly log: LogConfig;
   readonly accessMode: AccessMode;
+  /** What happens to records that no binding matches. */
+  readonly unroutable: 'forward' | 'keep' | 'reject';
   /** The topic is compacted, so records without a key are rejected. */
   readonly requiresKeys: boolean;
   /** `max.message.bytes`: maximum size of a batch as sent, in bytes. */
@@ -59,6 +61,7 @@ export function topicSettings(config: TopicConfig, producerIdExpirationMs: numbe
       searchIndex: config.get('search.index.enable'),
     },
     accessMode: config.get('access.mode'),
+    unroutable: config.get('unroutable.topic.name') === '' ? config.get('unroutable.policy') : 'forward',
     requiresKeys: cleanupPolicy !== 'delete',
     maxBatchBytes: config.get('max.message.bytes'),
     timestampType: config.get('message.timestamp.type'),

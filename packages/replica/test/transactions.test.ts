@@ -108,6 +108,20 @@ describe('a partition in a transaction (KIP-890)', () => {
     expect(coordinator.joins).to.have.length(1);
   });
 
+  for (const [name, value, error] of [
+    ['access.mode', 'read-only', 'POLICY_VIOLATION'],
+    ['unroutable.policy', 'reject', 'INVALID_RECORD'],
+  ] as const) {
+    it(`applies ${name} as it is after the join, but not to the retry of a stored batch`, async () => {
+      await begin('a');
+      const joining = node.beginTransactional('t', written('b', { producerId: 8 }));
+      node.change({ type: 'topicConfig', topicId, name, value });
+      coordinator.respond();
+      expect(outcomeOf(await node.clock.settle(joining))).to.equal(error);
+      expect(outcomeOf(await node.clock.settle(node.beginTransactional('t', written('a'))))).to.equal(0);
+    });
+  }
+
   it('rejects all waiting batches if it cannot join', async () => {
     const sent = [0, 1].map((sequence) =>
       node.beginTransactional('t', written('a', { sequence }), { supportsJoin: false }),

@@ -1,8 +1,16 @@
 // A partition that scheduled records are delivered to, and how far its schedules have got.
 
-import type { LeaderEpoch, Offset, ProducerEpoch, TopicIdPartition } from '@tidemark/core';
+import type { LeaderEpoch, Offset, ProducerEpoch, TopicIdPartition, ProducerId } from '@tidemark/core';
 import { RecurringRecords } from './recurring-records.ts';
 import { WaitingRecords, type WaitingRecord } from './waiting-records.ts';
+
+/**
+ * The unroutable records of another partition, `origin`, have a state of their own: their offsets and positions are those of the origin, and they
+ * are not listed, counted or cancelled as scheduled records. Format `unroutableRecords`.
+ */
+export interface Destination extends TopicIdPartition {
+  readonly origin?: TopicIdPartition | undefined;
+}
 
 /** Where the record is in the log of its topic. Positions increase in the order of the log, also after an unclean election. */
 export interface SourcePosition {
@@ -21,6 +29,8 @@ export interface DeliveryProgress {
   readonly delivering: readonly Offset[];
   /** The name of the recurring record that is being delivered instead. */
   readonly recurring?: string | undefined;
+  /** Only with an origin. The producer ID of the shard cannot have a second sequence in the same partition. */
+  readonly producerId?: ProducerId | undefined;
 }
 
 export const NO_DELIVERY_PROGRESS: DeliveryProgress = {
@@ -31,7 +41,7 @@ export const NO_DELIVERY_PROGRESS: DeliveryProgress = {
 };
 
 export interface DestinationState {
-  readonly destination: TopicIdPartition;
+  readonly destination: Destination;
   readonly waiting: WaitingRecords;
   readonly recurring: RecurringRecords;
   /** Offsets of cancelled records, oldest first. See `cancellations.ts`. */
@@ -43,7 +53,7 @@ export interface DestinationState {
   isAdmitting: boolean;
 }
 
-export function newDestinationState(destination: TopicIdPartition): DestinationState {
+export function newDestinationState(destination: Destination): DestinationState {
   return {
     destination,
     waiting: new WaitingRecords(),

@@ -22,5 +22,6 @@ export {
   stageScheduledRecords,
   MAX_SCHEDULED_BYTES,
   readStagedRecords,
+  type Forwarding,
   type RequestedRecord,
 } from './staged-records.ts';

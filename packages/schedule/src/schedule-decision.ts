@@ -1,7 +1,7 @@
 // Decides on requests: which records to write, and the response. If nothing changes but the state is not committed yet, the progress of the
 // destination is written again, so that the response waits for it.
 
-import type { Offset, TopicIdPartition } from '@tidemark/core';
+import { type Offset, type TopicIdPartition, failure } from '@tidemark/core';
 import {
   deliveringCount,
   isPositionAfter,
@@ -103,6 +103,8 @@ function decideFor(
   switch (request.type) {
     case 'accept':
       return accept(state, request);
+    case 'forward':
+      return forward(state, request);
     case 'cancel':
       return cancel(state, request);
     case 'reschedule':
@@ -138,7 +140,7 @@ function decideFor(
 /** Has no limit, because the records are acknowledged already. The leader of their partition has enforced it. */
 function accept(
   { destination, waiting, progress }: DestinationState,
-  request: ScheduleRequestOf<'accept'>,
+  request: Pick<ScheduleRequestOf<'accept'>, 'forwarded' | 'records'>,
 ): ScheduleDecision<'accept'> {
   const records: ScheduleRecord[] = [];
   let accepted: SourcePosition = progress.accepted;
@@ -147,10 +149,30 @@ function accept(
     accepted = source;
     records.push({ type: 'waiting', destination, offset, source, dueMs, payload, owner });
   }
-  const response = { ok: true, accepted, waitingCount: waiting.size + records.length } as const;
+  const waitingCount = waiting.size + records.length;
+  if (request.forwarded !== undefined && isPositionAfter(request.forwarded, accepted)) {
+    accepted = request.forwarded;
+    records.push(progressOf({ destination, progress }, { accepted }));
+  }
+  const response = { ok: true, accepted, waitingCount } as const;
   if (request.records.length > 0 || waiting.sizeByOwner.size === 0) return { records, response };
   const ownerCounts = [...waiting.sizeByOwner].map(([owner, count]) => ({ owner, count }));
   return { records, response: { ...response, ownerCounts } };
+}
+
+/** All records get the same due time in the past, so they are delivered at once and in the order of their offsets, whatever the clocks say. */
+function forward(
+  state: DestinationState,
+  request: ScheduleRequestOf<'forward'>,
+): ScheduleDecision<'forward'> {
+  const { producerId, maxWaiting } = request;
+  if (state.waiting.size >= maxWaiting) {
+    const message = `${state.waiting.size} unroutable records wait for their topic, and schedules.max.records.per.partition is ${maxWaiting}`;
+    return { records: [], response: failure('THROTTLING_QUOTA_EXCEEDED', message) };
+  }
+  const { records } = accept(state, { records: request.records.map((record) => ({ ...record, dueMs: 0 })) });
+  const first = state.progress.producerId === undefined ? [progressOf(state, { producerId })] : [];
+  return { records: [...first, ...records], response: { ok: true, newCount: records.length } };
 }
 
 function cancel(

@@ -30,8 +30,10 @@ import {
   type TimestampMs,
   type TopicId,
   type TopicIdPartition,
+  joinBytes,
+  totalByteLength,
 } from '@tidemark/core';
-import type { DeliveryProgress, SourcePosition } from './destination.ts';
+import type { DeliveryProgress, SourcePosition, Destination } from './destination.ts';
 
 /** Replaces a waiting record with the same offset. */
 export interface WaitingContents {
@@ -45,7 +47,7 @@ export interface WaitingContents {
 }
 
 interface OfRecurring {
-  readonly destination: TopicIdPartition;
+  readonly destination: Destination;
   readonly name: string;
 }
 
@@ -61,15 +63,15 @@ export interface RecurringContents {
 }
 
 interface OfRecord {
-  readonly destination: TopicIdPartition;
+  readonly destination: Destination;
   readonly offset: Offset;
 }
 
 export type ScheduleRecord =
   | { readonly type: 'producer'; readonly producerId: ProducerId }
-  | { readonly type: 'progress'; readonly destination: TopicIdPartition; readonly progress: DeliveryProgress }
+  | { readonly type: 'progress'; readonly destination: Destination; readonly progress: DeliveryProgress }
   /** A tombstone of the progress. Everything else of the destination has been removed before. */
-  | { readonly type: 'forgotten'; readonly destination: TopicIdPartition }
+  | { readonly type: 'forgotten'; readonly destination: Destination }
   | ({ readonly type: 'waiting' } & OfRecord & WaitingContents)
   | ({ readonly type: 'cancelled' } & OfRecord)
   /** A tombstone. */
@@ -82,10 +84,12 @@ export type ScheduleRecord =
 
 const MAX_INT32 = 2 ** 31 - 1;
 const keyTypes = { producer: 0, progress: 1, record: 2, recurring: 3, occurrence: 4 } as const;
+/** Begins the key of a destination with an origin. The origin and the usual key follow. */
+const ORIGIN_PREFIX = 5;
 /** Of a waiting record. All other values have version 0. */
 const valueVersions = { waiting: 0, cancelled: 1 } as const;
 
-const destinationCodec = struct<TopicIdPartition>({
+export const destinationCodec = struct<TopicIdPartition>({
   topicId: uuid<TopicId>(),
   partition: integer<PartitionIndex>(MAX_INT32),
 });
@@ -102,6 +106,7 @@ const progressCodec = struct<DeliveryProgress>({
   nextSequence: integer<number>(MAX_INT32),
   delivering: listOf(anyOffset),
   recurring: optional(text),
+  producerId: trailingOptional(producerCodec),
 });
 const recurringKey = struct<OfRecurring>({ destination: destinationCodec, name: text });
 const recurringCodec = struct<RecurringContents>({
@@ -120,6 +125,14 @@ const waitingCodec = struct<WaitingContents>({
 });
 
 export function encodeScheduleRecord(record: ScheduleRecord): EncodedRecord {
+  const encoded = encodeWithoutOrigin(record);
+  const origin = record.type === 'producer' ? undefined : record.destination.origin;
+  if (origin === undefined) return encoded;
+  const parts = [encode(ORIGIN_PREFIX, destinationCodec, origin), encoded.key];
+  return { key: joinBytes(parts, totalByteLength(parts)), value: encoded.value };
+}
+
+function encodeWithoutOrigin(record: ScheduleRecord): EncodedRecord {
   switch (record.type) {
     case 'producer':
       return { key: encode(keyTypes.producer), value: encode(0, producerCodec, record.producerId) };
@@ -156,9 +169,13 @@ export function decodeScheduleRecord(
 ): DecodedShardRecord<ScheduleRecord> {
   try {
     const keys = new FieldReader(key);
-    const type = keys.byte();
+    const first = keys.byte();
+    const origin = first === ORIGIN_PREFIX ? destinationCodec.read(keys) : undefined;
+    const type = origin === undefined ? first : keys.byte();
     const record = decode(type, keys, value === null ? undefined : new FieldReader(value));
-    return record === undefined ? tooNew(type) : { ok: true, record };
+    if (record === undefined) return tooNew(type);
+    if (origin === undefined || record.type === 'producer') return { ok: true, record };
+    return { ok: true, record: { ...record, destination: { ...record.destination, origin } } };
   } catch (error) {
     if (!(error instanceof MalformedRecord)) throw error;
     return failure('CORRUPT_MESSAGE', `A record of __schedules ${error.message}.`);

@@ -10,7 +10,7 @@ import type {
   TimestampMs,
   TopicIdPartition,
 } from '@tidemark/core';
-import type { SourcePosition } from './destination.ts';
+import type { Destination, SourcePosition } from './destination.ts';
 import type { ScheduleChangeRequester } from './ownership.ts';
 import type { RecurringPause, RecurringRecord } from './recurring-records.ts';
 
@@ -42,7 +42,20 @@ interface Requests {
   /** The producer ID of all deliveries of this shard. Ignored if it already has one. */
   readonly useProducer: { readonly producerId: ProducerId };
   /** In the order of their positions. Returns the last accepted position and the number of waiting records, also without records. */
-  readonly accept: { readonly destination: TopicIdPartition; readonly records: readonly ScheduledRecord[] };
+  readonly accept: {
+    readonly destination: TopicIdPartition;
+    readonly records: readonly ScheduledRecord[];
+    /** Counts as accepted, too: the last unroutable record that `forward` has accepted. */
+    readonly forwarded?: SourcePosition | undefined;
+  };
+  /** Like `accept`, for a destination with an origin. Returns THROTTLING_QUOTA_EXCEEDED while `maxWaiting` records wait. */
+  readonly forward: {
+    readonly destination: Destination;
+    readonly records: readonly Pick<ScheduledRecord, 'offset' | 'payload' | 'source'>[];
+    /** An unused ID. Ignored if the destination already has one. */
+    readonly producerId: ProducerId;
+    readonly maxWaiting: number;
+  };
   readonly cancel: Change & { readonly destination: TopicIdPartition; readonly offset: Offset };
   /** `payload`: that of the waiting record, which the shard does not keep in memory. */
   readonly reschedule: Change & {
@@ -73,11 +86,11 @@ interface Requests {
     readonly pause: RecurringPause | undefined;
   };
   /** Removes everything of a destination whose topic was deleted. Repeat it until it is done. */
-  readonly forget: { readonly destination: TopicIdPartition };
+  readonly forget: { readonly destination: Destination };
   /** The records of this delivery are committed in the log of the topic. */
-  readonly delivered: { readonly destination: TopicIdPartition } & DeliveryId;
+  readonly delivered: { readonly destination: Destination } & DeliveryId;
   /** The log of the topic has lost earlier deliveries, and rejects this one with OUT_OF_ORDER_SEQUENCE_NUMBER. */
-  readonly restartSequence: { readonly destination: TopicIdPartition } & DeliveryId;
+  readonly restartSequence: { readonly destination: Destination } & DeliveryId;
 }
 
 /** For a record that does not wait and is not known to be cancelled. NOT_WAITING: it was either delivered or cancelled. */
@@ -100,6 +113,8 @@ interface Responses {
   readonly repeat: { readonly ok: true; readonly dueMs: TimestampMs };
   readonly cancelRecurring: { readonly ok: true; readonly result: 'CANCELLED' | 'NOT_FOUND' };
   readonly forget: { readonly ok: true; readonly isDone: boolean };
+  /** `newCount`: the records that were not accepted before. */
+  readonly forward: { readonly ok: true; readonly newCount: number };
   readonly admit: { readonly ok: true };
   readonly delivered: { readonly ok: true };
   readonly restartSequence: { readonly ok: true };

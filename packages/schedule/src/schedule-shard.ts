@@ -15,7 +15,7 @@ import {
   type ShardOutput,
   type ShardTime,
 } from '@tidemark/core';
-import { deliveringCount, sequenceAfter, type DestinationState } from './destination.ts';
+import { deliveringCount, sequenceAfter, type DestinationState, type Destination } from './destination.ts';
 import type { RecurringRecord } from './recurring-records.ts';
 import {
   beginDelivery,
@@ -39,7 +39,7 @@ export type ScheduleOutput = ShardOutput<ScheduleShardTypes>;
 
 /** The records are to be appended to the destination in one batch, in this order. */
 export interface ScheduledDelivery extends DeliveryId {
-  readonly destination: TopicIdPartition;
+  readonly destination: Destination;
   readonly producerId: ProducerId;
   readonly records: readonly WaitingRecord[];
 }
@@ -155,24 +155,29 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
     return this.#state.producerId;
   }
 
-  /** Number of records that wait or are being delivered. */
+  /** The producer ID of a destination with an origin. Undefined before its first records. */
+  producerIdOf(destination: Destination): ProducerId | undefined {
+    return this.#state.of(destination).progress.producerId;
+  }
+
+  /** Number of scheduled records that wait or are being delivered. */
   get waitingCount(): number {
     let count = 0;
-    for (const { waiting, delivering } of this.#state.destinations) count += waiting.size + delivering.length;
+    for (const { waiting, delivering } of this.#withoutOrigin) count += waiting.size + delivering.length;
     return count;
   }
 
   /** When the first waiting record is due, also if a delivery is in progress, in milliseconds since the Unix epoch. Infinity if there is none. */
   get nextDueMs(): number {
     let first = Infinity;
-    for (const { waiting, delivering } of this.#state.destinations) {
+    for (const { waiting, delivering } of this.#withoutOrigin) {
       first = Math.min(first, delivering[0]?.dueMs ?? waiting.nextDueMs);
     }
     return first;
   }
 
   /** The partitions that have waiting records, or had some. */
-  get destinations(): readonly TopicIdPartition[] {
+  get destinations(): readonly Destination[] {
     return Array.from(this.#state.destinations, ({ destination }) => destination);
   }
 
@@ -195,7 +200,7 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
    * The scheduled records that wait or are being delivered, without recurring ones, and the sequence of the first one. Records in the topic's log
    * from this sequence on are already delivered.
    */
-  count(destination: TopicIdPartition): { count: number; producerEpoch: ProducerEpoch; sequence: number } {
+  count(destination: Destination): { count: number; producerEpoch: ProducerEpoch; sequence: number } {
     const { waiting, progress } = this.#state.of(destination);
     const { producerEpoch, nextSequence, delivering, recurring } = progress;
     const inDelivery = recurring === undefined ? delivering.length : 0;
@@ -221,6 +226,10 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
     return this.#state.of(destination).recurring.pauseReason(name);
   }
 
+  get #withoutOrigin(): readonly DestinationState[] {
+    return [...this.#state.destinations].filter(({ destination }) => destination.origin === undefined);
+  }
+
   #admit(
     { destination, record, pause }: ScheduleRequestOf<'admit'>,
     time: ShardTime,
@@ -238,7 +247,7 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
   }
 
   #deliver({ destination, progress, delivering: records }: DestinationState): void {
-    const { producerId } = this.#state;
+    const producerId = progress.producerId ?? this.#state.producerId;
     if (records.length === 0 || producerId === undefined) return;
     const { producerEpoch, nextSequence } = progress;
     invariant(records.length === deliveringCount(progress), 'a record is missing in __schedules', {

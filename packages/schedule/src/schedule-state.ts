@@ -1,12 +1,13 @@
 // The state of a partition of `__schedules`: what its records say about each destination. Contains uncommitted changes, which can be undone.
 
-import { DeadlineQueue, partitionName, type ProducerId, type TopicIdPartition } from '@tidemark/core';
+import { DeadlineQueue, partitionName, type ProducerId } from '@tidemark/core';
 import {
   deliveringCount,
   isPositionAfter,
   newDestinationState,
   type DestinationState,
   type DeliveryProgress,
+  type Destination,
 } from './destination.ts';
 import type { RecurringRecord } from './recurring-records.ts';
 import type { ScheduleRecord } from './schedule-record.ts';
@@ -44,7 +45,7 @@ export class ScheduleState {
   }
 
   /** An empty state if no record has the destination. */
-  of(destination: TopicIdPartition): DestinationState {
+  of(destination: Destination): DestinationState {
     return this.#destinations.get(nameOf(destination)) ?? newDestinationState(destination);
   }
 
@@ -105,7 +106,8 @@ export class ScheduleState {
   }
 }
 
-const nameOf = ({ topicId, partition }: TopicIdPartition): string => partitionName(topicId, partition);
+const nameOf = ({ topicId, partition, origin }: Destination): string =>
+  partitionName(topicId, partition) + (origin === undefined ? '' : ` from ${nameOf(origin)}`);
 
 function apply(state: DestinationState, record: OfDestination, storedAt: number): Undo {
   switch (record.type) {

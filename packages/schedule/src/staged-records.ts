@@ -3,6 +3,7 @@
 // - A batch with only scheduled records becomes a control batch with the same producer ID and sequence.
 // - Otherwise, the batch keeps its other records, with gaps between them. One control batch in front of the request contains the scheduled ones.
 // - Records that are due already stay where they are, without the header of their schedule.
+// - Unroutable records for another topic are staged like scheduled ones, with their target.
 //
 // Contract: offsets and sequences do not change, so retries are recognized as usual. All batches are appended together.
 
@@ -28,6 +29,7 @@ import {
   type Offset,
   type ProducerId,
   type TimestampMs,
+  type TopicIdPartition,
 } from '@tidemark/core';
 import {
   BatchBuilder,
@@ -43,6 +45,7 @@ import {
   type RequestedDelivery,
   withoutHeaders,
 } from '@tidemark/record';
+import { destinationCodec } from './schedule-record.ts';
 import type { ScheduledRecord } from './schedule-request.ts';
 import type { ScheduledDelivery } from './schedule-shard.ts';
 
@@ -63,6 +66,23 @@ export interface RequestedRecord extends ScheduledRecord {
   readonly delayMs: number | undefined;
   /** The producer whose transaction contains the record. Undefined outside of a transaction. */
   readonly transactionOf: ProducerId | undefined;
+  /** Only for an unroutable record. */
+  readonly target?: TopicIdPartition | undefined;
+}
+
+/** The unroutable records of a request that go to another topic. A scheduled record stays in its own topic until it is due. */
+export interface Forwarding {
+  /** Counted from 0 in the request. */
+  readonly indexes: ReadonlySet<number>;
+  readonly target: TopicIdPartition;
+  /** Added to each record. */
+  readonly header: RecordHeader;
+}
+
+interface RequestedBatch {
+  readonly bytes: Uint8Array;
+  /** Whether it may contain scheduled records. */
+  readonly mayStage: boolean;
 }
 
 interface Payload {
@@ -81,6 +101,7 @@ interface StagedRecord {
   readonly payload: Uint8Array;
   /** The principal of the producer. Only the first record of a batch has it, because it can be longer than the records. */
   readonly owner?: string | undefined;
+  readonly target?: TopicIdPartition | undefined;
 }
 
 interface ScheduledInBatch {
@@ -103,13 +124,15 @@ const MAX_LATE_MS = 60_000;
 
 /** Version 0 and a type that no client knows. Both librdkafka and Kafka's consumer require four bytes. */
 const CONTROL_KEY = new Uint8Array([0, 0, 0x54, 0x4d]);
+/** For an unroutable record, whose value begins with its target. Format `unroutableRecords`. */
+const FORWARDED_KEY = new Uint8Array([0, 0, 0x54, 0x55]);
 
 const payloadCodec = struct<Payload>({
   key: nullable(byteString),
   value: nullable(byteString),
   headers: listOf(struct<RecordHeader>({ key: text, value: nullable(byteString) })),
 });
-const stagedCodec = struct<StagedRecord>({
+const stagedCodec = struct<Omit<StagedRecord, 'target'>>({
   distance: integer<number>(2 ** 31 - 1),
   transactionOf: optional(integer<ProducerId>(Number.MAX_SAFE_INTEGER)),
   isDelay: flag,
@@ -119,14 +142,15 @@ const stagedCodec = struct<StagedRecord>({
 });
 
 /**
- * `requested`: the valid batches of one producer, and whether each may contain scheduled records. `nowMs`: milliseconds since the Unix epoch. Returns
+ * `requested`: the valid batches of one producer. `nowMs`: milliseconds since the Unix epoch. Returns
  * INVALID_RECORD for an invalid schedule, and MESSAGE_TOO_LARGE for a scheduled record above `MAX_SCHEDULED_BYTES`.
  */
 export function stageScheduledRecords(
-  requested: readonly { readonly bytes: Uint8Array; readonly mayStage: boolean }[],
+  requested: readonly RequestedBatch[],
   nowMs: TimestampMs,
   codecs: Codecs,
   owner?: string,
+  forwarding?: Forwarding,
 ): StagedBatches | Failure {
   const batches: Uint8Array[] = [];
   /** Scheduled records of batches with others. */
@@ -136,19 +160,26 @@ export function stageScheduledRecords(
   let payloadBytes = 0;
   let endsWithGap = false;
   let compression: CompressionType = 'none';
-  for (const { bytes: sent, mayStage } of requested) {
+  // Forwarded records keep their order. Those of a later batch could otherwise be in front of a batch that became a control batch.
+  const mayReplace = forwarding === undefined || requested.length === 1;
+  for (const batch of requested) {
+    const { bytes: sent, mayStage } = batch;
     const header = readBatchHeader(sent);
-    const found = mayStage ? scheduledIn(sent, nowMs, codecs) : NONE_SCHEDULED;
+    const found =
+      mayStage || forwarding !== undefined
+        ? scheduledIn(batch, nowMs, codecs, first, forwarding)
+        : NONE_SCHEDULED;
     if (isFailure(found)) return found;
     const { staged, hasDue } = found;
     const bytes = hasDue ? withoutHeaders(sent, { codecs }, (key) => isScheduleHeader({ key })) : sent;
     if (isFailure(bytes)) return bytes;
     count += staged.size;
     for (const { payload } of staged.values()) payloadBytes += payload.length;
-    endsWithGap = staged.size <= header.lastOffsetDelta && staged.has(header.lastOffsetDelta);
-    if (staged.size === 0) batches.push(bytes);
     // A batch from which duplicate jobs were dropped has more sequences than records.
-    else if (staged.size > header.lastOffsetDelta) {
+    const isReplaced = mayReplace && staged.size > header.lastOffsetDelta;
+    endsWithGap = !isReplaced && staged.has(header.lastOffsetDelta);
+    if (staged.size === 0) batches.push(bytes);
+    else if (isReplaced) {
       const { producerId, producerEpoch, baseSequence, isTransactional, compression } = header;
       const producer = { producerId, producerEpoch, baseSequence, isTransactional, compression };
       batches.push(controlBatch([...staged.values()], owner, nowMs, codecs, producer));
@@ -189,8 +220,11 @@ export function readStagedRecords(staged: Uint8Array, codecs: Codecs): readonly 
   let owner: string | undefined;
   while (cursor.next()) {
     const [key, value] = [cursor.key(), cursor.value()];
-    if (value === null || key?.join() !== CONTROL_KEY.join()) continue;
-    const record = stagedCodec.read(new FieldReader(value));
+    const type = key?.join();
+    if (value === null || (type !== CONTROL_KEY.join() && type !== FORWARDED_KEY.join())) continue;
+    const reader = new FieldReader(value);
+    const target = type === FORWARDED_KEY.join() ? destinationCodec.read(reader) : undefined;
+    const record = stagedCodec.read(reader);
     const { distance, transactionOf, isDelay, timeMs, payload } = record;
     owner ??= record.owner;
     const { offset, leaderEpoch, timestampMs } = cursor;
@@ -202,6 +236,7 @@ export function readStagedRecords(staged: Uint8Array, codecs: Codecs): readonly 
       transactionOf,
       payload,
       owner,
+      ...(target && { target }),
     });
   }
   return cursor.failure ?? records;
@@ -209,7 +244,7 @@ export function readStagedRecords(staged: Uint8Array, codecs: Codecs): readonly 
 
 /**
  * The batch of a delivery. `payloads`: those of its records, in the same order. The timestamp of a record is its due time, or `nowMs` if that is more
- * than a minute later.
+ * than a minute later or the record is forwarded.
  */
 export function deliveryBatch(
   delivery: ScheduledDelivery,
@@ -223,7 +258,12 @@ export function deliveryBatch(
     const { dueMs } = records[at]!;
     // A stored recurring record can have such headers.
     const kept = headers.filter((header) => !isScheduleHeader(header));
-    builder.append(nowMs - dueMs > MAX_LATE_MS ? nowMs : dueMs, key, value, kept);
+    builder.append(
+      delivery.destination.origin !== undefined || nowMs - dueMs > MAX_LATE_MS ? nowMs : dueMs,
+      key,
+      value,
+      kept,
+    );
   });
   return builder.build({ producerId, producerEpoch, baseSequence });
 }
@@ -240,30 +280,48 @@ export function checkScheduledSize(payload: Uint8Array): Failure | undefined {
   );
 }
 
-function scheduledIn(batch: Uint8Array, nowMs: TimestampMs, codecs: Codecs): ScheduledInBatch | Failure {
+/** `firstIndex`: that of the first record of the batch in its request. */
+function scheduledIn(
+  { bytes: batch, mayStage }: RequestedBatch,
+  nowMs: TimestampMs,
+  codecs: Codecs,
+  firstIndex: number,
+  forwarding: Forwarding | undefined,
+): ScheduledInBatch | Failure {
   const staged = new Map<number, StagedRecord>();
   let hasDue = false;
   const { baseOffset, isTransactional, producerId } = readBatchHeader(batch);
   const cursor = new RecordCursor({ codecs, checkCrcs: false });
   cursor.load(batch);
   while (cursor.next()) {
-    if (cursor.headerCount === 0) continue;
-    const headers = cursor.headers();
-    const requested = requestedDelivery(headers, nowMs);
     const delta = cursor.offset - baseOffset;
+    const isUnroutable = forwarding?.indexes.has(firstIndex + delta) === true;
+    if (!isUnroutable && (!mayStage || cursor.headerCount === 0)) continue;
+    const headers = cursor.headers();
+    const requested = requestedDelivery(mayStage ? headers : [], nowMs);
     if (isFailure(requested)) {
       return failure(requested.error, `record ${delta} of the batch: ${requested.message}`);
     }
     const time = waitingTime(requested, nowMs);
     hasDue ||= time === undefined && requested.at !== 'once';
-    if (time === undefined) continue;
+    const forwarded = isUnroutable && time === undefined ? forwarding : undefined;
+    if (time === undefined && forwarded === undefined) continue;
     const kept = headers.filter((header) => !isScheduleHeader(header));
+    if (forwarded !== undefined) kept.push(forwarded.header);
     const payload = encodePayload({ key: cursor.key(), value: cursor.value(), headers: kept });
     const tooLarge = checkScheduledSize(payload);
     if (tooLarge !== undefined)
       return failure(tooLarge.error, `record ${delta} of the batch: ${tooLarge.message}`);
     const transactionOf = isTransactional ? producerId : undefined;
-    staged.set(delta, { distance: 0, transactionOf, ...time, payload });
+    staged.set(delta, {
+      distance: 0,
+      transactionOf,
+      isDelay: false,
+      timeMs: 0,
+      ...time,
+      payload,
+      target: forwarded?.target,
+    });
   }
   return cursor.failure ?? { staged, hasDue };
 }
@@ -277,7 +335,10 @@ function controlBatch(
 ): Uint8Array {
   const builder = new BatchBuilder({ capacityBytes: 1_024 });
   for (const [at, record] of records.entries()) {
-    builder.append(nowMs, CONTROL_KEY, encoded(stagedCodec, at === 0 ? { ...record, owner } : record));
+    const value = new FieldWriter();
+    if (record.target !== undefined) destinationCodec.write(value, record.target);
+    stagedCodec.write(value, at === 0 ? { ...record, owner } : record);
+    builder.append(nowMs, record.target === undefined ? CONTROL_KEY : FORWARDED_KEY, value.handOver());
   }
   return builder.build({ ...producer, codecs, isControl: true });
 }

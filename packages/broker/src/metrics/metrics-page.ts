@@ -22,6 +22,7 @@ import { addScheduleGauges } from './schedule-gauges.ts';
 import { addShareGauges } from './share-gauges.ts';
 import type { StorageMetrics } from './storage-metrics.ts';
 import { addTransactionGauges } from './transaction-gauges.ts';
+import { writeUnroutableMetrics } from './unroutable-metrics.ts';
 
 type PromClient = typeof PromClientModule;
 type Registry = InstanceType<PromClient['Registry']>;
@@ -71,6 +72,7 @@ export class MetricsPage {
     replication.write(page);
     storage.write(page);
     writePeerMetrics(page, network);
+    writeUnroutableMetrics(page, context);
     await writePartitionMetrics(page, context);
     await writeConsumerGroupMetrics(page, context);
     return { contentType: registry.contentType, text: (await registry.metrics()) + page.text };

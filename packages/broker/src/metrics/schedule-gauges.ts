@@ -26,6 +26,13 @@ export function addScheduleGauges(add: AddGauge, context: NodeContext): void {
       Array.from(scheduleCoordinator.pausedRecurring, ([reason, value]) => ({ labels: { reason }, value })),
   );
   add(
+    'tidemark_unroutable_records_waiting',
+    'Number of unroutable records on their way to this topic, in the partitions of `__schedules` that this broker leads. It should return to 0 within seconds.',
+    ['topic'],
+    () =>
+      Array.from(scheduleCoordinator.waitingUnroutable, ([topic, value]) => ({ labels: { topic }, value })),
+  );
+  add(
     'tidemark_scheduled_partitions_unsent',
     'Number of partitions with scheduled records that `__schedules` has not accepted yet. It should return to 0 within seconds.',
     [],

@@ -12,6 +12,7 @@ import { checkOverrides, type ConfigOverrides } from '../overrides.ts';
 import { REDACTED, type ConfigProblem, type ConfigSource } from '../problem.ts';
 import { accessModeSpecs } from './access-mode.ts';
 import { throttledReplicaSpecs } from './replication-throttle.ts';
+import { unroutableSpecs } from './unroutable-configs.ts';
 
 /** Maps each topic setting to the broker setting that it overrides. */
 export const topicToBrokerConfig = {
@@ -64,6 +65,7 @@ export const retentionGroupsOf = (value = ''): readonly string[] =>
 /** Topic settings that do not override a broker setting. */
 const topicOnlySpecs = {
   ...accessModeSpecs,
+  ...unroutableSpecs,
   ...throttledReplicaSpecs,
   ...kafkaTopicSpecs,
   'search.index.enable': boolean(true, {
@@ -130,7 +132,7 @@ export function checkTopicOverrides(overrides: ConfigOverrides): readonly Config
 }
 
 /** Settings that would have no effect on what coordinators write. */
-const CLIENT_TOPIC_CONFIGS = Object.keys(accessModeSpecs);
+const CLIENT_TOPIC_CONFIGS = Object.keys({ ...accessModeSpecs, ...unroutableSpecs });
 
 /** Retention would remove the state of groups and transactions from an internal topic, so only compaction is allowed. */
 export function checkInternalTopicOverrides(

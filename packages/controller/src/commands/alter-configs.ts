@@ -25,6 +25,7 @@ import {
   topicConfigs,
   type ConfigKeys,
   type ConfigProblem,
+  UNROUTABLE_TOPIC_CONFIG,
 } from '@tidemark/config';
 import { failure, isFailure, type BrokerId, type Failure } from '@tidemark/core';
 import { checkConfigMetadataVersion } from '../config-metadata-versions.ts';
@@ -39,6 +40,7 @@ import { checkReferences } from '../namespaces/namespace-rules.ts';
 import { changePartition } from '../partitions/partition-change.ts';
 import { topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
+import { UnroutableTopicChanges } from '../unroutable-topics.ts';
 import { defineCommand, commandResult, type CommandContext } from './command.ts';
 
 /** A topic name, a group ID, or a broker id in decimal. An empty broker name stands for all brokers. */
@@ -80,7 +82,7 @@ export const alterConfigs = defineCommand({
     validateOnly: flag,
   },
   /**
-   * `replaced`: resources that also lose the overrides that the command does not name. `owner`: the client, if it sets a dead-letter topic.
+   * `replaced`: resources that also lose the overrides that the command does not name. `owner`: the client, for settings that name a topic.
    * `expectedAbsent`: the resource is changed only if these configs have no override.
    */
   optional: {
@@ -108,6 +110,7 @@ export const alterConfigs = defineCommand({
       if (known === undefined) edits.set(keyOf(edit.resource), [edit]);
       else known.push(edit);
     }
+    const unroutable = new UnroutableTopicChanges(image);
     const results = resources.map(({ resource, changes }): CodecValue<typeof resourceResult> => {
       if (times.get(keyOf(resource))! > 1) {
         const message = `The request contains ${resource.type} ${resource.name} more than once.`;
@@ -132,10 +135,15 @@ export const alterConfigs = defineCommand({
       if (!altered.ok) return { ...altered, resource };
       const owners = deadLetterRecords(image, resource, all, altered.records, owner);
       if (isFailure(owners)) return { ...owners, resource };
+      const named =
+        resource.type === 'topic' ? all.find(({ name }) => name === UNROUTABLE_TOPIC_CONFIG) : undefined;
+      const invalid = named && unroutable.set(resource.name, named.value);
+      if (invalid !== undefined) return { ...invalid, resource };
       records.push(...altered.records, ...owners);
       return { ok: true, resource };
     });
     if (validateOnly) return commandResult({ resources: results });
+    records.push(...unroutable.records(owner));
     return commandResult({ resources: results }, [...records, ...endedEligibility(records, context)]);
   },
 });

@@ -1,12 +1,13 @@
 // CreateTopics: validates each topic against the image and the preceding topics of the request, and places its partitions. A rejected
 // topic leaves no records and does not affect the others.
 
-import { flag, listOf, optional, struct, text, uuid, type CodecValue } from '@tidemark/codec';
+import { flag, listOf, optional, struct, text, uuid, type CodecValue, ownerCodec } from '@tidemark/codec';
 import {
   checkTopicOverrides,
   defaultReplicationFactor,
   describeProblems,
   topicConfigs,
+  UNROUTABLE_TOPIC_CONFIG,
 } from '@tidemark/config';
 import {
   failure,
@@ -33,6 +34,7 @@ import {
   replicaAssignments,
   type ReplicaPlacementResult,
 } from '../partitions/replica-assignment.ts';
+import { unroutableRecreationRecords, UnroutableTopicChanges } from '../unroutable-topics.ts';
 import {
   defineCommand,
   commandResult,
@@ -81,15 +83,16 @@ export const createTopics = defineCommand({
     /** Validate the request without changing anything. */
     validateOnly: flag,
   },
-  /** `creator`: the principal of the client. */
-  optional: { creator: text },
-  fieldFormats: { creator: 'deadLetterOwners' },
+  /** `creator`: the principal of the client. `owner`: the client, if it sets `unroutable.topic.name`. */
+  optional: { creator: text, owner: ownerCodec },
+  fieldFormats: { creator: 'deadLetterOwners', owner: 'unroutableRecords' },
   response: { topics: listOf(topicResult) },
-  handle: ({ topics, validateOnly, creator }, context) => {
+  handle: ({ topics, validateOnly, creator, owner }, context) => {
     const quota = new PartitionQuota(context);
     const newNames = new Map<string, string>();
     const records: MetadataRecord[] = [];
     const named = new Map<string, number>();
+    const unroutable = new UnroutableTopicChanges(context.image);
     const drawn = new Set<TopicId>();
     const created = new Map<string, TopicId>();
     for (const { name } of topics) named.set(name, (named.get(name) ?? 0) + 1);
@@ -114,6 +117,8 @@ export const createTopics = defineCommand({
         const tooNew = checkConfigMetadataVersion(context.image, key, value);
         if (tooNew !== undefined) return { ...tooNew, name };
       }
+      const invalid = unroutable.set(name, topic.configs.get(UNROUTABLE_TOPIC_CONFIG));
+      if (invalid !== undefined) return { ...invalid, name };
 
       quota.charge(name, replicas.length);
       newNames.set(topicCollisionKey(name), name);
@@ -134,6 +139,10 @@ export const createTopics = defineCommand({
       return { ...result, topicId };
     });
     records.push(...deadLetterRecreationRecords(context.image, created, creator));
+    records.push(
+      ...unroutableRecreationRecords(context.image, created, creator),
+      ...unroutable.records(owner, created),
+    );
     return commandResult({ topics: results }, records);
   },
 });

@@ -27,6 +27,7 @@ import {
   type ReplicaCounts,
   type ReplicaIndex,
 } from './replica-index.ts';
+import { unroutableTargetTable, type UnroutableTarget } from './unroutable-targets.ts';
 
 export interface TopicImage {
   readonly name: TopicName;
@@ -225,6 +226,10 @@ export class MetadataImage {
   /** Undefined if the group has no dead-letter topic, or got it before `metadata.version` 2. */
   deadLetterOwner(groupId: string): DeadLetterOwner | undefined {
     return deadLetterOwnerTable.of(this.parts).get(groupId);
+  }
+
+  unroutableTarget(topicId: TopicId): UnroutableTarget | undefined {
+    return unroutableTargetTable.of(this.parts).get(topicId);
   }
 
   /** The IDs of groups with overrides. */

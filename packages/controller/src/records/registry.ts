@@ -3,6 +3,7 @@
 export { cluster, featureLevel, snapshotHeader } from './cluster.ts';
 export { brokerChange, brokerConfig, registerBroker, unregisterBroker } from './broker.ts';
 export { deletedTopic, removeDeletedTopic, removeTopic, topic, topicConfig } from './topic.ts';
+export { removeUnroutableTarget, unroutableTarget } from './topic.ts';
 export { deadLetterOwner, groupConfig, removeDeadLetterOwner } from './group.ts';
 export { partition, partitionChange } from './partition.ts';
 export { namespace, namespaceUser, removeNamespace, removeNamespaceUser } from './namespace.ts';

@@ -1,9 +1,10 @@
 // Records about topics and their configs.
 
-import { nullable, text, topicName, uuid } from '@tidemark/codec';
+import { nullable, text, topicName, uuid, optional, ownerCodec } from '@tidemark/codec';
 import type { ProducerId, TopicId } from '@tidemark/core';
 import { int64 } from '../field-codecs.ts';
 import { deletedTopicTable } from '../image/deleted-topics.ts';
+import { unroutableTargetTable } from '../image/unroutable-targets.ts';
 import { changedValues, defineRecord } from './record.ts';
 
 const key = { topicId: uuid<TopicId>() };
@@ -44,7 +45,11 @@ export const removeTopic = defineRecord({
   code: 18,
   key,
   fields: {},
-  apply: (draft, { topicId }) => draft.removeTopic(topicId),
+  apply: (draft, { topicId }) => {
+    draft.removeTopic(topicId);
+    if (unroutableTargetTable.of(draft.parts).get(topicId) !== undefined)
+      unroutableTargetTable.delete(draft.parts, topicId);
+  },
 });
 
 /** Stays when the name is used again, because replicas and partitions of the new topic can be created much later. */
@@ -67,4 +72,25 @@ export const removeDeletedTopic = defineRecord({
   key: { name: topicName },
   fields: {},
   apply: ({ parts }, { name }) => deletedTopicTable.delete(parts, name),
+});
+
+export const unroutableTarget = defineRecord({
+  type: 'unroutableTarget',
+  code: 58,
+  format: 'unroutableRecords',
+  key,
+  fields: { targetId: uuid<TopicId>(), owner: optional(ownerCodec) },
+  apply: ({ parts }, { topicId, targetId, owner }) =>
+    unroutableTargetTable.put(parts, { topicId, targetId, owner }),
+  stored: (now, before) =>
+    unroutableTargetTable.changes(now, before).map(([{ topicId }, after]) => [{ topicId }, after]),
+});
+
+export const removeUnroutableTarget = defineRecord({
+  type: 'removeUnroutableTarget',
+  code: 59,
+  format: 'unroutableRecords',
+  key,
+  fields: {},
+  apply: ({ parts }, { topicId }) => unroutableTargetTable.delete(parts, topicId),
 });

@@ -212,7 +212,8 @@ export class PartitionJobIds {
       return () => this.index.endTransaction(producerId, marker.type === 'commit', offset);
     }
     const jobs = readJobsInBatch(batch, this.#options.codecs);
-    return isFailure(jobs) || jobs.length === 0 ? undefined : () => jobs.forEach((job) => add(job));
+    const own = isFailure(jobs) ? [] : jobs.filter(({ isForwarded }) => isForwarded !== true);
+    return own.length === 0 ? undefined : () => own.forEach((job) => add(job));
   }
 
   /** Appends from `endOffset` on are deferred. */

@@ -77,6 +77,10 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
     return this.options.clock.wallMs();
   }
 
+  newProducerId(): Promise<ProducerId | Failure> {
+    return this.#parts.newProducerId();
+  }
+
   /** The key, value and headers of a waiting record, or the error of the read. */
   async payloadOf({ storedAt }: Pick<WaitingRecord, 'storedAt'>): Promise<Uint8Array | Failure> {
     const payloads = await this.payloads([storedAt]);
@@ -113,7 +117,11 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
   /** Removes everything that waits for topics that do not exist any more. */
   async forget(exists: (topicId: TopicId) => boolean): Promise<void> {
     for (const destination of this.shard?.destinations ?? []) {
-      if (exists(destination.topicId)) continue;
+      const { topicId, origin } = destination;
+      // The unroutable records of a deleted topic are still delivered.
+      const isUnused =
+        origin !== undefined && !exists(origin.topicId) && this.#shard.count(destination).count === 0;
+      if (exists(topicId) && !isUnused) continue;
       for (let isDone = false; !isDone && this.rejection() === undefined;) {
         const response = await this.submit({ type: 'forget', destination }).response;
         if (!response.ok) return;

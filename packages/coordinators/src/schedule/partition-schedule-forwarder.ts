@@ -1,4 +1,4 @@
-// Sends the scheduled records of one partition to `__schedules` during one leadership, in the order of the log.
+// Sends the scheduled and unroutable records of one partition to `__schedules` during one leadership, in the order of the log.
 
 import { retry, Sleeper } from '@tidemark/async';
 import {
@@ -297,17 +297,47 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
   }
 
   /** Retries until the records are accepted. Returns undefined if the leadership has ended. */
-  async #accept(records: readonly RequestedRecord[]): Promise<ScheduleCallResponse<'accept'> | undefined> {
-    const { clock, schedules, onError } = this.#options;
-    const { topic, index } = this.#partition;
-    const attempt = async (): Promise<ScheduleCallResponse<'accept'> | Failure> => {
+  async #accept(staged: readonly RequestedRecord[]): Promise<ScheduleCallResponse<'accept'> | undefined> {
+    const { clock, schedules } = this.#options;
+    const records = staged.filter(({ target }) => target === undefined);
+    const unroutable = staged.filter(({ target }) => target !== undefined);
+    // These come first, because the next leader continues after the position that `accept` stores.
+    if (unroutable.length > 0 && !(await this.#sendUnroutable(unroutable))) return undefined;
+    return this.#retried(() => {
       const sentAtMs = clock.wallMs();
-      const response = await schedules.send('accept', {
+      return schedules.send('accept', {
         destination: this.#destination,
         sentAtMs,
         records: records.map((record) => this.#sent(record, sentAtMs)),
         owners: records.map(({ owner }) => owner),
+        forwarded: unroutable.at(-1)?.source,
       });
+    });
+  }
+
+  /** Sends each run of records with the same target to its coordinator. Returns false if the leadership has ended. */
+  async #sendUnroutable(unroutable: readonly RequestedRecord[]): Promise<boolean> {
+    const { schedules, maxWaitingRecords: maxWaiting, onForwarded } = this.#options;
+    for (const rest = [...unroutable]; rest.length > 0;) {
+      const destination = rest[0]!.target!;
+      const end = rest.findIndex(
+        ({ target }) =>
+          target!.topicId !== destination.topicId || target!.partition !== destination.partition,
+      );
+      const records = rest.splice(0, end < 0 ? rest.length : end);
+      const request = { destination, origin: this.#destination, maxWaiting, records };
+      const response = await this.#retried(() => schedules.send('forward', request));
+      if (response === undefined) return false;
+      onForwarded?.(this.#partition, response.newCount);
+    }
+    return true;
+  }
+
+  async #retried<T extends object>(send: () => Promise<T | Failure>): Promise<T | undefined> {
+    const { onError } = this.#options;
+    const { topic, index } = this.#partition;
+    const attempt = async (): Promise<T | Failure> => {
+      const response = await send();
       this.#error = isFailure(response) ? response : undefined;
       return response;
     };

@@ -31,6 +31,8 @@ export interface ScheduleForwarderOptions {
   /** `schedules.max.records.per.user` */
   readonly maxOwnedRecords: number;
   readonly schedules: Pick<ScheduleClient, 'send' | 'ensureTopic'>;
+  /** Called when `__schedules` has accepted unroutable records of the partition. */
+  readonly onForwarded?: (partition: Partition, count: number) => void;
   /** Called when an error is retried, for the process log. */
   readonly onError: (cause: unknown, doing: string) => void;
   /** A bug. The process must end. */

@@ -109,6 +109,18 @@ export class ScheduleCoordinator {
     return this.#shards.reduce((sum, { waitingCount }) => sum + waitingCount, 0);
   }
 
+  /** Number of unroutable records that wait in the partitions of this broker, by the topic that they go to. */
+  get waitingUnroutable(): ReadonlyMap<string, number> {
+    const counts = new Map<string, number>();
+    for (const shard of this.#shards) {
+      for (const destination of shard.destinations) {
+        const topic = destination.origin && this.#options.image().topicById(destination.topicId)?.name;
+        if (topic !== undefined) counts.set(topic, (counts.get(topic) ?? 0) + shard.count(destination).count);
+      }
+    }
+    return counts;
+  }
+
   /** For how long the oldest record has been due, in ms. */
   get overdueMs(): number {
     const nowMs = this.#options.clock.wallMs();
@@ -151,7 +163,7 @@ const responses: {
     request: ScheduleCallRequest<T>,
   ) => Promise<ScheduleCallResponse<T> | Failure>;
 } = {
-  accept: (served, { destination, sentAtMs, records: requested, owners }) => {
+  accept: (served, { destination, sentAtMs, records: requested, owners, forwarded }) => {
     // Only the clock of the coordinator decides how long a delay is.
     const differenceMs = served.wallMs() - sentAtMs;
     const records = requested.map(({ isDelay, dueMs, ...record }, at) => ({
@@ -160,7 +172,17 @@ const responses: {
       dueMs: isDelay ? Math.max(0, dueMs + differenceMs) : dueMs,
     }));
     const payloadBytes = records.reduce((sum, { payload }) => sum + payload.length, 0);
-    return send<'accept'>(served, { type: 'accept', destination, records }, payloadBytes);
+    return send<'accept'>(served, { type: 'accept', destination, records, forwarded }, payloadBytes);
+  },
+  forward: async (served, { origin, records, maxWaiting, ...request }) => {
+    const destination = { ...request.destination, origin };
+    const producerId = served.shard?.producerIdOf(destination) ?? (await served.newProducerId());
+    if (isFailure(producerId)) return producerId;
+    const payloadBytes = records.reduce((sum, { payload }) => sum + payload.length, 0);
+    return (
+      served.rejection() ??
+      send<'forward'>(served, { type: 'forward', destination, records, producerId, maxWaiting }, payloadBytes)
+    );
   },
   list: (served, { destination, fromOffset, maxCount }) => {
     const records = served.shard?.list(destination, fromOffset, Math.min(maxCount, MAX_LISTED)) ?? [];

@@ -70,12 +70,23 @@ const codecs = {
         }),
       ),
       owners,
+      forwarded: trailingOptional(source),
     }),
     response: struct({
       accepted: source,
       waitingCount: laterCount,
       ownerCounts: trailingOptional(listOf(struct({ owner: text, count }))),
     }),
+  },
+  /** Unroutable records of `origin`. Only with the format `unroutableRecords`. */
+  forward: {
+    request: struct({
+      destination,
+      origin: destination,
+      maxWaiting: count,
+      records: listOf(struct({ offset, source, payload: byteString })),
+    }),
+    response: struct({ newCount: count }),
   },
   list: {
     request: struct({ destination, fromOffset: offset, maxCount: count }),
@@ -164,6 +175,7 @@ const calls: readonly ScheduleCall[] = [
   'count',
   'listJobs',
   'areWaiting',
+  'forward',
 ];
 
 /** A request with its type. */

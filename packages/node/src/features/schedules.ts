@@ -74,11 +74,13 @@ export function openSchedules(
     maxWaitingRecords,
     maxOwnedRecords: config.get('schedules.max.records.per.user'),
     schedules,
+    onForwarded: ({ topicId }, count) => replicas.unroutable.count(topicId, 'forwarded', count),
     onError,
     onFatal,
   });
   replicas.followLeaderships(scheduleForwarder);
   replicas.useSchedules(scheduleForwarder);
+  replicas.unroutable.useForwardingCheck((intent) => internalProducer.check(intent));
   replicas.floors.add(scheduleForwarder);
   return {
     services: { schedules, scheduleCoordinator, scheduleForwarder },

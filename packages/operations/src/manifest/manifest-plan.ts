@@ -1,6 +1,7 @@
 // Computes the changes that make a cluster match a manifest. Pure: the same cluster and file result in the same plan. If the cluster
 // already matches, the plan is empty.
 import type { AclEntry, QuotaDescription } from '@tidemark/client';
+import { UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import { formatAcl } from './acl-entry.ts';
 import { configChanges } from './config-plan.ts';
 import { formatCronTarget } from './cron-entry.ts';
@@ -64,7 +65,7 @@ function inCreationOrder(topics: readonly TopicManifest[]): readonly TopicManife
     for (let next = pending.get(name); next !== undefined;) {
       pending.delete(next.name);
       chain.push(next);
-      next = pending.get(next.configs?.['unroutable.topic.name'] ?? '');
+      next = pending.get(next.configs?.[UNROUTABLE_TOPIC_CONFIG] ?? '');
     }
     return chain.reverse();
   });

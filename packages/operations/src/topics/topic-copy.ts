@@ -1,14 +1,18 @@
 // Copies records to another topic with all their fields. The offsets are assigned by the target topic.
 import { Consumer, Producer, type Admin, type ConsumerBatch, type TopicPartition } from '@tidemark/client';
-import { ACCESS_MODE_CONFIG } from '@tidemark/config';
+import { ACCESS_MODE_CONFIG, UNROUTABLE_POLICY_CONFIG, UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import { replicationFactorOf } from '../moves/reassignment-plan.ts';
 import { isMoveSetting } from '../moves/reassignment-throttle.ts';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
 import { resolveReadRanges, type RangeOptions, type PartitionReadRange } from '../records/record-range.ts';
 
-/** With these settings, the target would reject the copies. */
-const NOT_COPIED: ReadonlySet<string> = new Set([ACCESS_MODE_CONFIG]);
+/** With these settings, the target would not store the copies. */
+const NOT_COPIED: ReadonlySet<string> = new Set([
+  ACCESS_MODE_CONFIG,
+  UNROUTABLE_POLICY_CONFIG,
+  UNROUTABLE_TOPIC_CONFIG,
+]);
 
 /**
  * Creates or checks the target topic and returns the partitions of the source. Fails if the target has fewer partitions, because records

@@ -20,6 +20,7 @@ import { batchedCalls, leaderOf, type BrokerCalls, type CallContext } from '../c
 import type { ReplicaManager } from '../replica-manager.ts';
 import { checkProducible } from './produce.ts';
 import type { StorageLimit } from './storage-limit.ts';
+import type { FailedWrite, WriteIntent } from './write-intent.ts';
 
 export interface InternalProducerOptions extends CallContext {
   /** Resolves when `image` contains everything that was committed at the time of the call. */
@@ -40,16 +41,6 @@ export interface OwnerPolicy {
   charge(owner: Owner, bytes: number): void;
 }
 
-export interface WriteIntent {
-  readonly topicId: TopicId;
-  /** Undefined: no ACL and no quota applies, because the request is older than owners or was charged when it was produced. */
-  readonly owner: Owner | undefined;
-  /** The topic from which the content is copied. The owner must be allowed to read it. */
-  readonly source?: TopicName | undefined;
-  /** Produce has accepted these records for this topic, so they are not validated again. */
-  readonly isAccepted?: boolean;
-}
-
 export interface InternalWrite extends WriteIntent {
   readonly partition: PartitionIndex;
   /** Returns one batch. Called only if the write is permitted and not throttled, and the partition has a leader. */
@@ -57,17 +48,6 @@ export interface InternalWrite extends WriteIntent {
   /** Bytes that the broker has added to the content. They do not count against `max.message.bytes`. */
   readonly addedBytes?: number;
 }
-
-export type FailedWrite =
-  /** The owner's quota is used up for this time, unless it is raised. */
-  | { readonly type: 'throttled'; readonly throttleMs: number }
-  /** The same write may succeed soon. The batch may have been appended. */
-  | { readonly type: 'retriable'; readonly error: Failure }
-  /**
-   * The error lasts until an operator changes something. It concerns this batch, or all of the owner's writes to the topic. UNKNOWN_TOPIC_ID: the
-   * topic was deleted. This attempt has appended nothing.
-   */
-  | { readonly type: 'rejected'; readonly scope: 'batch' | 'destination'; readonly error: Failure };
 
 export type WriteOutcome = { readonly type: 'written' } | FailedWrite;
 
@@ -85,6 +65,7 @@ const MAX_REMOTE_BYTES = defaultPeerRequestLimits.maxCallBytes - 1024;
 const BATCH_ERRORS: ReadonlySet<ErrorName> = new Set([
   'DUPLICATE_SEQUENCE_NUMBER',
   'INVALID_PRODUCER_EPOCH',
+  'INVALID_RECORD',
   'MESSAGE_TOO_LARGE',
   'OUT_OF_ORDER_SEQUENCE_NUMBER',
   'RECORD_LIST_TOO_LARGE',

@@ -33,6 +33,8 @@ export interface StoredJob extends JobHeaders {
   readonly source: SourcePosition | undefined;
   /** The producer whose transaction contains the job. */
   readonly transactionOf: number | undefined;
+  /** The job is unroutable, and goes to another topic. */
+  readonly isForwarded?: boolean;
 }
 
 /** The batches of a produce request for one partition. */
@@ -48,7 +50,7 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
   if (isScheduledBatch(header)) {
     const staged = readStagedRecords(batch, codecs);
     if (isFailure(staged)) return staged;
-    for (const { payload, offset, source, transactionOf } of staged) {
+    for (const { payload, offset, source, transactionOf, target } of staged) {
       const job = jobHeaders(decodePayload(payload).headers);
       if (job === undefined) continue;
       jobs.push({
@@ -58,6 +60,7 @@ export function readJobsInBatch(batch: Uint8Array, codecs: Codecs): readonly Sto
         timestampMs: header.maxTimestamp,
         source,
         transactionOf,
+        isForwarded: target !== undefined,
       });
     }
     return jobs;

@@ -42,6 +42,7 @@ import { withoutRecords, type PartitionBatches } from './job-batches.ts';
 import { stageScheduledBatches, type ProducedBatches } from './scheduled-batches.ts';
 import { checkStorage, type StorageLimit } from './storage-limit.ts';
 import type { TransactionVerifications } from './transaction-verifications.ts';
+import type { UnroutableRecords } from './unroutable-records.ts';
 import type { ValidationQueue, ValidationResult } from './validation-queue.ts';
 
 export interface ProduceLimits {
@@ -105,6 +106,8 @@ export class ProducePath {
   storageLimit: StorageLimit | undefined;
   /** Without it, job IDs are ordinary headers. */
   jobAdmission: JobAdmission | undefined;
+  /** Without it, all records are stored. */
+  unroutable: UnroutableRecords | undefined;
 
   constructor(
     find: (address: PartitionAddress) => Partition | Failure,
@@ -237,7 +240,7 @@ export class ProducePath {
         .then((attempt) => (isFailure(attempt) ? reject(attempt) : attempt));
     }
     const owner = this.#image().allows('scheduleOwners') ? production.principal : undefined;
-    const produced = this.#produced(sent, owner, nowMs, jobs?.duplicates);
+    const produced = this.#produced(partition, sent, owner, nowMs, jobs?.duplicates);
     if (!produced.ok) return reject(produced);
     const admitted = this.schedules?.admit(
       partition,
@@ -250,11 +253,11 @@ export class ProducePath {
       return admitted.then(() => this.#attempt(request, production, this.#clock.wallMs(), false, jobs));
     }
     if (admitted !== undefined) return reject(admitted);
-    const append = (): Attempted => {
+    const append = (batches = produced): Attempted => {
       const attempt =
         this.#firstSequences.check(request.address, partition, valid.batches) ??
         jobs?.check() ??
-        this.#append(partition, produced, production);
+        this.#append(partition, batches, production);
       return isFailure(attempt) ? reject(attempt) : attempt;
     };
     if (!valid.batches.some((batch) => batch.isTransactional)) return append();
@@ -269,7 +272,10 @@ export class ProducePath {
         partition.checkLeader(request.currentLeaderEpoch) ??
         partition.checkAppend(production.acks) ??
         checkWritable(partition, valid.batches);
-      return rejectedNow === undefined ? append() : reject(rejectedNow);
+      if (rejectedNow !== undefined) return reject(rejectedNow);
+      // So may the bindings.
+      const current = this.#produced(partition, sent, owner, nowMs, jobs?.duplicates);
+      return current.ok ? append(current) : reject(current);
     });
   }
 
@@ -291,21 +297,25 @@ export class ProducePath {
     return result;
   }
 
-  /** What is appended for valid batches: duplicate jobs are dropped, and scheduled records are staged. */
+  /** What is appended for valid batches: duplicate jobs are dropped, and scheduled and forwarded records are staged. */
   #produced(
+    partition: Partition,
     sent: PartitionBatches,
     owner: string | undefined,
     nowMs: number,
     duplicates: readonly number[] | undefined,
   ): ProducedBatches | Failure {
+    const forwarding = this.unroutable?.decide(partition, sent);
+    if (isFailure(forwarding)) return forwarding;
     const kept =
       duplicates === undefined || duplicates.length === 0
         ? sent
         : withoutRecords(sent, duplicates, this.#codecs);
     if (isFailure(kept)) return kept;
     const { bytes, batches } = kept;
-    if (!batches.some(({ hasMarkedHeader }) => hasMarkedHeader)) return { ok: true, bytes, batches };
-    return stageScheduledBatches(bytes, batches, nowMs, this.#codecs, owner);
+    if (forwarding === undefined && !batches.some(({ hasMarkedHeader }) => hasMarkedHeader))
+      return { ok: true, bytes, batches };
+    return stageScheduledBatches(bytes, batches, nowMs, this.#codecs, owner, forwarding);
   }
 
   #append(

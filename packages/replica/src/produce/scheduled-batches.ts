@@ -1,8 +1,8 @@
-// Hides the scheduled records of a produce request before it is appended.
+// Hides the scheduled and forwarded records of a produce request before it is appended.
 
 import { failure, totalByteLength, type Failure, type TimestampMs } from '@tidemark/core';
 import { readBatchHeader, type Codecs, type ValidatedBatch } from '@tidemark/record';
-import { stageScheduledRecords } from '@tidemark/schedule';
+import { stageScheduledRecords, type Forwarding } from '@tidemark/schedule';
 
 /** What is appended to the log for a partition of a produce request. */
 export interface ProducedBatches {
@@ -24,16 +24,20 @@ export function stageScheduledBatches(
   nowMs: TimestampMs,
   codecs: Codecs,
   owner: string | undefined,
+  forwarding?: Forwarding,
 ): ProducedBatches | Failure {
   const [first] = batches;
   if (batches.some(({ producerId }) => producerId !== first!.producerId)) {
-    return failure('INVALID_RECORD', 'a request with scheduled records has batches of several producers');
+    return failure(
+      'INVALID_RECORD',
+      'a request with scheduled or unroutable records has batches of several producers',
+    );
   }
   const requested = batches.map(({ at, sizeBytes, hasMarkedHeader = false }) => ({
     bytes: bytes.subarray(at, at + sizeBytes),
     mayStage: hasMarkedHeader,
   }));
-  const staged = stageScheduledRecords(requested, nowMs, codecs, owner);
+  const staged = stageScheduledRecords(requested, nowMs, codecs, owner, forwarding);
   if (!staged.ok) return staged;
   const joined = new Uint8Array(totalByteLength(staged.batches));
   const appended: ValidatedBatch[] = [];

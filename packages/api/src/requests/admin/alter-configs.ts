@@ -5,6 +5,8 @@ import {
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
   ACCESS_MODE_CONFIG,
+  UNROUTABLE_POLICY_CONFIG,
+  UNROUTABLE_TOPIC_CONFIG,
 } from '@tidemark/config';
 import type { ConfigResource } from '@tidemark/controller';
 import { failure, type Failure, isFailure } from '@tidemark/core';
@@ -22,6 +24,7 @@ import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
 import { checkDeadLetterTopic } from './dead-letter-topic.ts';
+import { checkUnroutableTopic } from './unroutable-topic.ts';
 
 const OPERATIONS = {
   CONFIG_OPERATION_UNSPECIFIED: 'set',
@@ -38,10 +41,18 @@ const restrictsDeliveries = ({ changes }: AlterConfigsResourceOutput): boolean =
   );
 
 /** Settings that cause errors which clients do not retry. Their changes, too, are in force when the request returns. */
-const ADMISSION_CONFIGS: ReadonlySet<string> = new Set([ACCESS_MODE_CONFIG]);
+const ADMISSION_CONFIGS: ReadonlySet<string> = new Set([
+  ACCESS_MODE_CONFIG,
+  UNROUTABLE_POLICY_CONFIG,
+  UNROUTABLE_TOPIC_CONFIG,
+]);
 
 const changesAdmission = ({ metadata }: NodeContext, { changes }: AlterConfigsResourceOutput): boolean =>
   metadata.image.allows('accessModes') && changes.some(({ name }) => ADMISSION_CONFIGS.has(name));
+
+const unroutableTopicIn = (
+  changes: readonly { readonly name: string; readonly value?: string | undefined }[],
+): string | undefined => changes.find(({ name }) => name === UNROUTABLE_TOPIC_CONFIG)?.value;
 
 function checked(resource: ConfigResourceOutput | null): ConfigResource | Failure {
   switch (resource?.type) {
@@ -74,7 +85,9 @@ export const alterConfigs = defineRequest({
         return failure('INVALID_REQUEST', `operation ${strange.operation} on ${strange.name} is unknown`);
       }
       const error =
-        known.type === 'group' ? checkDeadLetterTopic(context, call.caller, known.name, changes) : undefined;
+        known.type === 'group'
+          ? checkDeadLetterTopic(context, call.caller, known.name, changes)
+          : checkUnroutableTopic(context, call.caller, known.name, unroutableTopicIn(changes));
       if (error !== undefined) return error;
       return {
         resource: known,
@@ -95,7 +108,9 @@ export const alterConfigs = defineRequest({
     const expectedAbsent = accepted.flatMap(({ resource, expectedAbsent: names }) =>
       names.length > 0 && context.metadata.image.allows('expectedAbsentConfigs') ? [{ resource, names }] : [],
     );
-    const owner = accepted.some(({ resource }) => resource.type === 'group')
+    const owner = accepted.some(
+      ({ resource, changes }) => resource.type === 'group' || unroutableTopicIn(changes) !== undefined,
+    )
       ? callerAsOwner(context, call.caller, 'deadLetterOwners')
       : undefined;
     const command = {

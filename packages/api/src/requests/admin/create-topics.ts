@@ -1,6 +1,7 @@
 // AdminService.CreateTopics. Responds when this broker hosts its replicas of the new topics, so that the client can write to them with its
 // next request.
 
+import { UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import type { NewTopic } from '@tidemark/controller';
 import {
   isFailure,
@@ -25,6 +26,7 @@ import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
 import { withRequestTimeout } from '../request-timeout.ts';
+import { checkUnroutableTopic } from './unroutable-topic.ts';
 
 function newTopic(wire: NewTopicOutput): NewTopic {
   return {
@@ -52,14 +54,15 @@ export const createTopics = defineRequest({
     request: CreateTopicsRequestOutput,
     call: ApiCall,
   ): Promise<CreateTopicsResponse> {
-    const topics = request.topics.filter(({ name }) => !isInternalTopic(name));
+    const rejected = request.topics.map(({ name, configs }): CreateTopicResult | undefined => {
+      if (isInternalTopic(name)) return errorOf(context, name);
+      const denied = checkUnroutableTopic(context, call.caller, name, configs[UNROUTABLE_TOPIC_CONFIG]);
+      return denied && { name, error: failureDetail(denied) };
+    });
+    const topics = request.topics.filter((_, at) => rejected[at] === undefined);
     const { results } = await create(context, { ...request, topics }, call);
     let next = 0;
-    return {
-      results: request.topics.map(({ name }) =>
-        isInternalTopic(name) ? errorOf(context, name) : results![next++]!,
-      ),
-    };
+    return { results: rejected.map((result) => result ?? results![next++]!) };
   },
 });
 
@@ -89,7 +92,16 @@ async function create(
   if (topics.length === 0) return { results: [] };
   const created = await withRequestTimeout(context.clock, timeoutMs, async () => {
     const creator = callerAsOwner(context, call.caller, 'deadLetterOwners')?.principal;
-    const command = { type: 'createTopics', topics: topics.map(newTopic), validateOnly, creator } as const;
+    const owner = topics.some(({ configs }) => UNROUTABLE_TOPIC_CONFIG in configs)
+      ? callerAsOwner(context, call.caller, 'unroutableRecords')
+      : undefined;
+    const command = {
+      type: 'createTopics',
+      topics: topics.map(newTopic),
+      validateOnly,
+      creator,
+      owner,
+    } as const;
     const response = await submitToController(context, call, command, timeoutMs);
     if (isFailure(response)) return response;
     const ids = response.topics.flatMap((topic) =>

@@ -1,0 +1,36 @@
+// The leader's part of a write of the `InternalProducer`. The access mode and the bindings apply as they do to a Produce request.
+
+import { isFailure, type Failure, type TimestampMs } from '@tidemark/core';
+import { readBatchHeader, type Codecs } from '@tidemark/record';
+import { checkWritable } from '../access-mode.ts';
+import { offsetAfter, type Partition, type SuccessfulAppend } from '../partition.ts';
+import type { ProducePath } from './produce.ts';
+import { stageScheduledBatches, type ProducedBatches } from './scheduled-batches.ts';
+
+/** `bytes` is one valid batch. The caller must have checked leadership in the same turn. */
+export function appendInternal(
+  { schedules, unroutable }: Pick<ProducePath, 'schedules' | 'unroutable'>,
+  partition: Partition,
+  bytes: Uint8Array,
+  nowMs: TimestampMs,
+  codecs: Codecs,
+): SuccessfulAppend | Failure {
+  const batch = { at: 0, ...readBatchHeader(bytes) };
+  const sent: ProducedBatches = { ok: true, bytes, batches: [batch] };
+  // Deliveries from `__schedules` have a sequence, so all later ones would wait for a rejected record. A dead letter can wait alone.
+  const isAccepted = batch.producerId >= 0;
+  const forwarding =
+    checkWritable(partition, sent.batches) ?? unroutable?.decide(partition, sent, isAccepted);
+  if (isFailure(forwarding)) return forwarding;
+  const staged =
+    forwarding === undefined
+      ? sent
+      : stageScheduledBatches(bytes, sent.batches, nowMs, codecs, undefined, forwarding);
+  if (!staged.ok) return staged;
+  const appended = partition.append(staged.bytes, staged.batches, { mayExceedSegment: true });
+  if (appended.ok && staged.scheduledCount !== undefined) {
+    const range = { baseOffset: appended.baseOffset, endOffset: offsetAfter(appended.lastOffset) };
+    schedules?.appended(partition, range, staged.scheduledCount);
+  }
+  return appended;
+}
