@@ -60,10 +60,11 @@ export function readableEnd({ highWatermark, log }: Partition, isolationLevel: I
 /** Returns a promise only if the data is not in memory. Most partitions of a fetch have nothing new, and are then read in one go. */
 export function readPartition(partition: Partition, range: ReadRange): FetchOutcome | Promise<FetchOutcome> {
   const named = { topic: partition.topic, topicId: partition.topicId, partition: partition.index };
-  const error =
-    partition.checkLeader(range.currentLeaderEpoch) ??
-    (range.isForClient === true ? checkReadable(partition) : undefined);
+  const error = partition.checkLeader(range.currentLeaderEpoch);
   if (error !== undefined) return fetchFailure(named, error, partition);
+  const writeOnly = range.isForClient === true ? checkReadable(partition) : undefined;
+  // Without the high watermark, at which librdkafka would report the end of the partition instead of the error.
+  if (writeOnly !== undefined) return fetchFailure(named, writeOnly);
   const { highWatermark, log, leaderEpoch } = partition;
   const lastStableOffset = log.lastStableOffset(highWatermark);
   const isCommitted = range.isolationLevel === 'read_committed';
