@@ -141,6 +141,28 @@ describe('the owner of a dead-letter topic', function () {
     });
   });
 
+  it('lets only users of a group add a topic to its backlog', async () => {
+    const ann = await secured.as('ann');
+    await secured.allow(acl('all', 'topic', 'own'), acl('read', 'group', 'joined'));
+    const name = 'share.retention.groups';
+    const create = (value: string) =>
+      ann.call(adminService.CreateTopics, {
+        topics: [{ name: 'own', partitionCount: 1, configs: { [name]: value } }],
+      });
+    const resource = { type: 'CONFIG_RESOURCE_TYPE_TOPIC', name: 'own' } as const;
+    const alter = (value: string) =>
+      ann.call(adminService.AlterConfigs, { resources: [{ resource, changes: [{ name, value }] }] });
+    const responses = [
+      await create('foreign'),
+      await create('own'),
+      await alter('own,foreign'),
+      await alter('own,joined'),
+    ];
+    expect(
+      responses.map(({ results }) => results[0]!.error?.message.includes('may not read group foreign')),
+    ).to.deep.equal([true, undefined, true, undefined]);
+  });
+
   it('reports the jobs of a queue before its first worker', async () => {
     const topics = [{ name: 'idle', partitionCount: 1, configs: { 'share.retention.groups': 'idle' } }];
     await secured.admin.call(adminService.CreateTopics, { topics });
@@ -150,6 +172,12 @@ describe('the owner of a dead-letter topic', function () {
     );
     await until(async () =>
       (await metrics()).includes('tidemark_queue_jobs{group="idle",state="waiting"} 2\n'),
+    );
+    const resource = { type: 'CONFIG_RESOURCE_TYPE_GROUP', name: 'idle' } as const;
+    const changes = [{ name: 'share.backlog.max.records', value: '4' }];
+    await secured.admin.call(adminService.AlterConfigs, { resources: [{ resource, changes }] });
+    await until(async () =>
+      (await metrics()).includes('tidemark_share_backlog_usage_ratio{group="idle",limit="records"} 0.5\n'),
     );
   });
 });

@@ -30,6 +30,7 @@ export type {
   QueueOptions,
   QueueRequestOptions,
 } from './connect/queue.ts';
+export type { MaxBacklog } from './connect/queue-backlog.ts';
 export type { RateLimit } from './connect/queue-controls.ts';
 export type { QueueJob } from './connect/queue-worker.ts';
 export type { SendOptions } from './connect/record-options.ts';

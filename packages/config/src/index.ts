@@ -38,6 +38,7 @@ export * from './resolve.ts';
 export * from './security/security-configs.ts';
 export * from './security/security-rules.ts';
 export * from './security/security-protocol.ts';
+export * from './group/share-backlog.ts';
 export * from './group/share-filter.ts';
 export * from './client/queue-consumer-configs.ts';
 export * from './group/share-retry.ts';

@@ -154,7 +154,7 @@ function typedValue(spec: ConfigSpec, input: ConfigValue): ParsedValue {
 }
 
 function outsideBounds(spec: ConfigSpec, value: ConfigValue): { cause: string; remedy: string } | undefined {
-  if (typeof value !== 'number') return undefined;
+  if (typeof value !== 'number' || (value === NO_LIMIT && spec.noLimit !== undefined)) return undefined;
   const { min, max } = spec;
   const remedy = describeValidValues(spec);
   if (min !== undefined && value < min) return { cause: `is below the minimum of ${min}`, remedy };

@@ -2,6 +2,9 @@
 
 import {
   ACCESS_MODE_CONFIG,
+  BACKLOG_MAX_BYTES_CONFIG,
+  BACKLOG_MAX_RECORDS_CONFIG,
+  BACKLOG_OVERFLOW_CONFIG,
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
@@ -17,6 +20,9 @@ const formats: ReadonlyMap<string, VersionedFormat> = new Map([
   [ACCESS_MODE_CONFIG, 'accessModes'],
   [UNROUTABLE_POLICY_CONFIG, 'unroutableRecords'],
   [UNROUTABLE_TOPIC_CONFIG, 'unroutableRecords'],
+  [BACKLOG_MAX_BYTES_CONFIG, 'backlogLimits'],
+  [BACKLOG_MAX_RECORDS_CONFIG, 'backlogLimits'],
+  [BACKLOG_OVERFLOW_CONFIG, 'backlogLimits'],
   [PAUSED_CONFIG, 'shareControls'],
   [RATE_LIMIT_MAX_CONFIG, 'shareControls'],
   [RATE_LIMIT_WINDOW_CONFIG, 'shareControls'],

@@ -44,6 +44,8 @@ export const formatLevels = {
   scheduleOwners: 2,
   /** Settings that pause a share group, limit its rate, allow one attempt or hold retention, and the requests and records that enforce them. */
   shareControls: 2,
+  /** The settings `share.backlog.*`, the requests between brokers that enforce them, and the dead-letter reason `overflow`. */
+  backlogLimits: 2,
   /** The topic setting `access.mode`. */
   accessModes: 2,
   /** The settings for unroutable records and their owners, and forwarded records in control records and in `__schedules`. */

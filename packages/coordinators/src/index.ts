@@ -6,3 +6,4 @@ export * from './namespace/index.ts';
 export * from './queue/index.ts';
 export * from './schedule/index.ts';
 export * from './job-ids/index.ts';
+export * from './backlog/index.ts';

@@ -120,9 +120,10 @@ export type ConsumerHeartbeatRequest = PendingRequest<'consumerHeartbeat'> & Con
 export interface ChangeSharesRequest extends PendingRequest<'changeShares'> {
   /**
    * initialized: states that the group waits for were created. reset: they were replaced. deleting: they are about to be deleted. deleted:
-   * they were. Only `initialized` is possible while the group has members.
+   * they were. subscribe: the group needs states for these partitions without a member, where `share.auto.offset.reset` says, or with
+   * subscribeFromStart, at their beginning. Only these two and `initialized` are possible while the group has members.
    */
-  readonly change: 'initialized' | 'reset' | 'deleting' | 'deleted';
+  readonly change: 'initialized' | 'reset' | 'deleting' | 'deleted' | 'subscribe' | 'subscribeFromStart';
   readonly partitions: readonly ShareGroupTopic[];
 }
 

@@ -232,7 +232,11 @@ export class GroupShard implements Shard<GroupShardTypes> {
 
   /** A share group can get its offsets before its first member joins. */
   #createsShares(request: RequestOfGroup, time: ShardTime): request is ChangeSharesRequest {
-    if (request.type !== 'changeShares' || request.change !== 'reset') return false;
+    if (
+      request.type !== 'changeShares' ||
+      !['reset', 'subscribe', 'subscribeFromStart'].includes(request.change)
+    )
+      return false;
     return !this.#consumers.has(request.groupId) && this.#classic.find(request.groupId, time) === undefined;
   }
 

@@ -117,6 +117,7 @@ export {
   type UnstablePartition,
   type PartitionEnd,
 } from './partitions/unstable-partitions.ts';
+export { alterQueueLimit, queueLimit, type QueueLimit } from './queues/backlog-limit.ts';
 export { closeDeadJobs } from './queues/dead-jobs.ts';
 export {
   queueOverview,

@@ -49,3 +49,4 @@ export type { StoredRateWindow } from './state/rate-window-record.ts';
 export type { SharePartitionSettings } from './share-partition-settings.ts';
 export { RevokedLocks } from './revoked-locks.ts';
 export { rewindStateChange, type ShareSeek } from './share-seek.ts';
+export * from './backlog/backlog-limit.ts';

@@ -88,7 +88,15 @@ const ALL_ACKNOWLEDGED = emptyBlock();
 ALL_ACKNOWLEDGED.states = new Uint8Array(OFFSETS_PER_BLOCK).fill(ACKNOWLEDGED);
 ALL_ACKNOWLEDGED.finished = OFFSETS_PER_BLOCK;
 
+/** Called before the change. */
+export interface StateObserver {
+  changed(run: StateRun, state: RecordState): void;
+  /** Records behind the window are finished without having been in it. */
+  skipped(first: number, last: number): void;
+}
+
 export class RecordStates {
+  observer: StateObserver | undefined;
   /** Blocks of the window that are missing here have only acknowledged records. */
   readonly #blocks = new Map<number, Block>();
   /** Blocks that have had archived records. */
@@ -155,6 +163,7 @@ export class RecordStates {
       const index = blockOf(this.#end);
       const next = Math.min(end, (index + 1) * OFFSETS_PER_BLOCK);
       if (next - this.#end === OFFSETS_PER_BLOCK) {
+        this.observer?.skipped(this.#end, next - 1);
         this.#recount(index - 1);
         this.#totals[ACKNOWLEDGED]! += OFFSETS_PER_BLOCK;
         this.#end = next;
@@ -170,6 +179,7 @@ export class RecordStates {
   skipTo(offset: number): void {
     if (offset <= this.#end) return;
     invariant(this.#start === this.#end, 'no unfinished record is skipped', { offset });
+    this.observer?.skipped(this.#end, offset - 1);
     this.#start = offset;
     this.#end = offset;
   }
@@ -215,6 +225,7 @@ export class RecordStates {
   change(run: StateRun, state: RecordState, count: number, hold = 0, marks = run.marks): void {
     const { first, last, state: before } = run;
     invariant(!isFinished(before), 'a finished record does not change', { first, last });
+    this.observer?.changed(run, state);
     const index = blockOf(first);
     const block = this.#block(first);
     const from = first % OFFSETS_PER_BLOCK;

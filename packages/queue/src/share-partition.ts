@@ -7,6 +7,7 @@ import { failure, type Failure, type ShardTime } from '@tidemark/core';
 import { checkAcknowledgements, type Acknowledgement, type AcknowledgeType } from './acknowledgement.ts';
 import { AcquisitionLocks, type AcquisitionLock } from './acquisition-locks.ts';
 import { acquireRecords, type AcquiredRange, type OffsetRange, type ReadRecords } from './acquisition.ts';
+import { BacklogIndex, isInBacklog } from './backlog/backlog-index.ts';
 import { ChangedRecords } from './changed-records.ts';
 import { DeadLetters, type DeadLetter } from './dead-letters.ts';
 import { JobStates } from './job-states.ts';
@@ -18,9 +19,7 @@ import {
   ACQUIRED,
   ARCHIVED,
   AVAILABLE,
-  BLOCK_BYTES,
   BLOCKED,
-  blockOf,
   DEAD,
   isFinished,
   isTerminal,
@@ -30,6 +29,7 @@ import {
   WAITING,
   type StateRun,
 } from './record-states.ts';
+import { checkRedeliverySize } from './redelivery-size.ts';
 import type { LockedRange } from './revoked-locks.ts';
 import type { SharePartitionSettings } from './share-partition-settings.ts';
 import { checkSkipDistance, hasNoHistory, type ShareSeek } from './share-seek.ts';
@@ -69,6 +69,8 @@ const LOOK_AHEAD = { records: 50_000, part: 1 / 8 };
 
 export class SharePartition {
   readonly jobs: JobStates;
+  /** Empty unless the caller fills it. */
+  readonly backlog: BacklogIndex;
   readonly #errors: LastErrors;
   #settings: SharePartitionSettings;
   readonly #states: RecordStates;
@@ -88,6 +90,7 @@ export class SharePartition {
     this.#states = new RecordStates(state.startOffset);
     this.#errors = new LastErrors(this.#states);
     this.jobs = new JobStates(this.#states, this.#locks, this.#errors, this.#cancelled);
+    this.backlog = new BacklogIndex(this.#states, this.#cancelled);
     this.#inspection = new RecordInspection(this.#states, settings.inspection !== undefined);
     this.#changed = new ChangedRecords(this.#states, this.#locks, this.#inspection);
     for (const batch of allStateBatches(state)) if (!hasNoHistory(batch)) this.#restore(batch, time);
@@ -194,7 +197,7 @@ export class SharePartition {
 
   /** About the memory in use. */
   get sizeBytes(): number {
-    return this.#stateBytes + this.#inspection.sizeBytes;
+    return this.#stateBytes + this.#inspection.sizeBytes + this.backlog.sizeBytes;
   }
 
   get #stateBytes(): number {
@@ -355,6 +358,16 @@ export class SharePartition {
     this.#states.skipTo(logStartOffset);
   }
 
+  /** Turns the inspected records before `endOffset` into dead letters, unless a member holds them. Returns their number. */
+  overflow(endOffset: number): number {
+    if (!this.settings.hasDeadLetters) return 0;
+    const before = this.#states.total(DEAD);
+    this.#eachRun(0, Math.min(endOffset, this.#inspection.endOffset, this.#changeableTo) - 1, (run) => {
+      if (isInBacklog(run.state)) this.#deadLetter(run, 'overflow');
+    });
+    return this.#states.total(DEAD) - before;
+  }
+
   /** The records that were archived since the last call, or since the state was loaded. */
   takeDeadLetters(): readonly DeadLetter[] {
     return this.#dead.take();
@@ -379,6 +392,7 @@ export class SharePartition {
     if (lastOffset < firstOffset || includesOffset(ranges, firstOffset)) return;
     const at = ranges.findLastIndex((range) => range.firstOffset < firstOffset) + 1;
     ranges.splice(at, 0, { firstOffset, lastOffset });
+    this.backlog.skipped(firstOffset, lastOffset);
     this.#finishCancelled(this.#states.end);
     this.#advance();
   }
@@ -454,19 +468,7 @@ export class SharePartition {
       if (unknown !== undefined) return unknown;
     }
     const finished = this.finishedOf(offsets);
-    const added = 2 * finished.filter((offset, at) => offset !== finished[at - 1]! + 1).length;
-    const [stored, limit] = [inspection.countBatches(), this.settings.maxStoredBatches];
-    const bytes = Math.ceil(this.#stateBytes) + BLOCK_BYTES * new Set(finished.map(blockOf)).size;
-    const { maxStateBytes } = this.settings;
-    if (added === 0 || (stored + added <= limit && bytes <= maxStateBytes)) return undefined;
-    const cause =
-      bytes > maxStateBytes
-        ? `the unfinished records of the group would take ${bytes} bytes for this partition, above the limit of ${maxStateBytes}`
-        : `the group stores ${stored} ranges of records for this partition, and these records would add ${added}, above the limit of ${limit}`;
-    return failure(
-      'POLICY_VIOLATION',
-      `${cause}: let its workers finish the earlier ones first, or resend fewer records`,
-    );
+    return checkRedeliverySize(finished, inspection.countBatches(), this.#stateBytes, this.settings);
   }
 
   /** The finished records, as in a change of the stored state. */

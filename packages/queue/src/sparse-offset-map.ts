@@ -35,6 +35,26 @@ export class SparseOffsetMap {
     return Number.isNaN(value) ? undefined : value;
   }
 
+  /** The records from `first` to `last` that have an entry, in ascending order. The caller may remove entries meanwhile. */
+  *offsets(first: number, last: number): Generator<number> {
+    const [from, to] = [blockOf(first), blockOf(last)];
+    const indexes =
+      from === to ? [from] : [...this.#blocks.keys()].filter((index) => from <= index && index <= to);
+    for (const index of indexes.sort(ascending)) {
+      const values = this.#blocks.get(index)?.values;
+      const base = index * OFFSETS_PER_BLOCK;
+      const [start, end] = [Math.max(first, base), Math.min(last + 1, base + OFFSETS_PER_BLOCK)];
+      if (values instanceof Map && values.size < end - start) {
+        yield* [...values.keys()]
+          .map((at) => base + at)
+          .filter((at) => start <= at && at < end)
+          .sort(ascending);
+      } else if (values !== undefined) {
+        for (let offset = start; offset < end; offset++) if (this.get(offset) !== undefined) yield offset;
+      }
+    }
+  }
+
   set(offset: number, value: number): void {
     let block = this.#blocks.get(blockOf(offset));
     if (block === undefined) this.#blocks.set(blockOf(offset), (block = { values: new Map(), size: 0 }));
@@ -66,6 +86,8 @@ export class SparseOffsetMap {
     this.#sizeBytes += bytesOf(block);
   }
 }
+
+const ascending = (one: number, other: number): number => one - other;
 
 function bytesOf({ values, size }: Block): number {
   if (size === 0) return 0;

@@ -39,7 +39,14 @@ export {
   type JobIdClaims,
   JobAdmission,
 } from './produce/job-admission.ts';
-export { type JobTransaction, type StoredJob, readJobsInBatch } from './produce/job-batches.ts';
+export type { BacklogAdmission } from './produce/backlog-admission.ts';
+export { recordIndexes } from './produce/unroutable-records.ts';
+export {
+  type JobTransaction,
+  type PartitionBatches,
+  type StoredJob,
+  readJobsInBatch,
+} from './produce/job-batches.ts';
 export { waitForCommit, type ScheduledRecordSink } from './produce/produce.ts';
 export { LeadingReplica } from './replication/leading-replica.ts';
 export { CpuThrottle } from './search/cpu-throttle.ts';

@@ -60,16 +60,20 @@ export interface PartitionOptions {
   readonly savedHighWatermark: Offset | undefined;
 }
 
+/** Called in the turn of each append as the leader, except for repeated batches. `bytes` have their offsets. */
+export type AppendListener = (
+  bytes: Uint8Array,
+  batches: readonly ValidatedBatch[],
+  appended: SuccessfulAppend,
+) => void;
+
 export class Partition implements WatchablePartition {
   readonly topic: TopicName;
   readonly topicId: TopicId;
   readonly index: PartitionIndex;
   readonly log: PartitionLog;
   readonly repair: ReplicaRepair;
-  /** Called in the turn of each append as the leader, except for repeated batches. `bytes` have their offsets. */
-  onAppend:
-    | ((bytes: Uint8Array, batches: readonly ValidatedBatch[], appended: SuccessfulAppend) => void)
-    | undefined;
+  readonly appendListeners = new Set<AppendListener>();
   readonly #context: ReplicaContext;
   readonly #leaderships: LeadershipListener;
   readonly #codecs: Codecs;
@@ -228,7 +232,7 @@ export class Partition implements WatchablePartition {
     });
     if (appended.ok && !appended.duplicate) {
       this.#waiters.appended(offsetAfter(appended.lastOffset), bytes.length, appended.written);
-      this.onAppend?.(bytes, batches, appended);
+      for (const listener of this.appendListeners) listener(bytes, batches, appended);
     }
     return appended;
   }

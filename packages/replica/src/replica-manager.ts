@@ -25,6 +25,7 @@ import { IsolationMonitor } from './isolation-monitor.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
 import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
 import type { Partition, LeadershipListener } from './partition.ts';
+import type { BacklogAdmission } from './produce/backlog-admission.ts';
 import { FirstSequenceValidator } from './produce/first-sequence-validator.ts';
 import { appendInternal } from './produce/internal-append.ts';
 import type { JobAdmission } from './produce/job-admission.ts';
@@ -277,6 +278,10 @@ export class ReplicaManager implements TransactionPartitions {
   /** From now on, records with a schedule are staged. */
   useSchedules(schedules: ScheduledRecordSink): void {
     this.#produce.schedules = schedules;
+  }
+
+  useBacklogAdmission(admission: BacklogAdmission): void {
+    this.#produce.backlogAdmission = admission;
   }
 
   useJobAdmission(admission: JobAdmission): void {

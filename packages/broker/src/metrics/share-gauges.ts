@@ -1,6 +1,7 @@
 // The records of share groups in the partitions that this broker leads.
 
 import { isBrokerContext, type NodeContext } from '@tidemark/api';
+import { addBacklogGauges } from './backlog-gauges.ts';
 import type { AddGauge } from './gauge.ts';
 
 const STATES = ['available', 'locked', 'waiting', 'blocked', 'dead'] as const;
@@ -8,6 +9,7 @@ const JOB_STATES = ['waiting', 'delayed', 'active', 'retrying', 'dead'] as const
 
 export function addShareGauges(add: AddGauge, context: NodeContext): void {
   if (!isBrokerContext(context)) return;
+  addBacklogGauges(add, context);
   const { sharePartitions } = context;
   add(
     'tidemark_share_records',

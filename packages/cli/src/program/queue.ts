@@ -1,6 +1,7 @@
 // Declares `tidemark queue ...`.
 import { Argument, Option, type Command } from 'commander';
 import {
+  bytesArgument,
   collectRepeatedOption,
   countArgument,
   setLazyAction,
@@ -78,6 +79,7 @@ A queue is a topic and the share group with the same name.`,
       .option('-y, --yes', 'skip the confirmation'),
     async () => (await load()).drainQueue,
   );
+  declareLimitCommand(host, queues);
   setLazyAction(
     host,
     withClusterOptions(queues.command('find'))
@@ -114,5 +116,24 @@ A queue is a topic and the share group with the same name.`,
       .option('--all', 'all jobs that are dead now')
       .option('-y, --yes', 'skip the confirmation of --all'),
     async () => (await loadJobs()).discardJobs,
+  );
+}
+
+function declareLimitCommand(host: ProgramHost, queues: Command): void {
+  setLazyAction(
+    host,
+    withClusterOptions(queues.command('limit'))
+      .description('Show or change how many jobs can wait in a queue')
+      .addArgument(queue())
+      .option('--jobs <count>', 'maximum number of waiting and retrying jobs', countArgument('--jobs', 1))
+      .option('--bytes <size>', 'maximum size of their keys and values', bytesArgument('--bytes'))
+      .addOption(
+        new Option('--overflow <policy>', 'reject new jobs, or dead-letter the oldest').choices([
+          'reject',
+          'dead-letter',
+        ]),
+      )
+      .addOption(new Option('--remove', 'remove the limit').conflicts(['jobs', 'bytes', 'overflow'])),
+    async () => (await import('../commands/queue/limit.ts')).limitQueue,
   );
 }

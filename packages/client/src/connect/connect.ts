@@ -8,6 +8,8 @@ import { errorMessageWithCauses } from '../handler-outcome.ts';
 import type { ClientOptions } from '../settings/client-settings.ts';
 import { resolveClientConfig } from '../settings/config-values.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
+import { requireInteger } from './argument-checks.ts';
+import { durationMs, type Duration } from './duration.ts';
 import { Queue, type QueueOptions } from './queue.ts';
 import { SharedClients, type CloseOptions, type ErrorListener } from './shared-clients.ts';
 import { Topic, type TopicOptions } from './topic.ts';
@@ -19,12 +21,15 @@ export interface ConnectOptions extends Pick<
 > {
   /** Receives the errors of handlers, and errors of workers, which try again. If it fails itself, that becomes a process warning. Default: emits a process warning. */
   readonly onError?: ErrorListener | undefined;
+  /** How long `add` and `send` retry a record outside of a transaction, for example while a queue is full. From 100 ms. Default: `'2m'`. */
+  readonly sendTimeout?: Duration | undefined;
 }
 
 const connectOptions = createPropertyCheck<ConnectOptions>({
   config: true,
   namespace: true,
   onError: true,
+  sendTimeout: true,
   channel: true,
   clock: true,
   random: true,
@@ -46,11 +51,13 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
   }
   requireKnownProperties('connect', connectOptions, options);
   resolveClientConfig(clientConfigs, options.config);
-  const { onError = warnOfError, ...shared } = options;
+  const { onError = warnOfError, sendTimeout, ...shared } = options;
+  const sendTimeoutMs = sendTimeout === undefined ? undefined : durationMs('sendTimeout', sendTimeout);
+  requireInteger('sendTimeout in ms', sendTimeoutMs, 100, 2 ** 31 - 1);
   const addresses = typeof brokers === 'string' ? brokers.split(',').map((each) => each.trim()) : brokers;
   // A broker would create a deleted topic without its partitions and settings.
   const clientOptions = { ...shared, brokers: addresses, skipTopicCreation: true };
-  return new Tidemark(new SharedClients(clientOptions, guarded(onError)));
+  return new Tidemark(new SharedClients(clientOptions, guarded(onError), sendTimeoutMs));
 }
 
 /**

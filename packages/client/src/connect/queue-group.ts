@@ -4,6 +4,7 @@ import { DEAD_LETTER_TOPIC_CONFIG, type RetryPolicy } from '@tidemark/config';
 import { chooseDeadLetterTopic } from './dead-letter-topic.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { isDenied, type Provisioner, type ProvisionedConfigs } from './provisioner.ts';
+import { maxBacklogSettings, type MaxBacklog } from './queue-backlog.ts';
 import { rateLimitSettings, type RateLimit } from './queue-controls.ts';
 import { defaultDeadLetterTopic, retryPolicy, type RetryOptions } from './retries.ts';
 
@@ -21,6 +22,8 @@ const DEFAULTS: ProvisionedConfigs = {
 export interface GroupOptions extends RetryOptions {
   /** Limits how many attempts start, over all workers. Null removes the limit. Default: the queue keeps the limit that it has. */
   readonly rateLimit?: RateLimit | null | undefined;
+  /** Limits how many jobs can wait. Null removes the limit. Default: the queue keeps the limit that it has. */
+  readonly maxBacklog?: MaxBacklog | null | undefined;
   /** How long after `add` the ID of a finished job stays taken. Default: `'1h'`. */
   readonly deduplicationWindow?: Duration | undefined;
 }
@@ -36,8 +39,14 @@ export async function configureQueueGroup(
   } catch (error) {
     if (role === 'worker' || !isDenied(error)) throw error;
     // A process that may only add jobs can share the declaration of the queue with its workers. It may not own the dead letters.
-    if (options.deadLetterTopic !== undefined)
-      await configureQueueGroup(provisioner, group, { ...options, deadLetterTopic: undefined }, role);
+    const maxBacklog = options.maxBacklog?.overflow === 'dead-letter' ? undefined : options.maxBacklog;
+    if (options.deadLetterTopic !== undefined || maxBacklog !== options.maxBacklog)
+      await configureQueueGroup(
+        provisioner,
+        group,
+        { ...options, deadLetterTopic: undefined, maxBacklog },
+        role,
+      );
   }
 }
 
@@ -45,7 +54,7 @@ export async function configureQueueGroup(
 async function configure(
   provisioner: Provisioner,
   group: string,
-  { attempts, backoff, deadLetterTopic, rateLimit, deduplicationWindow }: GroupOptions,
+  { attempts, backoff, deadLetterTopic, rateLimit, maxBacklog, deduplicationWindow }: GroupOptions,
   role: 'producer' | 'worker',
 ): Promise<void> {
   const resource = { type: 'group', name: group } as const;
@@ -53,8 +62,9 @@ async function configure(
   await provisioner.configure(resource, async (own) => {
     const current = own.get(DEAD_LETTER_TOPIC_CONFIG);
     const chosen = await chooseDeadLetterTopic(provisioner, group, current, deadLetterTopic);
-    // The owner must be allowed to read the queue, so the default is left to workers.
-    const topic = chosen ?? (role === 'worker' ? defaultDeadLetterTopic(group) : null);
+    // The owner must be allowed to read the queue, so the default is left to workers, unless jobs can become dead without one.
+    const needsTopic = role === 'worker' || maxBacklog?.overflow === 'dead-letter';
+    const topic = chosen ?? (needsTopic ? defaultDeadLetterTopic(group) : null);
     // An operator can switch dead letters off with an empty name.
     if (topic && (role === 'worker' || topic !== current)) {
       const isCreated = await provisioner.ensureDeadLetterTopic(topic);
@@ -67,6 +77,7 @@ async function configure(
       ...(keepsBackoff ? {} : retrySettings(retryPolicy(backoff))),
       ...(attempts === undefined ? {} : { 'share.delivery.count.limit': `${attempts}` }),
       ...(rateLimit === undefined ? {} : rateLimitSettings(rateLimit)),
+      ...(maxBacklog === undefined ? {} : maxBacklogSettings(maxBacklog)),
       ...(deduplicationWindow === undefined
         ? {}
         : { 'share.deduplication.window.ms': `${durationMs('deduplicationWindow', deduplicationWindow)}` }),
@@ -78,6 +89,15 @@ async function configure(
   await provisioner.alter(resource, { [DEAD_LETTER_TOPIC_CONFIG]: recreated }).catch((error: unknown) => {
     if (!isDenied(error)) throw error;
   });
+}
+
+/** Unlike the option of a producer, this fails without permission. */
+export function setMaxBacklog(
+  provisioner: Provisioner,
+  group: string,
+  maxBacklog: MaxBacklog | null,
+): Promise<void> {
+  return configure(provisioner, group, { maxBacklog }, 'producer');
 }
 
 /**

@@ -24,8 +24,15 @@ import { durationMs, type Duration } from './duration.ts';
 import { jobInfo, type JobInfo } from './job-info.ts';
 import { replyTopicOf, decodeJobResult } from './job-results.ts';
 import { once } from './provisioner.ts';
+import { maxBacklogSettings, type MaxBacklog } from './queue-backlog.ts';
 import { isPaused, rateLimitSettings, setPaused, type RateLimit } from './queue-controls.ts';
-import { configureQueueGroup, isUnusedQueue, restoreQueueGroup, type GroupOptions } from './queue-group.ts';
+import {
+  configureQueueGroup,
+  isUnusedQueue,
+  restoreQueueGroup,
+  setMaxBacklog,
+  type GroupOptions,
+} from './queue-group.ts';
 import { QueueWorker, type QueueJob } from './queue-worker.ts';
 import { toProducerRecord, type SendOptions } from './record-options.ts';
 import { MAX_ATTEMPTS, retryPolicy } from './retries.ts';
@@ -33,7 +40,7 @@ import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
 import type { BufferedWrite } from './transaction-buffer.ts';
 
-/** `attempts`, `backoff`, `deadLetterTopic`, `rateLimit` and `deduplicationWindow` are stored in the cluster, and apply to all jobs and workers of the queue. */
+/** `attempts`, `backoff`, `deadLetterTopic`, `rateLimit`, `maxBacklog` and `deduplicationWindow` are stored in the cluster, and apply to all jobs and workers of the queue. */
 export interface QueueOptions<T> extends GroupOptions, FormatOptions<T> {
   /** Applies when the topic is created. Any number of workers can share a partition. Default: `num.partitions` of the cluster. */
   readonly partitions?: number | undefined;
@@ -75,6 +82,7 @@ const queueOptions = createPropertyCheck<QueueOptions<never>>(
     backoff: true,
     deadLetterTopic: true,
     deduplicationWindow: true,
+    maxBacklog: true,
     partitions: true,
     rateLimit: true,
     serializer: true,
@@ -82,6 +90,7 @@ const queueOptions = createPropertyCheck<QueueOptions<never>>(
   },
   {
     limiter: 'use rateLimit',
+    maxLength: 'use maxBacklog',
     connection: 'pass the addresses of the brokers to connect()',
     defaultJobOptions: 'set attempts and backoff directly in the options of the queue',
     concurrency: 'set it in process(handler, options)',
@@ -172,17 +181,19 @@ export class Queue<T = unknown, R = unknown> {
   constructor(clients: SharedClients, name: string, options: QueueOptions<T>) {
     requireName('queue', name, replyTopicOf(''));
     requireKnownProperties('queue', queueOptions, options);
-    const { attempts, backoff, deadLetterTopic, partitions, rateLimit, deduplicationWindow } = options;
+    const { attempts, backoff, deadLetterTopic, partitions, rateLimit, maxBacklog, deduplicationWindow } =
+      options;
     requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
     requireInteger('partitions', partitions, 1);
     retryPolicy(backoff);
     if (rateLimit !== undefined) rateLimitSettings(rateLimit);
+    if (maxBacklog !== undefined) maxBacklogSettings(maxBacklog);
     if (deduplicationWindow !== undefined) durationMs('deduplicationWindow', deduplicationWindow);
     if (deadLetterTopic !== undefined) requireDeadLetterTopic(deadLetterTopic, name);
     this.name = name;
     this.#clients = clients;
     this.#format = new DataFormat(name, options);
-    this.#groupOptions = { attempts, backoff, deadLetterTopic, rateLimit, deduplicationWindow };
+    this.#groupOptions = { attempts, backoff, deadLetterTopic, rateLimit, maxBacklog, deduplicationWindow };
     this.#onStored = (topicId) => clients.retention.stored(name, topicId);
     const createTopic = once(() => {
       this.#isInUse = true;
@@ -204,6 +215,8 @@ export class Queue<T = unknown, R = unknown> {
    * Adds a job, and resolves when it is stored. In a transaction, it resolves at once, and the job is stored with the commit. Jobs with the same
    * `key` run one after the other, in the order in which they become due. Rejects with INVALID_RECORD if `data` cannot be serialized, and with
    * the errors of `Producer.send`. After REQUEST_TIMED_OUT, the job may have been stored; an `id` makes a retry safe.
+   *
+   * While the queue is at its `maxBacklog`, the call waits. After the `sendTimeout` of `connect`, it rejects with THROTTLING_QUOTA_EXCEEDED.
    */
   add(data: T, options?: AddOptions): Promise<AddResult>;
   add(data: T, options: AddOptions = {}, third?: unknown): Promise<AddResult> {
@@ -346,6 +359,19 @@ export class Queue<T = unknown, R = unknown> {
       const settings = rateLimitSettings(rateLimit);
       this.#groupOptions = { ...this.#groupOptions, rateLimit: undefined };
       await this.#clients.provisioner.alter({ type: 'group', name: this.name }, settings);
+    });
+  }
+
+  /**
+   * Replaces the backlog limit, or removes it with null. With `overflow: 'dead-letter'`, the oldest jobs above a lower limit become dead. A process
+   * that starts with the option `maxBacklog` replaces it again. Rejects with INVALID_CONFIG if the cluster cannot enforce the limit.
+   */
+  setMaxBacklog(maxBacklog: MaxBacklog | null): Promise<void> {
+    return this.#clients.call(async () => {
+      maxBacklogSettings(maxBacklog);
+      this.#groupOptions = { ...this.#groupOptions, maxBacklog: undefined };
+      await this.#setUpToAdd();
+      await setMaxBacklog(this.#clients.provisioner, this.name, maxBacklog);
     });
   }
 

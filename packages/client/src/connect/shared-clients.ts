@@ -1,12 +1,14 @@
 // The clients that all queues and topics of one `connect()` share, and the order in which they are closed: workers first, because their handlers
 // still write.
 import { Backoff, settledUntil, settledWithin, sleep } from '@tidemark/async';
+import { clientConfigs } from '@tidemark/config';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { Producer } from '../producer/producer.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { Requester } from '../request/requester.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
+import { resolveClientConfig } from '../settings/config-values.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { CLEANUP_TIMEOUT_MS, GracefulClose } from './graceful-close.ts';
@@ -52,12 +54,14 @@ export class SharedClients {
   /** Calls that `close` waits for. */
   readonly #calls = new Set<Promise<unknown>>();
   readonly #closing: GracefulClose;
+  readonly #sendTimeoutMs: number | undefined;
   #producer: Producer | undefined;
   /** The workers have ended. */
   #isClosed = false;
   #areClientsClosed = false;
 
-  constructor(options: ClientOptions, onError: ErrorListener) {
+  constructor(options: ClientOptions, onError: ErrorListener, sendTimeoutMs?: number) {
+    this.#sendTimeoutMs = sendTimeoutMs;
     this.options = options;
     this.clock = clockOf(options);
     this.onError = onError;
@@ -145,7 +149,11 @@ export class SharedClients {
   }
 
   #createProducer(): Producer {
-    const config = { ...this.options.config, 'linger.ms': 0, 'max.request.size': MAX_RECORD_BYTES };
+    const config = {
+      ...withDeliveryTimeout(this.options.config, this.#sendTimeoutMs),
+      'linger.ms': 0,
+      'max.request.size': MAX_RECORD_BYTES,
+    };
     return new Producer({ ...this.options, config, failsMissingPartitions: true });
   }
 
@@ -187,3 +195,14 @@ function closeTimeoutMs(options: CloseOptions): number {
 }
 
 const closedError = (): TidemarkError => new TidemarkError('INVALID_REQUEST', 'the client is closed');
+
+/** A request must not take longer than the whole delivery. */
+function withDeliveryTimeout(config: ClientOptions['config'], timeoutMs: number | undefined) {
+  if (timeoutMs === undefined) return config;
+  const requestMs = Math.min(timeoutMs, resolveClientConfig(clientConfigs, config).get('request.timeout.ms'));
+  return {
+    ...config,
+    'request.timeout.ms': requestMs,
+    'delivery.timeout.ms': timeoutMs,
+  };
+}

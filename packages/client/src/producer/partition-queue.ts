@@ -10,7 +10,7 @@
 // Only one batch is in flight until the first one is stored under a producer id and epoch. A leader accepts any sequence number from an
 // unknown producer. If the first of two batches were lost, the leader would accept the second one as the start and treat the resent first
 // one as a duplicate: acknowledged, but never stored. The same applies after the topic was deleted and recreated.
-import { invariant } from '@tidemark/core';
+import { invariant, type TidemarkError } from '@tidemark/core';
 import { LeaderBackoff } from '../metadata/leader-backoff.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 
@@ -36,6 +36,8 @@ export class PartitionQueue {
   leaderId = -1;
   /** Rejected records have left a gap in the sequence numbers of this epoch, which the leader will report. */
   hasSequenceGap = false;
+  /** Set while the leader has no capacity for the first batch, for example because a queue is full. */
+  throttledBy: TidemarkError | undefined;
   /** Delays the next attempt after an error. */
   readonly backoff = new LeaderBackoff();
   #closed: ProducerBatch[] = [];
@@ -131,6 +133,7 @@ export class PartitionQueue {
   /** The leader has stored the batch. */
   stored(batch: ProducerBatch): void {
     this.#isKnown = true;
+    this.throttledBy = undefined;
     this.#land(batch);
     this.#settleDown();
   }

@@ -201,6 +201,10 @@ export class ProduceResponseHandler {
     const { metadata, identity, metrics } = this.#options;
     if (isStaleMetadataError(error.error)) metadata.refreshSoon();
     batch.lastError = error;
+    const isThrottled = error.error === 'THROTTLING_QUOTA_EXCEEDED';
+    const isBehindGap = error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER';
+    if (isThrottled || isBehindGap) batch.rejections += 1;
+    if (!isBehindGap) queue.throttledBy = isThrottled ? error : undefined;
     const verdict = this.#verdict(entry, error.error, retriable);
     if (verdict === 'stored') {
       this.#succeed(entry, { ...WRITTEN, duplicate: true });

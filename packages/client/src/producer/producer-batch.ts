@@ -45,6 +45,8 @@ export class ProducerBatch implements BatchPosition {
   uncopied = 0;
   /** Number of times the batch was passed to a connection. */
   attempts = 0;
+  /** Number of attempts that the leader has certainly not appended. */
+  rejections = 0;
   /** Error of the last attempt. */
   lastError: TidemarkError | undefined;
   #identity: BatchIdentity | undefined;

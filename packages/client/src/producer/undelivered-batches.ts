@@ -80,8 +80,8 @@ export class UndeliveredBatches {
     const isOld = ({ createdAtMs }: ProducerBatch): boolean => this.#deadlineMs(createdAtMs) <= now;
     let oldestMs: number | undefined;
     for (const queue of accumulator.queues()) {
-      for (const batch of queue.overdue(isOld)) onFailed(batch, this.#tooLate(batch));
-      this.#abandon(queue, isOld, (batch) => this.#tooLate(batch));
+      for (const batch of queue.overdue(isOld)) onFailed(batch, this.#tooLate(queue, batch));
+      this.#abandon(queue, isOld, (batch) => this.#tooLate(queue, batch));
       const oldest = queue.oldestMs;
       if (oldest !== undefined && (oldestMs === undefined || oldest < oldestMs)) oldestMs = oldest;
     }
@@ -102,11 +102,13 @@ export class UndeliveredBatches {
     }
   }
 
-  #tooLate(batch: ProducerBatch): TidemarkError {
+  #tooLate({ throttledBy }: PartitionQueue, batch: ProducerBatch): TidemarkError {
     const { deliveryTimeoutMs, identity } = this.#options;
-    const cause = batch.lastError ?? identity?.lastError;
+    const cause = throttledBy ?? batch.lastError ?? identity?.lastError;
     const why = cause === undefined ? '' : `; the last attempt failed: ${cause.message}`;
     const text = `${partitionName(batch.topic, batch.partition)}: not delivered within ${deliveryTimeoutMs} ms (delivery.timeout.ms) after ${batch.attempts} attempts${why}`;
-    return new TidemarkError('REQUEST_TIMED_OUT', text, { cause });
+    // After a timeout, the application must assume that the records may be stored.
+    const isRejected = throttledBy !== undefined && batch.rejections === batch.attempts;
+    return new TidemarkError(isRejected ? throttledBy.error : 'REQUEST_TIMED_OUT', text, { cause });
   }
 }

@@ -18,6 +18,7 @@ import { NO_LIMIT } from '../no-limit.ts';
 import { checkOverrides, type ConfigOverrides } from '../overrides.ts';
 import type { ConfigProblem, ConfigSource } from '../problem.ts';
 import { validateOffsetReset } from './offset-reset.ts';
+import { checkShareBacklog, shareBacklogSpecs } from './share-backlog.ts';
 import { checkShareFilter, shareFilterSpecs } from './share-filter.ts';
 import { checkShareRetry, shareRetrySpecs } from './share-retry.ts';
 
@@ -129,6 +130,7 @@ export const groupOnlySpecs = {
     unit: 'ms',
     doc: 'The length of the sliding window of `share.rate.limit.max`.',
   }),
+  ...shareBacklogSpecs,
   'share.retry.delays': { ...shareRetrySpecs['share.retry.delays'], ...ofGroup },
   'share.retry.backoff.ms': { ...shareRetrySpecs['share.retry.backoff.ms'], ...ofGroup },
   'share.retry.backoff.multiplier': { ...shareRetrySpecs['share.retry.backoff.multiplier'], ...ofGroup },
@@ -153,7 +155,7 @@ export const groupConfigs = configTable<GroupSpecs>({
     ),
     ...groupOnlySpecs,
   } as unknown as GroupSpecs,
-  rules: [checkShareRetry, checkShareFilter],
+  rules: [checkShareRetry, checkShareFilter, checkShareBacklog],
 });
 
 const SOURCE: ConfigSource = { kind: 'dynamic-group', where: 'group config' };

@@ -68,7 +68,7 @@ export class PartitionJobIds {
     this.#options = options;
     this.#sleeper = new Sleeper(options.clock);
     this.index = new JobIndex(partition.topic, options.memory);
-    partition.onAppend = (bytes, batches, appended) => this.#appended(bytes, batches, appended);
+    partition.appendListeners.add(this.#appended);
     this.loaded = this.#load(partition.log.nextOffset).then((failed) => {
       if (failed === undefined && !this.isClosed) this.#sweep().catch(options.onFatal);
       else this.close();
@@ -86,7 +86,7 @@ export class PartitionJobIds {
   }
 
   close(): void {
-    if (!this.isClosed) this.#partition.onAppend = undefined;
+    this.#partition.appendListeners.delete(this.#appended);
     this.#sleeper.close();
     this.index.clear();
   }
@@ -182,7 +182,11 @@ export class PartitionJobIds {
     return undefined;
   }
 
-  #appended(bytes: Uint8Array, batches: readonly ValidatedBatch[], { written }: SuccessfulAppend): void {
+  readonly #appended = (
+    bytes: Uint8Array,
+    batches: readonly ValidatedBatch[],
+    { written }: SuccessfulAppend,
+  ): void => {
     const nowMs = this.#options.clock.wallMs();
     const effects: (() => void)[] = [];
     for (const { at, sizeBytes, hasJobId } of batches) {
@@ -202,7 +206,7 @@ export class PartitionJobIds {
     }
     // The log has dropped the batches.
     written.catch(() => this.close());
-  }
+  };
 
   /** What a batch of the log does to the index. A batch that cannot be decoded has no jobs that a worker could run. */
   #effectOf(batch: Uint8Array, add: (job: StoredJob) => void): (() => void) | undefined {

@@ -42,6 +42,7 @@ const MISSING = originHeader('missing', 'The record was deleted from its topic b
 const MESSAGES: Readonly<Record<DeadLetterReason, (deliveryCount: number) => string>> = {
   rejected: () => 'A consumer has rejected the record.',
   expired: () => 'The record has expired.',
+  overflow: () => 'The record was the oldest in a full queue.',
   'deliveries exhausted': (count) => `The record was delivered ${count} times without success.`,
 };
 

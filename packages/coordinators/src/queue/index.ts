@@ -6,10 +6,20 @@ export {
   type ShareFetchResult,
   type ShareFetchRequest,
 } from './share-fetch.ts';
-export type { CancelOutcome, AcquiredBatches, RecordProgress } from './share-leader-types.ts';
+export type {
+  CancelOutcome,
+  AcquiredBatches,
+  ObservedRecords,
+  RecordProgress,
+} from './share-leader-types.ts';
 export { SharePartitionLeader } from './share-partition-leader.ts';
 export { JOB_ID_STATE_GROUP, SharePartitions, type SharePartitionsOptions } from './share-partitions.ts';
-export { shareGroupSettings, shareStateTopicSettings, type ShareGroupSettings } from './share-settings.ts';
+export {
+  shareGroupSettings,
+  shareStateTopicSettings,
+  type BacklogLimit,
+  type ShareGroupSettings,
+} from './share-settings.ts';
 export { RateLimiterClient } from './rate-limiter-client.ts';
 export { ShareStateCoordinator, type ShareStateCoordinatorOptions } from './share-state-coordinator.ts';
 export {

@@ -71,10 +71,13 @@ export interface DescribedRecord extends Omit<RecordDescription, 'deadlineMs'> {
   readonly pausedDeadLetters: PausedDeadLetters | undefined;
 }
 
-/** The current state, for counts and lists of jobs. The caller must not change it. */
+/** The current state, for counts and lists of jobs. The caller may change only `backlog`. */
 export interface ObservedRecords {
   readonly ok: true;
-  readonly records: Pick<SharePartition, 'isInspected' | 'jobs'>;
+  readonly records: Pick<
+    SharePartition,
+    'backlog' | 'isInspected' | 'jobs' | 'needsPriorities' | 'settings' | 'startOffset'
+  >;
   readonly settings: ShareGroupSettings;
   readonly hasPausedDeadLetters: boolean;
 }

@@ -10,7 +10,6 @@ import {
   invariant,
   isFailure,
   totalByteLength,
-  partitionName,
   type Failure,
   type Offset,
   type ShardTime,
@@ -49,12 +48,12 @@ import type {
 import { ShareRecordReader } from './share-record-reader.ts';
 import { LOW_MEMORY_LIMITS, withPriorities, type ShareGroupSettings } from './share-settings.ts';
 import { ShareStateStore } from './share-state-store.ts';
+import { stallLogger, type StallLogger } from './stall-logger.ts';
 
 /** A request looks for records for this time before others have their turn, in ms. */
 const READ_MS = 100;
 /** The size of a read that is not for a member. */
 const READ_BYTES = 1024 * 1024;
-const STALL_LOG_MS = 60_000;
 const NOTHING: AcquiredBatches = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
 
 export class SharePartitionLeader implements PartitionWatcher {
@@ -81,7 +80,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   readonly #waiting = new Set<() => void>();
   #usedAtMs: number;
   #isActivating = false;
-  #stallLoggedAtMs = -Infinity;
+  readonly #logStall: StallLogger;
   /** Number of times that records may have become available. */
   availabilities = 0;
 
@@ -89,6 +88,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const { clock, onFatal } = options;
     this.#options = options;
     this.#sleeper = new Sleeper(clock);
+    this.#logStall = stallLogger(options);
     this.#store = new ShareStateStore({
       ...options,
       sleeper: this.#sleeper,
@@ -349,6 +349,16 @@ export class SharePartitionLeader implements PartitionWatcher {
     return isFailure(outcome) ? outcome : ((await this.#store.stored()) ?? outcome);
   }
 
+  /** See `SharePartition.overflow`. The state must be loaded. */
+  async overflow(endOffset: number): Promise<number> {
+    const records = this.#records!;
+    records.settings = this.#settings;
+    await this.#serialize(() => this.#reader.inspectTo(endOffset, records, READ_BYTES));
+    const count = records.overflow(endOffset);
+    this.#changed();
+    return count;
+  }
+
   /** The member has not received these records. */
   takeBack(member: string, acquired: readonly AcquiredRange[]): void {
     this.#records?.takeBack(member, acquired);
@@ -558,16 +568,6 @@ export class SharePartitionLeader implements PartitionWatcher {
     return this.#ended;
   }
 
-  #logStall(): void {
-    const { id, partition, clock, onError } = this.#options;
-    if (clock.monotonicMs() - this.#stallLoggedAtMs < STALL_LOG_MS) return;
-    this.#stallLoggedAtMs = clock.monotonicMs();
-    const { waiting, blocked, dead } = this.#records!.status;
-    const message = `${waiting} records wait for a retry, ${blocked} for their key and ${dead} for their dead letters, which is the limit: later ones are delivered when some of these are finished`;
-    const name = partitionName(partition.topic, partition.index);
-    onError(failure('POLICY_VIOLATION', message), `delivering ${name} to share group ${id.groupId}`);
-  }
-
   /** No response depends on this, but without it, the next leader would keep the locks. */
   #unlocked(): void {
     this.#changed();
@@ -585,6 +585,6 @@ export class SharePartitionLeader implements PartitionWatcher {
   #available(): void {
     this.availabilities += 1;
     this.wakeNext();
-    if (this.isStalled) this.#logStall();
+    if (this.isStalled) this.#logStall(this.#records!.status);
   }
 }

@@ -84,6 +84,11 @@ export class ShareRecordReader {
     return this.#inspectWhile(() => !records.isInspected, records, maxBytes);
   }
 
+  /** May end earlier, so that members do not wait. */
+  inspectTo(endOffset: number, records: SharePartition, maxBytes: number): Promise<void> {
+    return this.#inspectWhile(() => (records.inspectFrom ?? Infinity) < endOffset, records, maxBytes);
+  }
+
   async #inspectWhile(isNeeded: () => boolean, records: SharePartition, maxBytes: number): Promise<void> {
     const { partition, clock } = this.#options;
     const endMs = clock.monotonicMs() + LOOK_AHEAD_MS;

@@ -6,10 +6,11 @@ import {
   shareRetryPolicy,
   type BrokerConfig,
   type GroupConfig,
+  type OverflowPolicy,
 } from '@tidemark/config';
 import { SHARE_STATE_TOPIC, type IsolationLevel, type TopicName } from '@tidemark/core';
 import { parseSelector, parseTags } from '@tidemark/filter';
-import type { RateLimit, SharePartitionSettings } from '@tidemark/queue';
+import type { BacklogSize, RateLimit, SharePartitionSettings } from '@tidemark/queue';
 import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
 import type { InspectionRules } from './inspection-results.ts';
 import { RecordExpiration } from './record-expiration.ts';
@@ -26,6 +27,12 @@ export interface ShareGroupSettings extends Omit<SharePartitionSettings, 'hasDea
   /** `share.paused` */
   readonly isPaused?: boolean;
   readonly rateLimit?: RateLimit | undefined;
+  readonly backlogLimit?: BacklogLimit | undefined;
+}
+
+/** `share.backlog.*`. One of the sizes can be Infinity. */
+export interface BacklogLimit extends BacklogSize {
+  readonly overflow: OverflowPolicy;
 }
 
 const MIB = 1024 * 1024;
@@ -59,6 +66,7 @@ const NO_RULES: InspectionRules = {
 export function shareGroupSettings(config: GroupConfig, hasPages: boolean): ShareGroupSettings {
   const deadLetterTopic = config.get('errors.deadletterqueue.topic.name');
   const retries = shareRetryPolicy(config);
+  const backlogLimit = backlogLimitOf(config);
   const max = config.get('share.rate.limit.max');
   return {
     lockMs: config.get('share.record.lock.duration.ms'),
@@ -71,7 +79,9 @@ export function shareGroupSettings(config: GroupConfig, hasPages: boolean): Shar
     isolationLevel: config.get('share.isolation.level'),
     deadLetterTopic: deadLetterTopic === '' ? undefined : (deadLetterTopic as TopicName),
     deduplicationWindowMs: config.get('share.deduplication.window.ms'),
-    rules: recordRules(config),
+    // Only inspected records can overflow.
+    rules: recordRules(config) ?? (backlogLimit?.overflow === 'dead-letter' ? NO_RULES : undefined),
+    backlogLimit,
     isPaused: config.get('share.paused'),
     rateLimit: max === NO_LIMIT ? undefined : { max, windowMs: config.get('share.rate.limit.window.ms') },
   };
@@ -99,6 +109,12 @@ function withTtl(rules: InspectionRules, ttlMs: number): InspectionRules {
     inspection: `${rules.inspection}\n${ttlMs}`,
     expiration: rules.expiration?.limitedTo(ttlMs) ?? new RecordExpiration(false, ttlMs),
   };
+}
+
+function backlogLimitOf(config: GroupConfig): BacklogLimit | undefined {
+  const [records, bytes] = [config.get('share.backlog.max.records'), config.get('share.backlog.max.bytes')];
+  if (records === NO_LIMIT && bytes === NO_LIMIT) return undefined;
+  return { records, bytes, overflow: config.get('share.backlog.overflow') };
 }
 
 function recordRules(config: GroupConfig): InspectionRules | undefined {

@@ -199,7 +199,7 @@ export class ConsumerGroups {
     const live = this.#load(request.groupId, true);
     changeSharePartitions(live, request, this.#context(live, context));
     if (context.records.length === 0) this.#forget(request.groupId);
-    else this.#shareGroups.add(request.groupId);
+    else this.#schedule(live);
   }
 
   #checkShareLimit(): Failure | undefined {

@@ -83,7 +83,7 @@ export function changeSharePartitions(
 ): void {
   const { type, requestId, change, partitions } = request;
   const { groupId, members } = live.state;
-  if (change !== 'initialized' && members.size > 0) {
+  if (['reset', 'deleting', 'deleted'].includes(change) && members.size > 0) {
     const message = `Share group ${groupId} has ${members.size} members. Stop them first.`;
     context.replies.push({ type, requestId, response: failure('NON_EMPTY_GROUP', message) });
     return;
@@ -109,6 +109,10 @@ export function changeSharePartitions(
       reconcileGroup(live, context);
       break;
     }
+    case 'subscribe':
+    case 'subscribeFromStart':
+      subscribe(live, partitions, change === 'subscribeFromStart', context);
+      break;
     case 'reset':
       write(live, context, { ...rest, initialized: merged([...initialized, ...partitions]) });
       maybeBumpGroupEpoch(live, { type: 'partitionsInitialized' }, context);
@@ -122,6 +126,31 @@ export function changeSharePartitions(
       break;
   }
   context.replies.push({ type, requestId, response: { ok: true } });
+}
+
+function subscribe(
+  live: LiveGroup,
+  topics: readonly ShareGroupTopic[],
+  isFromStart: boolean,
+  context: ConsumerContext,
+): void {
+  const { initializing, initialized, deleting } = live.state.shared;
+  const all = [...initializing, ...initialized];
+  const added = without(topics, partitionsOf(all)).map((topic): InitializingTopic => {
+    const isLater = all.some((known) => known.topic === topic.topic);
+    return { ...topic, heardAtMs: isFromStart || isLater ? 0 : context.time.timestampMs };
+  });
+  if (added.length === 0) return;
+  const isCurrent = (known: ShareGroupTopic): boolean =>
+    !added.some(({ topic, topicId }) => topic === known.topic && topicId !== known.topicId);
+  write(live, context, {
+    initializing: [...initializing.filter(isCurrent), ...added],
+    initialized: initialized.filter(isCurrent),
+    deleting: deleting.filter((known) => !added.some(({ topic }) => topic === known.topic)),
+  });
+  // The new states get this epoch.
+  maybeBumpGroupEpoch(live, { type: 'partitionsInitialized' }, context);
+  reconcileGroup(live, context);
 }
 
 const nameOf = ({ topicId, topic }: ShareGroupTopic) => ({ topicId, topic });

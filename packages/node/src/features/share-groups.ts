@@ -3,6 +3,7 @@
 import { groupConfigOf, type BrokerConfig } from '@tidemark/config';
 import type { MetadataImage } from '@tidemark/controller';
 import {
+  BacklogLimits,
   DeadLetterWriter,
   InternalTopic,
   RecordInspector,
@@ -14,6 +15,7 @@ import {
   ShareStateCoordinator,
   ShareStateClient,
   shareStateTopicSettings,
+  shareSubscriptions,
   type CoordinatorLimits,
   type ShareGroupSettings,
   type SharePartitionsOptions,
@@ -27,6 +29,7 @@ import type { GroupServices } from './groups.ts';
 export interface ShareServices {
   /** The share partitions that this broker serves. */
   readonly sharePartitions: SharePartitions;
+  readonly backlogLimits: BacklogLimits;
   readonly shareMembers: ShareMemberVerifier;
   /** The stored states of all share partitions. */
   readonly shareStates: ShareStateClient;
@@ -71,7 +74,7 @@ export function shareFeatureSettings(config: BrokerConfig, limits: CoordinatorLi
 export function openShareGroups(
   context: FeatureContext,
   shares: ShareFeatureSettings,
-  { groups }: GroupServices,
+  { groups, offsetsTopic }: GroupServices,
 ): Feature<ShareServices> {
   const { calls, clock, codecs, config, internalProducer, log, metadata, onError, replicas } = context;
   const onFatal = context.fatalIn('a share group');
@@ -108,7 +111,24 @@ export function openShareGroups(
   });
   sharePartitions.follow();
   replicas.floors.add(sharePartitions.retention);
+  const backlogLimits = new BacklogLimits({
+    ...calls,
+    codecs,
+    replicas,
+    sharePartitions,
+    states: shareStates,
+    subscribe: shareSubscriptions({
+      ...calls,
+      groups,
+      ensureTopic: (timeoutMs) => offsetsTopic.ensure(timeoutMs),
+    }),
+    settings: (groupId) => shares.settings(metadata.image, groupId),
+    onError,
+    onFatal,
+  });
+  replicas.useBacklogAdmission(backlogLimits);
   metadata.onImage(() => {
+    backlogLimits.imageChanged();
     sharePartitions.settingsChanged();
     shareStateCoordinator.settingsChanged();
   });
@@ -126,8 +146,9 @@ export function openShareGroups(
     onError,
   });
   return {
-    services: { sharePartitions, shareMembers, shareStates, shareStateCoordinator },
+    services: { backlogLimits, sharePartitions, shareMembers, shareStates, shareStateCoordinator },
     close: async () => {
+      backlogLimits.close();
       await shareActivator.close();
       await sharePartitions.close();
       shareStates.close();

@@ -9,6 +9,7 @@ import {
 } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
+import { queueLimit, type QueueLimit } from './backlog-limit.ts';
 
 export interface QueueRow extends Omit<JobCounts, 'isUpperBound'> {
   readonly name: string;
@@ -49,12 +50,19 @@ async function queueNames(admin: Admin, onUnreachable: OnUnreachable): Promise<r
 export async function inspectQueue(
   admin: Admin,
   name: string,
-): Promise<QueueRow & { readonly deadLetterTopic: string | null; readonly workers: readonly JobWorker[] }> {
+): Promise<
+  QueueRow & {
+    readonly deadLetterTopic: string | null;
+    readonly maxBacklog: QueueLimit | null;
+    readonly workers: readonly JobWorker[];
+  }
+> {
   await requireQueue(admin, name);
   const [deadLetterTopic = null] = await admin.deadLetters.topics([name]);
   return {
     ...(await rowOf(admin, name)),
     deadLetterTopic,
+    maxBacklog: await queueLimit(admin, name),
     workers: await workersOf(admin, name),
   };
 }

@@ -2,7 +2,7 @@
 // stored, too, so that members keep their records when the leader changes. In Kafka, others get them at once.
 
 /** Why a record is not delivered again. Their positions are stored. */
-export const deadLetterReasons = ['rejected', 'deliveries exhausted', 'expired'] as const;
+export const deadLetterReasons = ['rejected', 'deliveries exhausted', 'expired', 'overflow'] as const;
 export type DeadLetterReason = (typeof deadLetterReasons)[number];
 
 export type StoredRecordState = 'available' | 'acknowledged' | 'archived';

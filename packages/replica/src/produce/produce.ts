@@ -36,6 +36,7 @@ import type {
 } from '../requests.ts';
 import type { TopicSettings } from '../topic-settings.ts';
 import type { AppendedRange } from './append-times.ts';
+import type { BacklogAdmission } from './backlog-admission.ts';
 import type { FirstSequenceValidator } from './first-sequence-validator.ts';
 import { type AdmittedJobs, type JobAdmission, JOB_ID_CLAIM_LOST } from './job-admission.ts';
 import { withoutRecords, type PartitionBatches } from './job-batches.ts';
@@ -108,6 +109,8 @@ export class ProducePath {
   jobAdmission: JobAdmission | undefined;
   /** Without it, all records are stored. */
   unroutable: UnroutableRecords | undefined;
+  /** Without it, backlogs have no limit. */
+  backlogAdmission: BacklogAdmission | undefined;
 
   constructor(
     find: (address: PartitionAddress) => Partition | Failure,
@@ -257,6 +260,7 @@ export class ProducePath {
       const attempt =
         this.#firstSequences.check(request.address, partition, valid.batches) ??
         jobs?.check() ??
+        this.backlogAdmission?.check(partition, sent, jobs?.duplicates) ??
         this.#append(partition, batches, production);
       return isFailure(attempt) ? reject(attempt) : attempt;
     };

@@ -194,7 +194,7 @@ const TOO_MANY = failure(
 );
 
 /** Moves the cursor to each record, and yields its index in the request. */
-function* recordIndexes(cursor: RecordCursor, { bytes, batches }: PartitionBatches): Iterable<number> {
+export function* recordIndexes(cursor: RecordCursor, { bytes, batches }: PartitionBatches): Iterable<number> {
   let index = 0;
   for (const { at, sizeBytes, partitionLeaderEpoch } of batches) {
     // A client can send any base offset, also one that a cursor rejects. The log replaces it anyway.

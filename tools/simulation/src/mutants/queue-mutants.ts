@@ -47,7 +47,7 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'a resend ignores the limit of the stored state',
-    file: 'queue/dist/share-partition.js',
+    file: 'queue/dist/redelivery-size.js',
     find: 'stored + added <= limit',
     replace: 'true',
     expected: ['share-state-too-large'],

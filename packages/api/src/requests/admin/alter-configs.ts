@@ -4,6 +4,7 @@ import {
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
+  RETENTION_GROUPS_CONFIG,
   ACCESS_MODE_CONFIG,
   UNROUTABLE_POLICY_CONFIG,
   UNROUTABLE_TOPIC_CONFIG,
@@ -23,6 +24,8 @@ import { callerAsOwner } from '../../access/owner-policy.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { submitToController, resultsInRequestOrder } from '../controller-submit.ts';
+import { authorizeRetentionGroups } from '../groups/retention-groups.ts';
+import { checkBacklogLimit, setsBacklogLimit } from './backlog-limit.ts';
 import { checkDeadLetterTopic } from './dead-letter-topic.ts';
 import { checkUnroutableTopic } from './unroutable-topic.ts';
 
@@ -69,6 +72,27 @@ function checked(resource: ConfigResourceOutput | null): ConfigResource | Failur
   }
 }
 
+/** The rules that the controller does not check. */
+function checkChanges(
+  context: NodeContext,
+  { caller }: ApiCall,
+  { type, name }: ConfigResource,
+  changes: AlterConfigsResourceOutput['changes'],
+): Failure | undefined {
+  if (type === 'group')
+    return (
+      checkDeadLetterTopic(context, caller, name, changes) ??
+      checkBacklogLimit(context.metadata.image, name, changes)
+    );
+  return (
+    checkUnroutableTopic(context, caller, name, unroutableTopicIn(changes)) ??
+    changes
+      .filter((change) => type === 'topic' && change.name === RETENTION_GROUPS_CONFIG)
+      .map(({ value }) => authorizeRetentionGroups(context, caller, name, value))
+      .find(isFailure)
+  );
+}
+
 export const alterConfigs = defineRequest({
   name: 'AlterConfigs',
   allow: onConfigs('alter-configs', (item: AlterConfigsResourceOutput) => item.resource),
@@ -77,6 +101,9 @@ export const alterConfigs = defineRequest({
     request: AlterConfigsRequestOutput,
     call: ApiCall,
   ): Promise<AlterConfigsResponse> {
+    const barrier = request.resources.some(({ changes }) => setsBacklogLimit(changes))
+      ? await context.metadata.readBarrier(context.config.get('controller.quorum.request.timeout.ms'))
+      : undefined;
     const wanted = request.resources.map(({ resource, changes, replace, expectedAbsent }) => {
       const known = checked(resource);
       if (isFailure(known)) return known;
@@ -85,9 +112,9 @@ export const alterConfigs = defineRequest({
         return failure('INVALID_REQUEST', `operation ${strange.operation} on ${strange.name} is unknown`);
       }
       const error =
-        known.type === 'group'
-          ? checkDeadLetterTopic(context, call.caller, known.name, changes)
-          : checkUnroutableTopic(context, call.caller, known.name, unroutableTopicIn(changes));
+        isFailure(barrier) && setsBacklogLimit(changes)
+          ? barrier
+          : checkChanges(context, call, known, changes);
       if (error !== undefined) return error;
       return {
         resource: known,
@@ -132,7 +159,7 @@ export const alterConfigs = defineRequest({
       (each, at) =>
         !request.validateOnly &&
         !isFailure(results[at]) &&
-        (restrictsDeliveries(each) || changesAdmission(context, each)),
+        (restrictsDeliveries(each) || setsBacklogLimit(each.changes) || changesAdmission(context, each)),
     );
     const unconfirmed = awaited.includes(true) ? await waitForBrokersToApply(context, call) : undefined;
     return {

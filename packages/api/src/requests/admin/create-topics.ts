@@ -1,7 +1,7 @@
 // AdminService.CreateTopics. Responds when this broker hosts its replicas of the new topics, so that the client can write to them with its
 // next request.
 
-import { UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
+import { RETENTION_GROUPS_CONFIG, UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import type { NewTopic } from '@tidemark/controller';
 import {
   isFailure,
@@ -25,6 +25,7 @@ import type { NodeContext } from '../../node-context.ts';
 import { countPartitionMutations } from '../../quotas/partition-mutations.ts';
 import { type ApiCall, defineRequest } from '../../request.ts';
 import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
+import { authorizeRetentionGroups } from '../groups/retention-groups.ts';
 import { withRequestTimeout } from '../request-timeout.ts';
 import { checkUnroutableTopic } from './unroutable-topic.ts';
 
@@ -56,7 +57,9 @@ export const createTopics = defineRequest({
   ): Promise<CreateTopicsResponse> {
     const rejected = request.topics.map(({ name, configs }): CreateTopicResult | undefined => {
       if (isInternalTopic(name)) return errorOf(context, name);
-      const denied = checkUnroutableTopic(context, call.caller, name, configs[UNROUTABLE_TOPIC_CONFIG]);
+      const denied =
+        checkUnroutableTopic(context, call.caller, name, configs[UNROUTABLE_TOPIC_CONFIG]) ??
+        authorizeRetentionGroups(context, call.caller, name, configs[RETENTION_GROUPS_CONFIG]);
       return denied && { name, error: failureDetail(denied) };
     });
     const topics = request.topics.filter((_, at) => rejected[at] === undefined);

@@ -3,6 +3,8 @@
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { failure, isFailure, type Failure } from '@tidemark/core';
+import { authorizationErrorMessage, withHint } from '../../access/authorization-messages.ts';
+import type { Caller } from '../../access/caller.ts';
 import type { NodeContext } from '../../node-context.ts';
 import type { ApiCall } from '../../request.ts';
 import { submitToController } from '../controller-submit.ts';
@@ -25,6 +27,28 @@ export function retainingTopics(image: MetadataImage, groupId: string): readonly
     indexes.set(image, (index = topics));
   }
   return index.get(groupId) ?? [];
+}
+
+/**
+ * The records of a topic count towards the backlog limits of the groups in `value`. So only a user who could join a group may add it, except to the
+ * topic of its own queue.
+ */
+export function authorizeRetentionGroups(
+  { authorizer, metadata }: NodeContext,
+  caller: Caller,
+  topic: string,
+  value: string | undefined,
+): Failure | undefined {
+  const exempt = [
+    topic,
+    ...retentionGroupsOf(metadata.image.topicConfigs(topic).get(RETENTION_GROUPS_CONFIG)),
+  ];
+  const denied = retentionGroupsOf(value).find(
+    (groupId) => !exempt.includes(groupId) && !authorizer.allows(caller, 'read', 'group', groupId),
+  );
+  if (denied === undefined) return undefined;
+  const message = `${RETENTION_GROUPS_CONFIG}: ${authorizationErrorMessage(caller, 'read', 'group', denied)}`;
+  return failure('GROUP_AUTHORIZATION_FAILED', withHint(message, authorizer, caller));
 }
 
 /** Removes a deleted group from all topics, which would otherwise keep their records until it starts again. */

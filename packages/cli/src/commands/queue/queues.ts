@@ -12,6 +12,7 @@ import { terminalSize, writeWithBackpressure, type CommandContext } from '../../
 import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
+import { formatQueueLimit } from './limit.ts';
 
 const countText = (row: QueueRow, state: JobState): string =>
   row.isUpperBound && row[state] > 0 && (state === 'waiting' || state === 'dead')
@@ -62,6 +63,7 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
         'rate limit',
         queue.rateLimit === null ? '-' : `${queue.rateLimit.max} per ${formatMs(queue.rateLimit.perMs)}`,
       ],
+      ['max backlog', queue.maxBacklog === null ? '-' : formatQueueLimit(queue.maxBacklog)],
       ['dead-letter topic', queue.deadLetterTopic ?? '-'],
       ['workers', queue.workers.length],
     ]),

@@ -1,0 +1,201 @@
+// Enforces the backlog limits of share groups in the partitions that this broker leads.
+//
+// Contract: a limit covers the topics that the group is bound to, and those that name it in `share.retention.groups`. Only the latter reject records,
+// so a user who may only read a topic cannot stop its producers. Create it after `SharePartitions.follow`, before the partitions are opened.
+
+import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import type { TopicImage } from '@tidemark/controller';
+import type { Failure, TopicId } from '@tidemark/core';
+import { requestKinds } from '@tidemark/quorum';
+import { RecordCursor } from '@tidemark/record';
+import {
+  brokerCalls,
+  recordIndexes,
+  type BacklogAdmission,
+  type BrokerCalls,
+  type CallContext,
+  type LeadershipListener,
+  type LeadingReplica,
+  type Partition,
+  type PartitionBatches,
+  type ReplicaManager,
+} from '@tidemark/replica';
+import type { ShareGroupSettings } from '../queue/index.ts';
+import type { RecordPredicate } from './backlog-indexer.ts';
+import { backlogReportCodec, type BacklogReport } from './backlog-report.ts';
+import { GroupBacklog } from './group-backlog.ts';
+import { countingRules, PartitionBacklog, type PartitionBacklogOptions } from './partition-backlog.ts';
+
+export interface BacklogLimitsOptions
+  extends
+    CallContext,
+    Pick<
+      PartitionBacklogOptions,
+      'codecs' | 'onError' | 'onFatal' | 'sharePartitions' | 'states' | 'subscribe'
+    > {
+  readonly replicas: Pick<ReplicaManager, 'followLeaderships'>;
+  readonly settings: (groupId: string) => ShareGroupSettings;
+}
+
+interface LimitedGroup {
+  readonly settings: ShareGroupSettings;
+  readonly topics: TopicImage[];
+}
+
+const EXCHANGE_TIMEOUT_MS = 500;
+
+export class BacklogLimits implements BacklogAdmission, LeadershipListener {
+  readonly #options: BacklogLimitsOptions;
+  readonly #calls: BrokerCalls<BacklogReport, BacklogReport>;
+  readonly #unfollow: () => void;
+  readonly #led = new Map<Partition, LeadingReplica>();
+  /** All groups with a limit, by ID and by topic. */
+  #limited = new Map<string, LimitedGroup>();
+  readonly #groupsOfTopics = new Map<TopicId, readonly string[]>();
+  /** The groups with a limit that have partitions here. */
+  readonly #backlogs = new Map<string, GroupBacklog>();
+  #sequence = 0;
+
+  constructor(options: BacklogLimitsOptions) {
+    this.#options = options;
+    this.#calls = brokerCalls(options, {
+      kind: requestKinds.backlogReports,
+      timeoutMs: EXCHANGE_TIMEOUT_MS,
+      request: backlogReportCodec,
+      response: () => backlogReportCodec,
+      handle: (report) => {
+        const backlog = this.#backlogs.get(report.groupId);
+        backlog?.receive(report);
+        return Promise.resolve(backlog?.report() ?? { ...report, partitions: [] });
+      },
+    });
+    this.imageChanged();
+    this.#unfollow = options.replicas.followLeaderships(this);
+  }
+
+  /** By group, for metrics. */
+  get backlogs(): ReadonlyMap<string, Pick<GroupBacklog, 'limit' | 'localSize' | 'overflowCount'>> {
+    return this.#backlogs;
+  }
+
+  check(partition: Partition, sent: PartitionBatches, dropped?: readonly number[]): Failure | undefined {
+    const groupIds = this.#groupsOfTopics.get(partition.topicId);
+    if (groupIds === undefined) return undefined;
+    // An error would tell the producer that a stored batch is not stored.
+    if (sent.batches.every((batch) => partition.log.producers.isDuplicate(batch))) return undefined;
+    const { isTransactional, producerId } = sent.batches[0]!;
+    for (const groupId of groupIds) {
+      const group = this.#backlogs.get(groupId);
+      const backlog = group?.led.get(partition);
+      if (backlog === undefined || group?.limit.overflow !== 'reject') continue;
+      const full = group.check(partition, isTransactional ? producerId : undefined);
+      if (full === undefined || !partition.settings.retentionGroups.includes(groupId)) continue;
+      const count = this.#countMatches(sent, new Set(dropped), backlog.matcher());
+      group.overflowCount += count;
+      if (count > 0) return full;
+    }
+    return undefined;
+  }
+
+  began(partition: Partition, leading: LeadingReplica): void {
+    const former = this.#led.get(partition);
+    if (former !== undefined) this.ended(partition, former);
+    this.#led.set(partition, leading);
+    this.#startCounting(partition);
+  }
+
+  ended(partition: Partition, leading: LeadingReplica): void {
+    if (this.#led.get(partition) !== leading) return;
+    this.#led.delete(partition);
+    for (const groupId of this.#groupsOfTopics.get(partition.topicId) ?? [])
+      this.#stopCounting(groupId, partition);
+  }
+
+  imageChanged(): void {
+    const before = this.#limited;
+    this.#findLimitedGroups();
+    for (const [groupId, backlog] of this.#backlogs) {
+      const group = this.#limited.get(groupId);
+      const isSame =
+        group !== undefined && countingRules(group.settings) === countingRules(before.get(groupId)!.settings);
+      if (isSame) backlog.configure(group.settings.backlogLimit!, group.topics);
+      for (const partition of backlog.led.keys()) {
+        const isCovered = this.#groupsOfTopics.get(partition.topicId)?.includes(groupId) === true;
+        if (!isSame || !isCovered) this.#stopCounting(groupId, partition);
+      }
+    }
+    if (this.#limited.size > 0) for (const partition of this.#led.keys()) this.#startCounting(partition);
+  }
+
+  close(): void {
+    this.#unfollow();
+    this.#led.clear();
+    for (const backlog of this.#backlogs.values()) backlog.close();
+    this.#backlogs.clear();
+  }
+
+  #findLimitedGroups(): void {
+    const { settings } = this.#options;
+    const image = this.#options.image();
+    this.#limited = new Map();
+    this.#groupsOfTopics.clear();
+    for (const topic of image.topics()) {
+      const groupIds = [...new Set(retentionGroupsOf(topic.configs.get(RETENTION_GROUPS_CONFIG)))].filter(
+        (groupId) => settings(groupId).backlogLimit !== undefined,
+      );
+      if (groupIds.length > 0) this.#groupsOfTopics.set(topic.id, groupIds);
+      for (const groupId of groupIds) {
+        const group = this.#limited.get(groupId) ?? { settings: settings(groupId), topics: [] };
+        group.topics.push(topic);
+        this.#limited.set(groupId, group);
+      }
+    }
+  }
+
+  #startCounting(partition: Partition): void {
+    for (const groupId of this.#groupsOfTopics.get(partition.topicId) ?? []) {
+      const group = this.#backlogs.get(groupId) ?? this.#createBacklog(groupId);
+      if (group.led.has(partition)) continue;
+      const { settings } = this.#limited.get(groupId)!;
+      group.add(
+        partition,
+        new PartitionBacklog({
+          ...this.#options,
+          groupId,
+          partition,
+          settings,
+          onAppended: (added) => group.appended(added),
+        }),
+      );
+    }
+  }
+
+  #stopCounting(groupId: string, partition: Partition): void {
+    const group = this.#backlogs.get(groupId);
+    group?.remove(partition);
+    if (group?.led.size !== 0) return;
+    group.close();
+    this.#backlogs.delete(groupId);
+  }
+
+  #createBacklog(groupId: string): GroupBacklog {
+    const { settings, topics } = this.#limited.get(groupId)!;
+    const options = {
+      ...this.#options,
+      groupId,
+      exchange: this.#calls.call,
+      nextSequence: () => ++this.#sequence,
+    };
+    const group = new GroupBacklog(options, settings.backlogLimit!);
+    group.configure(group.limit, topics);
+    this.#backlogs.set(groupId, group);
+    return group;
+  }
+
+  #countMatches(sent: PartitionBatches, dropped: ReadonlySet<number>, matches: RecordPredicate): number {
+    const cursor = new RecordCursor({ codecs: this.#options.codecs, checkCrcs: false });
+    let count = 0;
+    for (const index of recordIndexes(cursor, sent)) if (!dropped.has(index) && matches(cursor)) count += 1;
+    return count;
+  }
+}

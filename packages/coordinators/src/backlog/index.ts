@@ -1,0 +1,2 @@
+export { BacklogLimits } from './backlog-limits.ts';
+export { shareSubscriptions } from './share-subscriptions.ts';

@@ -1,0 +1,393 @@
+// Backlog limits on three brokers: how exact they are, and how they meet the other features of queues.
+import { expect } from 'chai';
+import {
+  connect,
+  Producer,
+  UnrecoverableError,
+  type MaxBacklog,
+  type Queue,
+  type Tidemark,
+} from '@tidemark/client';
+import { ClientFixture, failureOf } from './client-fixture.ts';
+
+const config = { 'delivery.timeout.ms': 1_500, 'request.timeout.ms': 1_000 };
+const FULL = /THROTTLING_QUOTA_EXCEEDED.*queue jobs is full/;
+const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, at) => from + at);
+
+/** The queue `jobs` with a limit. No worker has started. */
+class Bounded {
+  readonly fixture: ClientFixture;
+  readonly tidemark: Tidemark;
+  readonly queue: Queue<number>;
+  readonly producer: Producer;
+  readonly #partitions: number;
+
+  constructor(fixture: ClientFixture, partitions: number) {
+    const { brokers, clock, random, transport } = fixture.process('application').options;
+    this.fixture = fixture;
+    this.#partitions = partitions;
+    this.tidemark = connect(brokers, {
+      clock,
+      random,
+      transport,
+      sendTimeout: 1_500,
+      onError: () => undefined,
+    });
+    this.queue = this.tidemark.queue<number>('jobs', { partitions, backoff: ['1h'] });
+    this.producer = new Producer({ ...fixture.main.options, config });
+  }
+
+  /** Sends one job after the other, to the partitions in turn. Returns the accepted ones. */
+  async send(jobs: readonly number[]): Promise<number[]> {
+    const accepted: number[] = [];
+    for (const job of jobs) {
+      const outcome = await failureOf(this.producer.send(this.record(job)));
+      if (outcome === 'no error') accepted.push(job);
+      else expect(outcome).to.match(FULL);
+    }
+    return accepted;
+  }
+
+  record(job: number) {
+    return { topic: 'jobs', partition: job % this.#partitions, value: `${job}` };
+  }
+
+  async jobs(state: 'dead' | 'waiting'): Promise<number[]> {
+    await this.fixture.pause(1_000);
+    return (await this.queue.list(state, { limit: 10_000 }))
+      .map(({ data }) => data as number)
+      .sort((a, b) => a - b);
+  }
+
+  /** Starts a worker, and returns the jobs that it gets. */
+  work(outcome: () => unknown = () => undefined, concurrency = 1): number[] {
+    const seen: number[] = [];
+    this.queue.process(
+      ({ data }) => {
+        seen.push(data);
+        return outcome();
+      },
+      { concurrency },
+    );
+    return seen;
+  }
+
+  transactional(id = 'tx'): Producer {
+    return new Producer({ ...this.fixture.main.options, config: { ...config, 'transactional.id': id } });
+  }
+}
+
+const scenario =
+  (
+    limit: MaxBacklog,
+    partitions: number,
+    body: (bounded: Bounded, fixture: ClientFixture) => Promise<void>,
+  ) =>
+  (): Promise<void> =>
+    ClientFixture.run(async (fixture) => {
+      const bounded = new Bounded(fixture, partitions);
+      await bounded.queue.setMaxBacklog(limit);
+      await fixture.pause(1_000);
+      await body(bounded, fixture);
+    });
+
+const never = (): Promise<void> => new Promise(() => undefined);
+
+describe('a backlog limit', () => {
+  for (const [limit, sent, kept, dead] of [
+    [{ jobs: 2 }, [1, 2, 3, 4, 5], [1, 2], []],
+    [{ jobs: 2, overflow: 'dead-letter' }, [1, 2, 3, 4, 5], [4, 5], [1, 2, 3]],
+    [{ bytes: 10 }, [1000, 2000, 3e10, 4], [1000, 2000, 3e10], []],
+    [{ bytes: 10, overflow: 'dead-letter' }, [1000, 2000, 3e10], [3e10], [1000, 2000]],
+  ] as const) {
+    it(
+      `of ${JSON.stringify(limit)} keeps ${kept.join()} of ${sent.join()} in six partitions`,
+      scenario(limit, 6, async (q, fixture) => {
+        await q.send(sent);
+        expect([await q.jobs('waiting'), await q.jobs('dead')]).to.deep.equal([kept, dead]);
+        const seen = q.work();
+        await fixture.until(() => seen.length === kept.length);
+        expect(seen).to.have.members(kept);
+      }),
+    );
+  }
+
+  for (const [overflow, dead] of [
+    ['reject', []],
+    ['dead-letter', [1, 2]],
+  ] as const) {
+    it(
+      `with ${overflow} counts retrying jobs, but not active ones`,
+      scenario({ jobs: 2, overflow }, 1, async (q, fixture) => {
+        const failures: ((error: Error) => void)[] = [];
+        q.work(() => new Promise((_, reject) => failures.push(reject)), 2);
+        await q.send([1, 2]);
+        await fixture.until(() => failures.length === 2);
+        await q.queue.pause();
+        expect([await q.send([3, 4]), await q.jobs('dead')]).to.deep.equal([[3, 4], []]);
+        for (const fail of failures) fail(new Error('later'));
+        expect(await q.jobs('dead')).to.deep.equal(dead);
+        if (overflow === 'reject')
+          expect(await failureOf(q.queue.add(5))).to.contain('4 records are waiting');
+      }),
+    );
+  }
+
+  it(
+    'is rejected if it would have no effect or lose records',
+    scenario({ jobs: 2 }, 1, async (q, fixture) => {
+      const alter = (group: string, name: string, value: string) =>
+        failureOf(fixture.configureGroup(group, { [name]: value }));
+      expect(await alter('other', 'share.backlog.max.records', '1')).to.contain(
+        '--set share.retention.groups=other',
+      );
+      expect(await alter('jobs', 'share.backlog.overflow', 'dead-letter')).to.contain('would lose records');
+      await q.queue.setMaxBacklog({ jobs: 2, overflow: 'dead-letter' });
+      expect(await alter('jobs', 'errors.deadletterqueue.topic.name', '')).to.contain('would lose records');
+      expect(await failureOf(q.queue.setMaxBacklog({}))).to.contain('use for example');
+      expect(await alter('jobs', 'share.backlog.max.records', '-1')).to.equal('no error');
+    }),
+  );
+
+  it('needs metadata.version 2', () =>
+    ClientFixture.run(
+      async (fixture) => {
+        const altered = fixture.configureGroup('jobs', { 'share.backlog.max.bytes': '1' });
+        expect(await failureOf(altered)).to.contain('needs metadata.version 2');
+      },
+      { isLevel1: true },
+    ));
+
+  it('of an operator skips no job of a queue that has no settings yet', () =>
+    ClientFixture.run(async (fixture) => {
+      const q = new Bounded(fixture, 1);
+      await q.tidemark.queue('jobs', { partitions: 1 }).add(1);
+      await fixture.configureGroup('jobs', { 'share.backlog.max.records': '2' });
+      expect([await q.send([2, 3]), await q.jobs('waiting')]).to.deep.equal([[2], [1, 2]]);
+    }));
+});
+
+describe('a queue that rejects jobs', () => {
+  it(
+    'gives all its space to one partition',
+    scenario({ jobs: 20 }, 3, async (q) => {
+      expect(await q.send(range(0, 21).map((job) => 3 * job))).to.have.length(20);
+    }),
+  );
+
+  it(
+    'exceeds its limit by at most one request per broker',
+    scenario({ jobs: 12 }, 3, async (q, fixture) => {
+      const producers = range(0, 45).map(
+        () => new Producer({ ...fixture.main.options, config: { ...config, 'enable.idempotence': false } }),
+      );
+      await Promise.allSettled(producers.map((producer, job) => producer.send(q.record(job))));
+      expect((await q.jobs('waiting')).length).to.be.within(12, 14);
+    }),
+  );
+
+  it(
+    'gets pipelined batches above its limit once and in order',
+    scenario({ jobs: 2 }, 1, async (q, fixture) => {
+      const producer = new Producer({
+        ...fixture.main.options,
+        config: { 'batch.size': 120, 'max.request.size': 300 },
+      });
+      const sent = Promise.all(range(0, 100).map((job) => producer.send(q.record(job))));
+      expect((await q.jobs('waiting')).length).to.be.within(3, 30);
+      const seen = q.work();
+      await sent;
+      await fixture.until(() => seen.length >= 100);
+      expect(seen).to.deep.equal(range(0, 100));
+    }),
+  );
+
+  it(
+    'confirms the retry of the batch that has filled it',
+    scenario({ jobs: 1 }, 1, async (q, fixture) => {
+      const producer = new Producer({
+        ...fixture.process('sender').options,
+        config: { 'request.timeout.ms': 500 },
+      });
+      fixture.onCommitted((topic) => {
+        if (topic === 'jobs') fixture.isolate('sender');
+      });
+      const sent = producer.send(q.record(1));
+      await fixture.pause(3_000);
+      fixture.network.heal();
+      expect(await sent).to.include({ offset: 0, duplicate: true });
+    }),
+  );
+
+  it(
+    'reports duplicates while it is full, and reuses the space of cancelled, deleted and drained jobs',
+    scenario({ jobs: 2 }, 1, async (q, fixture) => {
+      for (const id of ['a', 'a', 'b']) await q.queue.add(1, { id });
+      expect(await q.queue.add(2, { id: 'b' })).to.deep.equal({ isDuplicate: true });
+      expect(await failureOf(q.queue.add(3, { id: 'c' }))).to.match(FULL);
+      await q.queue.cancel('b');
+      expect(await q.queue.add(3, { id: 'c' })).to.deep.equal({ isDuplicate: false });
+      await fixture.admin.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 1 }]);
+      expect(await q.send([4, 5])).to.deep.equal([4]);
+      await q.queue.drain();
+      expect(await q.send([6, 7, 8])).to.deep.equal([6, 7]);
+    }),
+  );
+
+  it(
+    'takes due jobs and dead letters, which were accepted before',
+    scenario({ jobs: 1 }, 1, async (q, fixture) => {
+      await q.queue.add(1, { delay: '1s' });
+      await q.queue.add(2);
+      expect(await failureOf(q.queue.add(3, { delay: '1s' }))).to.match(FULL);
+      const source = q.tidemark.queue('source', { deadLetterTopic: 'jobs' });
+      source.process(() => Promise.reject(new UnrecoverableError('no')));
+      await source.add(4);
+      await fixture.until(async () => (await q.jobs('waiting')).length === 3);
+      expect(await failureOf(q.queue.add(5))).to.contain('3 records are waiting');
+    }),
+  );
+
+  it(
+    'takes all of a transaction that it has begun, and frees the space of an aborted one',
+    scenario({ jobs: 2 }, 3, async (q) => {
+      const producer = q.transactional();
+      const run = (end: () => Promise<void>) =>
+        failureOf(
+          producer.transaction(async (transaction) => {
+            for (const job of range(0, 6)) await transaction.send(q.record(job));
+            await end();
+          }),
+        );
+      expect(
+        await run(async () => {
+          throw new Error(`accepted ${(await q.send([9])).length}`);
+        }),
+      ).to.contain('accepted 0');
+      expect(await run(() => Promise.resolve())).to.equal('no error');
+      expect(await q.jobs('waiting')).to.deep.equal(range(0, 6));
+      expect(await run(() => Promise.resolve())).to.match(FULL);
+    }),
+  );
+
+  it(
+    'delays a processor that adds to it, without dead letters',
+    scenario({ jobs: 1 }, 1, async (q, fixture) => {
+      await q.send([1]);
+      const orders = q.tidemark.topic<number>('orders');
+      await orders.send(2);
+      orders.process('mailer', ({ data, transaction }) => q.queue.add(data, { transaction }), {
+        attempts: 1,
+      });
+      await fixture.pause(8_000);
+      const seen = q.work();
+      await fixture.until(() => seen.includes(2));
+    }),
+  );
+
+  it(
+    'stays full through a failover and a restart, without counting finished jobs',
+    scenario({ jobs: 6 }, 3, async (q, fixture) => {
+      for (const job of range(0, 6)) await q.queue.add(job, { priority: job % 2 === 0 ? 1 : 9 });
+      const seen: number[] = q.work(() => (seen.length > 3 ? never() : undefined));
+      await fixture.until(() => seen.length === 4);
+      await q.queue.pause();
+      expect(await q.send(range(10, 15))).to.have.length(4);
+      const patient = new Producer(fixture.main.options);
+      let accepted = 0;
+      for (const job of range(20, 23)) void patient.send(q.record(job)).then(() => (accepted += 1));
+      fixture.hosts[0]!.end('kill');
+      await fixture.pause(4_000);
+      fixture.hosts[0]!.start();
+      await fixture.pause(1_000);
+      await fixture.restartBrokers();
+      await fixture.pause(6_000);
+      expect(accepted).to.equal(0);
+      const { waiting, retrying } = await q.queue.counts();
+      expect(await failureOf(q.queue.add(9))).to.contain(`${waiting + retrying} records are waiting`);
+      await q.queue.setMaxBacklog(null);
+      await fixture.until(() => accepted === 3);
+    }),
+  );
+
+  it(
+    'is empty after its topic was recreated, and unlimited after its group was deleted',
+    scenario({ jobs: 1 }, 1, async (q, fixture) => {
+      await q.send([1]);
+      await fixture.admin.deleteTopics(['jobs']);
+      await fixture.admin.createTopic({ name: 'jobs', configs: { 'share.retention.groups': 'jobs' } });
+      await fixture.pause(500);
+      expect(await q.send([2, 3])).to.deep.equal([2]);
+      await fixture.admin.deleteGroups(['jobs']);
+      expect(await q.send([4, 5])).to.deep.equal([4, 5]);
+      await fixture.pause(6_000);
+      expect((await fixture.admin.listGroups()).groups).to.deep.equal([]);
+    }),
+  );
+
+  it(
+    'counts and rejects only records that match its filter',
+    scenario({ jobs: 1 }, 1, async (q, fixture) => {
+      await q.send([1]);
+      await fixture.configureGroup('jobs', { 'share.filter.tags': 'paid' });
+      await q.queue.add(2, { headers: { TAGS: 'paid' } });
+      expect(await failureOf(q.queue.add(3, { headers: { TAGS: 'paid' } }))).to.match(FULL);
+      expect(await q.send([4])).to.deep.equal([4]);
+    }),
+  );
+});
+
+describe('a queue that dead-letters its oldest jobs', () => {
+  const overflow = 'dead-letter';
+
+  it(
+    'shrinks to exactly a lower limit, also across a restart',
+    scenario({ jobs: 5_000, overflow }, 3, async (q, fixture) => {
+      for (let at = 0; at < 1_500; at += 100)
+        await Promise.all(range(at, at + 100).map((job) => q.producer.send(q.record(job))));
+      await q.queue.setMaxBacklog({ jobs: 700, overflow });
+      expect(await q.jobs('waiting')).to.deep.equal(range(800, 1_500));
+      await q.queue.setMaxBacklog({ jobs: 100, overflow });
+      await fixture.restartBrokers();
+      await fixture.pause(5_000);
+      expect(await q.jobs('waiting')).to.deep.equal(range(1_400, 1_500));
+      expect(await q.jobs('dead')).to.deep.equal(range(0, 1_400));
+      expect((await q.queue.list('dead'))[0]!.lastError).to.contain('oldest in a full queue');
+    }),
+  );
+
+  it(
+    'keeps them until the transaction of newer ones is committed',
+    scenario({ jobs: 2, overflow }, 1, async (q, fixture) => {
+      await q.send([1, 2]);
+      const producer = q.transactional();
+      await failureOf(
+        producer.transaction(async (transaction) => {
+          for (const job of [3, 4]) await transaction.send(q.record(job));
+          await fixture.pause(500);
+          throw new Error('abort');
+        }),
+      );
+      expect(await q.jobs('dead')).to.deep.equal([]);
+      await producer.transaction((transaction) =>
+        Promise.all([5, 6, 7].map((job) => transaction.send(q.record(job)))),
+      );
+      expect([await q.jobs('dead'), await q.jobs('waiting')]).to.deep.equal([
+        [1, 2, 5],
+        [6, 7],
+      ]);
+    }),
+  );
+
+  it(
+    'runs or dead-letters each job of a key, never both',
+    scenario({ jobs: 5, overflow }, 3, async (q, fixture) => {
+      const seen = q.work(() => fixture.pause(100), 2);
+      for (const job of range(0, 150)) await q.queue.add(job, { key: `${job % 4}` });
+      await fixture.pause(2_000);
+      const dead = await q.jobs('dead');
+      expect([...seen, ...dead]).to.have.members(range(0, 150));
+      expect(Math.min(seen.length, dead.length)).to.be.above(5);
+    }),
+  );
+});
