@@ -1,4 +1,4 @@
-// Group settings and cron entries in `topic export` and `apply`.
+// Namespaces, group settings and cron entries in `topic export` and `apply`.
 import { expect } from 'chai';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
@@ -39,6 +39,38 @@ topics: [{ name: mails-dead }]`;
     expect(await run('topic export'))
       .to.include('share.retry.backoff.ms')
       .and.not.include('share.paused');
+  });
+
+  it('restores a namespace, whose defaults are no differences', async () => {
+    const file = `
+namespaces:
+  - name: shop
+    allowAnonymous: true
+    users: [ann, bob]
+    limits: { maxPartitions: 9 }
+    topicDefaults: { retention.ms: 3d }
+    groupDefaults: { share.delivery.count.limit: 7, share.order: key }
+topics: [{ name: shop.orders, configs: {} }]
+groups: [{ name: shop.mails, configs: { share.delivery.count.limit: 7, share.priority.enable: true } }]`;
+    expect(await apply(file)).to.include('+ topic shop.orders retention.ms=259200000');
+    const scoped = await run('topic export --namespace shop');
+    expect(scoped)
+      .to.include('name: mails')
+      .and.not.match(/shop|share\.order/);
+    expect(await apply(scoped, '-y --namespace shop')).to.deep.equal([]);
+    const exported = await run('topic export');
+    await run('namespace delete shop -y');
+    await apply(exported.replace('- name: shop\n', '$&  allowAnonymous: true\n'));
+    expect(await run('topic export')).to.equal(exported);
+    const changed = file.replace(', bob', '').replace('maxPartitions: 9', '').replace('limit: 7', 'limit: 8');
+    expect(await apply(changed)).to.deep.equal([
+      '- namespace shop limits maxPartitions: 9 -> (none)',
+      '~ namespace shop groupDefaults share.delivery.count.limit: 7 -> 8',
+      '+ group shop.mails share.delivery.count.limit: (default) -> 7',
+    ]);
+    expect(await apply(changed, '-y --prune')).to.deep.equal([
+      '- namespace shop user bob: loses its password and is locked',
+    ]);
   });
 
   it('restores cron entries with their bytes, and prunes only those of the named topics', async () => {

@@ -136,7 +136,7 @@ function declareManifest(host: ProgramHost, group: Command): void {
   setLazyAction(
     host,
     withClusterOptions(group.command('export'), ['yaml', 'json'])
-      .description('Write topics, group settings, cron entries, ACLs and quotas to a YAML file')
+      .description('Write namespaces, topics, settings, cron entries, ACLs and quotas to a file')
       .addArgument(new Argument('[topic...]', 'only these topics and their groups, without ACLs and quotas'))
       .option('-f, --file <path>', 'write to this file (default: standard output)'),
     async () => (await loadManifest()).exportManifest,
@@ -149,13 +149,16 @@ function declareManifest(host: ProgramHost, group: Command): void {
         '-f, --file <path>',
         'YAML or JSON file as written by `topic export`; - for standard input',
       )
-      .option('--prune', 'also remove cron entries, ACLs and quotas that the file does not list')
+      .option(
+        '--prune',
+        'also remove cron entries, namespace users, ACLs and quotas that the file does not list',
+      )
       .option('--dry-run', 'show the changes without applying them')
       .option('-y, --yes', 'skip the confirmation')
       .addHelpText(
         'after',
         `
-Topics and groups that the file does not name are never changed or deleted. The settings of a listed topic or group become exactly
+Namespaces, topics and groups that the file does not name are never changed or deleted. The settings of a listed one become exactly
 those in the file: a setting that the file does not list is reset to the cluster's value. Running the same file again changes nothing.`,
       ),
     async () => (await loadManifest()).applyManifest,

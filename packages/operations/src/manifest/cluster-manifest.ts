@@ -1,13 +1,21 @@
 // Reads a cluster as a manifest, to export it or to compare it with a file.
 import type { Admin } from '@tidemark/client';
 import { isInternalTopic, TidemarkError } from '@tidemark/core';
+import { grpcStatusOf } from '@tidemark/grpc';
 import { replicationFactorOf } from '../moves/reassignment-plan.ts';
 import { OperationError } from '../operation-error.ts';
 import { withoutTemporarySettings } from './config-plan.ts';
 import { formatCronTarget, toCronEntry, type CronEntry } from './cron-entry.ts';
 import type { ManifestChange } from './manifest-change.ts';
 import { planManifest, topicsNamedBy } from './manifest-plan.ts';
-import type { GroupManifest, Manifest, TopicManifest } from './manifest.ts';
+import {
+  configsOf,
+  type GroupManifest,
+  type Manifest,
+  type NamespaceManifest,
+  type TopicManifest,
+} from './manifest.ts';
+import { withNamespaceDefaults, withoutGroupDefaults } from './namespace-defaults.ts';
 
 const byName = (one: { readonly name: string }, other: { readonly name: string }): number =>
   one.name < other.name ? -1 : 1;
@@ -66,6 +74,29 @@ async function cronOf({ schedules }: Admin, topics: readonly TopicManifest[]): P
   return entries.sort((one, other) => (formatCronTarget(one) < formatCronTarget(other) ? -1 : 1));
 }
 
+async function namespacesOf(admin: Admin): Promise<readonly NamespaceManifest[]> {
+  return (await admin.namespaces.list())
+    .filter(({ deleting }) => !deleting)
+    .map(({ name, users, limits, topicDefaults, groupDefaults }) => ({
+      name,
+      users,
+      limits,
+      topicDefaults: configsOf('topic', topicDefaults, name),
+      groupDefaults: configsOf('group', groupDefaults, name),
+    }));
+}
+
+/** The user lacks the permission, or the brokers are too old. */
+const isUnreadable = (error: unknown): error is TidemarkError =>
+  error instanceof TidemarkError &&
+  (error.error === 'UNSUPPORTED_VERSION' ||
+    error.error.endsWith('AUTHORIZATION_FAILED') ||
+    grpcStatusOf(error) === 'UNIMPLEMENTED');
+
+function ignoreUnreadable(error: unknown): undefined {
+  if (!isUnreadable(error)) throw error;
+}
+
 const exported = <T extends GroupManifest>(each: T): T => ({
   ...each,
   configs: withoutTemporarySettings(each.configs),
@@ -89,25 +120,27 @@ export async function clusterManifest(
   const omit =
     (section: keyof Manifest) =>
     (error: unknown): undefined => {
-      const isOmitted =
-        error instanceof TidemarkError &&
-        (error.error === 'UNSUPPORTED_VERSION' || error.error.endsWith('AUTHORIZATION_FAILED'));
-      if (!isOmitted) throw error;
+      if (!isUnreadable(error)) throw error;
       onOmitted(section, error);
     };
   const cron = await cronOf(admin, topics).catch(omit('cron'));
   const configured = await admin.listConfiguredGroups().catch(omit('groups'));
   const groupIds = configured?.filter((name) => isWhole || names.includes(name));
   const { security } = admin;
+  const scope = admin.namespaces.current;
+  const isCluster = isWhole && scope === undefined;
+  const namespaces = await namespacesOf(admin).catch(isCluster ? omit('namespaces') : ignoreUnreadable);
+  const groups =
+    groupIds && withoutGroupDefaults(await settingsOf(admin, 'group', groupIds), namespaces, scope);
   return {
+    ...(isCluster && namespaces && { namespaces }),
     topics,
-    ...(groupIds && { groups: (await settingsOf(admin, 'group', groupIds)).map(exported) }),
+    ...(groups && { groups: groups.map(exported) }),
     ...(cron && { cron }),
-    ...(isWhole &&
-      admin.namespaces.current === undefined && {
-        acls: await security.describeAcls(),
-        quotas: await security.describeQuotas(),
-      }),
+    ...(isCluster && {
+      acls: await security.describeAcls(),
+      quotas: await security.describeQuotas(),
+    }),
   };
 }
 
@@ -118,18 +151,24 @@ export async function manifestChanges(
   { prune }: { readonly prune: boolean },
 ): Promise<readonly ManifestChange[]> {
   const { security } = admin;
-  if (admin.namespaces.current !== undefined && (wanted.acls ?? wanted.quotas) !== undefined) {
+  const scope = admin.namespaces.current;
+  if (scope !== undefined && (wanted.namespaces ?? wanted.acls ?? wanted.quotas) !== undefined) {
     throw new OperationError(
       { type: 'manifest-conflict' },
-      'nothing was changed: acls and quotas apply to the whole cluster; remove them, or apply them without a namespace',
+      'nothing was changed: namespaces, acls and quotas apply to the whole cluster; remove them, or apply them without a namespace',
     );
   }
   const topics = await topicsOf(admin, topicsNamedBy(wanted));
   // Reading cron entries needs leaders and the permission to read records.
   const scheduled = new Set(wanted.cron?.map(({ topic }) => topic));
+  const namespaces = await (wanted.namespaces
+    ? namespacesOf(admin)
+    : namespacesOf(admin).catch(ignoreUnreadable));
+  const groups = await settingsOf(admin, 'group', wanted.groups?.map(({ name }) => name) ?? []);
   const current: Manifest = {
+    namespaces: namespaces ?? [],
     topics,
-    groups: await settingsOf(admin, 'group', wanted.groups?.map(({ name }) => name) ?? []),
+    groups: withoutGroupDefaults(groups, namespaces, scope),
     ...(wanted.cron && {
       cron: await cronOf(
         admin,
@@ -139,7 +178,7 @@ export async function manifestChanges(
     ...(wanted.acls === undefined ? {} : { acls: await security.describeAcls() }),
     ...(wanted.quotas === undefined ? {} : { quotas: await security.describeQuotas() }),
   };
-  const { changes, conflicts } = planManifest(current, wanted, prune);
+  const { changes, conflicts } = planManifest(current, withNamespaceDefaults(current, wanted, scope), prune);
   if (conflicts.length > 0) {
     throw new OperationError({ type: 'manifest-conflict' }, `nothing was changed: ${conflicts.join('; ')}`);
   }

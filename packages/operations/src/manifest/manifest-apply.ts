@@ -18,6 +18,10 @@ export async function applyChanges(
 async function applyAction(admin: Admin, action: ManifestAction): Promise<void> {
   const { security } = admin;
   switch (action.type) {
+    case 'createNamespace':
+      return admin.namespaces.create(action.name, action.options);
+    case 'alterNamespace':
+      return admin.namespaces.alter(action.name, action.changes);
     case 'createTopic':
       await admin.createTopic(action.topic);
       return;

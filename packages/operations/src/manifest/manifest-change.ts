@@ -1,5 +1,12 @@
 // The steps of a plan.
-import type { AclEntry, ConfigAlteration, NewTopicSpec, QuotaDescription } from '@tidemark/client';
+import type {
+  AclEntry,
+  ConfigAlteration,
+  NamespaceChanges,
+  NewNamespace,
+  NewTopicSpec,
+  QuotaDescription,
+} from '@tidemark/client';
 import type { CronEntry } from './cron-entry.ts';
 
 /** One change in a plan. `remove` deletes an entry or resets a setting. */
@@ -12,6 +19,8 @@ export interface ManifestChange {
 }
 
 export type ManifestAction =
+  | { readonly type: 'createNamespace'; readonly name: string; readonly options: NewNamespace }
+  | { readonly type: 'alterNamespace'; readonly name: string; readonly changes: NamespaceChanges }
   | { readonly type: 'createTopic'; readonly topic: NewTopicSpec }
   | { readonly type: 'addPartitions'; readonly name: string; readonly totalCount: number }
   | { readonly type: 'alterConfigs'; readonly alteration: ConfigAlteration }

@@ -25,6 +25,11 @@ export function textOf(value: unknown, where: string, canBeEmpty = false): strin
   throw invalidInputError(`${where} is missing or not a string`);
 }
 
+export function flagOf(value: unknown, where: string): boolean {
+  if (value === undefined || typeof value === 'boolean') return value ?? false;
+  throw invalidInputError(`${where} must be true or false`);
+}
+
 function requireUnique(names: readonly string[], where: string): void {
   const seen = new Set<string>();
   for (const name of names) {

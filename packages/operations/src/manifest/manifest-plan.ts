@@ -8,6 +8,7 @@ import { formatCronTarget } from './cron-entry.ts';
 import { cronChanges } from './cron-plan.ts';
 import type { ManifestChange } from './manifest-change.ts';
 import { formatQuotaTarget, type Manifest, type TopicManifest } from './manifest.ts';
+import { namespaceChanges } from './namespace-plan.ts';
 
 export interface ManifestPlan {
   readonly changes: readonly ManifestChange[];
@@ -21,13 +22,15 @@ export const topicsNamedBy = ({ topics, cron = [] }: Manifest): ReadonlySet<stri
 
 /**
  * `current` must contain the existing topics and groups that `wanted` names. With `prune`, its cron entries, ACLs and quotas that are not
- * in the file are removed. Topics are created first, because settings can name them. Cron entries write records, so they follow the settings.
+ * in the file are removed. Topics precede the settings that name them. Cron entries write records, so they follow the settings.
  */
 export function planManifest(current: Manifest, wanted: Manifest, prune: boolean): ManifestPlan {
   const conflicts = missingTargets(current, wanted);
   const topics = new Map(current.topics.map((topic) => [topic.name, topic]));
   const groups = new Map(current.groups?.map(({ name, configs }) => [name, configs]));
+  const namespaces = new Map(current.namespaces?.map((namespace) => [namespace.name, namespace]));
   const changes = [
+    ...(wanted.namespaces ?? []).flatMap((each) => namespaceChanges(namespaces.get(each.name), each, prune)),
     ...inCreationOrder(wanted.topics.filter(({ name }) => !topics.has(name))).map(creation),
     ...wanted.topics.flatMap((topic) => {
       const now = topics.get(topic.name);

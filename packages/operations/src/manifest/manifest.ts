@@ -1,11 +1,11 @@
-// The manifest, a YAML document with topics, group settings, cron entries, ACLs and quotas. The whole document is
+// The manifest, a YAML document with namespaces, topics, group settings, cron entries, ACLs and quotas. The whole document is
 // validated before anything is changed. Unknown fields are errors, because a misspelled one would otherwise be ignored.
-import type { AclEntry, QuotaDescription } from '@tidemark/client';
+import type { AclEntry, NamespaceLimits, QuotaDescription } from '@tidemark/client';
 import { formatSetting, groupConfigs, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
 import { invalidInputError } from '../operation-error.ts';
 import { checkAcl } from './acl-entry.ts';
 import { formatCronTarget, parseCronEntry, type CronEntry } from './cron-entry.ts';
-import { fieldsOf, sectionOf, textOf, type Fields } from './manifest-fields.ts';
+import { fieldsOf, flagOf, listOf, sectionOf, textOf, type Fields } from './manifest-fields.ts';
 
 export interface TopicManifest {
   readonly name: string;
@@ -22,7 +22,21 @@ export interface GroupManifest {
   readonly configs?: Readonly<Record<string, string>>;
 }
 
+/** Absent fields of an existing namespace are not changed. */
+export interface NamespaceManifest {
+  readonly name: string;
+  /** Only their names. Passwords are never in a manifest. */
+  readonly users?: readonly string[];
+  readonly limits?: NamespaceLimits;
+  readonly topicDefaults?: Readonly<Record<string, string>>;
+  readonly groupDefaults?: Readonly<Record<string, string>>;
+  /** These two apply to the creation, as in `admin.namespaces.create`. They are not exported. */
+  readonly adopt?: boolean;
+  readonly allowAnonymous?: boolean;
+}
+
 export interface Manifest {
+  readonly namespaces?: readonly NamespaceManifest[];
   readonly topics: readonly TopicManifest[];
   readonly groups?: readonly GroupManifest[];
   /** If absent, this file does not manage cron entries. */
@@ -36,6 +50,13 @@ export interface Manifest {
 /** The file is read into memory as a whole. The limit allows about 100,000 topics. */
 export const MAX_MANIFEST_BYTES = 16 * 1024 * 1024;
 
+const LIMITS: readonly (keyof NamespaceLimits)[] = [
+  'maxPartitions',
+  'maxStorageBytes',
+  'producerByteRate',
+  'consumerByteRate',
+  'maxConnections',
+];
 const ACL_DEFAULTS = { patternType: 'literal', host: '*', permission: 'allow' } as const;
 const ACL_FIELDS = [
   'resourceType',
@@ -59,14 +80,46 @@ export async function parseManifest(text: string, source: string): Promise<Manif
     }
     throw error;
   }
-  const root = fieldsOf(value, source, ['topics', 'groups', 'cron', 'acls', 'quotas']);
+  const root = fieldsOf(value, source, ['namespaces', 'topics', 'groups', 'cron', 'acls', 'quotas']);
   return {
+    ...sectionOf(root, 'namespaces', namespaceOf, ({ name }) => name),
     topics: [],
     ...sectionOf(root, 'topics', topicOf, ({ name }) => name),
     ...sectionOf(root, 'groups', groupOf, ({ name }) => name),
     ...sectionOf(root, 'cron', parseCronEntry, formatCronTarget),
     ...sectionOf(root, 'acls', aclOf),
     ...sectionOf(root, 'quotas', quotaOf, formatQuotaTarget),
+  };
+}
+
+function namespaceOf(value: unknown, index: number): NamespaceManifest {
+  const where = `namespaces[${index}]`;
+  const fields = fieldsOf(value, where, [
+    'name',
+    'users',
+    'limits',
+    'topicDefaults',
+    'groupDefaults',
+    'adopt',
+    'allowAnonymous',
+  ]);
+  const { name, users, limits, topicDefaults, groupDefaults, adopt, allowAnonymous } = fields;
+  const given = fieldsOf(limits ?? {}, `${where}.limits`, LIMITS);
+  const counts = LIMITS.flatMap((limit) => Object.entries(countOf(given, limit, `${where}.limits`)));
+  return {
+    name: textOf(name, `${where}.name`),
+    ...(users !== undefined && {
+      users: listOf(users, `${where}.users`).map((user, at) => textOf(user, `${where}.users[${at}]`)),
+    }),
+    ...(limits !== undefined && { limits: Object.fromEntries(counts) }),
+    ...(topicDefaults !== undefined && {
+      topicDefaults: configsOf('topic', topicDefaults, `${where}.topicDefaults`),
+    }),
+    ...(groupDefaults !== undefined && {
+      groupDefaults: configsOf('group', groupDefaults, `${where}.groupDefaults`),
+    }),
+    adopt: flagOf(adopt, `${where}.adopt`),
+    allowAnonymous: flagOf(allowAnonymous, `${where}.allowAnonymous`),
   };
 }
 
@@ -91,7 +144,11 @@ function topicOf(value: unknown, index: number): TopicManifest {
   };
 }
 
-function configsOf(type: 'group' | 'topic', value: unknown, where: string): Readonly<Record<string, string>> {
+export function configsOf(
+  type: 'group' | 'topic',
+  value: unknown,
+  where: string,
+): Readonly<Record<string, string>> {
   return Object.fromEntries(
     Object.entries(fieldsOf(value ?? {}, where)).map(([name, setting]) => {
       const isScalar = ['string', 'number', 'boolean'].includes(typeof setting);
@@ -151,11 +208,7 @@ function quotaOf(value: unknown, index: number): QuotaDescription {
   };
 }
 
-function countOf(
-  fields: Fields,
-  name: 'partitions' | 'replicas',
-  where: string,
-): Readonly<Record<string, number>> {
+function countOf(fields: Fields, name: string, where: string): Readonly<Record<string, number>> {
   const value = fields[name];
   if (value === undefined) return {};
   if (typeof value === 'number' && Number.isSafeInteger(value) && value > 0) return { [name]: value };
