@@ -137,6 +137,24 @@ describe('a namespace', () => {
       ).to.include('must not be in a namespace');
     }));
 
+  it('keeps the target for unroutable records inside, and bounds its queues by a default', () =>
+    ClientFixture.run(async (fixture) => {
+      const { admin, tidemark } = await createShop(fixture, {
+        groupDefaults: { 'share.backlog.max.records': '1' },
+      });
+      await admin.createTopic({ name: 'rest' });
+      await admin.createTopic({ name: 'a', configs: { 'unroutable.topic.name': 'rest' } });
+      await fixture.admin.createTopic({ name: 'rest' });
+      expect(
+        await failureOf(fixture.configureTopic('shop.a', { 'unroutable.topic.name': 'rest' })),
+      ).to.include('must be in namespace shop');
+      const queue = tidemark.queue<number>('jobs', { partitions: 1 });
+      await queue.add(1);
+      void failureOf(queue.add(2));
+      await fixture.pause(2_000);
+      expect(await queue.counts()).to.include({ waiting: 1 });
+    }));
+
   it('needs metadata.version 2', () =>
     ClientFixture.run(
       async (fixture) => {
