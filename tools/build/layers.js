@@ -104,6 +104,7 @@ export const layers = {
       'config',
       'codec',
       'record',
+      'filter',
       'raft',
       'messages',
       'controller',

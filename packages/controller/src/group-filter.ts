@@ -1,7 +1,7 @@
-// Checks the filters of share groups when they are changed, so that a group never has an invalid one.
+// The filter settings of a group. They are checked when they change, so that a group never has an invalid filter.
 
 import { SELECTOR_SETTING, TAGS_SETTING, type ConfigOverrides, type ConfigProblem } from '@tidemark/config';
-import { parseSelector, parseTags } from '@tidemark/filter';
+import { parseSelector, parseTags, type RecordFilter } from '@tidemark/filter';
 
 const parsers = [
   [SELECTOR_SETTING, parseSelector, 'Use the syntax of JMS selectors.'],
@@ -17,6 +17,16 @@ export function checkGroupFilter(overrides: ConfigOverrides): readonly ConfigPro
     const cause = `has an ${withinSentence(parsed.message)}`;
     return [{ name, value, source, cause, remedy }];
   });
+}
+
+/** Undefined if all records match. */
+export function parseGroupFilter(settings: {
+  get(name: typeof SELECTOR_SETTING | typeof TAGS_SETTING): string | undefined;
+}): RecordFilter | undefined {
+  const selector = settings.get(SELECTOR_SETTING) ?? '';
+  const parsed = selector === '' ? parseTags(settings.get(TAGS_SETTING) ?? '') : parseSelector(selector);
+  // If this version accepts less than the one that checked the filter, too many records are better than lost ones.
+  return parsed.ok ? parsed.filter : undefined;
 }
 
 const withinSentence = (message: string): string =>

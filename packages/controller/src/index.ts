@@ -92,3 +92,4 @@ export {
   type ScramCredential,
   type ScramName,
 } from './access.ts';
+export { parseGroupFilter } from './group-filter.ts';

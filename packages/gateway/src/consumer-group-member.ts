@@ -1,7 +1,7 @@
 // A member of a consumer group for a client. Before the group moves a partition to another member, it waits for the acknowledgements of the
 // records that the client has.
 
-import { withTimeout } from '@tidemark/async';
+import { PeriodicTask, withTimeout } from '@tidemark/async';
 import { Consumer, CommitFailed, type ConsumerRecord, type TopicPartition } from '@tidemark/client';
 import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import type { ConsumeAcknowledgeOutput } from '@tidemark/messages';
@@ -18,6 +18,8 @@ type Record = ConsumerRecord<Uint8Array, Uint8Array>;
 
 /** The consumer has a longer timeout than the client, so that the client gets a precise error. */
 const LATER_MS = 10_000;
+/** The interval at which the position is committed while no record matches the group's bindings. */
+const FILTERED_COMMIT_MS = 1_000;
 
 export class ConsumerGroupMember implements GroupMember {
   readonly #options: MemberOptions;
@@ -25,6 +27,7 @@ export class ConsumerGroupMember implements GroupMember {
   readonly #delivered = new DeliveredRecords();
   readonly #leaving = new AbortController();
   readonly #timer: DeadlineTimer;
+  readonly #filteredCommits: PeriodicTask;
   readonly #delivering: Promise<void>;
   #committing: Promise<void> | undefined;
   #lastId = 0;
@@ -53,6 +56,12 @@ export class ConsumerGroupMember implements GroupMember {
       onRevoked: (partitions) => this.#revoked(partitions),
       onLost: (partitions) => this.#removed(partitions),
     });
+    this.#filteredCommits = new PeriodicTask(
+      connection.clock,
+      FILTERED_COMMIT_MS,
+      () => this.#commitFiltered(),
+      options.onFatal,
+    );
     const { signal } = this.#leaving;
     const records = this.#consumer.records({ signal });
     const read = async (): Promise<Record | undefined> =>
@@ -74,6 +83,7 @@ export class ConsumerGroupMember implements GroupMember {
     const { credit } = this.#options;
     this.#leaving.abort();
     this.#timer.cancel();
+    void this.#filteredCommits.close();
     credit.close();
     await this.#delivering;
     await this.#committed();
@@ -120,6 +130,16 @@ export class ConsumerGroupMember implements GroupMember {
       outbox.error(thrown, idsOf(failed));
     }
     outbox.acknowledged(idsOf(finished.filter((each) => !failed.includes(each))));
+  }
+
+  async #commitFiltered(): Promise<void> {
+    const offsets = this.#consumer.filteredOffsets();
+    try {
+      if (offsets.length > 0) await this.#consumer.commit(offsets);
+    } catch (thrown) {
+      // No acknowledgement depends on this commit, and the next interval repeats it.
+      if (!(thrown instanceof TidemarkError)) throw thrown;
+    }
   }
 
   /** Resolves when all finished records are committed, or after a timeout. */

@@ -2,7 +2,7 @@
 
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
-import { Consumer, stringDeserializer } from '@tidemark/client';
+import { Admin, Consumer, stringDeserializer } from '@tidemark/client';
 import { errorTable } from '@tidemark/core';
 import { rangeAssignor, assignorMembers, type GroupId, type MemberId } from '@tidemark/group';
 import { adminService, clusterService } from '@tidemark/grpc';
@@ -362,6 +362,26 @@ describe('consumer groups over the Kafka protocol', () => {
     const has = ({ memberEpoch, assignment }: ResponseOf<typeof messages.consumerGroupHeartbeat>) => ({
       epoch: memberEpoch,
       partitions: assignment?.topicPartitions.flatMap(({ partitions }) => partitions),
+    });
+
+    it('keeps consumers of both protocols out of a filtered group', async () => {
+      const classic = await member(9, 'bound');
+      await classic.join();
+      await classic.sync();
+      const admin = new Admin({ brokers: [`127.0.0.1:${broker.port}`] });
+      await admin
+        .alterConfigs([
+          {
+            resource: { type: 'group', name: 'bound' },
+            changes: { 'share.filter.tags': 'eu', 'share.auto.offset.reset': 'earliest' },
+          },
+        ])
+        .finally(() => admin.close());
+      expect(await classic.heartbeat()).to.equal('REBALANCE_IN_PROGRESS');
+      expect((await classic.join()).errorCode).to.equal(errorTable.INCONSISTENT_GROUP_PROTOCOL.code);
+      const { errorCode, errorMessage } = await beat(await connect(), 'bound', 0, { memberId: 'a' });
+      expect(errorCode).to.equal(INVALID_REQUEST.code);
+      expect(errorMessage).to.include('use a share consumer');
     });
 
     it('moves partitions to a new member without waiting for a heartbeat interval', async () => {

@@ -69,6 +69,10 @@ export interface FetchPartitionResponse {
   readonly parts: readonly Uint8Array[];
   readonly sizeBytes: number;
   readonly records?: readonly FetchedRecordData[];
+  /** Only with `records`: the offset for the next fetch. */
+  readonly nextOffset?: number;
+  /** Records that do not match the reader's bindings or filter were removed. */
+  readonly filtered?: boolean;
   readonly currentLeader?: LeaderHintData;
   readonly positionId: number;
   /** Only for readers of committed data. */

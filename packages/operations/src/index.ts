@@ -29,6 +29,8 @@ export {
   topicLags,
   groupOverview,
   inspectGroup,
+  lagPrecision,
+  type LagPrecision,
   type GroupPartitionRow,
   type GroupStatus,
   type TopicLag,

@@ -158,15 +158,36 @@ export function toEmptyBatch(batch: Uint8Array): Uint8Array {
   });
 }
 
+/**
+ * A copy of a complete batch with decompressed records, for a `RecordCursor` that does not check CRCs: the copy keeps the CRC of the original.
+ * Fails with CORRUPT_MESSAGE.
+ */
+export function inflateBatch(
+  batch: Uint8Array,
+  rules: Pick<CompactionRules, 'codecs' | 'inflated'>,
+): { readonly ok: true; readonly bytes: Uint8Array } | Failure {
+  const walk = new Walk(batch, rules);
+  const fault = walk.inflate();
+  if (fault !== undefined) return fault;
+  const bytes = withRecords(batch, walk.records);
+  writeInt16(bytes, batchField.attributes, walk.header.attributes & ~COMPRESSION_MASK);
+  return { ok: true, bytes };
+}
+
+function withRecords(batch: Uint8Array, records: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(BATCH_HEADER_BYTES + records.length);
+  bytes.set(byteView(batch, 0, BATCH_HEADER_BYTES));
+  bytes.set(records, BATCH_HEADER_BYTES);
+  writeInt32(bytes, batchField.batchLength, bytes.length - BATCH_OVERHEAD_BYTES);
+  return bytes;
+}
+
 function withHeader(
   batch: Uint8Array,
   records: Uint8Array,
   fields: Pick<BatchHeader, 'attributes' | 'baseTimestamp' | 'maxTimestamp' | 'recordCount'>,
 ): Uint8Array {
-  const bytes = new Uint8Array(BATCH_HEADER_BYTES + records.length);
-  bytes.set(byteView(batch, 0, BATCH_HEADER_BYTES));
-  bytes.set(records, BATCH_HEADER_BYTES);
-  writeInt32(bytes, batchField.batchLength, bytes.length - BATCH_OVERHEAD_BYTES);
+  const bytes = withRecords(batch, records);
   writeInt16(bytes, batchField.attributes, fields.attributes);
   writeInt64(bytes, batchField.baseTimestamp, fields.baseTimestamp);
   writeInt64(bytes, batchField.maxTimestamp, fields.maxTimestamp);
@@ -228,8 +249,8 @@ class Walk {
     this.records = byteView(batch, BATCH_HEADER_BYTES, this.header.sizeBytes - BATCH_HEADER_BYTES);
   }
 
-  run(visit: (record: CompactedRecord, at: number, end: number) => void): Failure | undefined {
-    const { header, frame } = this;
+  inflate(): Failure | undefined {
+    const { header } = this;
     const compression = compressionFromCode(header.attributes & COMPRESSION_MASK);
     if (compression === undefined) return this.#reject('its compression is unknown');
     const given = this.#rules.inflated;
@@ -242,7 +263,13 @@ class Walk {
       if (!inflated.ok) return this.#reject(inflated.message);
       this.records = byteView(inflated.bytes, 0, inflated.bytes.length);
     }
-    const { records } = this;
+    return undefined;
+  }
+
+  run(visit: (record: CompactedRecord, at: number, end: number) => void): Failure | undefined {
+    const fault = this.inflate();
+    if (fault !== undefined) return fault;
+    const { header, frame, records } = this;
     const record = { bytes: records, offset: 0, keyAt: 0, keyLength: -1, isTombstone: false };
     let at = 0;
     for (let left = header.recordCount; left > 0; left--) {

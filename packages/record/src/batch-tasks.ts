@@ -1,7 +1,7 @@
 // The work on one batch that can run on another thread. Contract: arguments and results are plain data. The batch is not modified. The `bytes`
 // of a result have their own buffer, which may be transferred.
 
-import { compactBatch, type CompactionRules } from './batch-compaction.ts';
+import { compactBatch, inflateBatch, type CompactionRules } from './batch-compaction.ts';
 import { batchKeys } from './batch-keys.ts';
 import type { Codecs } from './compression-type.ts';
 import { checkRecords } from './records-check.ts';
@@ -14,6 +14,7 @@ interface Selection extends Omit<CompactionRules, 'codecs' | 'isKept'> {
 const tasks = {
   check: checkRecords,
   keys: (batch: Uint8Array, _options: undefined, codecs: Codecs) => batchKeys(batch, codecs),
+  inflate: (batch: Uint8Array, _options: undefined, codecs: Codecs) => inflateBatch(batch, { codecs }),
   compact(batch: Uint8Array, { kept, ...rules }: Selection, codecs: Codecs) {
     let index = 0;
     return compactBatch(batch, { ...rules, codecs, isKept: () => kept[index++] === 1 });

@@ -34,6 +34,7 @@ export {
   compactBatch,
   toEmptyBatch,
   forEachRecord,
+  inflateBatch,
   withoutHeaders,
   type CompactedBatch,
   type CompactedRecord,

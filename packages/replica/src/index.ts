@@ -1,3 +1,4 @@
+export type { BatchTrimmer, RecordSelector } from './fetch/batch-trimmer.ts';
 export * from './fetch/fetch-purgatory.ts';
 export { fetchSizeBytes } from './fetch/fetch.ts';
 export * from './fetch/fetch-session.ts';

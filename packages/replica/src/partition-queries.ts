@@ -10,6 +10,7 @@ import {
   partitionName,
   TidemarkError,
 } from '@tidemark/core';
+import type { GroupRoutes } from './fetch/group-selectors.ts';
 import type { Partition } from './partition.ts';
 import type { LeadingReplica } from './replication/leading-replica.ts';
 import type {
@@ -46,12 +47,13 @@ function asFailure(cause: unknown): Failure {
 export async function listOffset(
   partition: Partition | Failure,
   request: ListOffsetsPartition,
+  routes: GroupRoutes,
 ): Promise<ListOffsetsOutcome> {
   const nothing = { offset: -1, timestampMs: -1, leaderEpoch: -1 };
   if (isFailure(partition)) return { ...request.address, ...nothing, failure: partition };
   const error = partition.checkLeader(request.currentLeaderEpoch);
   if (error !== undefined) return { ...named(partition), ...nothing, failure: error };
-  const { query } = request;
+  const { query, groupId } = request;
   // An isolated leader does not know what others have committed since. An outdated end offset would look like data loss.
   const isolation = query.kind === 'start' ? undefined : partition.isolation;
   if (isolation !== undefined) return { ...named(partition), ...nothing, failure: isolation };
@@ -63,6 +65,11 @@ export async function listOffset(
   const { log, highWatermark, leaderEpoch } = partition;
   const endOffset =
     request.isolationLevel === 'read_committed' ? log.lastStableOffset(highWatermark) : highWatermark;
+  const route = groupId === undefined ? undefined : routes.stored(partition, groupId);
+  if (route !== undefined) {
+    const offset = Math.max(log.logStartOffset, Math.min(route.startOffset, endOffset));
+    return { ...named(partition), offset, timestampMs: -1, leaderEpoch, isBound: true };
+  }
   switch (query.kind) {
     case 'start':
       return { ...named(partition), offset: log.logStartOffset, timestampMs: -1, leaderEpoch };

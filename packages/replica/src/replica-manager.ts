@@ -17,9 +17,12 @@ import {
 } from '@tidemark/core';
 import { isCausedByFullDisk } from '@tidemark/log';
 import { METADATA_TOPIC } from '@tidemark/quorum';
+import { BatchTrimmer } from './fetch/batch-trimmer.ts';
 import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
 import { FetchPath, type PendingFetch } from './fetch/fetch.ts';
+import { FilteredReader } from './fetch/filtered-reader.ts';
+import { GroupSelectors, type GroupRoutes } from './fetch/group-selectors.ts';
 import { HostedPartitions, type LogOpenFailure } from './hosted-partitions.ts';
 import { IsolationMonitor } from './isolation-monitor.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
@@ -86,10 +89,11 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #quotas = { leader: new ReplicationQuota(), follower: new ReplicationQuota() };
   readonly #purgatory: FetchPurgatory;
   readonly #offline: OfflineReplicas;
-  readonly #joins: TransactionVerifications;
+  readonly #joins = new TransactionVerifications();
   readonly #firstSequences: FirstSequenceValidator;
   readonly #produce: ProducePath;
   readonly #fetch: FetchPath;
+  readonly #reader: FilteredReader;
   readonly #tasks: PeriodicTask[] = [];
   readonly #isolation = new IsolationMonitor(() => this.#options.isIsolated());
   #unfollow: () => void = () => undefined;
@@ -101,6 +105,10 @@ export class ReplicaManager implements TransactionPartitions {
   readonly unroutable: UnroutableRecords;
   /** What retention, compaction and DeleteRecords must keep. */
   readonly floors: RetentionFloors;
+  /** No group has stored bindings yet. */
+  readonly routes: GroupRoutes = { stored: () => undefined, isBound: () => false };
+  readonly groupSelectors = new GroupSelectors(() => this.image, this.routes);
+  readonly trimmer: BatchTrimmer;
 
   constructor(options: ReplicaManagerOptions) {
     const { self, brokerEpoch, clock, limits, replication, onError } = options;
@@ -177,14 +185,10 @@ export class ReplicaManager implements TransactionPartitions {
     });
     const find = (address: PartitionAddress): Partition | Failure => this.#hosted.find(address);
     this.floors = new RetentionFloors({ clock, find, image: () => this.image });
-    this.requestBudget = new ByteBudget(
-      limits.maxRequestBytes,
-      limits.maxQueuedForMemory,
-      limits.maxRequestBytes,
-    );
+    const { maxRequestBytes } = limits;
+    this.requestBudget = new ByteBudget(maxRequestBytes, limits.maxQueuedForMemory, maxRequestBytes);
     this.responseBudget = new ByteBudget(limits.maxResponseBytes, limits.maxQueuedForMemory);
     this.#purgatory = new FetchPurgatory(clock, limits.maxWaitingFetches);
-    this.#joins = new TransactionVerifications();
     this.#firstSequences = new FirstSequenceValidator(clock, () => this.image);
     this.#leaderships.follow({
       began: ({ log }) => log.producers.boundForgotten(this.image.nextProducerId),
@@ -202,12 +206,16 @@ export class ReplicaManager implements TransactionPartitions {
       options.batchWorker && new ValidationQueue(clock, options.batchWorker),
     );
     this.unroutable = this.#produce.unroutable = this.#newUnroutableRecords();
+    this.trimmer = new BatchTrimmer(clock, options.codecs, options.batchWorker);
+    this.#reader = new FilteredReader(this.groupSelectors, this.trimmer);
     this.#fetch = new FetchPath(
       find,
       this.#purgatory,
       this.responseBudget,
       limits.maxFetchBytes,
       options.readBarrier,
+      this.#reader,
+      clock,
     );
   }
 
@@ -334,11 +342,14 @@ export class ReplicaManager implements TransactionPartitions {
       this.responseBudget,
       this.#options.limits.maxPartitionsPerStream,
       this.#options.readBarrier,
+      this.#reader,
     );
   }
 
   listOffsets(requests: readonly ListOffsetsPartition[]): Promise<readonly ListOffsetsOutcome[]> {
-    return Promise.all(requests.map((each) => listOffset(this.#hosted.find(each.address), each)));
+    return Promise.all(
+      requests.map((each) => listOffset(this.#hosted.find(each.address), each, this.routes)),
+    );
   }
 
   offsetForLeaderEpoch(requests: readonly EpochEndPartition[]): readonly EpochEndOutcome[] {

@@ -14,6 +14,7 @@ import type {
 } from '@tidemark/core';
 import type { AbortedTransaction } from '@tidemark/log';
 import type { HeaderRule } from '@tidemark/record';
+import type { RecordSelector } from './fetch/batch-trimmer.ts';
 import type { ProduceStage } from './replica-observer.ts';
 
 /** A partition by topic name, topic id, or both. If both are given they must match. Results contain as much as is known, also
@@ -99,7 +100,23 @@ export interface FetchPartition {
   readonly maxBytes: number;
 }
 
+/** Counts filtering against the reader's quotas. */
+export interface ScanMeter {
+  /** `removedBytes` were read, but are not sent. */
+  charge(workedMs: number, removedBytes: number): void;
+  /** How long the reader must wait before its next read, in ms. */
+  readonly waitMs: number;
+}
+
+export interface ReaderFilter {
+  /** The reader's own bindings. Without them, the bindings and filter settings of `groupId` apply. */
+  readonly bindings: RecordSelector | undefined;
+  readonly groupId: string;
+  readonly meter: ScanMeter;
+}
+
 export interface FetchRequest {
+  readonly filter?: ReaderFilter | undefined;
   readonly maxWaitMs: number;
   /** With `read_committed` only bytes below the last stable offset count. */
   readonly minBytes: number;
@@ -123,6 +140,8 @@ export interface FetchOutcome extends PartitionAddress {
   /** Complete consecutive batches as stored. The first one may begin before the requested offset. */
   readonly parts: readonly Uint8Array[];
   readonly sizeBytes: number;
+  /** Only if `parts` were trimmed to the records that match the reader's filter: their size before that. */
+  readonly scannedBytes?: number;
   /** The offset for the next fetch. */
   readonly nextOffset: Offset;
 }
@@ -143,12 +162,16 @@ export interface ListOffsetsPartition {
   readonly address: PartitionAddress;
   readonly currentLeaderEpoch: LeaderEpoch | undefined;
   readonly query: OffsetQuery;
+  /** If this group is bound to the topic, the offset of its first binding replaces the query. */
+  readonly groupId?: string | undefined;
   /** With `read_committed` the partition ends at the last stable offset. Default: `read_uncommitted`. */
   readonly isolationLevel?: IsolationLevel | undefined;
 }
 
 export interface ListOffsetsOutcome extends PartitionAddress {
   readonly failure?: Failure;
+  /** `offset` is that of the group's first binding. */
+  readonly isBound?: boolean;
   /** -1 when no record is at or after the timestamp. */
   readonly offset: number;
   readonly timestampMs: TimestampMs;

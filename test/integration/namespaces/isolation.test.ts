@@ -38,7 +38,10 @@ function firstResponse({ client }: TestCaller, method: MethodSchema, request: ob
     call.on('data', resolve).on('error', ({ message }) => resolve(message));
     call.write(request);
     if (!method.requestStream) call.end();
-  }).finally(() => call.cancel());
+  }).finally(() => {
+    // HTTP/2 servers close a connection that resets too many streams.
+    if (method.responseStream) call.cancel();
+  });
 }
 
 describe('isolation of namespaces', function () {

@@ -25,6 +25,7 @@ class Shown {
   readonly offsetSums: GroupRow[] = [];
   readonly lags: GroupRow[] = [];
   readonly lagSums: GroupRow[] = [];
+  readonly upperBounds: GroupRow[] = [];
   readonly members: GroupRow[] = [];
   readonly states: GroupRow[] = [];
   /** Number of groups in each state, including omitted groups. */
@@ -89,6 +90,11 @@ const families = (
     shown.lagSums,
   ],
   [
+    'tidemark_group_lag_is_upper_bound',
+    'The group has bindings or a filter, so its lag includes records that may not match. The value is always 1.',
+    shown.upperBounds,
+  ],
+  [
     'tidemark_groups',
     'Number of groups that this broker coordinates, by state.',
     [...shown.byState].map(([state, value]) => ({ labels: `state="${state}"`, value })),
@@ -130,7 +136,7 @@ async function collect(context: BrokerContext): Promise<Shown> {
       // Negative offsets stand for the start or the end of the partition.
       at === undefined || at.offset < 0 ? [] : [{ topic, partition, offset: at.offset }],
     );
-    show(shown, group, committed, ends);
+    show(shown, group, committed, ends, context.replicas.groupSelectors.isFiltered(group.groupId));
     sinceYield += cost;
     if (sinceYield < PARTITIONS_PER_YIELD) continue;
     sinceYield = 0;
@@ -152,9 +158,11 @@ function show(
   { groupId, state, memberCount }: ListedGroup,
   committed: readonly CommittedPartition[],
   ends: ReadonlyMap<string, number>,
+  isFiltered: boolean,
 ): void {
   const group = `consumergroup="${escapeLabelValue(groupId)}"`;
   shown.members.push({ labels: group, value: memberCount });
+  if (isFiltered) shown.upperBounds.push({ labels: group, value: 1 });
   shown.states.push({ labels: `${group},state="${state}"`, value: 1 });
   const sums = new Map<string, { offset: number; lag: number | undefined }>();
   for (const { topic, partition, offset } of committed) {

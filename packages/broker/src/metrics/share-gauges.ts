@@ -39,7 +39,7 @@ export function addShareGauges(add: AddGauge, context: NodeContext): void {
   );
   add(
     'tidemark_queue_jobs',
-    'Number of jobs of a share group in the partitions that this broker leads: waiting, delayed, active, retrying, or dead and neither resent nor discarded. While a new leader still reads a large backlog, waiting and dead can be too high.',
+    'Number of jobs of a share group in the partitions that this broker leads: waiting, delayed, active, retrying, or dead and neither resent nor discarded. While a new leader still reads a large backlog, waiting and dead can be too high. With bindings or a filter, waiting is an upper bound.',
     ['group', 'state'],
     async () =>
       [...(await context.jobs.metrics.byGroup())].flatMap(([group, jobs]) =>

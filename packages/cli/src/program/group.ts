@@ -50,7 +50,7 @@ export function declareGroupCommands(host: ProgramHost, program: Command): void 
         'after',
         `
 LAG is the number of records after the committed offset, or all records of the partition if nothing is committed. All partitions of
-subscribed topics count, including those without a member.`,
+subscribed topics count, including those without a member. With bindings or a filter, LAG is an upper bound, such as <=120.`,
       ),
     async () => (await load()).describeGroup,
   );

@@ -98,6 +98,8 @@ export interface GroupInfo {
   readonly generation: number;
   /** The epoch of the last assignment in groups of type `consumer` and `share`; otherwise 0. */
   readonly assignmentEpoch: number;
+  /** Only present if the group has bindings or a filter. A lag that is computed from its offsets is then an upper bound. */
+  readonly isFiltered?: true;
   readonly coordinatorId: number;
   /** `host:port`. */
   readonly coordinator: string;
@@ -112,6 +114,8 @@ export interface ShareGroupOffset extends TopicPartition {
   readonly startOffset: number;
   /** The number of records that the group has not finished. -1 if unknown. */
   readonly lag: number;
+  /** Only present if `lag` includes records that may not match the group's bindings or filter. */
+  readonly isUpperBound?: true;
   readonly error?: TidemarkError | undefined;
 }
 

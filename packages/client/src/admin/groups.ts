@@ -138,11 +138,12 @@ export class GroupCalls {
       calls.call(groupService.DescribeShareGroupOffsets, () => ({ groupId }), options),
     );
     throwFromDetail(response.error);
-    return response.offsets.map(({ topic, partition, startOffset, lag, error }) => ({
+    return response.offsets.map(({ topic, partition, startOffset, lag, lagIsUpperBound, error }) => ({
       topic,
       partition,
       startOffset,
       lag,
+      ...(lagIsUpperBound ? { isUpperBound: true } : {}),
       error: error === null ? undefined : errorFromDetail(error),
     }));
   }
@@ -236,6 +237,7 @@ function groupInfo(group: GroupDescriptionOutput, coordinator: Coordinator | und
     groupId,
     type,
     assignmentEpoch: group.assignmentEpoch,
+    ...(group.filtered ? { isFiltered: true } : {}),
     state,
     stateTimestampMs,
     protocolType,

@@ -56,7 +56,8 @@ const newRound = (): Round => ({ records: [], writes: [], notes: [], sizeBytes: 
 const MAX_ROUND_RECORDS = 500;
 /** Limits the delay of results and rebalances. */
 const MAX_ROUND_MS = 1_000;
-const POLL_MS = 60_000;
+/** Also the interval at which the position is committed while no record matches the group's bindings. */
+const POLL_MS = 1_000;
 /** The time for the commits of a round, after which the worker loses its partitions. */
 const MAX_COMMIT_MS = 300_000;
 /** Errors of a commit that one of its records has caused, and that will occur again. */
@@ -93,6 +94,7 @@ export class TopicProcessor<T> implements WorkerLoop {
   #round: Promise<void> = Promise.resolve();
   #running: TopicEvent<T> | undefined;
   #isSubscribed = false;
+  #filteredDueMs = 0;
   #lastPollError: unknown;
 
   constructor(clients: SharedClients, options: TopicProcessorOptions<T>) {
@@ -120,7 +122,6 @@ export class TopicProcessor<T> implements WorkerLoop {
     await Promise.all([this.#options.setUp(), this.#setUpDeadLetters()]);
     while (!closing.aborted) {
       const records = await this.#poll(closing);
-      if (records.length === 0) continue;
       this.#round = this.#process(records, closing);
       await this.#round;
     }
@@ -202,6 +203,7 @@ export class TopicProcessor<T> implements WorkerLoop {
         round = newRound();
       }
       await this.#commit(round);
+      if (!closing.aborted) await this.#commitFiltered();
     } catch (error) {
       this.#consumer.seekToCommitted();
       if (error instanceof TidemarkError && RECORD_ERRORS.has(error.error)) this.#rejected(round, error);
@@ -325,6 +327,13 @@ export class TopicProcessor<T> implements WorkerLoop {
     for (const { partition, offset } of offsets.values()) {
       if ((this.#failures.get(partition)?.offset ?? Infinity) < offset) this.#failures.delete(partition);
     }
+  }
+
+  async #commitFiltered(): Promise<void> {
+    const nowMs = this.#clients.clock.monotonicMs();
+    if (nowMs < this.#filteredDueMs) return;
+    this.#filteredDueMs = nowMs + POLL_MS;
+    await this.#write([], this.#consumer.filteredOffsets());
   }
 
   async #write(writes: readonly BufferedWrite[], offsets: readonly OffsetToCommit[]): Promise<void> {

@@ -3,9 +3,11 @@
 // by the application are thrown, and the partition waits.
 import { abortReason } from '@tidemark/async';
 import { partitionName, TidemarkError } from '@tidemark/core';
+import type { Binding } from '../binding.ts';
 import { newConsumerMetrics, type ConsumerMetrics } from '../fetch/consumer-metrics.ts';
 import { ConsumerPartition } from '../fetch/consumer-partition.ts';
 import { warnOfDeletion, type UnreadDeletion } from '../fetch/deleted-records.ts';
+import { fetchFilterOf } from '../fetch/fetch-filter.ts';
 import { Fetcher } from '../fetch/fetcher.ts';
 import { warnOfTruncation, type ResumedTruncation } from '../fetch/log-truncation.ts';
 import { warnOfPartitionError } from '../fetch/partition-errors.ts';
@@ -56,8 +58,13 @@ export interface ConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientO
    * `auto.offset.reset=none`, an error is thrown instead. Default: emits a process warning.
    */
   readonly onDeletion?: ((deletion: UnreadDeletion) => void) | undefined;
-  /** Same as `group.id` in `config`. */
+  /** Same as `group.id` in `config`. The consumer gets only the records that match the group's bindings and filter settings. */
   readonly groupId?: string | undefined;
+  /**
+   * For a consumer without a group: brokers send only the records that match one of these bindings, and none if the list is empty. Nothing is
+   * stored. Reading fails with INVALID_REQUEST for an invalid binding, and with UNSUPPORTED_VERSION if a broker is too old. Default: all records.
+   */
+  readonly bindings?: readonly Binding[] | undefined;
   /**
    * Receives errors that no call can throw: failed automatic commits, and partition errors during `run`. Default: emits a process warning
    * for partition errors and ignores the others.
@@ -94,8 +101,8 @@ export interface ReadOptions {
 
 export interface ReadBatchesOptions extends ReadOptions {
   /**
-   * Also returns batches without records for the application: transaction markers and aborted batches. They show how far the consumer has
-   * read. Default: false.
+   * Also returns batches without records for the application: transaction markers, and aborted or filtered batches. They show how far the
+   * consumer has read. Default: false.
    */
   readonly withEmpty?: boolean | undefined;
 }
@@ -130,6 +137,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
   /** Throws INVALID_CONFIG for an invalid address or setting. */
   constructor(options: ConsumerOptions<K, V>) {
     this.#settings = consumerSettings(options.config, options.groupId);
+    const filter = fetchFilterOf(this.#settings.group?.groupId, options.bindings);
     this.#wiring = createWiring(options);
     this.#onError = options.onError ?? ((): void => undefined);
     const { clock, random, connections, metadata } = this.#wiring;
@@ -145,6 +153,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       calls: this.#calls,
       metrics: this.#metrics,
       readerId: options.readerId,
+      filter,
       committed: group === undefined ? undefined : (at) => this.#group!.find(at),
       onGroupStart: (partition) => this.#group?.began(partition),
       onUpdate: () => this.#reads.wakeReaders(),
@@ -235,6 +244,14 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
     const group = this.#requireGroup();
     for (const { offset, ...at } of offsets ?? []) checkPosition(at, offset);
     await group.commit(offsets, options);
+  }
+
+  /**
+   * For applications that commit explicit offsets: the positions in partitions where all delivered records are committed, and the group's
+   * bindings or filter have skipped later ones. Commit them periodically, so that the lag does not grow while no record matches.
+   */
+  filteredOffsets(): readonly OffsetToCommit[] {
+    return this.#requireGroup().filteredOffsets();
   }
 
   /** Like `commit`, but does not wait. Commits take effect in call order. Errors go to `onError`. */

@@ -90,6 +90,8 @@ export class ConsumerPartition {
   deliveredEnd = -1;
   /** Id of the topic that the position belongs to. Empty until the group assigns the partition or it is first fetched. */
   topicId = '';
+  /** The leader removes records that do not match the bindings or the filter. */
+  isFiltered = false;
   highWatermark = -1;
   logStartOffset = -1;
   readonly #chunks: FetchedChunk[] = [];

@@ -12,6 +12,9 @@ import type {
 import type { CallStream, Connection } from '../connection/transport.ts';
 import { wireIsolationLevel } from '../metadata/offset-lookup.ts';
 
+/** Selects the records that brokers send. */
+export type FetchFilter = Pick<FetchStreamRequest, 'groupId' | 'inlineBindings'>;
+
 export interface FetchConnectionOptions {
   readonly brokerId: number;
   readonly channel: Connection;
@@ -26,6 +29,7 @@ export interface FetchConnectionOptions {
   readonly isolationLevel: IsolationLevel;
   /** See `ConsumerOptions.readerId`. */
   readonly readerId: string | undefined;
+  readonly filter: FetchFilter | undefined;
   readonly onResult: (result: FetchPartitionResultOutput) => void;
   /** Called after each message, including empty ones, when its results were handled. */
   readonly onHeard: () => void;
@@ -103,10 +107,10 @@ export class FetchConnection {
   }
 
   #send(): void {
-    const { maxMessageBytes, minBytes, maxWaitMs, isolationLevel, readerId } = this.#options;
+    const { maxMessageBytes, minBytes, maxWaitMs, isolationLevel, readerId, filter } = this.#options;
     // The first message must contain a partition.
     if (this.#stream === undefined && this.#add.size === 0) return;
-    const first = { maxBytes: maxMessageBytes, minBytes, maxWaitMs, readerId };
+    const first = { maxBytes: maxMessageBytes, minBytes, maxWaitMs, readerId, ...filter };
     const limits = this.#stream === undefined ? first : {};
     const stream = (this.#stream ??= this.#open());
     const creditBytes = Math.max(0, this.#owedBytes);

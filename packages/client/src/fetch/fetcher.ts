@@ -11,6 +11,7 @@ import {
   batchLastOffset,
   batchLeaderEpoch,
   batchMagic,
+  batchRecordCount,
   batchSizeBytes,
   BATCH_HEADER_BYTES,
   BATCH_MAGIC,
@@ -26,7 +27,8 @@ import type { ConsumerSettings } from '../settings/consumer-settings.ts';
 import type { ConsumerMetrics } from './consumer-metrics.ts';
 import type { ConsumerPartition } from './consumer-partition.ts';
 import type { UnreadDeletion } from './deleted-records.ts';
-import { FetchConnection } from './fetch-connection.ts';
+import { FetchConnection, type FetchFilter } from './fetch-connection.ts';
+import { checkFiltered } from './fetch-filter.ts';
 import type { ResumedTruncation } from './log-truncation.ts';
 import { PartitionErrors, isTopicLevelError } from './partition-errors.ts';
 import { PositionManager, type CommittedOffsetLookup } from './position-manager.ts';
@@ -42,6 +44,7 @@ export interface FetcherOptions {
   readonly metrics: ConsumerMetrics;
   /** See `ConsumerOptions.readerId`. */
   readonly readerId?: string | undefined;
+  readonly filter?: FetchFilter | undefined;
   /** Looks up the group's committed offsets. Undefined without a group. */
   readonly committed?: CommittedOffsetLookup | undefined;
   /** Called when a group starts reading the partition at its position. */
@@ -66,7 +69,7 @@ export interface FetchedBatch {
   readonly bytes: Uint8Array;
   /** The application's position before the batch was taken. */
   readonly fromOffset: number;
-  /** The batch has no records for the application: it is a transaction marker, or its transaction was aborted. */
+  /** The batch has no records for the application: it is empty or a transaction marker, or its transaction was aborted. */
   readonly isSkipped: boolean;
 }
 
@@ -247,7 +250,7 @@ export class Fetcher {
       if (lastOffset < fromOffset) continue;
       partition.position = lastOffset + 1;
       partition.takenEpoch = batchLeaderEpoch(bytes, at);
-      const isSkipped = isAborted || batchIsControl(bytes, at);
+      const isSkipped = isAborted || batchIsControl(bytes, at) || batchRecordCount(bytes, at) === 0;
       if (isSkipped && !withSkipped) continue;
       this.#options.metrics.batchesConsumed += 1;
       this.#options.metrics.bytesConsumed += sizeBytes;
@@ -407,7 +410,7 @@ export class Fetcher {
   #connection({ id: brokerId, address }: Leader): FetchConnection {
     const known = this.#connections.get(brokerId);
     if (known !== undefined) return known;
-    const { settings, connections, clock, metadata, readerId } = this.#options;
+    const { settings, connections, clock, metadata, readerId, filter } = this.#options;
     const window = this.#window(brokerId);
     const connection = new FetchConnection({
       brokerId,
@@ -424,6 +427,7 @@ export class Fetcher {
       maxWaitMs: settings.maxWaitMs,
       isolationLevel: settings.isolationLevel,
       readerId,
+      filter,
       onResult: (result) => this.#pushed(connection, result),
       onHeard: () => this.#heard(connection),
       onSilent: () => metadata.doubt(brokerId),
@@ -452,7 +456,8 @@ export class Fetcher {
       connection.grantCredit(batches.length);
       return;
     }
-    const failed = failureFromDetail(result.error);
+    const failed =
+      failureFromDetail(result.error) ?? checkFiltered(this.#options.filter, result, connection.brokerId);
     if (failed !== undefined) {
       const hint = result.currentLeader;
       connection.grantCredit(batches.length);
@@ -473,6 +478,7 @@ export class Fetcher {
     partition.highWatermark = result.highWatermark;
     partition.logStartOffset = result.logStartOffset;
     if (batches.length === 0) return;
+    partition.isFiltered = result.filtered;
     const window = this.#window(connection.brokerId);
     window.arrived(batches.length);
     const isCommitted = this.#options.settings.isolationLevel === 'read_committed';

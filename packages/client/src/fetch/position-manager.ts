@@ -5,12 +5,7 @@ import { logService } from '@tidemark/grpc';
 import type { OffsetForLeaderEpochResultOutput } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import {
-  lookUpOffsets,
-  type FoundOffset,
-  type LookupSpec,
-  type OffsetSpec,
-} from '../metadata/offset-lookup.ts';
+import { lookUpOffsets, type LookupSpec, type OffsetSpec } from '../metadata/offset-lookup.ts';
 import type { ConsumerSettings } from '../settings/consumer-settings.ts';
 import type { ConsumerPartition } from './consumer-partition.ts';
 import type { UnreadDeletion } from './deleted-records.ts';
@@ -174,12 +169,23 @@ export class PositionManager {
     partition.busy = true;
     try {
       const target = { topic, partition: partition.partition };
-      const lookUp = (spec: LookupSpec): Promise<FoundOffset[]> =>
-        lookUpOffsets(calls, [{ ...target, spec }], settings.requestTimeoutMs, settings.isolationLevel);
+      const groupId = partition.isGroupStart ? settings.group?.groupId : undefined;
+      const lookUp = (spec: LookupSpec) =>
+        lookUpOffsets(
+          calls,
+          [{ ...target, spec }],
+          settings.requestTimeoutMs,
+          settings.isolationLevel,
+          groupId,
+        );
       let [found] = await lookUp(wanted);
       // There is no record after the timestamp yet. The next one will be at the end.
       if (found!.offset < 0) [found] = await lookUp('end');
       if (partition.generation !== generation) return;
+      if (partition.isGroupStart && found!.isBound !== true && this.#resetTo() === undefined) {
+        this.reset(partition);
+        return;
+      }
       partition.position = found!.offset;
       partition.epoch = found!.leaderEpoch;
       if (partition.isGroupStart) this.#options.onGroupStart(partition);
@@ -190,7 +196,7 @@ export class PositionManager {
     }
   }
 
-  /** Starts at the group's committed offset. Without one, starts at the beginning of a new partition, or as `auto.offset.reset` says. */
+  /** Starts at the group's committed offset. Without one: at its first binding, at the beginning of a new partition, or as `auto.offset.reset` says. */
   async #findCommitted(partition: ConsumerPartition, committed: CommittedOffsetLookup): Promise<void> {
     const { generation } = partition;
     partition.busy = true;
@@ -200,9 +206,9 @@ export class PositionManager {
       if (found === undefined) {
         partition.busy = false;
         const { topicId } = partition;
-        if (partition.isNew && this.#resetTo() !== undefined) this.#options.moveTo(partition, 'start');
-        else this.reset(partition);
-        partition.isGroupStart = !partition.needsSeek;
+        // Also with `none`, because the leader knows whether the group is bound.
+        this.#options.moveTo(partition, partition.isNew ? 'start' : (this.#resetTo() ?? 'start'));
+        partition.isGroupStart = true;
         // If the topic is recreated before the position is found, the position does not apply to the new topic.
         partition.topicId = topicId;
         return;

@@ -308,6 +308,10 @@ export class ConsumerGroup implements AssignmentHandler, Committer {
     }
   }
 
+  filteredOffsets(): readonly OffsetToCommit[] {
+    return this.#positions.filtered();
+  }
+
   /** See `TransactionalOffsets.add`. */
   commitInTransaction(
     producer: TransactionalProducer,

@@ -211,6 +211,7 @@ export class ConsumerMembership implements GroupMembership {
       groupId: settings.groupId,
       memberId: this.#memberId,
       memberEpoch: epoch,
+      supportsFilters: true,
       takesOver: settings.instanceId !== undefined,
       groupInstanceId: settings.instanceId ?? '',
       clientId: settings.clientId,

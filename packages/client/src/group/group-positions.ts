@@ -65,6 +65,15 @@ export class GroupPositions {
     });
   }
 
+  /** Positions that are ahead of the last commit only because of filtered records. */
+  filtered(): OffsetToCommit[] {
+    return this.all(() => false).filter((each) => {
+      const { isFiltered, withheld, deliveredEnd } = this.#options.fetcher.partition(each)!;
+      const last = this.#last(each) ?? -1;
+      return isFiltered && !withheld && deliveredEnd <= last && last < each.offset;
+    });
+  }
+
   #last(at: TopicPartition): number | undefined {
     return this.#options.commits.last(at, this.topicId(at));
   }

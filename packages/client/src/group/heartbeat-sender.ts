@@ -51,6 +51,7 @@ export class HeartbeatSender {
       generationId: identity.generation,
       memberId: identity.memberId,
       groupInstanceId: settings.instanceId ?? '',
+      supportsFilters: true,
     };
     const timeoutMs = Math.min(settings.requestTimeoutMs, Math.ceil(settings.sessionTimeoutMs / 3));
     try {

@@ -57,6 +57,7 @@ export class JoinRound {
       rebalanceTimeoutMs: maxPollIntervalMs,
       protocolType: CONSUMER_PROTOCOL_TYPE,
       protocols: protocols.map(({ name, metadata }) => ({ name, metadata })),
+      supportsFilters: true,
       reason,
     });
     for (;;) {

@@ -56,13 +56,17 @@ function wireTimestamp(spec: LookupSpec): number {
 export const wireIsolationLevel = (level: IsolationLevel): IsolationLevelWire =>
   level === 'read_committed' ? 'ISOLATION_LEVEL_READ_COMMITTED' : 'ISOLATION_LEVEL_READ_UNCOMMITTED';
 
-/** Returns results in the order of `targets`. With `read_committed`, partitions end at their last stable offset. */
+/**
+ * Returns results in the order of `targets`. With `read_committed`, partitions end at their last stable offset. If `groupId` is bound to a topic,
+ * the result is its first binding instead, with `isBound`.
+ */
 export async function lookUpOffsets(
   calls: LeaderCalls,
   targets: readonly (TopicPartition & { readonly spec: LookupSpec })[],
   timeoutMs: number,
   isolationLevel: IsolationLevel = 'read_uncommitted',
-): Promise<FoundOffset[]> {
+  groupId?: string,
+): Promise<(FoundOffset & { readonly isBound?: true })[]> {
   type Target = (typeof targets)[number];
   const responses = await calls.call<Target, ListOffsetsResultOutput>(
     targets,
@@ -77,12 +81,13 @@ export async function lookUpOffsets(
             currentLeaderEpoch: calls.leaderEpoch({ topic, partition }),
           })),
           isolationLevel: wireIsolationLevel(isolationLevel),
+          ...(groupId === undefined ? {} : { groupId }),
         },
         { timeoutMs: groupTimeoutMs },
       ),
     timeoutMs,
   );
-  return responses.map(({ topic, partition, offset, timestampMs, leaderEpoch }, index) => {
+  return responses.map(({ topic, partition, offset, timestampMs, leaderEpoch, bound }, index) => {
     const spec = targets[index]!.spec;
     return {
       topic,
@@ -90,6 +95,7 @@ export async function lookUpOffsets(
       offset,
       leaderEpoch,
       timestampMs: spec === 'start' || spec === 'end' ? -1 : timestampMs,
+      ...(bound ? { isBound: true } : {}),
     };
   });
 }

@@ -13,6 +13,7 @@ const properties = {
   config: true,
   groupId: true,
   topics: true,
+  bindings: true,
   keySerializer: true,
   valueSerializer: true,
   keyDeserializer: true,

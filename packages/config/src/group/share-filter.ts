@@ -11,7 +11,7 @@ const extra = { own: true, dynamic: true, scope: 'group' } as const;
 export const shareFilterSpecs = {
   [SELECTOR_SETTING]: string('', {
     ...extra,
-    doc: "A condition on the headers of records, such as `region = 'EU' AND amount > 100`, with the grammar of JMS selectors. The group gets only records that match. It finishes the others without delivery. A changed filter applies to all records that no member holds at that time. By default, all records match.",
+    doc: "A condition on the headers of records, such as `region = 'EU' AND amount > 100`, with the grammar of JMS selectors. The group gets only records that match. It finishes the others without delivery. A changed filter applies to all records that no member holds at that time. It also applies to consumer groups, which Kafka's consumers then cannot join. By default, all records match.",
   }),
   [TAGS_SETTING]: string('', {
     ...extra,

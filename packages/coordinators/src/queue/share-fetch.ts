@@ -7,6 +7,7 @@ import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { fetchSizeBytes as fetchedBytes, type ReplicaManager } from '@tidemark/replica';
 import type { AcquiredBatches, AcquireOptions } from './share-leader-types.ts';
 import type { SharePartitionLeader } from './share-partition-leader.ts';
+import { trimDelivery } from './trimmed-delivery.ts';
 
 export interface ShareFetchRequest extends AcquireOptions {
   readonly member: string;
@@ -38,7 +39,7 @@ const OVERLOADED = failure(
 
 export class ShareFetchPath {
   readonly #clock: Clock;
-  readonly #replicas: Pick<ReplicaManager, 'fetch'>;
+  readonly #replicas: Pick<ReplicaManager, 'fetch' | 'trimmer'>;
   readonly #responses: ByteBudget;
   readonly #maxWaiting: number;
   /** Ends the wait of each waiting request. */
@@ -52,7 +53,11 @@ export class ShareFetchPath {
   #isClosed = false;
 
   /** `maxWaiting` limits the number of waiting requests. Further ones get a response at once. */
-  constructor(clock: Clock, replicas: Pick<ReplicaManager, 'fetch' | 'responseBudget'>, maxWaiting: number) {
+  constructor(
+    clock: Clock,
+    replicas: Pick<ReplicaManager, 'fetch' | 'responseBudget' | 'trimmer'>,
+    maxWaiting: number,
+  ) {
     this.#clock = clock;
     this.#replicas = replicas;
     this.#responses = replicas.responseBudget;
@@ -135,7 +140,9 @@ export class ShareFetchPath {
       const hasOthers = maxRecords < acquireOptions.maxRecords;
       const result = await partition.deliver(member, { hasOthers, ...acquireOptions, maxBytes, maxRecords });
       // Deliveries from several partitions are stored at the same time.
-      results[at] = isFailure(result) ? Promise.resolve(result) : partition.confirm(member, result);
+      results[at] = isFailure(result)
+        ? Promise.resolve(result)
+        : this.#confirm(partition, member, result, acquireOptions);
       if (isFailure(result)) continue;
       leftBytes -= result.sizeBytes;
       if (result.acquired.length > 0) minUrgency = urgencies[at] ?? 0;
@@ -150,6 +157,20 @@ export class ShareFetchPath {
     // The first batch may be larger than the reserved size. The budget is then overdrawn.
     this.#responses.release(taken - shareFetchSizeBytes(response));
     return response;
+  }
+
+  /** The batches are trimmed while the delivery is being stored. */
+  #confirm(
+    partition: SharePartitionLeader,
+    member: string,
+    delivery: AcquiredBatches,
+    { meter }: AcquireOptions,
+  ): Promise<AcquiredBatches | Failure> {
+    const confirming = partition.confirm(member, delivery);
+    if (!partition.isFiltered) return confirming;
+    return Promise.all([confirming, trimDelivery(this.#replicas.trimmer, delivery, meter)]).then(
+      ([confirmed, trimmed]) => (confirmed === delivery ? trimmed : confirmed),
+    );
   }
 
   /** The indexes of the partitions with news: the most urgent first, and then the one that has not been first for the longest time. */

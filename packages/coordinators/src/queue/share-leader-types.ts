@@ -9,7 +9,7 @@ import type {
   SharePartitionId,
   StateBatch,
 } from '@tidemark/queue';
-import type { Partition, LeadingReplica, PartitionAddress } from '@tidemark/replica';
+import type { Partition, LeadingReplica, PartitionAddress, ScanMeter } from '@tidemark/replica';
 import type { DeadLetterWriter } from './dead-letter-writer.ts';
 import type { PermitSource } from './delivery-throttle.ts';
 import type { PausedDeadLetters } from './pending-dead-letters.ts';
@@ -50,6 +50,7 @@ export interface AcquireOptions {
   readonly isExact: boolean;
   readonly reportsStarts?: boolean;
   readonly hasOthers?: boolean;
+  readonly meter?: ScanMeter;
   /** The member does not acknowledge records that it has received from earlier leaders, so others can get them at once. */
   readonly endsFormerLocks: boolean;
   /** The member gets transaction markers, too, unless the group inspects its records. */

@@ -121,6 +121,10 @@ export class SharePartitionLeader implements PartitionWatcher {
     return this.#options.settings().rules?.agingMs !== undefined;
   }
 
+  get isFiltered(): boolean {
+    return this.#options.settings().rules?.filter !== undefined;
+  }
+
   get isRateLimited(): boolean {
     return this.#throttle.isLimited;
   }

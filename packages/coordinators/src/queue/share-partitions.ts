@@ -39,7 +39,10 @@ import type { ShareStateClient } from './share-state-client.ts';
 
 export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
   readonly clock: Clock;
-  readonly replicas: Pick<ReplicaManager, 'fetch' | 'findPartition' | 'followLeaderships' | 'responseBudget'>;
+  readonly replicas: Pick<
+    ReplicaManager,
+    'fetch' | 'findPartition' | 'followLeaderships' | 'responseBudget' | 'trimmer'
+  >;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty' | 'read' | 'write'>;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
   readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;

@@ -40,6 +40,8 @@ function writeResult(writer: MessageWriter, result: FetchPartitionResponse): voi
     aborted.int(2, firstOffset);
     nested.message(13, aborted);
   }
+  if (result.filtered === true) nested.int(14, 1);
+  nested.int(15, result.nextOffset ?? 0);
   writer.message(1, nested);
 }
 

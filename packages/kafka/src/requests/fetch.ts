@@ -181,6 +181,7 @@ export const fetchHandler = defineHandler(fetch, {
       minBytes: Math.max(0, minBytes),
       maxBytes: Math.max(1, maxBytes),
       decodeRecords: false,
+      inlineBindings: null,
       isolationLevel: isolationLevel(request.isolationLevel),
       partitions: (checked ?? fetching).partitions as FetchPartitionOutput[],
     };

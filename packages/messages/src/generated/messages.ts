@@ -289,6 +289,16 @@ export interface AlterShareGroupOffsetsResponseOutput {
   'results': (GroupPartitionResultOutput)[];
 }
 
+export interface Binding {
+  'type'?: (string);
+  'expression'?: (string);
+}
+
+export interface BindingOutput {
+  'type': (string);
+  'expression': (string);
+}
+
 export interface Broker {
   'id'?: (number);
   'host'?: (string);
@@ -768,10 +778,12 @@ export interface ConsumerGroupHeartbeatRequest {
   'ownedPartitions'?: (GroupPartitions | null);
   'maxWaitMs'?: (number);
   'takesOver'?: (boolean);
+  'supportsFilters'?: (boolean);
   '_rackId'?: "rackId";
   '_rebalanceTimeoutMs'?: "rebalanceTimeoutMs";
   '_subscribedPattern'?: "subscribedPattern";
   '_serverAssignor'?: "serverAssignor";
+  '_supportsFilters'?: "supportsFilters";
 }
 
 export interface ConsumerGroupHeartbeatRequestOutput {
@@ -788,10 +800,12 @@ export interface ConsumerGroupHeartbeatRequestOutput {
   'ownedPartitions': (GroupPartitionsOutput | null);
   'maxWaitMs': (number);
   'takesOver': (boolean);
+  'supportsFilters'?: (boolean);
   '_rackId'?: "rackId";
   '_rebalanceTimeoutMs'?: "rebalanceTimeoutMs";
   '_subscribedPattern'?: "subscribedPattern";
   '_serverAssignor'?: "serverAssignor";
+  '_supportsFilters'?: "supportsFilters";
 }
 
 export interface ConsumerGroupHeartbeatResponse {
@@ -1858,6 +1872,8 @@ export interface FetchPartitionResult {
   'currentLeader'?: (LeaderHint | null);
   'positionId'?: (number);
   'abortedTransactions'?: (AbortedTransaction)[];
+  'filtered'?: (boolean);
+  'nextOffset'?: (number);
 }
 
 export interface FetchPartitionResultOutput {
@@ -1874,6 +1890,8 @@ export interface FetchPartitionResultOutput {
   'currentLeader': (LeaderHintOutput | null);
   'positionId': (number);
   'abortedTransactions': (AbortedTransactionOutput)[];
+  'filtered': (boolean);
+  'nextOffset': (number);
 }
 
 export interface FetchRequest {
@@ -1883,6 +1901,9 @@ export interface FetchRequest {
   'partitions'?: (FetchPartition)[];
   'decodeRecords'?: (boolean);
   'isolationLevel'?: (IsolationLevel);
+  'groupId'?: (string);
+  'inlineBindings'?: (InlineBindings | null);
+  '_groupId'?: "groupId";
 }
 
 export interface FetchRequestOutput {
@@ -1892,6 +1913,9 @@ export interface FetchRequestOutput {
   'partitions': (FetchPartitionOutput)[];
   'decodeRecords': (boolean);
   'isolationLevel': (IsolationLevelOutput);
+  'groupId'?: (string);
+  'inlineBindings': (InlineBindingsOutput | null);
+  '_groupId'?: "groupId";
 }
 
 export interface FetchResponse {
@@ -1914,6 +1938,9 @@ export interface FetchStreamRequest {
   'probe'?: (boolean);
   'isolationLevel'?: (IsolationLevel);
   'readerId'?: (string);
+  'groupId'?: (string);
+  'inlineBindings'?: (InlineBindings | null);
+  '_groupId'?: "groupId";
 }
 
 export interface FetchStreamRequestOutput {
@@ -1926,6 +1953,9 @@ export interface FetchStreamRequestOutput {
   'probe': (boolean);
   'isolationLevel': (IsolationLevelOutput);
   'readerId': (string);
+  'groupId'?: (string);
+  'inlineBindings': (InlineBindingsOutput | null);
+  '_groupId'?: "groupId";
 }
 
 export interface FetchStreamResponse {
@@ -2135,6 +2165,7 @@ export interface GroupDescription {
   'rebalances'?: (RememberedRebalance)[];
   'type'?: (string);
   'assignmentEpoch'?: (number);
+  'filtered'?: (boolean);
 }
 
 export interface GroupDescriptionOutput {
@@ -2150,6 +2181,7 @@ export interface GroupDescriptionOutput {
   'rebalances': (RememberedRebalanceOutput)[];
   'type': (string);
   'assignmentEpoch': (number);
+  'filtered': (boolean);
 }
 
 export interface GroupPartition {
@@ -2243,6 +2275,8 @@ export interface HeartbeatRequest {
   'generationId'?: (number);
   'memberId'?: (string);
   'groupInstanceId'?: (string);
+  'supportsFilters'?: (boolean);
+  '_supportsFilters'?: "supportsFilters";
 }
 
 export interface HeartbeatRequestOutput {
@@ -2250,6 +2284,8 @@ export interface HeartbeatRequestOutput {
   'generationId': (number);
   'memberId': (string);
   'groupInstanceId': (string);
+  'supportsFilters'?: (boolean);
+  '_supportsFilters'?: "supportsFilters";
 }
 
 export interface HeartbeatResponse {
@@ -2290,6 +2326,14 @@ export interface InitProducerIdResponseOutput {
   'error': (ErrorDetailOutput | null);
   'producerId': (number);
   'producerEpoch': (number);
+}
+
+export interface InlineBindings {
+  'bindings'?: (Binding)[];
+}
+
+export interface InlineBindingsOutput {
+  'bindings': (BindingOutput)[];
 }
 
 export const IsolationLevel = {
@@ -2382,6 +2426,8 @@ export interface JoinGroupRequest {
   'protocolType'?: (string);
   'protocols'?: (GroupProtocol)[];
   'reason'?: (string);
+  'supportsFilters'?: (boolean);
+  '_supportsFilters'?: "supportsFilters";
 }
 
 export interface JoinGroupRequestOutput {
@@ -2394,6 +2440,8 @@ export interface JoinGroupRequestOutput {
   'protocolType': (string);
   'protocols': (GroupProtocolOutput)[];
   'reason': (string);
+  'supportsFilters'?: (boolean);
+  '_supportsFilters'?: "supportsFilters";
 }
 
 export interface JoinGroupResponse {
@@ -2663,11 +2711,15 @@ export interface ListOffsetsPartitionOutput {
 export interface ListOffsetsRequest {
   'partitions'?: (ListOffsetsPartition)[];
   'isolationLevel'?: (IsolationLevel);
+  'groupId'?: (string);
+  '_groupId'?: "groupId";
 }
 
 export interface ListOffsetsRequestOutput {
   'partitions': (ListOffsetsPartitionOutput)[];
   'isolationLevel': (IsolationLevelOutput);
+  'groupId'?: (string);
+  '_groupId'?: "groupId";
 }
 
 export interface ListOffsetsResponse {
@@ -2686,6 +2738,7 @@ export interface ListOffsetsResult {
   'offset'?: (number);
   'timestampMs'?: (number);
   'leaderEpoch'?: (number);
+  'bound'?: (boolean);
 }
 
 export interface ListOffsetsResultOutput {
@@ -2696,6 +2749,7 @@ export interface ListOffsetsResultOutput {
   'offset': (number);
   'timestampMs': (number);
   'leaderEpoch': (number);
+  'bound': (boolean);
 }
 
 export interface ListPartitionReassignmentsRequest {
@@ -4354,6 +4408,7 @@ export interface ShareGroupOffset {
   'startOffset'?: (number);
   'leaderEpoch'?: (number);
   'lag'?: (number);
+  'lagIsUpperBound'?: (boolean);
 }
 
 export interface ShareGroupOffsetOutput {
@@ -4364,6 +4419,7 @@ export interface ShareGroupOffsetOutput {
   'startOffset': (number);
   'leaderEpoch': (number);
   'lag': (number);
+  'lagIsUpperBound': (boolean);
 }
 
 export interface ShareGroupStart {

@@ -1,7 +1,7 @@
 // Explains the state, the rebalances and the lag of a group. Pure functions.
 import type { GroupMemberInfo, RebalanceInfo, TopicPartition } from '@tidemark/client';
 import type { UnstablePartition } from '../partitions/unstable-partitions.ts';
-import type { GroupStatus } from './group-status.ts';
+import { lagPrecision, type GroupStatus } from './group-status.ts';
 
 /** The member's instance id, client id or member id, with its host. */
 export function memberName({ memberId, groupInstanceId, clientId, clientHost }: GroupMemberInfo): string {
@@ -44,6 +44,8 @@ export interface GroupDiagnosis {
     readonly awaited: boolean;
     readonly partitions: readonly TopicPartition[];
     readonly lag: number;
+    /** See `LagPrecision`. */
+    readonly isUpperBound?: true;
   }[];
   /** Partitions with a lag but without an assigned member. */
   readonly unread: readonly TopicPartition[];
@@ -66,6 +68,7 @@ export function diagnoseGroup(group: GroupStatus): GroupDiagnosis {
       awaited: member.awaited,
       partitions: member.partitions,
       lag: lags(member.memberId),
+      ...lagPrecision(group.isFiltered),
     }))
     .sort((one, other) => other.lag - one.lag);
   const awaited = members.filter((member) => member.awaited).map(({ name }) => name);

@@ -14,7 +14,15 @@ import { formatPartition } from '../partitions/partition-names.ts';
 import { fetchOffsetRanges, type PartitionOffsetRange } from '../partitions/partition-selection.ts';
 import { unstablePartitions, type UnstablePartition } from '../partitions/unstable-partitions.ts';
 
-export interface GroupPartitionRow extends TopicPartition {
+export interface LagPrecision {
+  /** Only present if the lag includes records that may not match the group's bindings or filter. */
+  readonly isUpperBound?: true;
+}
+
+export const lagPrecision = (isUpperBound: boolean | undefined): LagPrecision =>
+  isUpperBound === true ? { isUpperBound } : {};
+
+export interface GroupPartitionRow extends TopicPartition, LagPrecision {
   /** -1 if there is no committed offset. In share groups, all records before this offset are finished. */
   readonly committedOffset: number;
   readonly startOffset: number;
@@ -65,7 +73,7 @@ export async function fetchGroupStatus(admin: Admin, groupId: string): Promise<G
 /** A share group has no committed offsets. Several members can read a partition, so it has no member here. */
 async function shareRows(
   admin: Admin,
-  { groupId }: GroupInfo,
+  { groupId, isFiltered }: GroupInfo,
 ): Promise<Pick<GroupStatus, 'partitions' | 'totalLag'>> {
   const offsets = await admin.shareGroupOffsets(groupId);
   const noMember = { memberId: '', clientId: '', clientHost: '', metadata: '' };
@@ -74,6 +82,7 @@ async function shareRows(
     partition,
     startOffset,
     lag,
+    ...lagPrecision(isFiltered),
     ...noMember,
     committedOffset: startOffset,
     endOffset: -1,
@@ -187,6 +196,7 @@ export function groupRows(
       startOffset: range?.startOffset ?? -1,
       endOffset: range?.endOffset ?? -1,
       lag: range === undefined ? -1 : Math.max(0, range.endOffset - from),
+      ...lagPrecision(group.isFiltered),
       metadata: offset?.metadata ?? '',
       memberId: owner?.memberId ?? '',
       clientId: owner?.clientId ?? '',
@@ -195,7 +205,7 @@ export function groupRows(
   });
 }
 
-export interface TopicLag {
+export interface TopicLag extends LagPrecision {
   readonly groupId: string;
   readonly topic: string;
   readonly lag: number;
@@ -228,7 +238,12 @@ export async function topicLags(admin: Admin, ids: readonly string[]): Promise<r
   return groups.flatMap(([groupId, partitions]) => {
     const lags = new Map<string, number>();
     for (const { topic, lag } of partitions) lags.set(topic, (lags.get(topic) ?? 0) + Math.max(0, lag));
-    return [...lags].map(([topic, lag]) => ({ groupId, topic, lag }));
+    return [...lags].map(([topic, lag]) => ({
+      groupId,
+      topic,
+      lag,
+      ...lagPrecision(partitions[0]?.isUpperBound),
+    }));
   });
 }
 
@@ -237,17 +252,25 @@ export async function groupOverview(
   admin: Admin,
   states: readonly string[] = [],
 ): Promise<
-  Pick<GroupList, 'incomplete'> & { readonly rows: readonly (GroupListing & { readonly totalLag: number })[] }
+  Pick<GroupList, 'incomplete'> & {
+    readonly rows: readonly (GroupListing & LagPrecision & { readonly totalLag: number })[];
+  }
 > {
   const found = await admin.listGroups(states);
   const ids = found.groups.map(({ groupId }) => groupId);
   const totals = new Map<string, number>();
-  for (const { groupId, lag } of await topicLags(admin, ids)) {
+  const filtered = new Set<string>();
+  for (const { groupId, lag, isUpperBound } of await topicLags(admin, ids)) {
+    if (isUpperBound === true) filtered.add(groupId);
     totals.set(groupId, (totals.get(groupId) ?? 0) + lag);
   }
   return {
     incomplete: found.incomplete,
-    rows: found.groups.map((group) => ({ ...group, totalLag: totals.get(group.groupId) ?? -1 })),
+    rows: found.groups.map((group) => ({
+      ...group,
+      totalLag: totals.get(group.groupId) ?? -1,
+      ...lagPrecision(filtered.has(group.groupId)),
+    })),
   };
 }
 

@@ -36,6 +36,8 @@ export interface ListedTopic extends TopicRow {
   readonly records: number;
   /** The largest total lag of a consumer group on this topic, or -1 without a group. */
   readonly maxGroupLag: number;
+  /** Only present if that group has bindings or a filter, so that its lag may be too high. */
+  readonly isLagUpperBound?: true | undefined;
   /** The group with that lag, or an empty string. */
   readonly maxLagGroup: string;
   /** Client traffic as an average over the last minute, or -1 if a leader did not respond. */
@@ -103,8 +105,10 @@ async function topicDetails(
     }));
   }
   const groupIds = groups.map(({ groupId }) => groupId);
-  for (const { groupId, topic, lag } of await topicLags(admin, groupIds)) {
-    change(topic, ({ maxGroupLag }) => (lag > maxGroupLag ? { maxGroupLag: lag, maxLagGroup: groupId } : {}));
+  for (const { groupId, topic, lag, isUpperBound } of await topicLags(admin, groupIds)) {
+    change(topic, ({ maxGroupLag }) =>
+      lag > maxGroupLag ? { maxGroupLag: lag, maxLagGroup: groupId, isLagUpperBound: isUpperBound } : {},
+    );
   }
   return { details, unreachable };
 }

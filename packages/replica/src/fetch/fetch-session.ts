@@ -18,20 +18,25 @@ import {
   type Timer,
 } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
-import type { FetchOutcome, FetchPartition, PartitionAddress } from '../requests.ts';
+import type { FetchOutcome, FetchPartition, PartitionAddress, ReaderFilter } from '../requests.ts';
 import type { PartitionWatcher } from './fetch-purgatory.ts';
+import { isFilteredOut, type FilteredReader } from './filtered-reader.ts';
 import { OffsetOutOfRangeCheck, isBeyondLogEnd, type ReadBarrier } from './offset-out-of-range-check.ts';
-import { fetchFailure, keepsFetchPriority, readPartition } from './partition-read.ts';
+import { fetchFailure, keepsFetchPriority } from './partition-read.ts';
 
 export interface SessionPartition extends FetchPartition {
   /** Returned with every push for this position. */
   readonly positionId: number;
   /** Default: `read_uncommitted`. */
   readonly isolationLevel?: IsolationLevel | undefined;
+  readonly filter?: ReaderFilter | undefined;
 }
 
 /** Delay before retrying when the memory queue is full. */
 const NO_MEMORY_BACKOFF_MS = 100;
+
+/** A reader that has caught up learns of records that do not match with this delay, instead of after every append. */
+const FILTERED_PROGRESS_MS = 200;
 
 /** A partition as named by the client, possibly invalid. */
 export interface RequestedPartition {
@@ -60,6 +65,10 @@ class Entry implements PartitionWatcher {
   readonly partition: Partition;
   readonly #woken: (entry: Entry, bytes: number) => void;
   offset: Offset;
+  /** The last read, if it had no matching record and was not pushed. */
+  skipped: FetchOutcome | undefined;
+  /** Runs while `skipped` is held back. */
+  progressTimer: Timer | undefined;
   readonly currentLeaderEpoch: LeaderEpoch | undefined;
 
   constructor(request: SessionPartition, partition: Partition, woken: (entry: Entry, bytes: number) => void) {
@@ -100,6 +109,7 @@ export class FetchSession {
   readonly #responses: ByteBudget;
   readonly #maxPartitions: number;
   readonly #readBarrier: ReadBarrier;
+  readonly #reader: FilteredReader;
   readonly #entries = new Map<string, Entry>();
   /** Entries that may have readable data, in round-robin order. */
   #ready = new Set<Entry>();
@@ -120,6 +130,7 @@ export class FetchSession {
     responses: ByteBudget,
     maxPartitions: number,
     readBarrier: ReadBarrier,
+    reader: FilteredReader,
   ) {
     this.#find = find;
     this.#clock = clock;
@@ -127,6 +138,7 @@ export class FetchSession {
     this.#responses = responses;
     this.#maxPartitions = maxPartitions;
     this.#readBarrier = readBarrier;
+    this.#reader = reader;
   }
 
   get partitionCount(): number {
@@ -270,23 +282,22 @@ export class FetchSession {
         currentLeaderEpoch: entry.currentLeaderEpoch,
         isolationLevel: entry.request.isolationLevel,
         maxBytes: Math.min(left, entry.request.maxBytes),
-        atLeastOne: bytes === 0,
+        atLeastOne: left === taken,
         isForClient: true,
         lease,
       };
-      let outcome = await readPartition(entry.partition, range);
+      let outcome = await this.#reader.read(entry.partition, range, entry.request.filter);
       if (isBeyondLogEnd(outcome, entry.offset)) outcome = await beyondEnd.confirm(entry.partition, outcome);
       if (this.#closed) break;
       if (this.#entries.get(keyOf(entry.partition)) !== entry) continue;
+      left -= Math.max(outcome.sizeBytes, outcome.scannedBytes ?? 0);
       if (outcome.failure !== undefined) {
         this.#forget(entry);
         pushes.push({ ...outcome, positionId: entry.request.positionId });
-      } else if (outcome.sizeBytes > 0) {
-        entry.offset = outcome.nextOffset;
-        left -= outcome.sizeBytes;
-        bytes += outcome.sizeBytes;
-        pushes.push({ ...outcome, positionId: entry.request.positionId });
-        if (entry.isBehind) this.#markReady(entry, Infinity);
+      } else {
+        const due = this.#advance(entry, outcome);
+        bytes += due?.sizeBytes ?? 0;
+        if (due !== undefined) pushes.push({ ...due, positionId: entry.request.positionId });
       }
       if (keepsFetchPriority(range, entry.request.maxBytes, outcome)) {
         this.#ready = new Set([entry, ...this.#ready]);
@@ -299,6 +310,30 @@ export class FetchSession {
     return pushes;
   }
 
+  /** Moves the entry past a successful read. Returns what to push now. */
+  #advance(entry: Entry, read: FetchOutcome): FetchOutcome | undefined {
+    if (read.sizeBytes > 0) {
+      entry.offset = read.nextOffset;
+      if (entry.isBehind) this.#markReady(entry, Infinity);
+    }
+    const latest = read.sizeBytes > 0 ? read : entry.skipped;
+    if (latest === undefined) return undefined;
+    const isOverdue = entry.skipped !== undefined && entry.progressTimer === undefined;
+    // Quotas are enforced between pushes.
+    if (isFilteredOut(latest) && !isOverdue && !entry.isBehind && entry.request.filter?.meter.waitMs === 0) {
+      entry.skipped = latest;
+      entry.progressTimer ??= this.#clock.setTimer(FILTERED_PROGRESS_MS, () => {
+        entry.progressTimer = undefined;
+        this.#markReady(entry, Infinity);
+      });
+      return undefined;
+    }
+    entry.progressTimer?.cancel();
+    entry.progressTimer = undefined;
+    entry.skipped = undefined;
+    return latest;
+  }
+
   #reject(outcome: Omit<SessionPush, 'positionId'>, positionId: number): void {
     this.#rejected.push({ ...outcome, positionId });
     this.#wakeUp();
@@ -307,6 +342,7 @@ export class FetchSession {
   #forget(entry: Entry | undefined): void {
     if (entry === undefined) return;
     entry.partition.unwatch(entry);
+    entry.progressTimer?.cancel();
     this.#ready.delete(entry);
     const key = keyOf(entry.partition);
     if (this.#entries.get(key) === entry) this.#entries.delete(key);

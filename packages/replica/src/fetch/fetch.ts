@@ -2,7 +2,7 @@
 // once more. The memory for a response is reserved in the response budget before reading.
 
 import type { ByteBudget } from '@tidemark/async';
-import { failure, type Failure, isFailure, type IsolationLevel } from '@tidemark/core';
+import { type Clock, failure, type Failure, isFailure, type IsolationLevel } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
 import type {
   ReplicaFetchResult,
@@ -10,9 +10,11 @@ import type {
   FetchPartition,
   FetchRequest,
   PartitionAddress,
+  ReaderFilter,
 } from '../requests.ts';
 import { FetchOrder, type FetchPosition, type PartitionFetchProgress } from './fetch-order.ts';
 import type { FetchPurgatory } from './fetch-purgatory.ts';
+import { isFilteredOut, type FilteredReader } from './filtered-reader.ts';
 import { OffsetOutOfRangeCheck, isBeyondLogEnd, type ReadBarrier } from './offset-out-of-range-check.ts';
 import {
   readPastEmptyBatches,
@@ -20,7 +22,6 @@ import {
   hasMoreToRead,
   hasOnlyEmptyBatches,
   keepsFetchPriority,
-  readPartition,
 } from './partition-read.ts';
 
 /** Throttle time for clients when too many fetches are waiting, in ms. */
@@ -54,6 +55,8 @@ export class FetchPath {
   readonly #responses: ByteBudget;
   readonly #maxBytes: number;
   readonly #readBarrier: ReadBarrier;
+  readonly #reader: FilteredReader;
+  readonly #clock: Clock;
   readonly #order = new FetchOrder();
 
   /** `maxBytes`: the broker's `fetch.max.bytes`. */
@@ -63,12 +66,16 @@ export class FetchPath {
     responses: ByteBudget,
     maxBytes: number,
     readBarrier: ReadBarrier,
+    reader: FilteredReader,
+    clock: Clock,
   ) {
     this.#find = find;
     this.#purgatory = purgatory;
     this.#responses = responses;
     this.#maxBytes = maxBytes;
     this.#readBarrier = readBarrier;
+    this.#reader = reader;
+    this.#clock = clock;
   }
 
   /**
@@ -78,10 +85,14 @@ export class FetchPath {
   fetch(request: FetchRequest): PendingFetch {
     let cancelled = false;
     let cancelWait = (): void => undefined;
-    const response = this.#fetch(request, (cancel) => {
+    const onWait = (cancel: () => void): void => {
       if (cancelled) cancel();
       else cancelWait = cancel;
-    });
+    };
+    const response =
+      request.filter === undefined
+        ? this.#fetch(request, onWait)
+        : this.#fetchMatching(request, request.filter, onWait);
     return {
       response,
       cancel: () => {
@@ -89,6 +100,42 @@ export class FetchPath {
         cancelWait();
       },
     };
+  }
+
+  /** Records that do not match do not end the wait. In a backlog, it responds after each read, which limits the work of one request. */
+  async #fetchMatching(
+    request: FetchRequest,
+    { meter }: ReaderFilter,
+    onWait: (cancel: () => void) => void,
+  ): Promise<ReplicaFetchResult | Failure> {
+    const endMs = this.#clock.monotonicMs() + request.maxWaitMs;
+    const isIdle = (outcome: FetchOutcome): boolean =>
+      outcome.failure === undefined &&
+      (outcome.sizeBytes === 0 || isFilteredOut(outcome)) &&
+      !hasMoreToRead(outcome, request.isolationLevel);
+    let skipped: readonly FetchOutcome[] = [];
+    for (let rest = request; ;) {
+      const result = await this.#fetch(rest, onWait);
+      if (isFailure(result)) return result;
+      const readBytes = fetchSizeBytes(result.outcomes);
+      const outcomes = result.outcomes.map((each, at) =>
+        each.sizeBytes === 0 && each.failure === undefined ? (skipped[at] ?? each) : each,
+      );
+      const maxWaitMs = Math.ceil(endMs - this.#clock.monotonicMs());
+      const mayWait = maxWaitMs > 0 && result.throttleMs === 0 && meter.waitMs === 0;
+      if (readBytes === 0 || !mayWait || !result.outcomes.every(isIdle)) {
+        // Reserves the empty batches of earlier reads.
+        this.#responses.release(readBytes - fetchSizeBytes(outcomes));
+        return { ...result, outcomes };
+      }
+      this.#responses.release(readBytes);
+      skipped = outcomes;
+      const partitions = request.partitions.map((each, at) => ({
+        ...each,
+        fetchOffset: outcomes[at]!.nextOffset,
+      }));
+      rest = { ...request, partitions, maxWaitMs };
+    }
   }
 
   async #fetch(
@@ -148,7 +195,7 @@ export class FetchPath {
   /** The outcomes keep the order of the request. */
   async #read(
     { found, missing, maxBytes: taken }: Targets,
-    { isolationLevel, maxBytes, lease }: FetchRequest,
+    { isolationLevel, maxBytes, lease, filter }: FetchRequest,
   ): Promise<readonly FetchOutcome[] | Failure> {
     if (!this.#responses.tryAcquire(taken) && !(await this.#responses.acquire(taken))) {
       return failure('THROTTLING_QUOTA_EXCEEDED', 'too many fetches are waiting for memory: try again later');
@@ -169,15 +216,16 @@ export class FetchPath {
         isForClient: true,
         lease,
       };
-      const reading = readPartition(partition, range);
+      const reading = this.#reader.read(partition, range, filter);
       let outcome = reading instanceof Promise ? await reading : reading;
-      if (hasOnlyEmptyBatches(outcome)) outcome = await readPastEmptyBatches(partition, range, outcome);
+      if (filter === undefined && hasOnlyEmptyBatches(outcome))
+        outcome = await readPastEmptyBatches(partition, range, outcome);
       if (isBeyondLogEnd(outcome, offset)) outcome = await beyondEnd.confirm(partition, outcome);
       outcomes[target.at] = outcome;
       const { sizeBytes, nextOffset } = outcome;
       const isWaiting = keepsFetchPriority(range, request.maxBytes, outcome);
       if (sizeBytes > 0 || isWaiting) progressList.push({ partition, offset, nextOffset, isWaiting });
-      left = Math.max(0, left - sizeBytes);
+      left = Math.max(0, left - Math.max(sizeBytes, outcome.scannedBytes ?? 0));
     }
     this.#order.responded(progressList);
     // The first batch may be larger than the reserved size. The budget is then overdrawn, and the next fetch waits.

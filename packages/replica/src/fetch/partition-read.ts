@@ -154,7 +154,7 @@ function storageFailure(cause: unknown): Failure {
   throw cause;
 }
 
-export function* fetchedBatches({ parts }: FetchOutcome): Iterable<Uint8Array> {
+export function* fetchedBatches({ parts }: Pick<FetchOutcome, 'parts'>): Iterable<Uint8Array> {
   for (const part of parts) {
     for (let at = 0; at < part.length;) {
       const end = at + batchSizeBytes(part, at);

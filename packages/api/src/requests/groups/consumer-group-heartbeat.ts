@@ -1,15 +1,17 @@
 // GroupService.ConsumerGroupHeartbeat: the only request of members with the consumer protocol (KIP-848).
 
 import { partitionKey, type PartitionKey, type PartitionSet } from '@tidemark/group';
-import type {
-  ConsumerGroupHeartbeatRequestOutput,
-  ConsumerGroupHeartbeatResponse,
-  GroupPartitionsOutput,
+import {
+  failureDetail,
+  type ConsumerGroupHeartbeatRequestOutput,
+  type ConsumerGroupHeartbeatResponse,
+  type GroupPartitionsOutput,
 } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
 import { visibleTopicId } from '../../access/permission-queries.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkFilterSupport } from './filter-support.ts';
 import { groupIdOf, instanceIdOf, memberIdOf, topicIdOf } from './group-requests.ts';
 import { memberHeartbeat } from './member-heartbeat.ts';
 
@@ -23,6 +25,9 @@ export const consumerGroupHeartbeat = defineRequest({
   ): Promise<ConsumerGroupHeartbeatResponse> {
     call.caller.connection?.addGroup(request.groupId);
     const { memberEpoch, clientId, rackId, rebalanceTimeoutMs, maxWaitMs, ownedPartitions } = request;
+    // A member can always leave.
+    const rejected = memberEpoch < 0 ? undefined : checkFilterSupport(context, request, 'INVALID_REQUEST');
+    if (rejected !== undefined) return Promise.resolve({ error: failureDetail(rejected), memberEpoch: 0 });
     return memberHeartbeat(context, call, {
       groupId: groupIdOf(request.groupId),
       memberId: memberIdOf(request.memberId),

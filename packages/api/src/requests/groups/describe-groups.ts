@@ -26,7 +26,7 @@ export const describeGroups = defineRequest({
   name: 'DescribeGroups',
   allow: onGroups('groups', 'describe'),
   handle(
-    { groups, clock }: BrokerContext,
+    { groups, replicas, clock }: BrokerContext,
     { groupIds }: DescribeGroupsRequestOutput,
   ): DescribeGroupsResponse {
     const error = checkGroupIds(groupIds);
@@ -34,7 +34,10 @@ export const describeGroups = defineRequest({
       groups: groupIds.map((groupId): GroupDescription => {
         const described = error ?? groups.describe(groupIdOf(groupId));
         return described.ok
-          ? descriptionResponse(described.group, clock.monotonicMs())
+          ? {
+              ...descriptionResponse(described.group, clock.monotonicMs()),
+              filtered: replicas.groupSelectors.isFiltered(groupId),
+            }
           : { groupId, error: failureDetail(described) };
       }),
     };

@@ -14,12 +14,13 @@ export const describeShareGroupOffsets = defineRequest({
   name: 'DescribeShareGroupOffsets',
   allow: onGroup('describe'),
   async handle(
-    { groups, authorizer }: BrokerContext,
+    { groups, replicas, authorizer }: BrokerContext,
     { groupId }: DescribeShareGroupOffsetsRequestOutput,
     { caller }: ApiCall,
   ): Promise<DescribeShareGroupOffsetsResponse> {
     const described = await groups.shareOffsets(groupIdOf(groupId));
     if (!described.ok) return { error: failureDetail(described) };
+    const isFiltered = replicas.groupSelectors.isFiltered(groupId);
     const offsets = described.offsets
       .filter(({ topic }) => authorizer.allows(caller, 'describe', 'topic', topic))
       .map(({ topic, topicId, partition, found }) => ({
@@ -27,7 +28,12 @@ export const describeShareGroupOffsets = defineRequest({
         topicId,
         partition,
         ...(found.ok
-          ? { startOffset: found.startOffset, leaderEpoch: found.leaderEpoch, lag: found.lag }
+          ? {
+              startOffset: found.startOffset,
+              leaderEpoch: found.leaderEpoch,
+              lag: found.lag,
+              lagIsUpperBound: isFiltered && found.lag > 0,
+            }
           : { startOffset: -1, leaderEpoch: -1, lag: -1, error: failureDetail(found) }),
       }));
     return { offsets };

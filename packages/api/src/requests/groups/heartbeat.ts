@@ -5,6 +5,7 @@ import type { HeartbeatRequestOutput, HeartbeatResponse } from '@tidemark/messag
 import { onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkFilterSupport } from './filter-support.ts';
 import { callGroupCoordinator, outcomeError, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 
 export const heartbeat = defineRequest({
@@ -16,6 +17,9 @@ export const heartbeat = defineRequest({
     call: ApiCall,
   ): Promise<HeartbeatResponse> {
     call.caller.connection?.addGroup(request.groupId);
+    // The group was bound after the member had joined. The member stops reading, and learns the reason when it joins again.
+    const rejected = checkFilterSupport(context, request, 'REBALANCE_IN_PROGRESS');
+    if (rejected !== undefined) return { error: outcomeError(rejected) };
     const response = await callGroupCoordinator<'heartbeat'>(context, call, {
       type: 'heartbeat',
       groupId: groupIdOf(request.groupId),

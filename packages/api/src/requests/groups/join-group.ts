@@ -11,6 +11,7 @@ import { onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkEmbeddedTopics } from './embedded-topics.ts';
+import { checkFilterSupport } from './filter-support.ts';
 import { callGroupCoordinator, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
 
 export const joinGroup = defineRequest({
@@ -28,6 +29,15 @@ export const joinGroup = defineRequest({
         : undefined;
     if (denied !== undefined)
       return { error: failureDetail(denied), memberId: request.memberId, generationId: -1 };
+    const rejected = checkFilterSupport(context, request, 'INCONSISTENT_GROUP_PROTOCOL');
+    if (rejected !== undefined) {
+      // Kafka's response has no field for the message.
+      context.log.warn(
+        { groupId: request.groupId, clientId, reason: rejected.message },
+        'rejected a group member',
+      );
+      return { error: failureDetail(rejected), memberId: request.memberId, generationId: -1 };
+    }
     const response = await callGroupCoordinator<'join'>(context, call, {
       type: 'join',
       groupId: groupIdOf(request.groupId),

@@ -43,6 +43,7 @@ export function toFetchPartitionResponse(
     sizeBytes: outcome?.sizeBytes ?? 0,
     positionId,
     abortedTransactions: outcome?.aborted ?? NONE_ABORTED,
+    filtered: outcome?.scannedBytes !== undefined,
   };
   if (failed === undefined) return response;
   const currentLeader = outcome?.leaderHint;
@@ -115,7 +116,15 @@ function decoded(
       allowance.leftBytes -= OBJECT_BYTES + header.key.length + (header.value?.length ?? 0);
   }
   const broken = cursor.failure;
-  const plain = { ...response, parts: NO_PARTS, sizeBytes: 0, records, abortedTransactions: NONE_ABORTED };
+  const nextOffset = Math.max(cursor.nextOffset, wire.fetchOffset);
+  const plain = {
+    ...response,
+    parts: NO_PARTS,
+    sizeBytes: 0,
+    records,
+    nextOffset,
+    abortedTransactions: NONE_ABORTED,
+  };
   if (broken === undefined || records.length > 0) return plain;
   return { ...plain, error: failureDetail(failure(broken.error, broken.message)) };
 }

@@ -1,21 +1,23 @@
 // LogService.FetchStream: pushes batches as they become readable, within the reader's credit. While the transport accepts one push, the next one
 // is read, but no more. A reader that stops reading therefore holds at most two pushes in memory.
 
-import { BufferLease, isFailure, type IsolationLevel } from '@tidemark/core';
+import { BufferLease, isFailure, type Failure, type IsolationLevel } from '@tidemark/core';
 import {
   MalformedRequest,
   type FetchPartitionResponse,
   type FetchPartitionOutput,
   type FetchStreamRequestOutput,
 } from '@tidemark/messages';
-import type { FetchSession, SessionPush } from '@tidemark/replica';
+import type { FetchSession, ReaderFilter, SessionPush } from '@tidemark/replica';
 import { topicPermission, type TopicPermission } from '../../access/topic-permission.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
+import { ReadQuota } from '../../quotas/read-quota.ts';
 import { checkPartitionAddress } from '../partition-validation.ts';
 import { toFetchPartitionResponse } from './fetch-responses.ts';
 import { checkFetchPartition } from './fetch.ts';
 import { isolationLevelOf } from './isolation-level.ts';
+import { readerFilterOf } from './reader-filter.ts';
 import { watchStalledReader } from './stalled-reader.ts';
 
 const DEFAULT_PUSH_BYTES = 1024 * 1024;
@@ -31,15 +33,17 @@ export const fetchStream = defineStream({
   open(context: BrokerContext, stream: Stream): StreamHandler {
     const session = context.replicas.openFetchSession();
     const permission = topicPermission(context, stream.caller, 'read');
+    const quota = new ReadQuota(context.quotas.of(stream.caller));
+    const filterOf = streamFilter(context, stream, quota);
     let closed: (() => void) | undefined;
     stream.onMessage((message) => {
-      instruct(context, session, message, permission);
+      instruct(context, session, message, permission, filterOf(message));
       if (message.readerId !== '') closed ??= opened(context, message.readerId);
       // Data that is already being sent serves the probe as well as an empty message.
       if (message.probe && !stream.isBehind) stream.send({ results: [] });
     });
     // When the reader half-closes the stream, it can grant no more credit. The remaining credit is still used until the reader cancels.
-    push(context, session, stream, permission).catch((thrown: unknown) => stream.fail(thrown));
+    push(context, session, stream, permission, quota).catch((thrown: unknown) => stream.fail(thrown));
     return {
       close: () => {
         session.close();
@@ -48,6 +52,25 @@ export const fetchStream = defineStream({
     };
   },
 });
+
+type CheckedFilter = ReaderFilter | Failure | undefined;
+
+/** The first message names the filter. The permission for a group is checked again whenever partitions are added. */
+function streamFilter(context: BrokerContext, { caller }: Stream, quota: ReadQuota) {
+  let first: FetchStreamRequestOutput | undefined;
+  let filter: CheckedFilter;
+  return (message: FetchStreamRequestOutput): CheckedFilter => {
+    if (first === undefined || (first.inlineBindings === null && message.add.length > 0)) {
+      filter = readerFilterOf(context, caller, (first ??= message), quota);
+    }
+    if (message !== first && (message.inlineBindings !== null || (message.groupId ?? '') !== '')) {
+      throw new MalformedRequest(
+        'only the first message can set group_id or inline_bindings: open another stream',
+      );
+    }
+    return filter;
+  };
+}
 
 function opened({ fetchReaders }: BrokerContext, readerId: string): () => void {
   const { length } = readerId;
@@ -63,6 +86,7 @@ function instruct(
   session: FetchSession,
   message: FetchStreamRequestOutput,
   permission: TopicPermission,
+  filter: CheckedFilter,
 ): void {
   const { creditBytes, maxBytes, minBytes, maxWaitMs } = message;
   for (const [name, value] of Object.entries({ creditBytes, maxBytes, minBytes, maxWaitMs })) {
@@ -81,7 +105,10 @@ function instruct(
     session.remove(address);
   }
   const isolationLevel = isolationLevelOf(message.isolationLevel);
-  for (const wire of message.add) add(session, wire, permission, isolationLevel);
+  for (const wire of message.add) {
+    if (isFailure(filter)) reject(session, wire, filter);
+    else add(session, wire, permission, isolationLevel, filter);
+  }
   session.grant(creditBytes);
 }
 
@@ -90,13 +117,12 @@ function add(
   wire: FetchPartitionOutput,
   permission: TopicPermission,
   isolationLevel: IsolationLevel,
+  filter: ReaderFilter | undefined,
 ): void {
   const address = checkPartitionAddress(wire);
   const checked = 'ok' in address ? address : (permission(wire) ?? checkFetchPartition(wire, address));
   if (isFailure(checked)) {
-    // If the address is invalid, the error is returned under the names from the request.
-    const { topic, topicId, partition } = wire;
-    session.reject({ topic, topicId, partition }, checked, wire.positionId);
+    reject(session, wire, checked);
     return;
   }
   session.add({
@@ -104,7 +130,14 @@ function add(
     maxBytes: wire.partitionMaxBytes === 0 ? DEFAULT_PUSH_BYTES : checked.maxBytes,
     positionId: wire.positionId,
     isolationLevel,
+    filter,
   });
+}
+
+/** The address may be invalid, so the error is returned under the names from the request. */
+function reject(session: FetchSession, wire: FetchPartitionOutput, failed: Failure): void {
+  const { topic, topicId, partition } = wire;
+  session.reject({ topic, topicId, partition }, failed, wire.positionId);
 }
 
 async function push(
@@ -112,16 +145,15 @@ async function push(
   session: FetchSession,
   stream: Stream,
   permission: TopicPermission,
+  quota: ReadQuota,
 ): Promise<void> {
   const metrics = context.metrics.rpc('FetchStream');
   const { caller, traceParent } = stream;
   const budget = context.replicas.responseBudget;
-  const quota = context.quotas.of(caller);
   const traffic = context.traffic.of(caller);
   // Waits for the quota before reading, because data that cannot be sent yet would hold memory that other readers need.
   const next = async () => {
-    if (quota.waitMs('consumer_byte_rate') > 0)
-      await quota.ready('consumer_byte_rate', () => stream.isClosed);
+    if (quota.waitMs > 0) await quota.ready(() => stream.isClosed);
     const lease = new BufferLease();
     return { lease, pushes: await session.next(lease) };
   };
@@ -131,7 +163,7 @@ async function push(
     if (pushes === undefined) return;
     let bytes = 0;
     for (const each of pushes) bytes += each.sizeBytes;
-    quota.use('consumer_byte_rate', bytes);
+    quota.sent(bytes);
     traffic.fetched(pushes);
     upcoming = next();
     if (stream.isClosed) {

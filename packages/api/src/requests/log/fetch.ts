@@ -17,10 +17,12 @@ import { checkedByHandler } from '../../access/access-rule.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import type { RequestSpan } from '../../ports.ts';
+import { ReadQuota } from '../../quotas/read-quota.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkEpoch, checkOffset, checkPartitionCount } from '../partition-validation.ts';
 import { decodeFetchedRecords, toFetchPartitionResponse, MAX_DECODED_BYTES } from './fetch-responses.ts';
 import { isolationLevelOf } from './isolation-level.ts';
+import { readerFilterOf } from './reader-filter.ts';
 import { watchStalledReader } from './stalled-reader.ts';
 
 /** Used when `partition_max_bytes` is 0. Same as Kafka's default for max.partition.fetch.bytes. */
@@ -87,9 +89,14 @@ async function fetched(
 ): Promise<FetchResponseData> {
   const { caller } = call;
   const permission = topicPermission(context, caller, 'read');
-  const quota = context.quotas.of(caller);
-  if (quota.waitMs('consumer_byte_rate') > 0) {
-    await quota.ready('consumer_byte_rate', () => call.isClosed);
+  const quota = new ReadQuota(context.quotas.of(caller));
+  if (quota.waitMs > 0) await quota.ready(() => call.isClosed);
+  const filter = readerFilterOf(context, caller, request, quota);
+  if (isFailure(filter)) {
+    return {
+      results: request.partitions.map((wire) => toFetchPartitionResponse(wire, wire.positionId, filter)),
+      throttleMs: 0,
+    };
   }
   let throttleMs = 0;
   const isolationLevel = isolationLevelOf(request.isolationLevel);
@@ -111,15 +118,13 @@ async function fetched(
         isolationLevel,
         partitions,
         lease,
+        filter,
       });
       call.onEnd(() => fetching.cancel());
       const response = await fetching.response;
       call.onEnd(() => lease?.release());
       if (isFailure(response)) throw TidemarkError.from(response);
-      throttleMs = Math.max(
-        response.throttleMs,
-        quota.use('consumer_byte_rate', fetchSizeBytes(response.outcomes)),
-      );
+      throttleMs = Math.max(response.throttleMs, quota.sent(fetchSizeBytes(response.outcomes)));
       context.traffic.of(caller).fetched(response.outcomes);
       releaseMemoryWhenSent(context, call, fetchSizeBytes(response.outcomes));
       return response.outcomes.length === 0 ? partitions.map(() => cancelled) : response.outcomes;

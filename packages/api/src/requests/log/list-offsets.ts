@@ -5,9 +5,10 @@ import { failureDetail, type ListOffsetsRequestOutput, type ListOffsetsResponse 
 import type { OffsetQuery } from '@tidemark/replica';
 import { onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
-import { defineRequest } from '../../request.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
 import { handlePartitions, checkEpoch } from '../partition-validation.ts';
 import { isolationLevelOf } from './isolation-level.ts';
+import { checkReaderGroup } from './reader-filter.ts';
 
 function query(timestampMs: number): OffsetQuery | Failure {
   switch (timestampMs) {
@@ -30,17 +31,24 @@ function query(timestampMs: number): OffsetQuery | Failure {
 export const listOffsets = defineRequest({
   name: 'ListOffsets',
   allow: onTopics('partitions', 'describe'),
-  async handle(context: BrokerContext, request: ListOffsetsRequestOutput): Promise<ListOffsetsResponse> {
+  async handle(
+    context: BrokerContext,
+    request: ListOffsetsRequestOutput,
+    call: ApiCall,
+  ): Promise<ListOffsetsResponse> {
     const isolationLevel = isolationLevelOf(request.isolationLevel);
+    const groupId = request.groupId || undefined;
+    const denied = groupId === undefined ? undefined : checkReaderGroup(context, call.caller, groupId);
     const results = await handlePartitions(
       request.partitions,
       (wire, address) => {
+        if (denied !== undefined) return denied;
         const currentLeaderEpoch = checkEpoch(wire.currentLeaderEpoch, 'current_leader_epoch');
         if (isFailure(currentLeaderEpoch)) return currentLeaderEpoch;
         const requested = query(wire.timestampMs);
         return isFailure(requested)
           ? requested
-          : { address, currentLeaderEpoch, query: requested, isolationLevel };
+          : { address, currentLeaderEpoch, query: requested, isolationLevel, groupId };
       },
       (accepted) => context.replicas.listOffsets(accepted),
       ({ topic, topicId, partition }, result) =>
@@ -62,6 +70,7 @@ export const listOffsets = defineRequest({
               offset: result.offset,
               timestampMs: result.timestampMs,
               leaderEpoch: result.leaderEpoch,
+              bound: result.isBound === true,
             },
     );
     return { results };

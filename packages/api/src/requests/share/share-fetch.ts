@@ -13,6 +13,7 @@ import { onGroup } from '../../access/access-rule.ts';
 import { checkReadableTopic } from '../../access/readable-topic.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
+import { ReadQuota } from '../../quotas/read-quota.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import type { CallerTraffic } from '../../traffic/traffic-meter.ts';
 import { releaseMemoryWhenSent } from '../log/fetch.ts';
@@ -43,10 +44,8 @@ export const shareFetch = defineRequest({
     if (rejected !== undefined) return rejected;
     call.caller.connection?.addGroup(groupId);
     const permission = topicPermission(context, call.caller, 'read');
-    const quota = context.quotas.of(call.caller);
-    if (quota.waitMs('consumer_byte_rate') > 0) {
-      await quota.ready('consumer_byte_rate', () => call.isClosed);
-    }
+    const quota = new ReadQuota(context.quotas.of(call.caller));
+    if (quota.waitMs > 0) await quota.ready(() => call.isClosed);
     let sizeBytes = 0;
     let rateLimited = false;
     const results = await handlePartitions(
@@ -64,6 +63,7 @@ export const shareFetch = defineRequest({
           isExact,
           endsFormerLocks,
           withMarkers,
+          meter: quota,
           minBytes: request.minBytes,
           reportsStarts: request.reportsStarts,
           // If a partition cannot be read, respond immediately so that the client learns of the error.
@@ -86,7 +86,7 @@ export const shareFetch = defineRequest({
     );
     const lockDurationMs = context.sharePartitions.lockMs(groupId);
     const waitedMs = lockedAtMs === Infinity ? 0 : Math.floor(lockedAtMs - startedMs);
-    const throttleMs = quota.use('consumer_byte_rate', sizeBytes);
+    const throttleMs = quota.sent(sizeBytes);
     return { results, throttleMs, lockDurationMs, waitedMs, rateLimited };
   },
 });

@@ -8,6 +8,7 @@ import {
   type GroupPartitionRow,
   type GroupStatus,
   type SeekRow,
+  type LagPrecision,
 } from '@tidemark/operations';
 import { formatMs } from '../../output/quantity.ts';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';
@@ -16,15 +17,18 @@ import {
   suggestTransactionFixes,
   describeBlockingTransactions,
 } from '../transaction/blocking-transactions-view.ts';
+import { lagText } from './lag-text.ts';
 
 const known = (value: number): string | number => (value < 0 ? '-' : value);
 const orDash = (text: string): string => (text === '' ? '-' : text);
 
 /** `totalLag` is -1 if the group reads no partitions or its offsets are unknown. */
-export const groupListColumns: readonly Column<GroupListing & { readonly totalLag: number }>[] = [
+export const groupListColumns: readonly Column<
+  GroupListing & LagPrecision & { readonly totalLag: number }
+>[] = [
   { header: 'group', cell: ({ groupId }) => groupId },
   { header: 'state', cell: ({ state }) => state },
-  { header: 'lag', cell: ({ totalLag }) => known(totalLag), align: 'right' },
+  { header: 'lag', cell: ({ totalLag, isUpperBound }) => lagText(totalLag, isUpperBound), align: 'right' },
   { header: 'type', cell: ({ type }) => orDash(type) },
   { header: 'protocol', cell: ({ protocolType }) => orDash(protocolType), wide: true },
   { header: 'coordinator', cell: ({ coordinatorId }) => coordinatorId, align: 'right' },
@@ -35,7 +39,7 @@ const partitionColumns: readonly Column<GroupPartitionRow>[] = [
   { header: 'partition', cell: ({ partition }) => partition, align: 'right' },
   { header: 'committed', cell: ({ committedOffset }) => known(committedOffset), align: 'right' },
   { header: 'end', cell: ({ endOffset }) => known(endOffset), align: 'right' },
-  { header: 'lag', cell: ({ lag }) => known(lag), align: 'right' },
+  { header: 'lag', cell: ({ lag, isUpperBound }) => lagText(lag, isUpperBound), align: 'right' },
   { header: 'client', cell: ({ clientId, memberId }) => orDash(clientId === '' ? memberId : clientId) },
   { header: 'member', cell: ({ memberId }) => orDash(memberId), wide: true },
   { header: 'host', cell: ({ clientHost }) => orDash(clientHost), wide: true },
@@ -47,10 +51,10 @@ const shareColumns: readonly Column<GroupPartitionRow>[] = [
   { header: 'topic', cell: ({ topic }) => topic },
   { header: 'partition', cell: ({ partition }) => partition, align: 'right' },
   { header: 'start', cell: ({ startOffset }) => known(startOffset), align: 'right' },
-  { header: 'lag', cell: ({ lag }) => known(lag), align: 'right' },
+  { header: 'lag', cell: ({ lag, isUpperBound }) => lagText(lag, isUpperBound), align: 'right' },
 ];
 
-export interface LagRow extends TopicPartition {
+export interface LagRow extends TopicPartition, LagPrecision {
   readonly groupId: string;
   readonly committedOffset: number;
   readonly endOffset: number;
@@ -63,7 +67,7 @@ export const lagColumns: readonly Column<LagRow>[] = [
   { header: 'partition', cell: ({ partition }) => partition, align: 'right' },
   { header: 'committed', cell: ({ committedOffset }) => known(committedOffset), align: 'right' },
   { header: 'end', cell: ({ endOffset }) => known(endOffset), align: 'right' },
-  { header: 'lag', cell: ({ lag }) => known(lag), align: 'right' },
+  { header: 'lag', cell: ({ lag, isUpperBound }) => lagText(lag, isUpperBound), align: 'right' },
 ];
 
 const ago = (timestampMs: number, nowMs: number): string => formatMs(Math.max(0, nowMs - timestampMs));
@@ -82,7 +86,7 @@ export function groupView(group: GroupStatus, wide: boolean, nowMs: number): rea
       ['assignor', orDash(group.protocol)],
       hasEpochs ? ['epoch', epochs] : ['generation', group.generation],
       ['members', group.members.length],
-      ['total lag', group.totalLag],
+      ['total lag', lagText(group.totalLag, group.isFiltered)],
       ...(awaited.length === 0 ? [] : [['awaited', awaited.map(memberName).join(', ')] as const]),
     ]) +
       describeBlockingTransactions(group.blocked, nowMs)
@@ -162,7 +166,7 @@ function nextSteps(
 interface MemberRow {
   readonly name: string;
   readonly holds: string;
-  readonly lag: number;
+  readonly lag: string | number;
 }
 
 const memberColumns: readonly Column<MemberRow>[] = [
@@ -175,10 +179,10 @@ const memberColumns: readonly Column<MemberRow>[] = [
 export function memberTable(members: GroupExplanation['members']): string {
   if (members.length === 0) return '';
   return renderTable(
-    members.map(({ name, isLeader, awaited, partitions, lag }) => ({
+    members.map(({ name, isLeader, awaited, partitions, lag, isUpperBound }) => ({
       name: `${name}${isLeader ? ' *' : ''}${awaited ? ' (awaited)' : ''}`,
       holds: partitions.length === 0 ? '-' : formatPartitions(partitions),
-      lag,
+      lag: lagText(lag, isUpperBound),
     })),
     memberColumns,
   );

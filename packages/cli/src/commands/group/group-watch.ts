@@ -9,6 +9,7 @@ import { formatCount } from '../../output/quantity.ts';
 import { renderDocument } from '../../output/report.ts';
 import { isTerminalTable, formatTimeOfDay, watch } from '../watch.ts';
 import { explainGroup, groupView, memberTable } from './group-view.ts';
+import { lagText } from './lag-text.ts';
 
 export async function watchGroups(
   context: CommandContext,
@@ -103,6 +104,6 @@ export function groupWatchLines({ atMs, group, rates, changes }: GroupObservatio
   const time = formatTimeOfDay(atMs);
   const speed = rates === undefined ? '' : `  ${speedText(rates)}`;
   const { length } = group.members;
-  const line = `${time}  ${group.groupId}  ${group.state}  generation ${group.generation}  ${length} ${length === 1 ? 'member' : 'members'}  lag ${group.totalLag}${speed}\n`;
+  const line = `${time}  ${group.groupId}  ${group.state}  generation ${group.generation}  ${length} ${length === 1 ? 'member' : 'members'}  lag ${lagText(group.totalLag, group.isFiltered)}${speed}\n`;
   return `${changes.map(({ text }) => `${time}  ${group.groupId}  ${text}\n`).join('')}${line}`;
 }

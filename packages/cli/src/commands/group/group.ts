@@ -1,5 +1,5 @@
 // Implements `tidemark group ...`: shows groups with their lag and rebalances, and deletes groups.
-import { groupOverview, fetchGroupStatus, inspectGroup } from '@tidemark/operations';
+import { groupOverview, fetchGroupStatus, lagPrecision, inspectGroup } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes } from '../../exit.ts';
@@ -13,6 +13,7 @@ import {
   groupListColumns,
   type LagRow,
 } from './group-view.ts';
+import { lagText } from './lag-text.ts';
 
 export async function listGroups(
   context: CommandContext,
@@ -61,15 +62,24 @@ export async function groupLag(context: CommandContext, groupIds: readonly strin
     const found: LagRow[] = [];
     for (const groupId of named) {
       const { partitions } = await fetchGroupStatus(admin, groupId);
-      for (const { topic, partition, committedOffset, endOffset, lag } of partitions) {
-        found.push({ groupId, topic, partition, committedOffset, endOffset, lag });
+      for (const { topic, partition, committedOffset, endOffset, lag, isUpperBound } of partitions) {
+        found.push({
+          groupId,
+          topic,
+          partition,
+          committedOffset,
+          endOffset,
+          lag,
+          ...lagPrecision(isUpperBound),
+        });
       }
     }
     return found;
   });
   await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', rows, lagColumns));
   const total = rows.reduce((sum, { lag }) => sum + Math.max(0, lag), 0);
-  context.io.stderr.write(`total lag ${total}\n`);
+  const isUpperBound = rows.some((row) => row.lag > 0 && row.isUpperBound === true);
+  context.io.stderr.write(`total lag ${lagText(total, isUpperBound)}\n`);
   return undefined;
 }
 

@@ -22,6 +22,7 @@ import { renderDocument, renderFields, renderList, renderTable, type Column } fr
 import { hangingIndent } from '../../output/wrap.ts';
 import { configChanges, configColumns } from '../config-changes.ts';
 import { confirm } from '../confirmation.ts';
+import { lagText } from '../group/lag-text.ts';
 
 interface Outcome {
   readonly topic: string;
@@ -94,7 +95,7 @@ const topicColumns: readonly Column<ListedTopic>[] = [
   { header: 'records', cell: (row) => row.records, align: 'right' },
   { header: 'in/s', cell: (row) => knownRate(row.bytesInPerSecond), align: 'right' },
   { header: 'out/s', cell: (row) => knownRate(row.bytesOutPerSecond), align: 'right' },
-  { header: 'max lag', cell: (row) => known(row.maxGroupLag), align: 'right' },
+  { header: 'max lag', cell: (row) => lagText(row.maxGroupLag, row.isLagUpperBound), align: 'right' },
   { header: 'group', cell: (row) => row.maxLagGroup || '-', optional: true },
   { header: 'leaderless', cell: (row) => row.leaderless, align: 'right', wide: true },
   { header: 'under-replicated', cell: (row) => row.underReplicated, align: 'right', wide: true },

@@ -1,0 +1,23 @@
+// Bindings as applications write them.
+import { TidemarkError } from '@tidemark/core';
+import type { Binding as WireBinding } from '@tidemark/messages';
+
+/** Selects records by routing key or headers. A string is a topic pattern, in which `*` stands for one word and `#` for any number of words. */
+export type Binding =
+  | string
+  | { readonly type: 'direct'; readonly key: string }
+  | { readonly type: 'topic'; readonly pattern: string }
+  | { readonly type: 'fanout' }
+  | { readonly type: 'headers'; readonly selector: string };
+
+const PROPERTIES = { direct: 'key', topic: 'pattern', headers: 'selector' } as const;
+
+/** Throws INVALID_REQUEST if the binding has another shape. */
+export function toWireBinding(binding: Binding): WireBinding {
+  if (typeof binding === 'string') return { type: 'topic', expression: binding };
+  const { type } = binding;
+  const expression: unknown = type === 'fanout' ? '' : Reflect.get(binding, PROPERTIES[type]);
+  if (typeof expression === 'string') return { type, expression };
+  const text = `${JSON.stringify(binding)} is not a binding: use the type direct with key, topic with pattern, headers with selector, or fanout`;
+  throw new TidemarkError('INVALID_REQUEST', text);
+}

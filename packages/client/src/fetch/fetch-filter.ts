@@ -1,0 +1,28 @@
+// Tells brokers which records a consumer gets: the ones for its group, or the ones that match its own bindings.
+import { failure, TidemarkError, type Failure } from '@tidemark/core';
+import type { FetchPartitionResultOutput } from '@tidemark/messages';
+import { toWireBinding, type Binding } from '../binding.ts';
+import type { FetchFilter } from './fetch-connection.ts';
+
+/** Throws INVALID_CONFIG. */
+export function fetchFilterOf(
+  groupId: string | undefined,
+  bindings: readonly Binding[] | undefined,
+): FetchFilter | undefined {
+  if (bindings === undefined) return groupId === undefined ? undefined : { groupId };
+  if (groupId !== undefined) {
+    const text = `bindings cannot be combined with a group, because its members must get the same records: use admin.bindings.add('${groupId}', topic, bindings)`;
+    throw new TidemarkError('INVALID_CONFIG', text);
+  }
+  return { inlineBindings: { bindings: [bindings].flat().map(toWireBinding) } };
+}
+
+/** An older broker ignores the bindings, and sends all records. */
+export function checkFiltered(
+  filter: FetchFilter | undefined,
+  { filtered, batches }: FetchPartitionResultOutput,
+  brokerId: number,
+): Failure | undefined {
+  if (filter?.inlineBindings === undefined || filtered || batches.length === 0) return undefined;
+  return failure('UNSUPPORTED_VERSION', `broker ${brokerId} does not support bindings: upgrade it`);
+}

@@ -1,0 +1,33 @@
+// Removes the records that a member has not acquired from its batches, for groups with bindings or a filter.
+
+import { totalByteLength } from '@tidemark/core';
+import type { OffsetRange } from '@tidemark/queue';
+import { toEmptyBatch } from '@tidemark/record';
+import { fetchedBatches, type BatchTrimmer, type RecordSelector, type ScanMeter } from '@tidemark/replica';
+import type { AcquiredBatches } from './share-leader-types.ts';
+
+/** From a damaged batch on, the batches stay whole, so that the member reports the error. */
+export async function trimDelivery(
+  trimmer: BatchTrimmer,
+  delivery: AcquiredBatches,
+  meter: ScanMeter | undefined,
+): Promise<AcquiredBatches> {
+  const stored = [...fetchedBatches(delivery)];
+  const { batches, failed, workedMs } = await trimmer.trim(stored, selectorOf(delivery.acquired));
+  const kept = failed === undefined ? batches : [...batches, ...stored.slice(failed.at)];
+  // Compaction may have removed all acquired records. Clients report such gaps when they read a batch.
+  const parts = kept.length > 0 ? kept : stored.slice(-1).map(toEmptyBatch);
+  const sizeBytes = totalByteLength(parts);
+  meter?.charge(workedMs, Math.max(0, delivery.sizeBytes - sizeBytes));
+  return { ...delivery, parts, sizeBytes };
+}
+
+function selectorOf(ranges: readonly OffsetRange[]): RecordSelector {
+  let next = 0;
+  const matchesAll = (firstOffset: number, lastOffset: number): boolean => {
+    while (next < ranges.length && ranges[next]!.lastOffset < firstOffset) next++;
+    const range = ranges[next];
+    return range !== undefined && range.firstOffset <= firstOffset && lastOffset <= range.lastOffset;
+  };
+  return { matchesAll, matches: ({ offset }) => matchesAll(offset, offset) };
+}

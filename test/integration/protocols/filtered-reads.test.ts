@@ -1,0 +1,132 @@
+// Bindings as gRPC clients, older clients and operators see them.
+import { expect } from 'chai';
+import { Admin, Consumer, Producer } from '@tidemark/client';
+import { nodeCodecs } from '@tidemark/compression';
+import { Channel, groupService, logService, type CallDefinition } from '@tidemark/grpc';
+import type { FetchRequest } from '@tidemark/messages';
+import { RecordCursor } from '@tidemark/record';
+import { SecuredBroker } from '../../../packages/broker/test/security-harness.ts';
+import { eventually, until } from '../../eventually.ts';
+import { runCommand } from '../start-server.ts';
+import { Member, valuesOf } from './record-client.ts';
+
+const SETTINGS = {
+  listeners: 'CLIENT://127.0.0.1:0,CLIENT_SASL://127.0.0.1:0,PEER://127.0.0.1:0,HTTP://127.0.0.1:0',
+  'offsets.topic.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+  'group.initial.rebalance.delay.ms': '0',
+};
+const topic = 'logs';
+const partitions = [{ topic, partition: 0 }];
+
+describe('reading with bindings', function () {
+  this.timeout(20_000);
+  let broker: SecuredBroker;
+  let brokers: string[];
+  let admin: Admin;
+
+  before(async () => {
+    broker = await SecuredBroker.start(SETTINGS);
+    brokers = [`127.0.0.1:${broker.port('CLIENT')}`];
+    admin = new Admin({ brokers });
+    await admin.createTopic({ name: topic, partitions: 1 });
+    for (const group of ['ordered', 'shared', 'idle'])
+      await admin.alterConfigs([
+        {
+          resource: { type: 'group', name: group },
+          changes: { 'share.filter.tags': 'error', 'share.auto.offset.reset': 'earliest' },
+        },
+      ]);
+    const producer = new Producer({
+      brokers,
+      config: { 'compression.type': 'gzip', 'batch.size': 1_000_000 },
+    });
+    // The second batch is large enough for the worker thread.
+    for (const keyBytes of [10, 200_000]) {
+      const key = new Uint8Array(keyBytes);
+      await Promise.all(
+        ['info', 'error', 'info'].map((value) =>
+          producer.send({ topic, key, routingKey: value, headers: { TAGS: value }, value }),
+        ),
+      );
+    }
+    await producer.close();
+  });
+  after(async () => {
+    await admin.close();
+    await broker.stop();
+  });
+
+  it('sends the member of a share group only its records', async () => {
+    const member = { groupId: 'shared', memberId: 'm' };
+    await broker.admin.call(groupService.FindCoordinator, { groupIds: ['shared'] });
+    const batches = await eventually('records', 10_000, async () => {
+      await broker.admin.call(groupService.ShareGroupHeartbeat, {
+        ...member,
+        subscribedTopics: { names: [topic] },
+      });
+      const { results } = await broker.admin.call(logService.ShareFetch, { ...member, partitions });
+      return results.find(({ acquired }) => acquired.length > 0)?.batches;
+    });
+    const cursor = new RecordCursor({ codecs: nodeCodecs() });
+    const offsets = [];
+    cursor.load(batches);
+    while (cursor.next()) offsets.push(cursor.offset);
+    expect(offsets).to.deep.equal([1, 4]);
+    expect((await admin.shareGroupOffsets('shared'))[0]).to.include({ isUpperBound: true });
+  });
+
+  it('commits past filtered records for a gRPC stream', async () => {
+    const member = new Member(broker.admin.client, {
+      join: { group: 'ordered', topics: [topic] },
+    });
+    const records = await member.take(2);
+    expect(valuesOf(records)).to.deep.equal(['error', 'error']);
+    member.acknowledge(records);
+    await until(async () => (await admin.groupOffsets('ordered'))[0]?.offset === 6, 10_000);
+    await member.leave();
+  });
+
+  it('shows the lag as an upper bound', async () => {
+    await admin.alterGroupOffsets('idle', [{ topic, partition: 0, offset: 0 }]);
+    const { stdout, stderr } = await runCommand(['group', 'lag', 'idle', '--brokers', brokers[0]!]);
+    expect(stdout).to.include('<=6');
+    expect(stderr).to.include('total lag <=6');
+    const page = await (await fetch(`http://127.0.0.1:${broker.port('HTTP')}/metrics`)).text();
+    expect(page).to.include('tidemark_group_lag_is_upper_bound{consumergroup="idle"} 1');
+  });
+
+  it('needs a permission for the group, and counts filtered records against the quota', async () => {
+    const ann = await broker.as('ann');
+    const read = (rest: FetchRequest) =>
+      ann.call(logService.Fetch, { partitions, decodeRecords: true, ...rest });
+    const principal = 'User:ann';
+    await broker.allow({ principal, operation: 'read', resourceType: 'topic', resourceName: topic });
+    expect((await read({ groupId: 'idle' })).results[0]?.error?.name).to.equal('GROUP_AUTHORIZATION_FAILED');
+    const listed = await ann.call(logService.ListOffsets, { partitions, groupId: 'idle' });
+    expect(listed.results[0]?.error?.name).to.equal('GROUP_AUTHORIZATION_FAILED');
+    await admin.security.alterQuotas({ user: 'ann' }, { consumer_byte_rate: 200 });
+    const { results, throttleMs } = await read({ inlineBindings: { bindings: [] } });
+    expect(results[0]).to.deep.include({ records: [], nextOffset: 6, filtered: true });
+    expect(throttleMs).to.be.above(0);
+  });
+
+  it('fails if a broker ignores the bindings of a consumer', async () => {
+    class ToOlderBroker extends Channel {
+      override stream<I, O>(method: CallDefinition<I, O>) {
+        const requestSerialize = (request: I) =>
+          method.requestSerialize({ ...request, inlineBindings: null });
+        return super.stream({ ...method, requestSerialize });
+      }
+    }
+    const consumer = new Consumer({
+      brokers,
+      bindings: ['error'],
+      transport: (address) => new ToOlderBroker(address, {}),
+    });
+    consumer.assign([{ topic, partition: 0, position: 0 }]);
+    const outcome = await consumer.poll({ timeoutMs: 10_000 }).catch(String);
+    await consumer.close();
+    expect(outcome).to.include('UNSUPPORTED_VERSION');
+  });
+});
