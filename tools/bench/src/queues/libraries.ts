@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { connect } from '@tidemark/client';
-import { run } from '../child.ts';
+import { installPackages } from '../npm-packages.ts';
 
 export interface JobData {
   readonly to: string;
@@ -36,13 +36,10 @@ interface BullMq {
 }
 
 const PACKAGES = ['bullmq@6.9.0', 'ioredis@6.2.0'];
-const MAX_INSTALL_MS = 300_000;
 
 /** BullMQ is not a dependency of the repository, because one of its dependencies has an install script. Its native part comes prebuilt. */
 export async function installBullMq(folder: string): Promise<void> {
-  const args = ['install', '--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund', ...PACKAGES];
-  const { code, stderr } = await run('npm', args, { maxMs: MAX_INSTALL_MS });
-  if (code !== 0) throw new Error(`npm could not install BullMQ: ${stderr.trim().split('\n')[0]}`);
+  await installPackages(folder, PACKAGES);
 }
 
 export function tidemarkQueue(address: string, name: string): BenchQueue {
