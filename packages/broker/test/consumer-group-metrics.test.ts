@@ -121,6 +121,7 @@ describe('consumer group lag', () => {
       config: testConfig('/nowhere'),
       // Partition 0 is led here, 1 is followed and in sync, 2 is followed and lagging, and 3 is on another broker.
       replicas: {
+        groupSelectors: { isFiltered: () => false },
         describeReplicas: () => [replica(0, true, true), replica(1, false, true), replica(2, false, false)],
       },
       groups: {
