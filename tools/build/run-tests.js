@@ -12,14 +12,14 @@ import { lookupFiles } from 'mocha/lib/cli/lookup-files.js';
 
 const SIMULATED =
   '{packages,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,coordinators,node,simulation}/test/**/*.test.ts';
-/** Tests that try every crash point, interleaving or kind of damage, or many seeds. */
+/** Tests that try every crash point, interleaving or kind of damage, or many seeds. Mocha expands braces only in a pattern with a wildcard. */
 const EXHAUSTIVE = [
   'packages/controller/test/controller-properties.test.ts',
-  'packages/log/test/{compaction-crash,damaged-files,interleavings,log-model,pairs,search-model}.test.ts',
-  'packages/{queue,replication}/test/model.test.ts',
+  'packages/log/test/**/{compaction-crash,damaged-files,interleavings,log-model,pairs,search-model}.test.ts',
+  'packages/{queue,replication}/test/**/model.test.ts',
   'packages/record/test/fuzz.test.ts',
   'packages/quorum/test/quorum-crash.test.ts',
-  'tools/simulation/test/{clients/client-load,cluster/production,conformance-mutants,crash-points,fault-points}.test.ts',
+  'tools/simulation/test/**/{clients/client-load,cluster/production,conformance-mutants,crash-points,fault-points}.test.ts',
 ];
 /**
  * The order of the queues. Long files come first, so that all processes end at about the same time. Files that run the same code are
@@ -52,6 +52,8 @@ const named = [];
 const write = (/** @type {readonly string[]} */ lines) => void process.stdout.write(`${lines.join('\n')}\n`);
 const filesOf = (/** @type {readonly string[]} */ patterns) =>
   new Set(patterns.flatMap((pattern) => lookupFiles(pattern, ['ts'])));
+/** Looked up in every run, so that CI notices a pattern without files. */
+const exhaustive = filesOf(EXHAUSTIVE);
 
 /** @param {readonly string[]} patterns */
 function inOrder(patterns) {
@@ -97,7 +99,6 @@ async function work(kind, next) {
 }
 
 async function fastTests() {
-  const exhaustive = filesOf(EXHAUSTIVE);
   const files = inOrder([SIMULATED]).filter((file) => !exhaustive.has(file));
   await Promise.all([work(SIMULATED_TIME, () => files.shift()), work(SIMULATED_TIME, () => files.pop())]);
 }
