@@ -416,6 +416,8 @@ const elsewhere: Readonly<Record<string, string>> = {
   'ClusterService/WatchMetadata': 'a stream, below',
   'GroupService/CommitOffsets': 'two questions, below',
   'GroupService/SeekGroup': 'two questions, below',
+  'GroupService/AlterBindings': 'two questions, below',
+  'GroupService/DescribeBindings': 'two questions, below',
   'GroupService/FetchOffsets': 'two questions, below',
   'GroupService/DeleteOffsets': 'two questions, below',
   'GroupService/RefreshOffsets': 'two questions, below',
@@ -636,6 +638,20 @@ describe('RPC authorization', () => {
       const { results } = await ann.call(groupService.SeekGroup, request);
       expect(results.map(({ error }) => error?.name)).to.deep.equal([undefined, TOPIC]);
       expect((await ann.call(logService.ShareSeek, request)).results[1]!.error?.name).to.equal(TOPIC);
+    });
+
+    it('requires permission for the group and the topic to change and see bindings', async () => {
+      const change = { groupId: 'bound', bindings: [{ type: 'fanout' }], requestId: 'r' };
+      const bind = async (caller: typeof ann, name: string) =>
+        (await caller.call(groupService.AlterBindings, { ...change, topic: name })).error?.name;
+      const visible = async () =>
+        (await ann.call(groupService.DescribeBindings, {})).groups.map((each) => each.topic);
+      await secured.allow(topic('read', 'orders'));
+      for (const name of ['orders', 'secrets']) expect(await bind(secured.admin, name)).to.equal(undefined);
+      expect([await bind(ann, 'orders'), await visible()]).to.deep.equal([GROUP, []]);
+      await secured.allow(group('read', 'bound'));
+      expect([await bind(ann, 'orders'), await bind(ann, 'secrets')]).to.deep.equal([undefined, TOPIC]);
+      expect(await visible()).to.deep.equal(['orders']);
     });
 
     it('requires permission for the group and the topics to change the offsets of a share group', async () => {

@@ -1,10 +1,12 @@
 // Bindings as applications write them.
 import { TidemarkError } from '@tidemark/core';
-import type { Binding as WireBinding } from '@tidemark/messages';
+import type { Binding as WireBinding, BindingOutput } from '@tidemark/messages';
 
 /** Selects records by routing key or headers. A string is a topic pattern, in which `*` stands for one word and `#` for any number of words. */
-export type Binding =
-  | string
+export type Binding = string | TypedBinding;
+
+/** A binding with its type. Keys and patterns have at most 255 bytes. */
+export type TypedBinding =
   | { readonly type: 'direct'; readonly key: string }
   | { readonly type: 'topic'; readonly pattern: string }
   | { readonly type: 'fanout' }
@@ -20,4 +22,9 @@ export function toWireBinding(binding: Binding): WireBinding {
   if (typeof expression === 'string') return { type, expression };
   const text = `${JSON.stringify(binding)} is not a binding: use the type direct with key, topic with pattern, headers with selector, or fanout`;
   throw new TidemarkError('INVALID_REQUEST', text);
+}
+
+export function fromWireBinding({ type, expression }: BindingOutput): TypedBinding {
+  if (type === 'fanout') return { type };
+  return { type, [PROPERTIES[type as keyof typeof PROPERTIES]]: expression } as TypedBinding;
 }

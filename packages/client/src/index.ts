@@ -142,4 +142,5 @@ export { explainPartition } from './partition-explanation/partition-explanation.
 export type * from './partition-explanation/partition-explanation.ts';
 export type { PartitionOutcome } from './admin/partition-outcome.ts';
 export type * from './admin/partition-situation.ts';
-export type { Binding } from './binding.ts';
+export type { Binding, TypedBinding } from './binding.ts';
+export type { BindingCalls, GroupBindings } from './admin/bindings.ts';

@@ -93,3 +93,12 @@ export {
   type ScramName,
 } from './access.ts';
 export { parseGroupFilter } from './group-filter.ts';
+export { bindingSizeBytes, checkBindingLimits, missingBindings } from './bindings/binding-rules.ts';
+export {
+  activeBindings,
+  type BoundGroup,
+  type GroupBindings,
+  type StoredBinding,
+  type TopicBindings,
+  type TopicPosition,
+} from './bindings/binding-table.ts';

@@ -50,6 +50,8 @@ export const formatLevels = {
   accessModes: 2,
   /** The settings for unroutable records and their owners, and forwarded records in control records and in `__schedules`. */
   unroutableRecords: 2,
+  /** Bindings: their metadata records and commands, and the requests for their positions. */
+  bindings: 2,
   /** The filter settings of a group also apply to consumer groups. */
   consumerFilters: 2,
   /** The `host.id` of a broker, in its registration. */

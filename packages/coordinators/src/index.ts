@@ -7,3 +7,4 @@ export * from './queue/index.ts';
 export * from './schedule/index.ts';
 export * from './job-ids/index.ts';
 export * from './backlog/index.ts';
+export * from './bindings/index.ts';

@@ -1,39 +1,76 @@
 // Patterns for routing keys: `*` stands for one word, and `#` for any number of words. All patterns form one automaton whose states are the bits of
-// an integer. It reads each word of the key once, so its time is linear.
+// an array (the shift-and algorithm). It reads each word of the key once, so its time is linear.
 
 /** Empty words count, but the empty text has none. */
 const wordsOf = (text: string): readonly string[] => (text === '' ? [] : text.split('.'));
 
-export class TopicPatterns {
-  readonly #initial: bigint = 0n;
-  readonly #accepting: bigint = 0n;
-  /** The states that any word can keep. */
-  readonly #looping: bigint = 0n;
-  /** The states that any word advances. */
-  readonly #anyWord: bigint = 0n;
-  readonly #byWord = new Map<string, bigint>();
+const hasBit = (bits: Int32Array, at: number): boolean => (bits[at >> 5]! & (1 << (at & 31))) !== 0;
 
-  constructor(patterns: readonly string[]) {
-    let state = 1n;
-    for (const pattern of patterns) {
-      this.#initial |= state;
+function setBit(bits: Int32Array, at: number): void {
+  bits[at >> 5]! |= 1 << (at & 31);
+}
+
+const NO_STATES: readonly number[] = [];
+
+/** A map from patterns to values. */
+export class TopicPatterns<T> {
+  readonly #initial: Int32Array;
+  readonly #accepting: Int32Array;
+  /** The states that any word can keep. */
+  readonly #looping: Int32Array;
+  /** The states that any word advances. */
+  readonly #anyWord: Int32Array;
+  readonly #byWord = new Map<string, number[]>();
+  /** By accepting state. */
+  readonly #values = new Map<number, T>();
+  /** The states before and after a word, in turn. */
+  readonly #buffers: readonly Int32Array[];
+
+  constructor(patterns: ReadonlyMap<string, T>) {
+    const maxStates = [...patterns.keys()].reduce((sum, pattern) => sum + wordsOf(pattern).length + 1, 0);
+    const newBits = (): Int32Array => new Int32Array(Math.ceil(maxStates / 32));
+    this.#initial = newBits();
+    this.#accepting = newBits();
+    this.#looping = newBits();
+    this.#anyWord = newBits();
+    this.#buffers = [newBits(), newBits()];
+    let state = 0;
+    for (const [pattern, value] of patterns) {
+      setBit(this.#initial, state);
       for (const word of wordsOf(pattern)) {
-        if (word === '#') this.#looping |= state;
-        else if (word === '*') this.#anyWord |= state;
-        else this.#byWord.set(word, (this.#byWord.get(word) ?? 0n) | state);
-        if (word !== '#') state <<= 1n;
+        if (word === '#') setBit(this.#looping, state);
+        else if (word === '*') setBit(this.#anyWord, state++);
+        else if (this.#byWord.has(word)) this.#byWord.get(word)!.push(state++);
+        else this.#byWord.set(word, [state++]);
       }
-      this.#accepting |= state;
-      state <<= 1n;
+      setBit(this.#accepting, state);
+      this.#values.set(state++, value);
     }
   }
 
-  matches(key: string): boolean {
-    let states = this.#initial;
-    for (const word of wordsOf(key)) {
-      const advancing = states & (this.#anyWord | (this.#byWord.get(word) ?? 0n));
-      states = (advancing << 1n) | (states & this.#looping);
+  /** The values of the patterns that match the key. */
+  matching(key: string): T[] {
+    const values: T[] = [];
+    if (this.#values.size === 0) return values;
+    const states = wordsOf(key).reduce(
+      (before, word, at) => this.#advance(before, word, this.#buffers[at % 2]!),
+      this.#initial,
+    );
+    for (let at = 0; at < states.length; at++) {
+      for (let bits = states[at]! & this.#accepting[at]!; bits !== 0; bits &= bits - 1)
+        values.push(this.#values.get(32 * at + 31 - Math.clz32(bits & -bits))!);
     }
-    return (states & this.#accepting) !== 0n;
+    return values;
+  }
+
+  #advance(before: Int32Array, word: string, after: Int32Array): Int32Array {
+    for (let at = 0, carry = 0; at < before.length; at++) {
+      const advancing = before[at]! & this.#anyWord[at]!;
+      after[at] = (advancing << 1) | carry | (before[at]! & this.#looping[at]!);
+      carry = advancing >>> 31;
+    }
+    for (const state of this.#byWord.get(word) ?? NO_STATES)
+      if (hasBit(before, state)) setBit(after, state + 1);
+    return after;
   }
 }

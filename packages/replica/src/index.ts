@@ -52,3 +52,5 @@ export { waitForCommit, type ScheduledRecordSink } from './produce/produce.ts';
 export { LeadingReplica } from './replication/leading-replica.ts';
 export { CpuThrottle } from './search/cpu-throttle.ts';
 export { checkAccessMode, checkReadable } from './access-mode.ts';
+export { intersectSelectors } from './routing/group-selectors.ts';
+export type { PartitionRoute } from './routing/partition-route.ts';

@@ -10,7 +10,6 @@ import {
   partitionName,
   TidemarkError,
 } from '@tidemark/core';
-import type { GroupRoutes } from './fetch/group-selectors.ts';
 import type { Partition } from './partition.ts';
 import type { LeadingReplica } from './replication/leading-replica.ts';
 import type {
@@ -23,6 +22,7 @@ import type {
   PartitionAddress,
 } from './requests.ts';
 import type { RetentionFloors } from './retention-floors.ts';
+import type { GroupRoutes } from './routing/group-routes.ts';
 
 /** How long DeleteRecords waits for the retention floor, in ms. Short, so that the client gets the reason before its own timeout. */
 const FLOOR_WAIT_MS = 500;
@@ -44,16 +44,34 @@ function asFailure(cause: unknown): Failure {
   throw cause;
 }
 
+/** With a group that is bound to the topic, it returns where the group starts if the query is its reset policy. */
 export async function listOffset(
   partition: Partition | Failure,
   request: ListOffsetsPartition,
   routes: GroupRoutes,
 ): Promise<ListOffsetsOutcome> {
+  const found = await findOffset(partition, request);
+  if (request.groupId === undefined || isFailure(partition) || found.offset < 0) return found;
+  const route = routes.stored(partition, request.groupId);
+  if (route === undefined) return found;
+  return {
+    ...found,
+    offset: route.startOffset(found.offset),
+    timestampMs: -1,
+    leaderEpoch: -1,
+    isBound: true,
+  };
+}
+
+async function findOffset(
+  partition: Partition | Failure,
+  request: ListOffsetsPartition,
+): Promise<ListOffsetsOutcome> {
   const nothing = { offset: -1, timestampMs: -1, leaderEpoch: -1 };
   if (isFailure(partition)) return { ...request.address, ...nothing, failure: partition };
   const error = partition.checkLeader(request.currentLeaderEpoch);
   if (error !== undefined) return { ...named(partition), ...nothing, failure: error };
-  const { query, groupId } = request;
+  const { query } = request;
   // An isolated leader does not know what others have committed since. An outdated end offset would look like data loss.
   const isolation = query.kind === 'start' ? undefined : partition.isolation;
   if (isolation !== undefined) return { ...named(partition), ...nothing, failure: isolation };
@@ -65,11 +83,6 @@ export async function listOffset(
   const { log, highWatermark, leaderEpoch } = partition;
   const endOffset =
     request.isolationLevel === 'read_committed' ? log.lastStableOffset(highWatermark) : highWatermark;
-  const route = groupId === undefined ? undefined : routes.stored(partition, groupId);
-  if (route !== undefined) {
-    const offset = Math.max(log.logStartOffset, Math.min(route.startOffset, endOffset));
-    return { ...named(partition), offset, timestampMs: -1, leaderEpoch, isBound: true };
-  }
   switch (query.kind) {
     case 'start':
       return { ...named(partition), offset: log.logStartOffset, timestampMs: -1, leaderEpoch };

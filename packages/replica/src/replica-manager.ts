@@ -22,7 +22,6 @@ import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
 import { FetchPath, type PendingFetch } from './fetch/fetch.ts';
 import { FilteredReader } from './fetch/filtered-reader.ts';
-import { GroupSelectors, type GroupRoutes } from './fetch/group-selectors.ts';
 import { HostedPartitions, type LogOpenFailure } from './hosted-partitions.ts';
 import { IsolationMonitor } from './isolation-monitor.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
@@ -69,6 +68,8 @@ import type {
   ReplicaDescription,
 } from './requests.ts';
 import { RetentionFloors } from './retention-floors.ts';
+import { GroupRoutes } from './routing/group-routes.ts';
+import { GroupSelectors } from './routing/group-selectors.ts';
 
 /** Tick interval for time-based replication checks: `replica.lag.time.max.ms` divided by this number, within the bounds below. */
 const TICKS_IN_LAG_TIME = 20;
@@ -105,8 +106,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly unroutable: UnroutableRecords;
   /** What retention, compaction and DeleteRecords must keep. */
   readonly floors: RetentionFloors;
-  /** No group has stored bindings yet. */
-  readonly routes: GroupRoutes = { stored: () => undefined, isBound: () => false };
+  readonly routes = new GroupRoutes(() => this.image);
   readonly groupSelectors = new GroupSelectors(() => this.image, this.routes);
   readonly trimmer: BatchTrimmer;
 

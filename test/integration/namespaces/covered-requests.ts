@@ -14,10 +14,10 @@ const names = (text: string): readonly string[] => text.trim().split(/\s+/);
 
 export const grpcCoverage: Coverage = {
   denied: names(`
-    AddOffsetsToTxn AddPartitionsToTxn AddVoter AlterClientQuotas AlterConfigs AlterNamespace AlterScramCredentials
+    AddOffsetsToTxn AddPartitionsToTxn AddVoter AlterBindings AlterClientQuotas AlterConfigs AlterNamespace AlterScramCredentials
     AlterShareGroupOffsets CancelJobs CancelRecurringRecords CancelScheduledRecords CloseConnection CloseDeadLetters CommitOffsets ConsumeRecords
     ConsumerGroupHeartbeat CountJobs CreateAcls CreatePartitions CreateTopics DeleteAcls DeleteGroups DeleteNamespace
-    DeleteOffsets DeleteRecords DeleteShareGroupOffsets DeleteTopics DescribeAcls DescribeClientQuotas DescribeClusterHealth
+    DeleteOffsets DeleteRecords DeleteShareGroupOffsets DeleteTopics DescribeAcls DescribeBindings DescribeClientQuotas DescribeClusterHealth
     DescribeConfigs DescribeGroups DescribeLogDirs DescribeNamespaces DescribeProducers DescribeQuorum DescribeReaders
     DescribeScramCredentials DescribeShareGroupOffsets DescribeTraffic DescribeTransactions ElectLeaders EndTxn ExplainAccess
     Fetch FetchOffsets FetchStream FindCoordinator FindJobs FindTransactionCoordinators GetMetadata Heartbeat InitProducerId

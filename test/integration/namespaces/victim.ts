@@ -53,6 +53,7 @@ export async function populate(
       offsets: [{ ...partition, offset: 2, metadata: content }],
     });
   }
+  await admin.bindings.add('billing', 'orders', ['x', content, { type: 'fanout' }]);
   const member = { memberId: 'x', clientId: content, subscribedTopics: { names: [topic] } };
   await call(groupService.ConsumerGroupHeartbeat, {
     ...member,
@@ -87,6 +88,7 @@ export async function populate(
       operator.namespaces.describe(options.namespace),
       operator.listTopics(),
       operator.listGroups(),
+      operator.bindings.list(),
       operator.listConfiguredGroups(),
       operator.describeConfigs([
         { type: 'topic', name: 'orders' },

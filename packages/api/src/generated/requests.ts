@@ -22,12 +22,14 @@ export { describeClusterHealth } from '../requests/cluster/describe-cluster-heal
 export { describeCluster } from '../requests/cluster/describe-cluster.ts';
 export { checkFeatureUpdates } from '../requests/cluster/features.ts';
 export { getMetadata } from '../requests/cluster/get-metadata.ts';
+export { alterBindings } from '../requests/groups/alter-bindings.ts';
 export { alterShareGroupOffsets } from '../requests/groups/alter-share-group-offsets.ts';
 export { commitOffsets } from '../requests/groups/commit-offsets.ts';
 export { consumerGroupHeartbeat } from '../requests/groups/consumer-group-heartbeat.ts';
 export { deleteGroups } from '../requests/groups/delete-groups.ts';
 export { deleteOffsets } from '../requests/groups/delete-offsets.ts';
 export { deleteShareGroupOffsets } from '../requests/groups/delete-share-group-offsets.ts';
+export { describeBindings } from '../requests/groups/describe-bindings.ts';
 export { describeGroups } from '../requests/groups/describe-groups.ts';
 export { describeShareGroupOffsets } from '../requests/groups/describe-share-group-offsets.ts';
 export { fetchOffsets } from '../requests/groups/fetch-offsets.ts';

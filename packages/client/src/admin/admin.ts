@@ -39,6 +39,7 @@ import type {
   TopicReference,
 } from './admin-types.ts';
 import { AnyBroker } from './any-broker.ts';
+import { BindingCalls } from './bindings.ts';
 import { ConnectionCalls } from './client-connections.ts';
 import { alterConfigsOf, describeConfigsOf, listConfiguredGroupsOf } from './configs.ts';
 import { DeadLetterCalls } from './dead-letters.ts';
@@ -132,6 +133,8 @@ export class Admin {
   readonly schedules: ScheduleCalls;
   /** Moves groups while their members keep running. */
   readonly groups: GroupSeekCalls;
+  /** Which records of a topic a group gets. */
+  readonly bindings: BindingCalls;
   /** The jobs of queues. */
   readonly jobs: JobCalls;
   /** The dead letters of share groups. */
@@ -159,6 +162,7 @@ export class Admin {
       this.#settings.requestTimeoutMs,
     );
     this.groups = new GroupSeekCalls(this, this.#groups, this.#calls, apiTimeoutMs);
+    this.bindings = new BindingCalls(this.#any, this.#groups);
     this.jobs = new JobCalls(this, this.#calls, this.#wiring, apiTimeoutMs);
     this.deadLetters = new DeadLetterCalls(this, this.#calls, this.#wiring.random, apiTimeoutMs);
     this.jobIds = new JobIdCalls(this, this.#calls, this.#wiring.clock, apiTimeoutMs);

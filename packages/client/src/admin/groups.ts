@@ -3,7 +3,12 @@
 import { TidemarkError } from '@tidemark/core';
 import { decodeAssignment, subscribedTopics } from '@tidemark/group';
 import { errorFromDetail, groupService, throwFromDetail } from '@tidemark/grpc';
-import type { GroupDescriptionOutput, RebalanceCauseOutput, SeekGroupPartition } from '@tidemark/messages';
+import type {
+  AlterBindingsRequest,
+  GroupDescriptionOutput,
+  RebalanceCauseOutput,
+  SeekGroupPartition,
+} from '@tidemark/messages';
 import { committedOffset } from '../group/committed-offsets.ts';
 import {
   CoordinatorCalls,
@@ -12,6 +17,7 @@ import {
   type CoordinatorCallOptions,
 } from '../group/coordinator-calls.ts';
 import { fetchGroupDescription } from '../group/group-description.ts';
+import { newMemberId } from '../group/member-identity.ts';
 import { toWireOffset } from '../group/offset-commits.ts';
 import type { BrokerInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
@@ -209,6 +215,15 @@ export class GroupCalls {
     );
     throwFromDetail(response.error);
     return response.results.map(partitionOutcome);
+  }
+
+  async alterBindings(change: AlterBindingsRequest & { readonly groupId: string }): Promise<boolean> {
+    const request = { ...change, requestId: newMemberId(this.#wiring.random) };
+    const response = await this.#coordinated(change.groupId, (calls, options) =>
+      calls.call(groupService.AlterBindings, () => request, options),
+    );
+    throwFromDetail(response.error);
+    return response.isChanged;
   }
 
   #coordinated<T>(

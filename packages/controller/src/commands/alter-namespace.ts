@@ -11,6 +11,7 @@ import {
 } from '@tidemark/config';
 import { failure, type Failure, isFailure, validateNamespaceName } from '@tidemark/core';
 import { isValidName, MAX_PRINCIPAL_LENGTH, tooManyEntriesFailure } from '../access-names.ts';
+import { checkBindingTarget } from '../bindings/binding-rules.ts';
 import { checkConfigMetadataVersion } from '../config-metadata-versions.ts';
 import { signedVarint } from '../field-codecs.ts';
 import { checkGroupFilter } from '../group-filter.ts';
@@ -105,6 +106,11 @@ function findConflict(image: MetadataImage): Failure | undefined {
     ...image
       .configuredGroups()
       .map((groupId) => checkReferences(image, groupId, image.groupOverrides(groupId))),
+    ...image
+      .boundGroups()
+      .flatMap((groupId) =>
+        image.boundTopics(groupId).map((topic) => checkBindingTarget(image, topic, groupId)),
+      ),
   ].find(isFailure);
 }
 

@@ -28,3 +28,5 @@ export { closeNamespace, purgeNamespace, unlockUser } from './delete-namespace.t
 export { createAcls } from './create-acls.ts';
 export { deleteAcls, type AclFilter } from './delete-acls.ts';
 export { alterClientQuotas, type QuotaAlteration } from './alter-client-quotas.ts';
+export { addBindings, endBindings, pruneBindings, removeBindings } from './alter-bindings.ts';
+export { deleteGroupBindings } from './alter-bindings.ts';

@@ -11,6 +11,7 @@ import {
   namespacePart,
 } from '@tidemark/core';
 import { EMPTY_ACCESS_IMAGE, type AccessImage } from '../access.ts';
+import { bindingTable, boundTopicsByGroup, type TopicBindings } from '../bindings/binding-table.ts';
 import type { Endpoint } from '../field-codecs.ts';
 import { formatLevels, type VersionedFormat } from '../metadata-version.ts';
 import { withGroupDefaults } from '../namespaces/group-defaults.ts';
@@ -226,6 +227,25 @@ export class MetadataImage {
   /** Undefined if the group has no dead-letter topic, or got it before `metadata.version` 2. */
   deadLetterOwner(groupId: string): DeadLetterOwner | undefined {
     return deadLetterOwnerTable.of(this.parts).get(groupId);
+  }
+
+  /** Undefined if no group is bound to the topic. */
+  bindings(topicId: TopicId): TopicBindings | undefined {
+    return bindingTable.of(this.parts).get(topicId)?.groups;
+  }
+
+  /** Includes topics whose bindings were all removed. */
+  boundTopics(groupId: string): readonly TopicImage[] {
+    return (
+      boundTopicsByGroup(this.parts)
+        .get(groupId)
+        ?.map((id) => this.topicById(id)!) ?? []
+    );
+  }
+
+  /** The IDs of groups with bound topics. */
+  boundGroups(): readonly string[] {
+    return [...boundTopicsByGroup(this.parts).keys()];
   }
 
   unroutableTarget(topicId: TopicId): UnroutableTarget | undefined {

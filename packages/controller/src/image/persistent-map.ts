@@ -83,6 +83,10 @@ export class PersistentMap<K extends string, V> {
     for (const leaf of leavesOf(this.#root)) yield leaf.value;
   }
 
+  *keys(): IterableIterator<K> {
+    for (const leaf of leavesOf(this.#root)) yield leaf.key as K;
+  }
+
   *entries(): IterableIterator<readonly [K, V]> {
     for (const leaf of leavesOf(this.#root)) yield [leaf.key as K, leaf.value];
   }

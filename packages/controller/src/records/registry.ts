@@ -11,3 +11,4 @@ export { producerIds } from './producer-ids.ts';
 export { previousScramCredential, removeScramCredential, scramCredential } from './access.ts';
 export { acl, removeAcl } from './access.ts';
 export { clientQuota, ipQuota } from './access.ts';
+export { binding, removeBinding, removeGroupBindings } from './binding.ts';

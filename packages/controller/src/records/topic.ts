@@ -2,6 +2,7 @@
 
 import { nullable, text, topicName, uuid, optional, ownerCodec } from '@tidemark/codec';
 import type { ProducerId, TopicId } from '@tidemark/core';
+import { bindingTable } from '../bindings/binding-table.ts';
 import { int64 } from '../field-codecs.ts';
 import { deletedTopicTable } from '../image/deleted-topics.ts';
 import { unroutableTargetTable } from '../image/unroutable-targets.ts';
@@ -39,7 +40,7 @@ export const topicConfig = defineRecord({
     ]),
 });
 
-/** Removes the topic with its partitions and configs. */
+/** Removes the topic with its partitions, configs and bindings. */
 export const removeTopic = defineRecord({
   type: 'removeTopic',
   code: 18,
@@ -47,8 +48,8 @@ export const removeTopic = defineRecord({
   fields: {},
   apply: (draft, { topicId }) => {
     draft.removeTopic(topicId);
-    if (unroutableTargetTable.of(draft.parts).get(topicId) !== undefined)
-      unroutableTargetTable.delete(draft.parts, topicId);
+    for (const table of [unroutableTargetTable, bindingTable])
+      if (table.of(draft.parts).get(topicId) !== undefined) table.delete(draft.parts, topicId);
   },
 });
 

@@ -1,16 +1,18 @@
 // Counts the jobs in the part of a log that a share group has not read. The difference of two offsets would include transaction markers, aborted
-// records and the control records of scheduled ones.
+// and filtered records, and the control records of scheduled ones.
 //
 // Contract: each part of the log is read once, and its count is kept. A later call reads only the part in which its range begins, and new records.
 
 import { Mutex } from '@tidemark/async';
 import { isFailure, type Clock, type Failure } from '@tidemark/core';
 import { batchRecordCount, RecordCursor, type Codecs } from '@tidemark/record';
-import { type Partition, CpuThrottle } from '@tidemark/replica';
+import { CpuThrottle, type Partition, type RecordSelector } from '@tidemark/replica';
 import { readJobBatches, type JobBatches } from './job-batches.ts';
 
 export interface BacklogRange {
   readonly isCommitted: boolean;
+  /** Undefined if all records count. */
+  readonly filter: RecordSelector | undefined;
   readonly from: number;
   readonly to: number;
   /** From this monotonic time on, offsets that were not read count as jobs. The next call continues there. */
@@ -41,6 +43,7 @@ export class BacklogCounter {
   /** Without gaps. */
   #chunks: Chunk[] = [];
   #isCommitted = false;
+  #filter: RecordSelector | undefined;
   readonly #mutex = new Mutex();
 
   constructor(partition: Partition, { clock, codecs }: { readonly clock: Clock; readonly codecs: Codecs }) {
@@ -53,11 +56,13 @@ export class BacklogCounter {
     return this.#mutex.run(() => this.#count(range));
   }
 
-  async #count({ isCommitted, from, to, deadlineMs }: BacklogRange): Promise<BacklogCount | Failure> {
+  async #count({ isCommitted, filter, from, to, deadlineMs }: BacklogRange): Promise<BacklogCount | Failure> {
     const kept = this.#chunks.filter((chunk) => chunk.to > from);
-    const isUsable = isCommitted === this.#isCommitted && (kept[0]?.from ?? from) <= from;
+    const isUsable =
+      isCommitted === this.#isCommitted && filter === this.#filter && (kept[0]?.from ?? from) <= from;
     const chunks = (this.#chunks = isUsable ? kept : []);
     this.#isCommitted = isCommitted;
+    this.#filter = filter;
     const pace = new CpuThrottle(this.#clock);
     let [at, count, index] = [from, 0, 0];
     while (at < to) {
@@ -74,7 +79,7 @@ export class BacklogCounter {
       if (isFailure(read)) return read;
       if (read.nextOffset <= at) break;
       const end = Math.min(read.nextOffset, to, chunk?.to ?? Infinity);
-      const found = recordsIn(read, at, end, this.#codecs);
+      const found = recordsIn(read, { first: at, end, filter }, this.#codecs);
       if (chunk === undefined && read.isFinal) {
         this.#remember({ from: at, to: end, count: found, sizeBytes: read.sizeBytes });
         index = chunks.length;
@@ -97,20 +102,24 @@ export class BacklogCounter {
   }
 }
 
-function recordsIn({ batches }: JobBatches, first: number, end: number, codecs: Codecs): number {
+function recordsIn(
+  { batches }: JobBatches,
+  { first, end, filter }: { readonly first: number; readonly end: number } & Pick<BacklogRange, 'filter'>,
+  codecs: Codecs,
+): number {
   let count = 0;
   for (const { firstOffset, lastOffset, part, from, to } of batches) {
     const overlap = Math.min(lastOffset + 1, end) - Math.max(firstOffset, first);
     const [size, recordCount] = [lastOffset + 1 - firstOffset, batchRecordCount(part, from)];
     if (overlap <= 0) continue;
-    if (overlap === size || recordCount === size) {
+    if (filter === undefined && (overlap === size || recordCount === size)) {
       count += Math.min(overlap, recordCount);
       continue;
     }
     // Duplicates and delayed jobs leave gaps. The log has checked the batch.
     const cursor = new RecordCursor({ codecs, checkCrcs: false });
     cursor.load(part.subarray(from, to), first);
-    while (cursor.next() && cursor.offset < end) count += 1;
+    while (cursor.next() && cursor.offset < end) if (filter?.matches(cursor) !== false) count += 1;
   }
   return count;
 }

@@ -1,10 +1,9 @@
 // Reads the records of a partition that have a state in a share group, up to limits in records, bytes and time.
 
 import { isFailure, type Clock, type Failure } from '@tidemark/core';
-import type { RecordFilter } from '@tidemark/filter';
 import type { JobDescription, JobState, JobStates } from '@tidemark/queue';
 import { RecordCursor, type Codecs } from '@tidemark/record';
-import { type Partition, CpuThrottle, type FoundRecord } from '@tidemark/replica';
+import { CpuThrottle, type FoundRecord, type Partition, type RecordSelector } from '@tidemark/replica';
 import { copyCurrentRecord, readJobBatches, sizeOfRecord } from './job-batches.ts';
 
 /** A partition as one share group sees it. */
@@ -12,7 +11,7 @@ export interface JobView {
   readonly partition: Partition;
   readonly jobs: JobStates;
   readonly isCommitted: boolean;
-  readonly filter: RecordFilter | undefined;
+  readonly filter: RecordSelector | undefined;
 }
 
 export interface JobRange {

@@ -1,7 +1,7 @@
 // Counts and lists the jobs of share groups in the partitions that this broker leads.
 //
 // Contract: all counts of a partition are from the same moment, so a job is in exactly one of them. A partition that the group has never read counts
-// as a queue would read it: from its beginning, and only committed records.
+// as a queue would read it: from its beginning or the first binding, and only committed records.
 
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { JobStates } from '@tidemark/queue';
@@ -16,7 +16,7 @@ import { readJobPage, type JobPage, type JobRange, type JobView } from './job-pa
 export interface JobQueriesOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
-  readonly replicas: Pick<ReplicaManager, 'findPartition'>;
+  readonly replicas: Pick<ReplicaManager, 'findPartition' | 'routes'>;
   readonly sharePartitions: Pick<SharePartitions, 'cancelledJobs' | 'observe'>;
   readonly schedules: Pick<ScheduleClient, 'sendWithTimeout' | 'isUsed'>;
 }
@@ -61,7 +61,7 @@ export class JobQueries {
   ): Promise<PartitionJobCounts | Failure> {
     const view = await this.#view(groupId, address, deadlineMs);
     if (isFailure(view)) return view;
-    const { partition, jobs, isCommitted } = view;
+    const { partition, jobs, isCommitted, filter } = view;
     const scheduled = await this.#scheduled(partition);
     if (isFailure(scheduled)) return scheduled;
     // The moment of the counts. The log does not change below the high watermark, so it can be read afterwards.
@@ -69,22 +69,23 @@ export class JobQueries {
     const { cancelledCount } = jobs;
     const delayed = scheduled === undefined ? 0 : undelivered(partition, scheduled);
     const from = Math.max(jobs.endOffset, partition.log.logStartOffset);
-    const range = { isCommitted, from, to: partition.highWatermark, deadlineMs };
+    const range = { isCommitted, filter, from, to: partition.highWatermark, deadlineMs };
     const backlog = await this.#counterOf(view).count(range);
     if (isFailure(backlog)) return backlog;
+    // A cancelled job may also be filtered out.
+    const subtracted = filter === undefined ? cancelledCount : 0;
+    const waitingCount = waiting + backlog.count - subtracted;
     const oldest = { state: 'waiting', fromOffset: 0, endOffset: range.to, maxCount: 1 } as const;
-    const first =
-      waiting + backlog.count === cancelledCount ? undefined : await readJobPage(this.#options, view, oldest);
+    const first = waitingCount === 0 ? undefined : await readJobPage(this.#options, view, oldest);
     if (isFailure(first)) return first;
     return {
       ok: true,
-      waiting: waiting + backlog.count - cancelledCount,
+      waiting: waitingCount,
       delayed,
       active: view.hasPausedDeadLetters ? active : active + dead,
       retrying,
       dead: view.hasPausedDeadLetters ? dead : 0,
-      isUpperBound:
-        backlog.isUpperBound || !view.isInspected || (view.filter !== undefined && backlog.count > 0),
+      isUpperBound: backlog.isUpperBound || !view.isInspected || subtracted < cancelledCount,
       oldestWaitingMs: first?.jobs.map(({ record }) => record.timestampMs).find((ms) => ms >= 0),
     };
   }
@@ -130,14 +131,15 @@ export class JobQueries {
     const { leading } = partition;
     const cancelled = groupId === partition.topic ? await sharePartitions.cancelledJobs?.(partition) : [];
     if (isFailure(cancelled)) return failure('OFFSET_NOT_AVAILABLE', cancelled.message);
+    const route = replicas.routes.stored(partition, groupId);
     return {
       partition,
-      jobs: JobStates.unread(partition.log.logStartOffset, cancelled),
+      jobs: JobStates.unread(route?.startOffset(0) ?? partition.log.logStartOffset, cancelled),
       isCommitted: true,
-      filter: undefined,
+      filter: route,
       isInspected: true,
       hasPausedDeadLetters: false,
-      owner: leading!,
+      owner: route ?? leading!,
     };
   }
 

@@ -1,8 +1,8 @@
 // What a share group needs to know about records before it can deliver them.
 
-import type { RecordFilter } from '@tidemark/filter';
 import type { InspectedRecords, OffsetRange } from '@tidemark/queue';
 import { murmur2, type RecordCursor } from '@tidemark/record';
+import type { RecordSelector } from '@tidemark/replica';
 import { HeaderValueReader } from './header-value-reader.ts';
 import type { RecordExpiration } from './record-expiration.ts';
 
@@ -10,7 +10,7 @@ import type { RecordExpiration } from './record-expiration.ts';
 export interface InspectionRules {
   /** Identifies the rules. */
   readonly inspection: string;
-  readonly filter: RecordFilter | undefined;
+  readonly filter: RecordSelector | undefined;
   /** Whether records with the same key are delivered one after the other. */
   readonly isOrdered: boolean;
   /** Undefined if records do not expire. */

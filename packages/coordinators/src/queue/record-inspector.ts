@@ -101,7 +101,7 @@ function passedOver(
   wallMs: number,
 ): Failure | undefined {
   if (rules?.filter?.matches(cursor) === false) {
-    const message = `record ${cursor.offset} does not match the filter of the group: change share.filter.selector or share.filter.tags first`;
+    const message = `record ${cursor.offset} does not match the filter of the group, or the bindings that it had then: change share.filter.selector or share.filter.tags first, or send the record again`;
     return failure('INVALID_RECORD_STATE', message);
   }
   if ((rules?.expiration?.timestampOf(cursor) ?? Infinity) > wallMs) return undefined;

@@ -399,10 +399,13 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   get #hasRecords(): boolean {
     if (this.#records === undefined) return false;
-    const { nextOffset, settings } = this.#records;
-    // The group may get other records now.
-    if (settings.inspection !== this.#groupSettings.rules?.inspection) return true;
-    return nextOffset !== undefined && nextOffset < this.#reader.endOffset;
+    const { nextOffset } = this.#records;
+    return this.#hasNewRules || (nextOffset !== undefined && nextOffset < this.#reader.endOffset);
+  }
+
+  /** The group may get other records now. */
+  get #hasNewRules(): boolean {
+    return this.#records!.settings.inspection !== this.#groupSettings.rules?.inspection;
   }
 
   /** Calls `listener` once, when records may have become available and no earlier one takes them. Returns a function that removes it. */
@@ -541,6 +544,8 @@ export class SharePartitionLeader implements PartitionWatcher {
       // The records were deleted while they were read.
       if (outcome.failure !== undefined && records.startOffset > firstOffset) continue;
       if (outcome.failure !== undefined) return outcome.failure;
+      // The group may have got its first binding since the request began, before these records were written.
+      if (this.#hasNewRules) records.settings = this.#settings;
       const batches = deliverableBatches(
         outcome,
         acquireOptions.withMarkers && this.#groupSettings.rules === undefined && !this.#throttle.isLimited,

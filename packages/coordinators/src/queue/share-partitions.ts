@@ -34,14 +34,14 @@ import type {
 } from './share-leader-types.ts';
 import { SharePartitionLeader } from './share-partition-leader.ts';
 import { ShareRetention, type RetentionHold, type ShareRetentionOptions } from './share-retention.ts';
-import { LOW_MEMORY_LIMITS, settingsForTopic, type ShareGroupSettings } from './share-settings.ts';
+import { LOW_MEMORY_LIMITS, settingsForPartition, type ShareGroupSettings } from './share-settings.ts';
 import type { ShareStateClient } from './share-state-client.ts';
 
 export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
   readonly clock: Clock;
   readonly replicas: Pick<
     ReplicaManager,
-    'fetch' | 'findPartition' | 'followLeaderships' | 'responseBudget' | 'trimmer'
+    'fetch' | 'findPartition' | 'routes' | 'followLeaderships' | 'responseBudget' | 'trimmer'
   >;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty' | 'read' | 'write'>;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
@@ -148,9 +148,10 @@ export class SharePartitions implements LeadershipListener {
       leading,
       id,
       revoked,
-      settings: settingsForTopic(
+      settings: settingsForPartition(
         () => settings(groupId),
         () => partition.settings.recordTtlMs,
+        () => replicas.routes.stored(partition, groupId),
       ),
       isMemoryLow: () => this.#isMemoryLow(),
       cancelled: cancelledJobs && groupId === partition.topic ? () => cancelledJobs(partition) : undefined,

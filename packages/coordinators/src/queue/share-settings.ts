@@ -11,6 +11,7 @@ import {
 import { SHARE_STATE_TOPIC, type IsolationLevel, type TopicName } from '@tidemark/core';
 import { parseSelector, parseTags } from '@tidemark/filter';
 import type { BacklogSize, RateLimit, SharePartitionSettings } from '@tidemark/queue';
+import { intersectSelectors, type RecordSelector } from '@tidemark/replica';
 import type { InternalTopicSettings } from '../coordinator/internal-topic.ts';
 import type { InspectionRules } from './inspection-results.ts';
 import { RecordExpiration } from './record-expiration.ts';
@@ -87,23 +88,38 @@ export function shareGroupSettings(config: GroupConfig, hasPages: boolean): Shar
   };
 }
 
-/** Returns the current settings of a group for one topic. `topicTtlMs` returns the topic's `share.record.ttl.ms`. */
-export function settingsForTopic(
+/** Returns the current settings of a group for one partition. `topicTtlMs` returns the topic's `share.record.ttl.ms`. */
+export function settingsForPartition(
   ofGroup: () => ShareGroupSettings,
   topicTtlMs: () => number,
+  currentRoute: () => RecordSelector | undefined,
 ): () => ShareGroupSettings {
-  let known: { group: ShareGroupSettings; ttlMs: number; settings: ShareGroupSettings } | undefined;
+  let known:
+    | { group: ShareGroupSettings; ttlMs: number; route: unknown; settings: ShareGroupSettings }
+    | undefined;
   return () => {
-    const [group, ttlMs] = [ofGroup(), topicTtlMs()];
-    if (ttlMs === NO_LIMIT) return group;
-    if (known?.group !== group || known.ttlMs !== ttlMs) {
-      known = { group, ttlMs, settings: { ...group, rules: withTtl(group.rules ?? NO_RULES, ttlMs) } };
+    const [group, ttlMs, route] = [ofGroup(), topicTtlMs(), currentRoute()];
+    if (ttlMs === NO_LIMIT && route === undefined) return group;
+    if (known?.group !== group || known.ttlMs !== ttlMs || known.route !== route) {
+      const rules = withRoute(withTtl(group.rules ?? NO_RULES, ttlMs), route);
+      known = { group, ttlMs, route, settings: { ...group, rules } };
     }
     return known.settings;
   };
 }
 
+/** `inspection` stays the same when bindings change, because that does not affect earlier records. */
+function withRoute(rules: InspectionRules, route: RecordSelector | undefined): InspectionRules {
+  if (route === undefined) return rules;
+  return {
+    ...rules,
+    inspection: `${rules.inspection}\nbound`,
+    filter: intersectSelectors(route, rules.filter),
+  };
+}
+
 function withTtl(rules: InspectionRules, ttlMs: number): InspectionRules {
+  if (ttlMs === NO_LIMIT) return rules;
   return {
     ...rules,
     inspection: `${rules.inspection}\n${ttlMs}`,

@@ -133,6 +133,32 @@ export interface AddVoterResponseOutput {
   'error': (ErrorDetailOutput | null);
 }
 
+export interface AlterBindingsRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'bindings'?: (Binding)[];
+  'remove'?: (boolean);
+  'requestId'?: (string);
+}
+
+export interface AlterBindingsRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+  'bindings': (BindingOutput)[];
+  'remove': (boolean);
+  'requestId': (string);
+}
+
+export interface AlterBindingsResponse {
+  'error'?: (ErrorDetail | null);
+  'isChanged'?: (boolean);
+}
+
+export interface AlterBindingsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'isChanged': (boolean);
+}
+
 export interface AlterClientQuotaResult {
   'entity'?: (QuotaEntity | null);
   'error'?: (ErrorDetail | null);
@@ -1194,6 +1220,26 @@ export interface DescribeAclsResponseOutput {
   'acls': (AclOutput)[];
 }
 
+export interface DescribeBindingsRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+}
+
+export interface DescribeBindingsRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+}
+
+export interface DescribeBindingsResponse {
+  'error'?: (ErrorDetail | null);
+  'groups'?: (GroupBindings)[];
+}
+
+export interface DescribeBindingsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'groups': (GroupBindingsOutput)[];
+}
+
 export interface DescribeClientQuotasRequest {
 }
 
@@ -2150,6 +2196,18 @@ export interface GetMetadataResponseOutput {
   'brokers': (BrokerOutput)[];
   'topics': (TopicMetadataOutput)[];
   'metadataOffset': (number);
+}
+
+export interface GroupBindings {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'bindings'?: (Binding)[];
+}
+
+export interface GroupBindingsOutput {
+  'groupId': (string);
+  'topic': (string);
+  'bindings': (BindingOutput)[];
 }
 
 export interface GroupDescription {

@@ -1,15 +1,17 @@
-// Consumer groups, the membership of share groups, and committed offsets.
+// Consumer groups, the membership of share groups, committed offsets and bindings.
 
 import type { BrokerConfig } from '@tidemark/config';
 import {
+  BindingCoordinator,
+  BindingPositions,
+  type CoordinatorLimits,
   GroupCoordinator,
+  type GroupCoordinatorOptions,
   InternalTopic,
   memberOverrides,
   offsetsTopicSettings,
   shareOffsetResetPolicy,
   ShareStartOffsetResolver,
-  type CoordinatorLimits,
-  type GroupCoordinatorOptions,
 } from '@tidemark/coordinators';
 import { defaultGroupSettings, type GroupSettings } from '@tidemark/group';
 import { coordinatorContext, type Feature, type FeatureContext } from './feature.ts';
@@ -17,6 +19,7 @@ import { coordinatorContext, type Feature, type FeatureContext } from './feature
 export interface GroupServices {
   /** The groups that this broker coordinates. */
   readonly groups: GroupCoordinator;
+  readonly bindings: BindingCoordinator;
   readonly offsetsTopic: InternalTopic;
 }
 
@@ -58,6 +61,7 @@ function groupSettings(config: BrokerConfig): GroupSettings {
 export function openGroups(context: FeatureContext, settings: GroupFeatureSettings): Feature<GroupServices> {
   const { calls, config, metadata, prng, readBarrier, replicas } = context;
   const starts = new ShareStartOffsetResolver({ ...calls, replicas });
+  const positions = new BindingPositions({ ...calls, replicas, readBarrier });
   const resetOf = (groupId: string) => shareOffsetResetPolicy(config, metadata.image.groupConfigs(groupId));
   const groups = new GroupCoordinator({
     ...settings,
@@ -71,7 +75,10 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
       start: async (partition) => {
         // The start is decided only once, and the group may have got its settings just before its first member joined.
         const current = await readBarrier();
-        return current.ok ? starts.find({ ...partition, ...resetOf(partition.groupId) }) : current;
+        const reset = current.ok
+          ? await starts.find({ ...partition, ...resetOf(partition.groupId) })
+          : current;
+        return reset.ok ? positions.startOf(partition, reset) : reset;
       },
       end: (partition) => starts.end({ ...partition, ...resetOf(partition.groupId) }),
       highWatermark: (partition) => starts.end({ ...partition, isCommitted: false }),
@@ -83,5 +90,11 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
     onImage: (listener) => metadata.onImage(listener),
   });
   const offsetsTopic = new InternalTopic(metadata, offsetsTopicSettings(config));
-  return { services: { groups, offsetsTopic }, close: () => groups.close() };
+  const bindings = new BindingCoordinator({ ...coordinatorContext(context), metadata, groups, positions });
+  return {
+    services: { bindings, groups, offsetsTopic },
+    close: async () => {
+      await Promise.all([groups.close(), bindings.close()]);
+    },
+  };
 }

@@ -47,6 +47,8 @@ export const requestKinds = {
   verifyReplica: 38,
   updateVoter: 40,
   retentionFloors: 50,
+  logRanges: 51,
+  boundStarts: 52,
   backlogReports: 62,
   shareSubscriptions: 63,
   brokerBarrier: 70,

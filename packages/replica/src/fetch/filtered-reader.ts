@@ -6,8 +6,8 @@ import { totalByteLength, type Offset } from '@tidemark/core';
 import { batchBaseOffset, batchLastOffset, toEmptyBatch } from '@tidemark/record';
 import type { Partition } from '../partition.ts';
 import type { FetchOutcome, ReaderFilter } from '../requests.ts';
+import type { GroupSelectors } from '../routing/group-selectors.ts';
 import type { BatchTrimmer, RecordSelector } from './batch-trimmer.ts';
-import type { GroupSelectors } from './group-selectors.ts';
 import {
   fetchedBatches,
   fetchFailure,
@@ -34,14 +34,12 @@ export class FilteredReader {
   ): FetchOutcome | Promise<FetchOutcome> {
     if (filter === undefined) return readPartition(partition, range);
     const selector = () => filter.bindings ?? this.#groups.of(partition, filter.groupId);
+    const before = selector();
     // A lease would keep the removed records in memory until the response is sent.
-    const reading = readPartition(
-      partition,
-      selector() === undefined ? range : { ...range, lease: undefined },
-    );
+    const reading = readPartition(partition, before === undefined ? range : { ...range, lease: undefined });
     const finish = (read: FetchOutcome): FetchOutcome | Promise<FetchOutcome> => {
-      // The bindings may have changed during the read.
-      const current = read.sizeBytes === 0 ? undefined : selector();
+      // The bindings may have changed during the read, or may have been deleted with the topic.
+      const current = read.sizeBytes === 0 ? undefined : (selector() ?? before);
       return current === undefined ? read : this.#trim(partition, range, read, current, filter);
     };
     return reading instanceof Promise ? reading.then(finish) : finish(reading);

@@ -39,6 +39,8 @@ export interface NetworkFaults {
 export interface LinkQuality {
   /** Multiplies the delay of every message. 1 is normal. */
   readonly delayFactor: number;
+  /** All messages of this lane are lost. */
+  readonly lostLane?: NetworkLane;
   /** Bandwidth in bytes per millisecond. Infinity: unlimited. */
   readonly bytesPerMs: number;
   /** Replaces the network's faults on this link. */
@@ -162,8 +164,8 @@ export class SimNetwork {
     if (link.queuedBytes + payload.length > this.#limitBytes) return false;
     // Copy the payload, because the sender may reuse its buffer immediately.
     const copy = payload.length <= MAX_PACKED_BYTES ? this.#slab.copy(payload) : payload.slice();
-    const { delayFactor, bytesPerMs, faults = this.faults } = link.quality;
-    if (prng.chance(faults.dropOneIn)) {
+    const { delayFactor, bytesPerMs, lostLane, faults = this.faults } = link.quality;
+    if (lane === lostLane || prng.chance(faults.dropOneIn)) {
       clock.trace.note('net drop', from, to, copy.length);
       return true;
     }

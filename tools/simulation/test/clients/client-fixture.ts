@@ -78,6 +78,11 @@ export class ClientFixture {
     }
   }
 
+  /** Followers get no more records from this broker. Its other messages arrive. */
+  stopReplicationFrom({ id }: SimHost): void {
+    for (const other of this.hosts) this.#world.network.setLink(id, other.id, { lostLane: 'bulk' });
+  }
+
   /** Kills all brokers at once, and starts them again. */
   async restartBrokers(): Promise<void> {
     for (const host of this.#world.hosts) host.end('kill');

@@ -1,14 +1,17 @@
-// GroupService.DeleteGroups: deletes groups without members, including their offsets. Retention stops waiting for them.
+// GroupService.DeleteGroups: deletes groups without members, including their offsets and bindings. Retention stops waiting for them.
 
+import { failure, type Failure, isFailure } from '@tidemark/core';
 import {
   failureDetail,
   type DeleteGroupResult,
   type DeleteGroupsRequestOutput,
   type DeleteGroupsResponse,
 } from '@tidemark/messages';
+import { waitForBrokersToApply } from '@tidemark/quorum';
 import { onGroups } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { submitToController } from '../controller-submit.ts';
 import { callGroupCoordinator, checkGroupIds, outcomeError, groupIdOf } from './group-requests.ts';
 import { releaseRetention, retainingTopics } from './retention-groups.ts';
 
@@ -21,6 +24,23 @@ const OK = { ok: true } as const;
 function isConsumerGroup({ groups }: BrokerContext, groupId: string): boolean {
   const described = groups.describe(groupIdOf(groupId));
   return described.ok && described.group.type !== 'share';
+}
+
+/** Waits for all brokers, which would otherwise accept records that only these bindings match. */
+async function deleteBindings(
+  context: BrokerContext,
+  call: ApiCall,
+  groupId: string,
+): Promise<Failure | undefined> {
+  const response = await submitToController(context, call, { type: 'deleteGroupBindings', groupId }, 0);
+  const failed = isFailure(response) ? response : await waitForBrokersToApply(context, call);
+  return (
+    failed &&
+    failure(
+      'COORDINATOR_NOT_AVAILABLE',
+      `the group is deleted, but may still have bindings (${failed.message}): delete it again`,
+    )
+  );
 }
 
 export const deleteGroups = defineRequest({
@@ -36,17 +56,22 @@ export const deleteGroups = defineRequest({
       return { results: groupIds.map((groupId) => ({ groupId, error: failureDetail(error) })) };
     }
     const deleteGroup = async (groupId: string): Promise<DeleteGroupResult> => {
-      const isRetained =
-        retainingTopics(context.metadata.image, groupId).length > 0 && !isConsumerGroup(context, groupId);
+      const { image } = context.metadata;
+      const retaining = retainingTopics(image, groupId);
+      const isMistake = retaining.length > 0 && isConsumerGroup(context, groupId);
+      const isRetained = retaining.length > 0 && !isMistake;
+      const isBound = image.boundTopics(groupId).length > 0 && !isMistake;
       const outcome = await callGroupCoordinator<'deleteGroup'>(context, call, {
         type: 'deleteGroup',
         groupId: groupIdOf(groupId),
       });
-      // Retention also waits for a group that has never started.
+      // A group that has never started can have bindings, and retention waits for it.
       const isGone = outcome.ok || outcome.error === 'GROUP_ID_NOT_FOUND';
-      const released =
-        isRetained && isGone ? ((await releaseRetention(context, call, groupId)) ?? OK) : outcome;
-      return { groupId, error: outcomeError(released) };
+      if (!isGone || !(isRetained || isBound)) return { groupId, error: outcomeError(outcome) };
+      const failed =
+        (isBound ? await deleteBindings(context, call, groupId) : undefined) ??
+        (isRetained ? await releaseRetention(context, call, groupId) : undefined);
+      return { groupId, error: outcomeError(failed ?? OK) };
     };
     const results: DeleteGroupResult[] = [];
     for (let at = 0; at < groupIds.length; at += MAX_IN_FLIGHT) {

@@ -12,11 +12,11 @@ export function checkFilterSupport(
   if (
     supportsFilters ||
     !replicas.image.allows('consumerFilters') ||
-    !replicas.groupSelectors.isFiltered(groupId)
+    replicas.groupSelectors.getsAllNewRecords(groupId)
   )
     return undefined;
   return failure(
     error,
-    `group ${groupId} has bindings or a filter, but this consumer would get all records: use a share consumer, the current Tidemark client, or another group`,
+    `group ${groupId} has bindings or a filter, but this consumer would get all records: use a share consumer, the current Tidemark client, or another group; or remove the filter and add a fanout binding`,
   );
 }

@@ -1,16 +1,13 @@
 // The filter that a fetch names: a group, or bindings of its own.
 
-import { failure, type Failure } from '@tidemark/core';
-import { BindingMatcher, checkBindings, type Binding } from '@tidemark/filter';
-import type { BindingOutput, FetchRequestOutput } from '@tidemark/messages';
+import { failure, type Failure, isFailure } from '@tidemark/core';
+import { BindingMatcher } from '@tidemark/filter';
+import type { FetchRequestOutput } from '@tidemark/messages';
 import type { ReaderFilter, ScanMeter } from '@tidemark/replica';
 import { authorizationErrorMessage } from '../../access/authorization-messages.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../../node-context.ts';
-
-const TYPES: readonly string[] = ['direct', 'fanout', 'topic', 'headers'] satisfies Binding['type'][];
-
-const hasKnownType = (binding: BindingOutput): binding is Binding => TYPES.includes(binding.type);
+import { requestedBindings } from '../requested-bindings.ts';
 
 /** Undefined if the request names none. */
 export function readerFilterOf(
@@ -28,10 +25,8 @@ export function readerFilterOf(
       'the fetch has both group_id and inline_bindings: set only one of them',
     );
   const startedMs = context.clock.monotonicMs();
-  const { bindings } = inlineBindings;
-  if (!bindings.every(hasKnownType))
-    return failure('INVALID_REQUEST', `a binding has an unknown type: use ${TYPES.join(', ')}`);
-  const filter = checkBindings(bindings) ?? { groupId, bindings: new BindingMatcher(bindings), meter };
+  const bindings = requestedBindings(inlineBindings.bindings);
+  const filter = isFailure(bindings) ? bindings : { groupId, bindings: new BindingMatcher(bindings), meter };
   meter.charge(context.clock.monotonicMs() - startedMs, 0);
   return filter;
 }

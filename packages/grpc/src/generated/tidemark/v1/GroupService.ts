@@ -2,6 +2,8 @@
 
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
+import type { AlterBindingsRequest as _tidemark_v1_AlterBindingsRequest, AlterBindingsRequestOutput as _tidemark_v1_AlterBindingsRequestOutput } from '@tidemark/messages';
+import type { AlterBindingsResponse as _tidemark_v1_AlterBindingsResponse, AlterBindingsResponseOutput as _tidemark_v1_AlterBindingsResponseOutput } from '@tidemark/messages';
 import type { AlterShareGroupOffsetsRequest as _tidemark_v1_AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestOutput as _tidemark_v1_AlterShareGroupOffsetsRequestOutput } from '@tidemark/messages';
 import type { AlterShareGroupOffsetsResponse as _tidemark_v1_AlterShareGroupOffsetsResponse, AlterShareGroupOffsetsResponseOutput as _tidemark_v1_AlterShareGroupOffsetsResponseOutput } from '@tidemark/messages';
 import type { CommitOffsetsRequest as _tidemark_v1_CommitOffsetsRequest, CommitOffsetsRequestOutput as _tidemark_v1_CommitOffsetsRequestOutput } from '@tidemark/messages';
@@ -14,6 +16,8 @@ import type { DeleteOffsetsRequest as _tidemark_v1_DeleteOffsetsRequest, DeleteO
 import type { DeleteOffsetsResponse as _tidemark_v1_DeleteOffsetsResponse, DeleteOffsetsResponseOutput as _tidemark_v1_DeleteOffsetsResponseOutput } from '@tidemark/messages';
 import type { DeleteShareGroupOffsetsRequest as _tidemark_v1_DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequestOutput as _tidemark_v1_DeleteShareGroupOffsetsRequestOutput } from '@tidemark/messages';
 import type { DeleteShareGroupOffsetsResponse as _tidemark_v1_DeleteShareGroupOffsetsResponse, DeleteShareGroupOffsetsResponseOutput as _tidemark_v1_DeleteShareGroupOffsetsResponseOutput } from '@tidemark/messages';
+import type { DescribeBindingsRequest as _tidemark_v1_DescribeBindingsRequest, DescribeBindingsRequestOutput as _tidemark_v1_DescribeBindingsRequestOutput } from '@tidemark/messages';
+import type { DescribeBindingsResponse as _tidemark_v1_DescribeBindingsResponse, DescribeBindingsResponseOutput as _tidemark_v1_DescribeBindingsResponseOutput } from '@tidemark/messages';
 import type { DescribeGroupsRequest as _tidemark_v1_DescribeGroupsRequest, DescribeGroupsRequestOutput as _tidemark_v1_DescribeGroupsRequestOutput } from '@tidemark/messages';
 import type { DescribeGroupsResponse as _tidemark_v1_DescribeGroupsResponse, DescribeGroupsResponseOutput as _tidemark_v1_DescribeGroupsResponseOutput } from '@tidemark/messages';
 import type { DescribeShareGroupOffsetsRequest as _tidemark_v1_DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestOutput as _tidemark_v1_DescribeShareGroupOffsetsRequestOutput } from '@tidemark/messages';
@@ -40,6 +44,8 @@ import type { SyncGroupRequest as _tidemark_v1_SyncGroupRequest, SyncGroupReques
 import type { SyncGroupResponse as _tidemark_v1_SyncGroupResponse, SyncGroupResponseOutput as _tidemark_v1_SyncGroupResponseOutput } from '@tidemark/messages';
 
 export interface GroupServiceHandlers extends grpc.UntypedServiceImplementation {
+  AlterBindings: grpc.handleUnaryCall<_tidemark_v1_AlterBindingsRequestOutput, _tidemark_v1_AlterBindingsResponse>;
+  
   AlterShareGroupOffsets: grpc.handleUnaryCall<_tidemark_v1_AlterShareGroupOffsetsRequestOutput, _tidemark_v1_AlterShareGroupOffsetsResponse>;
   
   CommitOffsets: grpc.handleUnaryCall<_tidemark_v1_CommitOffsetsRequestOutput, _tidemark_v1_CommitOffsetsResponse>;
@@ -51,6 +57,8 @@ export interface GroupServiceHandlers extends grpc.UntypedServiceImplementation 
   DeleteOffsets: grpc.handleUnaryCall<_tidemark_v1_DeleteOffsetsRequestOutput, _tidemark_v1_DeleteOffsetsResponse>;
   
   DeleteShareGroupOffsets: grpc.handleUnaryCall<_tidemark_v1_DeleteShareGroupOffsetsRequestOutput, _tidemark_v1_DeleteShareGroupOffsetsResponse>;
+  
+  DescribeBindings: grpc.handleUnaryCall<_tidemark_v1_DescribeBindingsRequestOutput, _tidemark_v1_DescribeBindingsResponse>;
   
   DescribeGroups: grpc.handleUnaryCall<_tidemark_v1_DescribeGroupsRequestOutput, _tidemark_v1_DescribeGroupsResponse>;
   
@@ -79,12 +87,14 @@ export interface GroupServiceHandlers extends grpc.UntypedServiceImplementation 
 }
 
 export interface GroupServiceDefinition extends grpc.ServiceDefinition {
+  AlterBindings: MethodDefinition<_tidemark_v1_AlterBindingsRequest, _tidemark_v1_AlterBindingsResponse, _tidemark_v1_AlterBindingsRequestOutput, _tidemark_v1_AlterBindingsResponseOutput>
   AlterShareGroupOffsets: MethodDefinition<_tidemark_v1_AlterShareGroupOffsetsRequest, _tidemark_v1_AlterShareGroupOffsetsResponse, _tidemark_v1_AlterShareGroupOffsetsRequestOutput, _tidemark_v1_AlterShareGroupOffsetsResponseOutput>
   CommitOffsets: MethodDefinition<_tidemark_v1_CommitOffsetsRequest, _tidemark_v1_CommitOffsetsResponse, _tidemark_v1_CommitOffsetsRequestOutput, _tidemark_v1_CommitOffsetsResponseOutput>
   ConsumerGroupHeartbeat: MethodDefinition<_tidemark_v1_ConsumerGroupHeartbeatRequest, _tidemark_v1_ConsumerGroupHeartbeatResponse, _tidemark_v1_ConsumerGroupHeartbeatRequestOutput, _tidemark_v1_ConsumerGroupHeartbeatResponseOutput>
   DeleteGroups: MethodDefinition<_tidemark_v1_DeleteGroupsRequest, _tidemark_v1_DeleteGroupsResponse, _tidemark_v1_DeleteGroupsRequestOutput, _tidemark_v1_DeleteGroupsResponseOutput>
   DeleteOffsets: MethodDefinition<_tidemark_v1_DeleteOffsetsRequest, _tidemark_v1_DeleteOffsetsResponse, _tidemark_v1_DeleteOffsetsRequestOutput, _tidemark_v1_DeleteOffsetsResponseOutput>
   DeleteShareGroupOffsets: MethodDefinition<_tidemark_v1_DeleteShareGroupOffsetsRequest, _tidemark_v1_DeleteShareGroupOffsetsResponse, _tidemark_v1_DeleteShareGroupOffsetsRequestOutput, _tidemark_v1_DeleteShareGroupOffsetsResponseOutput>
+  DescribeBindings: MethodDefinition<_tidemark_v1_DescribeBindingsRequest, _tidemark_v1_DescribeBindingsResponse, _tidemark_v1_DescribeBindingsRequestOutput, _tidemark_v1_DescribeBindingsResponseOutput>
   DescribeGroups: MethodDefinition<_tidemark_v1_DescribeGroupsRequest, _tidemark_v1_DescribeGroupsResponse, _tidemark_v1_DescribeGroupsRequestOutput, _tidemark_v1_DescribeGroupsResponseOutput>
   DescribeShareGroupOffsets: MethodDefinition<_tidemark_v1_DescribeShareGroupOffsetsRequest, _tidemark_v1_DescribeShareGroupOffsetsResponse, _tidemark_v1_DescribeShareGroupOffsetsRequestOutput, _tidemark_v1_DescribeShareGroupOffsetsResponseOutput>
   FetchOffsets: MethodDefinition<_tidemark_v1_FetchOffsetsRequest, _tidemark_v1_FetchOffsetsResponse, _tidemark_v1_FetchOffsetsRequestOutput, _tidemark_v1_FetchOffsetsResponseOutput>

@@ -1,19 +1,18 @@
 // Which records a consumer group gets: the ones that match both its bindings and its filter settings.
 
-import { parseGroupFilter, type MetadataImage } from '@tidemark/controller';
+import { activeBindings, type MetadataImage, parseGroupFilter } from '@tidemark/controller';
 import type { RecordFilter } from '@tidemark/filter';
+import type { RecordSelector } from '../fetch/batch-trimmer.ts';
 import type { Partition } from '../partition.ts';
-import type { RecordSelector } from './batch-trimmer.ts';
+import type { GroupRoutes } from './group-routes.ts';
 
-/** The stored bindings of groups. */
-export interface GroupRoutes {
-  /** Undefined if the group is not bound to the topic. */
-  stored(
-    partition: Partition,
-    groupId: string,
-  ): (RecordSelector & { readonly startOffset: number }) | undefined;
-  /** Whether the group is bound to any topic. */
-  isBound(groupId: string): boolean;
+/** Matches the records that both match. Undefined stands for all records. */
+export function intersectSelectors(
+  one: RecordSelector | undefined,
+  other: RecordSelector | undefined,
+): RecordSelector | undefined {
+  if (one === undefined || other === undefined) return one ?? other;
+  return { matches: (record) => one.matches(record) && other.matches(record) };
 }
 
 export class GroupSelectors {
@@ -31,13 +30,25 @@ export class GroupSelectors {
   of(partition: Partition, groupId: string): RecordSelector | undefined {
     const route = this.#routes.stored(partition, groupId);
     const filter = this.#image().allows('consumerFilters') ? this.#filterOf(groupId) : undefined;
-    if (route === undefined || filter === undefined) return route ?? filter;
-    return { matches: (record) => route.matches(record) && filter.matches(record) };
+    return intersectSelectors(route, filter);
   }
 
   /** Whether the group has filter settings, or is bound to any topic. */
   isFiltered(groupId: string): boolean {
-    return this.#filterOf(groupId) !== undefined || this.#routes.isBound(groupId);
+    return this.#filterOf(groupId) !== undefined || this.#image().boundTopics(groupId).length > 0;
+  }
+
+  /** Whether the group gets every record that is written now. */
+  getsAllNewRecords(groupId: string): boolean {
+    const image = this.#image();
+    return (
+      this.#filterOf(groupId) === undefined &&
+      image
+        .boundTopics(groupId)
+        .every(({ id }) =>
+          activeBindings(image.bindings(id)!.get(groupId)).some(({ type }) => type === 'fanout'),
+        )
+    );
   }
 
   #filterOf(groupId: string): RecordFilter | undefined {

@@ -1,0 +1,72 @@
+// GroupService.AlterBindings. It needs the permissions of a member, which could also skip any record of the group.
+
+import { metadataVersionTooLowMessage } from '@tidemark/controller';
+import { encodeUtf8, errorTable, failure, type Failure, isFailure } from '@tidemark/core';
+import {
+  failureDetail,
+  type AlterBindingsRequestOutput,
+  type AlterBindingsResponse,
+} from '@tidemark/messages';
+import { allOf, onGroup } from '../../access/access-rule.ts';
+import type { BrokerContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkTopicName } from '../partition-validation.ts';
+import { requestedBindings } from '../requested-bindings.ts';
+
+/** Each binding stores both IDs. */
+const MAX_BYTES = { group_id: 1_024, request_id: 64 };
+
+export const alterBindings = defineRequest({
+  name: 'AlterBindings',
+  allow: allOf(onGroup('read'), {
+    kind: 'resource',
+    operation: 'read',
+    type: 'topic',
+    name: 'topic',
+    error: 'error',
+  }),
+  async handle(
+    context: BrokerContext,
+    request: AlterBindingsRequestOutput,
+    call: ApiCall,
+  ): Promise<AlterBindingsResponse> {
+    const { groupId, topic, requestId } = request;
+    const bindings = checkRequest(context, request) ?? requestedBindings(request.bindings);
+    if (isFailure(bindings)) return { error: failureDetail(bindings) };
+    const operation = request.remove ? 'remove' : 'add';
+    const outcome = await context.bindings.alter({ operation, groupId, topic, bindings, requestId }, call);
+    return isFailure(outcome)
+      ? { error: failureDetail(asCoordinatorError(outcome)) }
+      : { isChanged: outcome };
+  },
+});
+
+function checkRequest(
+  { metadata: { image } }: BrokerContext,
+  { groupId, topic, requestId }: AlterBindingsRequestOutput,
+): Failure | undefined {
+  if (!image.allows('bindings'))
+    return failure(
+      'UNSUPPORTED_VERSION',
+      metadataVersionTooLowMessage('A binding', 'bindings', image.metadataVersion),
+    );
+  return (
+    checkSize('group_id', groupId) ??
+    checkSize('request_id', requestId) ??
+    [checkTopicName(topic)].find(isFailure)
+  );
+}
+
+function checkSize(field: keyof typeof MAX_BYTES, value: string): Failure | undefined {
+  const { length } = encodeUtf8(value);
+  if (length > 0 && length <= MAX_BYTES[field]) return undefined;
+  return failure('INVALID_REQUEST', `${field} has ${length} bytes: use 1 to ${MAX_BYTES[field]}`);
+}
+
+/** Clients of a coordinator do not expect the retriable errors of partition leaders and the controller. */
+function asCoordinatorError(error: Failure): Failure {
+  const isFinal = !errorTable[error.error].retriable || error.error === 'UNKNOWN_TOPIC_OR_PARTITION';
+  return isFinal || error.error === 'NOT_COORDINATOR'
+    ? error
+    : failure('COORDINATOR_NOT_AVAILABLE', error.message);
+}

@@ -1,0 +1,91 @@
+// Which bindings may be added. Removing a binding is always allowed, so its size includes what the removal will store.
+
+import { failure, isInternalTopic, type Failure } from '@tidemark/core';
+import { bindingKey, exceededBindingLimit, type Binding } from '@tidemark/filter';
+import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
+import { bindingTable, activeBindings, type GroupBindings } from './binding-table.ts';
+
+/** The limits of a topic are those of this many groups. They include removed bindings whose records are still in the log. */
+const TOPIC_LIMIT_FACTOR = 10;
+const MIB = 1024 * 1024;
+/** Every node keeps all bindings in memory. */
+const MAX_BYTES = { perNamespace: 16 * MIB, outsideNamespaces: 64 * MIB };
+const REMEDY =
+  'Combine bindings, or delete unused groups. A removed binding counts until its records are deleted or read.';
+
+/** About the memory that a binding takes, which is more than its metadata record. */
+export const bindingSizeBytes = (groupId: string, { expression }: Binding, partitionCount: number): number =>
+  300 + 3 * (groupId.length + expression.length) + 32 * partitionCount;
+
+/** The requested bindings that the group lacks, without duplicates. A late copy of a request must not undo a later removal. */
+export function missingBindings(
+  stored: GroupBindings | undefined,
+  requested: readonly Binding[],
+  requestId: string,
+): readonly Binding[] {
+  const missing = new Map(requested.map((binding) => [bindingKey(binding), binding]));
+  for (const binding of stored?.values() ?? []) {
+    if (binding.removedBy === undefined || binding.addedBy === requestId) missing.delete(bindingKey(binding));
+  }
+  return [...missing.values()];
+}
+
+export function checkBindingTarget(
+  image: MetadataImage,
+  { name }: TopicImage,
+  groupId: string,
+): Failure | undefined {
+  if (isInternalTopic(name))
+    return failure('INVALID_TOPIC_EXCEPTION', `${name} is an internal topic, which cannot have bindings.`);
+  if (image.namespaceOf(name) === image.namespaceOf(groupId)) return undefined;
+  return failure(
+    'INVALID_REQUEST',
+    `A binding of group ${groupId.slice(0, 249)} to topic ${name} crosses the border of a namespace. Use a group in the namespace of the topic.`,
+  );
+}
+
+/** POLICY_VIOLATION if the new bindings would exceed a limit of the group, the topic or the namespace. */
+export function checkBindingLimits(
+  image: MetadataImage,
+  topic: TopicImage,
+  groupId: string,
+  added: readonly Binding[],
+): Failure | undefined {
+  const groups = image.bindings(topic.id);
+  const ofGroup = exceededBindingLimit([...activeBindings(groups?.get(groupId)), ...added]);
+  if (ofGroup !== undefined)
+    return failure(
+      'POLICY_VIOLATION',
+      `For topic ${topic.name}, group ${groupId.slice(0, 249)} would have ${ofGroup}. Combine or remove some.`,
+    );
+  const all = [...(groups?.values() ?? [])].flatMap((bindings) => [...bindings.values()]);
+  const ofTopic = exceededBindingLimit([...all, ...added], TOPIC_LIMIT_FACTOR);
+  if (ofTopic !== undefined)
+    return failure('POLICY_VIOLATION', `Topic ${topic.name} would have ${ofTopic}. ${REMEDY}`);
+  const namespace = image.namespaceOf(topic.name);
+  let sizeBytes = totalSize(groupId, added, topic);
+  for (const { topicId, groups: bound } of bindingTable.of(image.parts).values()) {
+    const other = image.topicById(topicId)!;
+    if (image.namespaceOf(other.name) !== namespace) continue;
+    for (const [id, bindings] of bound.entries()) sizeBytes += storedSize(id, bindings, other);
+  }
+  const limit = namespace === undefined ? MAX_BYTES.outsideNamespaces : MAX_BYTES.perNamespace;
+  if (sizeBytes <= limit) return undefined;
+  const owner = namespace === undefined ? 'the cluster' : `namespace ${namespace.name}`;
+  return failure(
+    'POLICY_VIOLATION',
+    `The bindings of ${owner} would take ${sizeBytes} bytes, above the limit of ${limit}. ${REMEDY}`,
+  );
+}
+
+const totalSize = (groupId: string, bindings: readonly Binding[], { partitions }: TopicImage): number =>
+  bindings.reduce((sum, binding) => sum + bindingSizeBytes(groupId, binding, partitions.length), 0);
+
+const knownSizes = new WeakMap<GroupBindings, { readonly partitionCount: number; readonly bytes: number }>();
+
+function storedSize(groupId: string, bindings: GroupBindings, topic: TopicImage): number {
+  const partitionCount = topic.partitions.length;
+  if (knownSizes.get(bindings)?.partitionCount !== partitionCount)
+    knownSizes.set(bindings, { partitionCount, bytes: totalSize(groupId, [...bindings.values()], topic) });
+  return knownSizes.get(bindings)!.bytes;
+}

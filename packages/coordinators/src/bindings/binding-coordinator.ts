@@ -1,0 +1,245 @@
+// Adds and removes the bindings of the groups that this broker coordinates. See docs/internals/routing.md.
+//
+// Contract: a change that has succeeded applies to every record that is sent afterwards, and to none that was acknowledged before the call. After an
+// error, the same request can be repeated. The coordinator completes an interrupted removal by itself.
+
+import { PeriodicTask } from '@tidemark/async';
+import {
+  bindingSizeBytes,
+  checkBindingLimits,
+  missingBindings,
+  type BoundGroup,
+  type ControllerCommand,
+  type StoredBinding,
+  type TopicImage,
+} from '@tidemark/controller';
+import { failure, isFailure, type BrokerId, type Clock, type Failure } from '@tidemark/core';
+import { bindingKey, exceededBindingLimit, type Binding } from '@tidemark/filter';
+import type { GroupId } from '@tidemark/group';
+import { waitForBrokersToApply, type MetadataNode } from '@tidemark/quorum';
+import type { BindingPositions } from './binding-positions.ts';
+import { groupProgress, type ProgressSource } from './group-progress.ts';
+
+export interface BindingCoordinatorOptions {
+  readonly self: BrokerId;
+  readonly clock: Clock;
+  readonly metadata: MetadataNode;
+  readonly groups: ProgressSource;
+  readonly positions: Pick<BindingPositions, 'rangeOf'>;
+  readonly onError: (cause: unknown, doing: string) => void;
+}
+
+export interface BindingChange {
+  readonly operation: 'add' | 'remove';
+  readonly groupId: string;
+  readonly topic: string;
+  /** They have passed `checkBindings`. */
+  readonly bindings: readonly Binding[];
+  /** Not empty, and the same in all attempts. */
+  readonly requestId: string;
+}
+
+interface Origin {
+  readonly isClosed: boolean;
+}
+
+/** One group and topic, and the call that works on them. */
+interface Scope extends BoundGroup {
+  readonly topic: TopicImage;
+  readonly origin: Origin;
+}
+
+type Entry = StoredBinding & { readonly id: string };
+
+const CONTROLLER_TIMEOUT_MS = 5_000;
+/** A larger change takes several commands. */
+const MAX_COMMAND_BYTES = 512 * 1024;
+const END_INTERVAL_MS = 10_000;
+const PRUNE_INTERVAL_MS = 120_000;
+/** Up to this part of a group's limits, removed bindings stay as long as their records, so that the group can seek back to them. */
+const HISTORY_LIMIT_FACTOR = 1 / 10;
+
+export class BindingCoordinator {
+  readonly #options: BindingCoordinatorOptions;
+  readonly #background = { isClosed: false };
+  readonly #tasks: readonly PeriodicTask[];
+  /** Pruning takes two rounds, so that a repeated request still finds its ID. */
+  readonly #seenEnded = new WeakSet<object>();
+
+  constructor(options: BindingCoordinatorOptions) {
+    this.#options = options;
+    const every = (intervalMs: number, doing: string, run: (scope: Scope) => Promise<unknown>) =>
+      new PeriodicTask(
+        options.clock,
+        intervalMs,
+        () => this.#forEachCoordinated(run),
+        (cause) => options.onError(cause, doing),
+      );
+    this.#tasks = [
+      every(END_INTERVAL_MS, 'completing the removal of bindings', (scope) => this.#endRemoved(scope)),
+      every(PRUNE_INTERVAL_MS, 'pruning removed bindings', (scope) => this.#prune(scope)),
+    ];
+  }
+
+  /** Resolves with whether any attempt of the request has changed something. */
+  async alter(change: BindingChange, origin: Origin): Promise<boolean | Failure> {
+    const { groupId, requestId } = change;
+    const unavailable = this.#checkCoordinator(groupId) ?? (await this.#catchUp());
+    if (unavailable !== undefined) return unavailable;
+    const topic = this.#options.metadata.image.topicByName(change.topic);
+    if (topic === undefined)
+      return failure('UNKNOWN_TOPIC_OR_PARTITION', `topic ${change.topic} does not exist: create it first`);
+    const scope = { topicId: topic.id, groupId, topic, origin };
+    const failed = await (change.operation === 'add'
+      ? this.#add(scope, change)
+      : this.#remove(scope, change));
+    // Also without a change: the request that made it may not have waited.
+    const error = failed ?? (await waitForBrokersToApply(this.#options, origin));
+    if (error !== undefined)
+      return error.error === 'UNKNOWN_TOPIC_OR_PARTITION'
+        ? failure('LEADER_NOT_AVAILABLE', error.message)
+        : error;
+    return (
+      this.#entries(scope, ({ addedBy, removedBy }) => addedBy === requestId || removedBy === requestId)
+        .length > 0
+    );
+  }
+
+  async close(): Promise<void> {
+    this.#background.isClosed = true;
+    await Promise.all(this.#tasks.map((task) => task.close()));
+  }
+
+  async #add(scope: Scope, { bindings, requestId }: BindingChange): Promise<Failure | undefined> {
+    const { groups, metadata, positions } = this.#options;
+    const { topic, topicId, groupId } = scope;
+    const stored = metadata.image.bindings(topicId)?.get(groupId);
+    const missing = missingBindings(stored, bindings, requestId);
+    if (missing.length === 0) return undefined;
+    // The controller checks one command at a time, and would accept a part.
+    const excess = checkBindingLimits(metadata.image, topic, groupId, missing);
+    if (excess !== undefined) return excess;
+    const progress =
+      stored === undefined ? await groupProgress(groups, groupId as GroupId, topic) : undefined;
+    if (isFailure(progress)) return progress;
+    const range = await positions.rangeOf(topicId);
+    if (isFailure(range)) return range;
+    const fields = { topicId, groupId, requestId, from: range.end, isReading: progress?.isReading === true };
+    return this.#submit(scope, missing, (part) => ({ type: 'addBindings', ...fields, bindings: part }));
+  }
+
+  async #remove(scope: Scope, { bindings, requestId }: BindingChange): Promise<Failure | undefined> {
+    const keys = new Set(bindings.map(bindingKey));
+    // A late copy of the request must not remove a binding that was added again.
+    for (const done of this.#entries(scope, ({ removedBy }) => removedBy === requestId))
+      keys.delete(bindingKey(done));
+    const active = this.#entries(scope, (each) => each.removedBy === undefined && keys.has(bindingKey(each)));
+    const failed = await this.#submit(scope, active, (part) => ({
+      type: 'removeBindings',
+      ...selection(scope, part),
+      requestId,
+    }));
+    return failed ?? (await this.#catchUp()) ?? this.#endRemoved(scope);
+  }
+
+  /** The leaders apply the removal before they respond, so every record that they have accepted because of these bindings is before the end. */
+  async #endRemoved(scope: Scope): Promise<Failure | undefined> {
+    const removed = this.#entries(
+      scope,
+      ({ removedBy, until }) => removedBy !== undefined && until === undefined,
+    );
+    if (removed.length === 0) return undefined;
+    const range = await this.#options.positions.rangeOf(scope.topicId);
+    if (isFailure(range)) return range;
+    return this.#submit(scope, removed, (part) => ({
+      type: 'endBindings',
+      ...selection(scope, part),
+      until: range.end,
+    }));
+  }
+
+  async #prune(scope: Scope): Promise<void> {
+    const { groups, metadata, positions } = this.#options;
+    const { topic, topicId, groupId } = scope;
+    const ended = this.#entries(scope, ({ until }) => until !== undefined);
+    const old = ended.filter(({ until }) => this.#seenEnded.has(until!));
+    for (const { until } of ended) this.#seenEnded.add(until!);
+    if (old.length === 0 || metadata.image.bindings(topicId)?.get(groupId)?.size === 1) return;
+    const isHistoryFull = exceededBindingLimit(ended, HISTORY_LIMIT_FACTOR) !== undefined;
+    const progress = isHistoryFull ? await groupProgress(groups, groupId as GroupId, topic) : undefined;
+    const range = await positions.rangeOf(topicId);
+    if (isFailure(progress) || isFailure(range)) return;
+    const neededFrom = range.logStartOffsets.map((offset, index) =>
+      Math.max(offset, progress?.offsets.get(index) ?? 0),
+    );
+    const obsolete = old.filter((binding) => !hasRecordsFrom(binding, neededFrom));
+    await this.#submit(scope, obsolete, (part) => ({ type: 'pruneBindings', ...selection(scope, part) }));
+  }
+
+  /** What fails is tried again in the next round. */
+  async #forEachCoordinated(run: (scope: Scope) => Promise<unknown>): Promise<void> {
+    const { image } = this.#options.metadata;
+    const origin = this.#background;
+    for (const groupId of image.boundGroups()) {
+      if (this.#checkCoordinator(groupId) !== undefined) continue;
+      for (const topic of image.boundTopics(groupId)) {
+        if (!origin.isClosed) await run({ topicId: topic.id, groupId, topic, origin });
+      }
+    }
+  }
+
+  #entries(
+    { topicId, groupId }: BoundGroup,
+    isWanted: (binding: StoredBinding) => boolean,
+  ): readonly Entry[] {
+    const entries = this.#options.metadata.image.bindings(topicId)?.get(groupId)?.entries() ?? [];
+    return [...entries]
+      .filter(([, binding]) => isWanted(binding))
+      .map(([id, binding]) => ({ ...binding, id }));
+  }
+
+  async #submit<B extends Binding>(
+    { groupId, topic, origin }: Scope,
+    bindings: readonly B[],
+    commandFor: (part: readonly B[]) => ControllerCommand,
+  ): Promise<Failure | undefined> {
+    for (let start = 0, end = 0; start < bindings.length; start = end) {
+      for (let bytes = 0; bytes < MAX_COMMAND_BYTES && end < bindings.length; end++)
+        bytes += bindingSizeBytes(groupId, bindings[end]!, topic.partitions.length);
+      // The client may have repeated the request and sent others since.
+      if (origin.isClosed) return failure('REQUEST_TIMED_OUT', 'the call has ended');
+      const response = await this.#options.metadata.submit(
+        commandFor(bindings.slice(start, end)),
+        CONTROLLER_TIMEOUT_MS,
+        origin,
+      );
+      if (isFailure(response)) return response;
+    }
+    return undefined;
+  }
+
+  #checkCoordinator(groupId: string): Failure | undefined {
+    const found = this.#options.groups.fetchOffsets(groupId as GroupId, []);
+    return found.ok || found.error === 'GROUP_ID_NOT_FOUND' ? undefined : found;
+  }
+
+  async #catchUp(): Promise<Failure | undefined> {
+    const current = await this.#options.metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
+    return isFailure(current) ? current : undefined;
+  }
+}
+
+const selection = ({ topicId, groupId }: BoundGroup, entries: readonly Entry[]) => ({
+  topicId,
+  groupId,
+  ids: entries.map(({ id }) => id),
+});
+
+/** Whether an ended binding may apply to a record at or after these offsets. */
+function hasRecordsFrom({ from, until }: StoredBinding, offsets: readonly number[]): boolean {
+  return until!.offsets.some((endOffset, index) => {
+    const isEmpty =
+      from?.offsets[index] === endOffset && from.leaderEpochs[index] === until!.leaderEpochs[index];
+    return !isEmpty && endOffset > (offsets[index] ?? 0);
+  });
+}

@@ -1,0 +1,56 @@
+// How far a group of any type has read a topic, according to its coordinator on this broker.
+
+import type { TopicImage } from '@tidemark/controller';
+import { isFailure, type Failure } from '@tidemark/core';
+import { decodeSubscription, type DescribedMember, type GroupId } from '@tidemark/group';
+import type { GroupCoordinator } from '../group/index.ts';
+
+export type ProgressSource = Pick<GroupCoordinator, 'describe' | 'fetchOffsets' | 'shareOffsets'>;
+
+export interface GroupProgress {
+  /** The group has offsets in the topic, or a member that subscribes to it. */
+  readonly isReading: boolean;
+  /** The first unfinished record, by partition index. Unknown ones are missing or negative. */
+  readonly offsets: ReadonlyMap<number, number>;
+}
+
+export async function groupProgress(
+  groups: ProgressSource,
+  groupId: GroupId,
+  topic: TopicImage,
+): Promise<GroupProgress | Failure> {
+  const described = groups.describe(groupId);
+  if (!described.ok)
+    return described.error === 'GROUP_ID_NOT_FOUND' ? { isReading: false, offsets: new Map() } : described;
+  const { type, members } = described.group;
+  const offsets =
+    type === 'share' ? await startOffsets(groups, groupId, topic) : committedOffsets(groups, groupId, topic);
+  if (isFailure(offsets)) return offsets;
+  return {
+    isReading: offsets.size > 0 || members.some((member) => topicsOf(member).includes(topic.name)),
+    offsets,
+  };
+}
+
+async function startOffsets(groups: ProgressSource, groupId: GroupId, { id }: TopicImage) {
+  const all = await groups.shareOffsets(groupId);
+  if (!all.ok) return all;
+  const own = all.offsets.filter(({ topicId }) => topicId === id);
+  return new Map(own.map(({ partition, found }) => [partition, isFailure(found) ? -1 : found.startOffset]));
+}
+
+function committedOffsets(groups: ProgressSource, groupId: GroupId, { name, partitions }: TopicImage) {
+  const all = groups.fetchOffsets(
+    groupId,
+    partitions.map(({ partition }) => ({ topic: name, partition })),
+  );
+  if (!all.ok) return all;
+  const own = all.offsets.filter(({ committed, isPending }) => committed !== undefined || isPending);
+  return new Map(own.map(({ partition, committed }) => [partition, committed?.offset ?? -1]));
+}
+
+function topicsOf({ consumer, metadata }: DescribedMember): readonly string[] {
+  if (consumer !== undefined) return [...consumer.topics, ...consumer.target.map(({ topic }) => topic)];
+  const decoded = decodeSubscription(metadata);
+  return decoded.ok ? decoded.subscription.topics : [];
+}

@@ -1,0 +1,2 @@
+export { BindingCoordinator, type BindingChange } from './binding-coordinator.ts';
+export { BindingPositions } from './binding-positions.ts';

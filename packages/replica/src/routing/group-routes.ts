@@ -1,0 +1,67 @@
+// Applies the bindings in the metadata to records.
+//
+// Contract: if `current` matches a record that is appended in the same turn, `stored` matches it from then on, on every leader.
+
+import {
+  activeBindings,
+  type GroupBindings,
+  type MetadataImage,
+  type StoredBinding,
+  type TopicBindings,
+} from '@tidemark/controller';
+import type { TopicId } from '@tidemark/core';
+import { BindingMatcher } from '@tidemark/filter';
+import type { RecordSelector } from '../fetch/batch-trimmer.ts';
+import type { Partition } from '../partition.ts';
+import { PartitionRoute } from './partition-route.ts';
+
+interface CompiledBindings {
+  readonly matcher: BindingMatcher<StoredBinding>;
+  /** By the latest entry of a log's leader epochs. */
+  readonly routes: WeakMap<object, PartitionRoute>;
+}
+
+export class GroupRoutes {
+  readonly #image: () => MetadataImage;
+  readonly #stored = new WeakMap<GroupBindings, CompiledBindings>();
+  readonly #current = new WeakMap<GroupBindings | TopicBindings, BindingMatcher>();
+
+  constructor(image: () => MetadataImage) {
+    this.#image = image;
+  }
+
+  /** For records that were read from the log before the call. Undefined if the group is not bound to the topic. */
+  stored(partition: Partition, groupId: string): PartitionRoute | undefined {
+    const bindings = this.#image().bindings(partition.topicId)?.get(groupId);
+    if (bindings === undefined) return undefined;
+    const { matcher, routes } = cached(this.#stored, bindings, () => ({
+      matcher: new BindingMatcher([...bindings.values()]),
+      routes: new WeakMap<object, PartitionRoute>(),
+    }));
+    return cached(
+      routes,
+      partition.log.leaderEpochs.at(-1) ?? partition,
+      () => new PartitionRoute(partition, bindings, matcher),
+    );
+  }
+
+  /** For records that are appended now. Without `groupId`, it matches for any group. Undefined if no such group is bound to the topic. */
+  current(topicId: TopicId, groupId?: string): RecordSelector | undefined {
+    const groups = this.#image().bindings(topicId);
+    if (groups === undefined) return undefined;
+    if (groupId === undefined)
+      return cached(
+        this.#current,
+        groups,
+        () => new BindingMatcher([...groups.values()].flatMap(activeBindings)),
+      );
+    const bindings = groups.get(groupId);
+    return bindings && cached(this.#current, bindings, () => new BindingMatcher(activeBindings(bindings)));
+  }
+}
+
+function cached<K extends object, V>(cache: WeakMap<K, V>, key: K, create: () => V): V {
+  let value = cache.get(key);
+  if (value === undefined) cache.set(key, (value = create()));
+  return value;
+}
