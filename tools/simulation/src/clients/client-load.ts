@@ -14,6 +14,7 @@ import type { GroupProtocolChoice } from './group-protocol.ts';
 import { GroupReader, type ReaderMode } from './group-reader.ts';
 import { PartitionOwnerHistory } from './partition-owner-history.ts';
 import { QueueLoad, type QueueLoadOptions } from './queue-load.ts';
+import { RoutingLoad, type RoutingLoadOptions } from './routing-load.ts';
 import { ScheduleLoad, type ScheduleLoadOptions } from './schedule-load.ts';
 import { TopicChanges } from './topic-changes.ts';
 import { TopicWriter } from './topic-writer.ts';
@@ -39,6 +40,8 @@ export interface ClientLoadOptions {
   readonly queue?: QueueLoadOptions | undefined;
   /** Scheduled records. Undefined, also in older saved runs: none. */
   readonly later?: ScheduleLoadOptions | undefined;
+  /** Groups with bindings. Undefined, also in older saved runs: none. */
+  readonly routing?: RoutingLoadOptions | undefined;
 }
 
 const PATTERN = new RegExp(`^${CLIENT_TOPIC_PREFIX}`);
@@ -60,6 +63,7 @@ export class ClientLoad {
   readonly #copies: CopyLoad | undefined;
   readonly #queue: QueueLoad | undefined;
   readonly #later: ScheduleLoad | undefined;
+  readonly #routing: RoutingLoad | undefined;
   #faultsStopped = false;
 
   constructor(world: SimWorld, options: ClientLoadOptions, prng: SimPrng) {
@@ -97,6 +101,9 @@ export class ClientLoad {
     if (options.later !== undefined) {
       this.#later = new ScheduleLoad(world, this.#network, options.later, prng.fork('later'));
     }
+    if (options.routing !== undefined) {
+      this.#routing = new RoutingLoad(world, this.#network, options.routing, prng.fork('routing'));
+    }
   }
 
   start(): void {
@@ -107,6 +114,7 @@ export class ClientLoad {
     this.#copies?.start();
     this.#queue?.start();
     this.#later?.start();
+    void this.#routing?.start();
     if (topics > 0) this.#every(changePauseMs, () => this.#change());
     if (faultPauseMs !== undefined) this.#every(faultPauseMs, () => this.#fault());
   }
@@ -123,6 +131,7 @@ export class ClientLoad {
     this.#copies?.stopFaults();
     this.#queue?.stopFaults();
     this.#later?.stopFaults();
+    this.#routing?.stopFaults();
   }
 
   /** What has not finished yet, or undefined. */
@@ -143,7 +152,13 @@ export class ClientLoad {
     const failing = this.#readers
       .map((reader) => reader.errorWithin(ERRORS_END_MS))
       .find((error) => error !== undefined);
-    return failing ?? this.#copies?.missing ?? this.#queue?.missing ?? this.#later?.missing;
+    return (
+      failing ??
+      this.#copies?.missing ??
+      this.#queue?.missing ??
+      this.#later?.missing ??
+      this.#routing?.missing
+    );
   }
 
   get deliveries(): number {
@@ -155,6 +170,7 @@ export class ClientLoad {
     this.#copies?.check();
     this.#queue?.check();
     this.#later?.check();
+    this.#routing?.check();
     this.#world.clock.trace.note('clients', this.#history.acknowledged, this.#history.deliveries);
   }
 
@@ -243,6 +259,7 @@ export class ClientLoad {
       ...(this.#copies?.clients ?? []),
       ...(this.#queue?.clients ?? []),
       ...(this.#later?.clients ?? []),
+      ...(this.#routing?.clients ?? []),
     ];
     const name = clients[prng.below(clients.length)]!;
     if (prng.chance(3)) {

@@ -15,6 +15,7 @@ import { queueMutants } from './queue-mutants.ts';
 import { reachabilityMutants } from './reachability-mutants.ts';
 import { readMutants } from './read-mutants.ts';
 import { DATA_LOSS_CHECKERS, recordMutants } from './record-mutants.ts';
+import { routingMutants } from './routing-mutants.ts';
 import { scheduleMutants } from './schedule-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 
@@ -137,5 +138,6 @@ export const mutants: readonly Mutant[] = [
   ...clientMutants,
   ...transactionMutants,
   ...queueMutants,
+  ...routingMutants,
   ...scheduleMutants,
 ];

@@ -78,6 +78,8 @@ export const checkerNames = [
   'delivery-not-counted',
   /** A record has used up an attempt although no member had started it. */
   'attempt-not-started',
+  /** A group got a record that its bindings did not match at that time, or a matching record was treated as unroutable. */
+  'record-misrouted',
   /** A resend was accepted although the stored state of the share partition was at its limit. */
   'share-state-too-large',
   /** Retention has removed a record from a replica although a group in `share.retention.groups` had not finished it. */

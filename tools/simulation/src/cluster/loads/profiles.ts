@@ -6,7 +6,7 @@ import type { KafkaLoadOptions } from '../../kafka/kafka-load.ts';
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import { randomFaultSchedule, type FaultSchedule } from '../faults/faults.ts';
 import { withLongOutages } from '../faults/long-outage.ts';
-import type { Workloads } from './workloads.ts';
+import { drawRouting, type Workloads } from './workloads.ts';
 
 /**
  * - `metadata`: many metadata commands, and a little of everything else.
@@ -79,7 +79,12 @@ export function withProfile(loads: Workloads, profile: Profile, prng: SimPrng): 
     isLean: !prng.chance(10),
     hasBacklogTrial: true,
   };
-  if (profile === 'clients') return { ...quiet, clients: loads.clients && { ...loads.clients, burst: 6 } };
+  if (profile === 'clients') {
+    const { clients } = loads;
+    // A run without topics is limited to one job.
+    const routing = clients?.topics !== 0 && prng.chance(2) ? drawRouting(prng) : clients?.routing;
+    return { ...quiet, clients: clients && { ...clients, routing, burst: 6 } };
+  }
   if (profile === 'outages') {
     return {
       ...quiet,

@@ -4,6 +4,7 @@
 import type { ClientLoadOptions } from '../../clients/client-load.ts';
 import type { CopyLoadOptions } from '../../clients/copy-load.ts';
 import type { QueueLoadOptions } from '../../clients/queue-load.ts';
+import type { RoutingLoadOptions } from '../../clients/routing-load.ts';
 import type { ScheduleLoadOptions } from '../../clients/schedule-load.ts';
 import type { KafkaLoadOptions } from '../../kafka/kafka-load.ts';
 import type { SimPrng } from '../../ports/sim-prng.ts';
@@ -35,8 +36,8 @@ export interface Workloads {
   readonly upgradeAtMs?: number | undefined;
 }
 
-/** Work of production clients that a run can be limited to. `all`: the other three at the same time. */
-export const clientWorkloadKinds = ['copies', 'queue', 'later', 'all'] as const;
+/** Work of production clients that a run can be limited to. `all`: the first three at the same time. */
+export const clientWorkloadKinds = ['copies', 'queue', 'later', 'routing', 'all'] as const;
 export type ClientWorkloadKind = (typeof clientWorkloadKinds)[number];
 
 /** Which runs have production clients. A job: all, and they do little else. */
@@ -82,6 +83,7 @@ export function randomWorkloads(prng: SimPrng, share: ClientWorkloadSelection): 
       protocol,
       queue: drawJob('queue', drawQueue),
       later: drawJob('later', drawLater),
+      routing: only === 'routing' ? drawRouting(prng.fork('routing')) : undefined,
     },
   };
 }
@@ -168,6 +170,15 @@ function drawLater(prng: SimPrng): ScheduleLoadOptions {
     hasRetention: prng.chance(2),
     maxWaiting: prng.chance(4) ? 20 : undefined,
     hasRecurring: prng.chance(2),
+  };
+}
+
+export function drawRouting(prng: SimPrng): RoutingLoadOptions {
+  return {
+    partitions: 1 + prng.below(3),
+    pauseMs: 10 + prng.below(40),
+    changePauseMs: prng.pick([20, 100, 400]),
+    unroutable: prng.pick(['keep', 'reject', 'forward'] as const),
   };
 }
 
