@@ -481,8 +481,7 @@ export class ReplicaManager implements TransactionPartitions {
       codecs,
       settings,
       image: () => this.image,
-      // No topic has bindings yet.
-      route: () => undefined,
+      route: (topicId) => this.routes.current(topicId),
     });
   }
 
