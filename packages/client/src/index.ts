@@ -27,6 +27,7 @@ export type {
   CronOptions,
   ProcessOptions,
   Queue,
+  QueueBindings,
   QueueOptions,
   QueueRequestOptions,
 } from './connect/queue.ts';

@@ -8,6 +8,8 @@ import type { RecordHeader } from './record-header.ts';
 export const JOB_ID_HEADER = 'tidemark.job.id';
 /** The principal that has added a job with an ID. The broker replaces that of a client, and adds it unless the client is anonymous. */
 export const JOB_OWNER_HEADER = 'tidemark.job.owner';
+/** The bound topic from which a job has come, if a resend has copied it to the topic of its queue. */
+export const JOB_TOPIC_HEADER = 'tidemark.job.topic';
 
 /** In UTF-8. */
 export const MAX_JOB_ID_BYTES = 256;

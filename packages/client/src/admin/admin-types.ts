@@ -124,6 +124,8 @@ export interface ConfigAlteration {
   readonly resource: ConfigResourceRef;
   /** Null removes the override. */
   readonly changes: Readonly<Record<string, string | null>>;
+  /** Adds items to settings that are lists, without losing the items that other clients add at the same time. */
+  readonly append?: Readonly<Record<string, string>>;
   /** If one of these configs has an override, nothing changes, and the error is INVALID_UPDATE_VERSION. @internal */
   readonly expectedAbsent?: readonly string[];
 }

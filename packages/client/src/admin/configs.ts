@@ -48,10 +48,17 @@ export async function alterConfigsOf(
   validateOnly: boolean,
 ): Promise<readonly ConfigAltered[]> {
   const response = await broker.change(adminService.AlterConfigs, {
-    resources: alterations.map(({ resource, changes, expectedAbsent = [] }) => ({
+    resources: alterations.map(({ resource, changes, append = {}, expectedAbsent = [] }) => ({
       resource: wireResource(resource),
       expectedAbsent: [...expectedAbsent],
-      changes: Object.entries(changes).map(([name, value]) => (value === null ? { name } : { name, value })),
+      changes: [
+        ...Object.entries(changes).map(([name, value]) => (value === null ? { name } : { name, value })),
+        ...Object.entries(append).map(([name, value]) => ({
+          name,
+          value,
+          operation: 'CONFIG_OPERATION_APPEND' as const,
+        })),
+      ],
     })),
     validateOnly,
   });

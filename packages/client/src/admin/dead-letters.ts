@@ -13,7 +13,7 @@ export interface DeadLetterPartition extends TopicPartition {
   readonly groupId: string;
   /** If set, the calls fail with OFFSET_OUT_OF_RANGE after the dead-letter topic was created again. */
   readonly topicId?: string | undefined;
-  /** The topic of their records. An empty string lists those of all topics. */
+  /** The topic of their records. An empty string selects those of all topics. */
   readonly sourceTopic: string;
 }
 
@@ -94,6 +94,7 @@ export class DeadLetterCalls {
 
   /**
    * Closes those of the dead letters that are open. `resend` appends their records to `sourceTopic` again, exactly once, where all groups get them.
+   * With an empty `sourceTopic`, it appends them to the topic with the name of the group.
    * After REQUEST_TIMED_OUT, some may be closed.
    */
   async close(
@@ -101,6 +102,7 @@ export class DeadLetterCalls {
     action: 'discard' | 'resend',
     offsets: readonly number[],
   ): Promise<ClosedDeadLetters> {
+    const isQueue = sourceTopic === '';
     const closed: number[] = [];
     let rejection: TidemarkError | undefined;
     for (let left = offsets.toSorted((one, other) => one - other); left.length > 0;) {
@@ -109,7 +111,17 @@ export class DeadLetterCalls {
         action === 'resend',
         newMemberId(this.#random),
       ];
-      const request = { groupId, topic, topicId, partition, sourceTopic, offsets: sent, resend, requestId };
+      const request = {
+        groupId,
+        topic,
+        topicId,
+        partition,
+        sourceTopic,
+        isQueue,
+        offsets: sent,
+        resend,
+        requestId,
+      };
       const response = await this.#calls.callOne(
         request,
         (channel, timeoutMs) => channel.unary(logService.CloseDeadLetters, request, { timeoutMs }),

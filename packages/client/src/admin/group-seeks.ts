@@ -5,6 +5,7 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import { checkPosition, lookUpOffsets, type OffsetSpec } from '../metadata/offset-lookup.ts';
 import type { TopicDescription } from './admin-types.ts';
+import type { BindingCalls } from './bindings.ts';
 import type { GroupCalls } from './groups.ts';
 import { partitionOutcome, type PartitionOutcome } from './partition-outcome.ts';
 import type { RecordReference } from './share-records.ts';
@@ -24,6 +25,7 @@ interface Seek extends RecordReference {
 }
 
 interface Directory {
+  readonly bindings: BindingCalls;
   describeTopics(names: readonly string[]): Promise<readonly TopicDescription[]>;
 }
 
@@ -84,8 +86,9 @@ export class GroupSeekCalls {
       if (error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND') return [];
       throw error;
     });
+    const bound = await this.#directory.bindings.list({ groupId: name });
     const described = await this.#directory.describeTopics([
-      ...new Set([name, ...read.map(({ topic }) => topic)]),
+      ...new Set([name, ...[...read, ...bound].map(({ topic }) => topic)]),
     ]);
     // The group remembers deleted topics for a while.
     const topics = described.filter(

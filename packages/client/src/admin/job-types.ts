@@ -44,6 +44,10 @@ export interface StoredJob {
   readonly id: string | undefined;
   readonly state: JobState;
   readonly key: string | undefined;
+  /** The bound topic to which the job was sent, or the name of the queue if it was added directly. */
+  readonly topic: string;
+  /** Undefined if the job was sent without a routing key. */
+  readonly routingKey: string | undefined;
   /** The number of attempts so far, including a running one. */
   readonly attempts: number;
   /** The worker that has an active job, or that had a retrying one last. */

@@ -1,4 +1,5 @@
-// Implements `Admin.jobs`: the jobs of a queue, which is a topic and the share group with the same name.
+// Implements `Admin.jobs`: the jobs of a queue, which is a topic and the share group with the same name. The matching records of the
+// topics to which the group is bound are jobs, too.
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
@@ -7,6 +8,7 @@ import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { Wiring } from '../settings/client-settings.ts';
 import type { TopicDescription, TopicReadOptions } from './admin-types.ts';
+import type { BindingCalls } from './bindings.ts';
 import { type DeadLetterCalls, type DeadLetterPartition, MAX_LISTED_JOBS } from './dead-letters.ts';
 import type { GroupInfo } from './group-types.ts';
 import { jobStates, type JobCounts, type JobLocation, type JobState, type StoredJob } from './job-types.ts';
@@ -42,7 +44,9 @@ const COUNT_ATTEMPTS = 3;
 
 /** The part of `Admin` that these calls use. */
 interface JobAdmin {
+  readonly bindings: BindingCalls;
   readonly deadLetters: DeadLetterCalls;
+  readonly namespaces: { readonly current: string | undefined };
   readonly schedules: ScheduleCalls;
   describeGroup(groupId: string): Promise<GroupInfo>;
   describeTopics(names: readonly string[], options: TopicReadOptions): Promise<readonly TopicDescription[]>;
@@ -71,14 +75,14 @@ export class JobCalls {
   /** Counts the jobs in each state. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist. */
   async status(queue: string): Promise<QueueStatus> {
     const [partitions, deadLetters] = await Promise.all([
-      this.#partitions(queue),
+      this.#jobPartitions(queue),
       this.deadLetterPartitions(queue),
     ]);
     const countDead = () =>
       Promise.all(deadLetters.map((each) => this.#admin.deadLetters.listOpen(each, { maxCount: 0 })));
     let before = await countDead();
     for (let attempt = 1; ; attempt++) {
-      const found = await Promise.all(partitions.map((each) => this.#count(each)));
+      const found = await Promise.all(partitions.map((each) => this.#count(queue, each)));
       // Other brokers count the dead letters. A job that dies or is resent meanwhile could be counted twice, or not at all.
       const after = await countDead();
       const isStable = after.every(({ endOffset }, at) => endOffset === before[at]!.endOffset);
@@ -116,7 +120,7 @@ export class JobCalls {
     // The queue itself has dead jobs while their dead letters are paused.
     const partitions = [
       ...(state === 'dead' ? await this.deadLetterPartitions(queue) : []),
-      ...(await this.#partitions(queue)),
+      ...(await (state === 'delayed' ? this.#partitions(queue) : this.#jobPartitions(queue))),
     ];
     const last = after && locationOf(after, 'after');
     const first = last
@@ -145,13 +149,13 @@ export class JobCalls {
   }
 
   /**
-   * The job at an offset of the queue or of its dead-letter topic. Undefined if it is finished, resent or discarded, and for a delayed job.
-   * Rejects with INVALID_REQUEST if `job.record` lacks the topic, partition or offset.
+   * The job at an offset of the queue, of a bound topic or of the dead-letter topic. Undefined if it is finished, resent or discarded, and
+   * for a delayed job. Rejects with INVALID_REQUEST if `job.record` lacks the topic, partition or offset.
    */
   async get(queue: string, job: JobReference): Promise<StoredJob | undefined> {
     const { topic, topicId = '', partition, offset } = locationOf(job, 'the job');
-    const { jobs } = await (topic === queue
-      ? this.#unfinished({
+    const { jobs } = await ((await this.#hasJobsIn(queue, topic))
+      ? this.#unfinished(queue, {
           topic,
           topicId,
           partition,
@@ -159,21 +163,22 @@ export class JobCalls {
           endOffset: offset + 1,
           maxCount: 1,
         })
-      : this.#dead({ groupId: queue, sourceTopic: queue, topic, topicId, partition }, offset, 1));
+      : this.#dead({ groupId: queue, sourceTopic: '', topic, topicId, partition }, offset, 1));
     return (await this.#withWorkers(queue, jobs)).find(({ record }) => record.offset === offset);
   }
 
   /**
    * Resends or discards a dead job. Resolves with false if it is not open, for example because another process was first. Rejects with
-   * INVALID_REQUEST if the job is still in the queue's own topic, and with that topic's error if it does not accept the resent job.
+   * INVALID_REQUEST if the job is not in the dead-letter topic. A resent job goes to the queue's own topic, also if it has come from a
+   * bound topic. Rejects with that topic's error if it does not accept the job.
    */
   async close(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
     const { topic, topicId, partition, offset } = locationOf(job, 'the job');
-    if (topic === queue) {
+    if (await this.#hasJobsIn(queue, topic)) {
       const text = `${topic}:${partition}:${offset} is not in the dead-letter topic: the job is not dead, or its dead letter is paused`;
       throw new TidemarkError('INVALID_REQUEST', text);
     }
-    const letters = { groupId: queue, sourceTopic: queue, topic, topicId, partition };
+    const letters = { groupId: queue, sourceTopic: '', topic, topicId, partition };
     const { closed, rejection } = await this.#admin.deadLetters.close(letters, action, [offset]);
     if (rejection !== undefined) throw rejection;
     return closed.length > 0;
@@ -205,38 +210,45 @@ export class JobCalls {
     throw new TidemarkError(rejection.error, text, { cause: rejection });
   }
 
-  #count({ topic, partition }: TopicPartition) {
-    const request = { groupId: topic, topic, partition };
-    return this.#calls.callOne(
+  async #count(groupId: string, { topic, partition }: TopicPartition) {
+    const request = { groupId, topic, partition };
+    const counts = await this.#calls.callOne(
       request,
       (channel, timeoutMs) => channel.unary(logService.CountJobs, request, { timeoutMs }),
       this.#timeoutMs,
     );
+    // Bindings apply to a delayed record only when it is due.
+    return topic === groupId ? counts : { ...counts, delayed: 0 };
   }
 
   #page(
     queue: string,
     state: JobState,
-    { topic, partition }: TopicPartition,
+    partition: DeadLetterPartition | TopicPartition,
     fromOffset: number,
     maxCount: number,
   ): Promise<Page> {
-    if (state === 'delayed') return this.#delayed({ topic, partition }, fromOffset, maxCount);
-    if (topic !== queue)
-      return this.#dead({ groupId: queue, sourceTopic: queue, topic, partition }, fromOffset, maxCount);
-    return this.#unfinished({ topic, partition, state: WIRE_JOB_STATES[state], fromOffset, maxCount });
+    if (state === 'delayed') return this.#delayed(partition, fromOffset, maxCount);
+    if ('sourceTopic' in partition) return this.#dead(partition, fromOffset, maxCount);
+    return this.#unfinished(queue, { ...partition, state: WIRE_JOB_STATES[state], fromOffset, maxCount });
   }
 
-  async #unfinished(range: ListJobsRequest & TopicPartition): Promise<Page> {
+  async #unfinished(groupId: string, range: ListJobsRequest & TopicPartition): Promise<Page> {
     const { topic, partition } = range;
     const { topicId, jobs, nextOffset } = await this.#calls.callOne(
       range,
-      (channel, timeoutMs) => channel.unary(logService.ListJobs, { ...range, groupId: topic }, { timeoutMs }),
+      (channel, timeoutMs) => channel.unary(logService.ListJobs, { ...range, groupId }, { timeoutMs }),
       this.#timeoutMs,
     );
     const nowMs = this.#wiring.clock.wallMs();
     return {
-      jobs: jobs.map((job) => toUnfinishedJob({ topic, topicId, partition }, job, nowMs)),
+      jobs: jobs.map((job) =>
+        toUnfinishedJob(
+          { groupId, namespace: this.#admin.namespaces.current, topic, topicId, partition },
+          job,
+          nowMs,
+        ),
+      ),
       nextOffset,
     };
   }
@@ -261,7 +273,9 @@ export class JobCalls {
     const nowMs = this.#wiring.clock.wallMs();
     const last = records.at(-1)?.offset ?? offsets.at(-1);
     return {
-      jobs: records.map((record) => toDeadJob({ ...letters, topicId }, record, nowMs)),
+      jobs: records.map((record) =>
+        toDeadJob({ ...letters, namespace: this.#admin.namespaces.current, topicId }, record, nowMs),
+      ),
       nextOffset: last === undefined ? undefined : last + 1,
     };
   }
@@ -273,6 +287,24 @@ export class JobCalls {
       members.map(({ memberId, clientId, clientHost: host }) => [memberId, { memberId, clientId, host }]),
     );
     return jobs.map((job) => ({ ...job, worker: workers.get(job.worker?.memberId ?? '') ?? job.worker }));
+  }
+
+  /** Includes topics whose last binding was removed, because their earlier records remain jobs. */
+  async #boundTopics(queue: string): Promise<readonly string[]> {
+    const bound = await this.#admin.bindings.list({ groupId: queue });
+    return bound
+      .map(({ topic }) => topic)
+      .filter((topic) => topic !== queue)
+      .sort();
+  }
+
+  async #hasJobsIn(queue: string, topic: string): Promise<boolean> {
+    return topic === queue || (await this.#boundTopics(queue)).includes(topic);
+  }
+
+  async #jobPartitions(queue: string): Promise<readonly TopicPartition[]> {
+    const topics = [queue, ...(await this.#boundTopics(queue))];
+    return (await Promise.all(topics.map((topic) => this.#partitions(topic)))).flat();
   }
 
   async #partitions(topic: string): Promise<readonly TopicPartition[]> {
@@ -292,7 +324,7 @@ export class JobCalls {
     const [described] = await this.#admin.describeTopics([topic], { skipTopicCreation: true });
     const { error, partitions } = described!;
     if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
-    return partitions.map(({ partition }) => ({ groupId: queue, sourceTopic: queue, topic, partition }));
+    return partitions.map(({ partition }) => ({ groupId: queue, sourceTopic: '', topic, partition }));
   }
 }
 

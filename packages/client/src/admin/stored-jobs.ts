@@ -1,10 +1,11 @@
 // Converts what brokers list into jobs.
-import { decodeUtf8 } from '@tidemark/core';
+import { decodeUtf8, localName } from '@tidemark/core';
 import type { JobState as WireState, ListedJobOutput } from '@tidemark/messages';
-import { JOB_ID_HEADER, readDeadLetterHeaders } from '@tidemark/record';
+import { JOB_ID_HEADER, readDeadLetterHeaders, routingKeyOf } from '@tidemark/record';
+import { jobTopic, type JobQueue } from './job-topic.ts';
 import type { JobLocation, JobRecord, JobState, StoredJob } from './job-types.ts';
 
-type Partition = Omit<JobLocation, 'offset'>;
+type Partition = Omit<JobLocation, 'offset'> & JobQueue;
 type Content = {
   readonly key?: Uint8Array | null | undefined;
   readonly value?: Uint8Array | null | undefined;
@@ -42,13 +43,21 @@ export function toUnfinishedJob(partition: Partition, job: ListedJobOutput, nowM
 
 export function toDelayedJob(location: JobLocation, content: Content, dueMs: number): StoredJob {
   const record = { ...content, offset: location.offset, timestampMs: dueMs };
-  return { ...storedJob('delayed', location, record, dueMs), dueAt: new Date(dueMs) };
+  return {
+    ...storedJob('delayed', { ...location, groupId: location.topic, namespace: undefined }, record, dueMs),
+    dueAt: new Date(dueMs),
+  };
 }
 
 export function toDeadJob(partition: Partition, letter: Listed, nowMs: number): StoredJob {
   const job = storedJob('dead', partition, letter, nowMs);
-  const { deliveryCount, message } = readDeadLetterHeaders(job.record.headers);
-  return { ...job, attempts: deliveryCount || 0, lastError: message.replace(CAUSE, '') || undefined };
+  const { topic, deliveryCount, message } = readDeadLetterHeaders(job.record.headers);
+  return {
+    ...job,
+    topic: jobTopic(partition, localName(partition.namespace, topic) ?? topic, job.record.headers),
+    attempts: deliveryCount || 0,
+    lastError: message.replace(CAUSE, '') || undefined,
+  };
 }
 
 /** About the memory of a job. */
@@ -60,7 +69,7 @@ export const sizeOfJob = ({ record: { key, value, headers } }: StoredJob): numbe
 
 function storedJob(
   state: JobState,
-  { topic, topicId, partition }: Partition,
+  { topic, topicId, partition, ...queue }: Partition,
   listed: Listed,
   nowMs: number,
 ): StoredJob {
@@ -72,6 +81,8 @@ function storedJob(
     id: id == null ? undefined : decodeUtf8(id),
     state,
     key: key === null ? undefined : decodeUtf8(key),
+    topic: jobTopic(queue, topic, headers),
+    routingKey: routingKeyOf(headers),
     attempts: 0,
     worker: undefined,
     lastError: undefined,

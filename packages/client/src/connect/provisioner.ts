@@ -55,6 +55,20 @@ export class Provisioner {
   /** Like `ensureTopic`. Resolves with true if this call has created the topic. */
   createTopic(topic: NewTopicSpec): Promise<boolean> {
     this.#topics.set(topic.name, topic);
+    return this.#createTopic(topic);
+  }
+
+  /** Like `ensureTopic`, for a topic whose options the caller does not know. */
+  async ensureTopicNamed(name: string): Promise<void> {
+    await this.#createTopic(this.#topics.get(name) ?? { name });
+  }
+
+  /** Remembers the options of a topic without creating it. */
+  declareTopic(topic: NewTopicSpec): void {
+    if (!this.#topics.has(topic.name)) this.#topics.set(topic.name, topic);
+  }
+
+  #createTopic(topic: NewTopicSpec): Promise<boolean> {
     return this.#retried(async () => {
       // A topic that the broker creates by itself would have neither the partitions nor the settings.
       const [found] = await this.admin.describeTopics([topic.name], { skipTopicCreation: true });
@@ -130,6 +144,11 @@ export class Provisioner {
   /** Writes the settings, also if they are unchanged. */
   alter(resource: ConfigResourceRef, changes: ProvisionedConfigs): Promise<void> {
     return this.#retried(() => this.#alter({ resource, changes }));
+  }
+
+  /** Adds items to settings that are lists. */
+  append(resource: ConfigResourceRef, append: Readonly<Record<string, string>>): Promise<void> {
+    return this.#retried(() => this.#alter({ resource, changes: {}, append }));
   }
 
   close(): Promise<void> {

@@ -1,10 +1,10 @@
 // Makes the topics of queues keep unfinished jobs. If that cannot be set, the queue still works, and the process gets a warning. A topic loses the
 // setting when it is recreated or its group is deleted. No response shows the latter, so a check follows each use of the queue.
 import process from 'node:process';
-import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import { lacksRetentionGroup, RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
 import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
 import type { NewTopicSpec } from '../admin/admin-types.ts';
-import { isDenied, type Provisioner, type ProvisionedConfigs } from './provisioner.ts';
+import { isDenied, type Provisioner } from './provisioner.ts';
 
 /** Uses of a queue within this time share one check, in ms. */
 const CHECK_DELAY_MS = 1_000;
@@ -19,7 +19,7 @@ interface Watched {
   timer?: Timer | undefined;
 }
 
-/** The cluster does not have the setting yet. */
+/** The cluster does not have the setting yet, or the list is full. */
 const isUnsupported = (error: unknown): boolean =>
   error instanceof TidemarkError && error.error === 'INVALID_CONFIG';
 
@@ -99,38 +99,47 @@ export class QueueRetention {
   }
 
   async #keepUnfinishedJobs(name: string): Promise<void> {
-    const provisioner = this.#provisioner;
-    try {
-      const own = await provisioner.topicSettings(name, [RETENTION_GROUPS_CONFIG]);
-      if (own !== undefined && RETENTION_GROUPS_CONFIG in changesFor(name, own))
-        await provisioner.configure({ type: 'topic', name }, (current) => changesFor(name, current));
-    } catch (error) {
-      if (isUnsupported(error)) warn(name, error);
-      else if (isDenied(error)) void warnUnlessKept(provisioner, name, error);
-      else throw error;
-      this.#watched(name).isRejected = true;
-    }
+    if (!(await keepJobs(this.#provisioner, name, name))) this.#watched(name).isRejected = true;
   }
 }
 
-function changesFor(name: string, own: ReadonlyMap<string, string>): ProvisionedConfigs {
-  const value = own.get(RETENTION_GROUPS_CONFIG);
-  const groups = retentionGroupsOf(value);
-  // An operator can switch it off with an empty list.
-  if (value === '' || groups.includes(name)) return {};
-  return { [RETENTION_GROUPS_CONFIG]: [...groups, name].join() };
+/** Makes the topic of a queue, or a bound one, keep its unfinished jobs. Resolves with false, and warns, if the user or the cluster cannot do that. */
+export async function keepJobs(provisioner: Provisioner, queue: string, topic: string): Promise<boolean> {
+  let value: string | undefined;
+  try {
+    const own = await provisioner.topicSettings(topic, [RETENTION_GROUPS_CONFIG]);
+    value = own?.get(RETENTION_GROUPS_CONFIG);
+    if (own !== undefined && lacksRetentionGroup(value, queue))
+      await provisioner.append({ type: 'topic', name: topic }, { [RETENTION_GROUPS_CONFIG]: queue });
+    return true;
+  } catch (error) {
+    if (isUnsupported(error)) warn(queue, topic, error, retentionGroupsOf(value));
+    else if (isDenied(error)) {
+      const warned = warnUnlessKept(provisioner, queue, topic, error);
+      // Adding a job must not wait for all brokers. A process that only binds would end before the warning.
+      if (topic !== queue) await warned;
+    } else throw error;
+    return false;
+  }
 }
 
 /** This request needs no permission beyond that to add or process jobs. */
-async function warnUnlessKept({ admin }: Provisioner, name: string, cause: unknown): Promise<void> {
+async function warnUnlessKept(
+  { admin }: Provisioner,
+  queue: string,
+  topic: string,
+  cause: unknown,
+): Promise<void> {
   // If it fails, so do the requests for jobs, which report the reason.
-  const described = await admin.describeReplicas([name]).catch(() => undefined);
+  const described = await admin.describeReplicas([topic]).catch(() => undefined);
   const replica = described?.replicas.find(({ error }) => error === undefined);
-  if (replica?.retentionGroups.every(({ groupId }) => groupId !== name) === true) warn(name, cause);
+  const groups = replica?.retentionGroups.map(({ groupId }) => groupId);
+  if (groups?.includes(queue) === false) warn(queue, topic, cause, groups);
 }
 
-function warn(name: string, cause: unknown): void {
-  const remedy = `tidemark topic alter ${name} --set ${RETENTION_GROUPS_CONFIG}=${name}`;
-  const text = `retention can delete unfinished jobs of the queue ${name} until an operator runs: ${remedy} (${(cause as Error).message})`;
+/** `others`: the groups that the topic has, which the suggested command must keep. */
+function warn(queue: string, topic: string, cause: unknown, others: readonly string[]): void {
+  const remedy = `tidemark topic alter ${topic} --set ${RETENTION_GROUPS_CONFIG}=${[...others, queue].join()}`;
+  const text = `retention can delete unfinished jobs of the queue ${queue} until an operator runs: ${remedy} (${(cause as Error).message})`;
   process.emitWarning(text, 'TidemarkWarning');
 }

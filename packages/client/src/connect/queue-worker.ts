@@ -1,5 +1,6 @@
 // Implements `Queue.process` with a QueueConsumer.
 import { jobHeaders } from '@tidemark/record';
+import { jobTopic, type JobQueue } from '../admin/job-topic.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
 import type { Job } from '../queue/job.ts';
@@ -9,6 +10,7 @@ import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { errorReply, resultReply, type JobReply } from './job-results.ts';
+import { keepJobs } from './queue-retention.ts';
 import { UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
@@ -28,6 +30,8 @@ export class QueueJob<T> {
   readonly id: string | undefined;
   readonly data: T;
   readonly key: string | undefined;
+  /** The bound topic to which the job was sent, or the name of the queue if it was added directly. */
+  readonly topic: string;
   /** 1 for the first attempt. */
   readonly attempt: number;
   /** The record of the job, with its headers, partition and offset. */
@@ -35,10 +39,11 @@ export class QueueJob<T> {
   readonly #job: LockedJob;
 
   /** @internal */
-  constructor(job: LockedJob, data: T) {
+  constructor(queue: JobQueue, job: LockedJob, data: T) {
     this.id = jobHeaders(job.record.headers)?.id;
     this.data = data;
     this.key = job.record.key ?? undefined;
+    this.topic = jobTopic(queue, job.record.topic, job.record.headers);
     this.attempt = job.deliveryCount;
     this.record = job.record;
     this.#job = job;
@@ -73,6 +78,7 @@ export class QueueWorker<T> implements WorkerLoop {
   readonly #clients: SharedClients;
   readonly #options: QueueWorkerOptions<T>;
   readonly #consumer: QueueConsumer<string>;
+  readonly #queue: JobQueue;
   readonly #limit: TimeLimit;
   #restoredAtMs = -Infinity;
   #isClosed = false;
@@ -81,6 +87,7 @@ export class QueueWorker<T> implements WorkerLoop {
     const { queue, concurrency, maxProcessingMs } = options;
     this.#clients = clients;
     this.#options = options;
+    this.#queue = { groupId: queue, namespace: clients.options.namespace };
     this.#limit = new TimeLimit(clients.clock, maxProcessingMs);
     this.#consumer = new QueueConsumer<string>({
       ...clients.options,
@@ -101,6 +108,8 @@ export class QueueWorker<T> implements WorkerLoop {
           void this.#restore();
       },
       beforeRejoin: () => this.#restore(),
+      // The binding may be from a client that knows nothing of queues.
+      onBoundTopic: (topic) => void this.#reportingErrors(keepJobs(clients.provisioner, queue, topic)),
       onLate: (job, error) => clients.onError(error, job.record),
     });
   }
@@ -121,14 +130,18 @@ export class QueueWorker<T> implements WorkerLoop {
 
   async #restore(): Promise<void> {
     this.#restoredAtMs = this.#clients.clock.monotonicMs();
-    await this.#options.restore().catch((error: unknown) => {
+    await this.#reportingErrors(this.#options.restore());
+  }
+
+  async #reportingErrors(work: Promise<unknown>): Promise<void> {
+    await work.catch((error: unknown) => {
       if (!this.#isClosed) this.#clients.onError(error);
     });
   }
 
   #callHandler(job: LockedJob): unknown {
     const { handler, format } = this.#options;
-    return this.#limit.apply(handler(new QueueJob(job, format.decode(job.record.valueBytes))));
+    return this.#limit.apply(handler(new QueueJob(this.#queue, job, format.decode(job.record.valueBytes))));
   }
 
   async #process(job: LockedJob): Promise<void> {

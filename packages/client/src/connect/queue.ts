@@ -6,6 +6,7 @@ import type { Admin } from '../admin/admin.ts';
 import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
+import type { Binding } from '../binding.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import {
   createPropertyCheck,
@@ -25,6 +26,7 @@ import { jobInfo, type JobInfo } from './job-info.ts';
 import { replyTopicOf, decodeJobResult } from './job-results.ts';
 import { once } from './provisioner.ts';
 import { maxBacklogSettings, type MaxBacklog } from './queue-backlog.ts';
+import { bindQueue } from './queue-bindings.ts';
 import { isPaused, rateLimitSettings, setPaused, type RateLimit } from './queue-controls.ts';
 import {
   configureQueueGroup,
@@ -66,6 +68,12 @@ export interface CronOptions extends Pick<AddOptions, 'headers' | 'priority' | '
 export interface QueueRequestOptions extends Pick<AddOptions, 'headers' | 'key' | 'priority' | 'routingKey'> {
   /** How long to wait for the result. Default: `'30s'`. */
   readonly timeout?: Duration | undefined;
+}
+
+/** The bindings of a queue to one topic. */
+export interface QueueBindings {
+  readonly topic: string;
+  readonly bindings: readonly Binding[];
 }
 
 export interface ProcessOptions extends TimeLimitOptions {
@@ -331,6 +339,40 @@ export class Queue<T = unknown, R = unknown> {
   }
 
   /**
+   * Makes the matching records of another topic jobs of this queue, from now on and for all its workers. A string is a pattern for the routing key,
+   * in which `*` is one word and `#` any number of words. Creates the topic if it does not exist, and makes it keep unfinished jobs. Resolves with
+   * false if the queue already had these bindings. Rejects with INVALID_REQUEST for an invalid binding, and for the queue's own topic or its
+   * dead-letter topic.
+   */
+  bind(topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
+    return this.#clients.call(async () => {
+      requireName('topic', topic);
+      await this.#setUpToAdd();
+      return bindQueue(this.#clients.provisioner, this.name, topic, binding);
+    });
+  }
+
+  /** Removes bindings. Records that have matched before remain jobs. Resolves with false if the queue had none of these bindings. */
+  unbind(topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
+    const { provisioner } = this.#clients;
+    return this.#clients.call(async () => {
+      requireName('topic', topic);
+      return provisioner.admin.bindings.remove(this.name, topic, binding).catch((error: unknown) => {
+        if (error instanceof TidemarkError && error.error === 'UNKNOWN_TOPIC_OR_PARTITION') return false;
+        throw error;
+      });
+    });
+  }
+
+  /** The current bindings, by topic. */
+  bindings(): Promise<QueueBindings[]> {
+    return this.#clients.call(async () => {
+      const listed = await this.#clients.provisioner.admin.bindings.list({ groupId: this.name });
+      return listed.flatMap(({ topic, bindings }) => (bindings.length === 0 ? [] : [{ topic, bindings }]));
+    });
+  }
+
+  /**
    * Stops the delivery of jobs to all workers, until `resume`. When it resolves, the brokers hand out no further job. Running jobs continue, and jobs
    * can still be added.
    */
@@ -381,7 +423,7 @@ export class Queue<T = unknown, R = unknown> {
     return this.#ifUsed(async ({ jobs }) => (await jobs.status(this.name)).counts, none);
   }
 
-  /** Lists jobs by partition, the oldest first. A list also ends after about 32 MiB: continue with `after` until it is empty. */
+  /** Lists jobs by topic and partition, the oldest first. A list also ends after about 32 MiB: continue with `after` until it is empty. */
   async list(state: JobState, options: ListJobsOptions = {}): Promise<JobInfo<T>[]> {
     requireJobState(state);
     requireKnownProperties('list', listOptions, options);

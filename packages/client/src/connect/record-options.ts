@@ -1,7 +1,7 @@
 // The options that jobs and records of topics have in common.
 import { inspect } from 'node:util';
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
-import { JOB_ID_HEADER, JOB_OWNER_HEADER, type RecordHeader } from '@tidemark/record';
+import { JOB_ID_HEADER, JOB_OWNER_HEADER, JOB_TOPIC_HEADER, type RecordHeader } from '@tidemark/record';
 import {
   recordHeaders,
   validateRoutingKey,
@@ -54,7 +54,7 @@ function ownHeaders(given: HeadersInput | undefined): readonly RecordHeader[] {
   const headers = recordHeaders(given);
   if (!Array.isArray(given)) return headers;
   return withoutRequestHeaders(headers).filter(
-    ({ key }) => key !== JOB_ID_HEADER && key !== JOB_OWNER_HEADER,
+    ({ key }) => key !== JOB_ID_HEADER && key !== JOB_OWNER_HEADER && key !== JOB_TOPIC_HEADER,
   );
 }
 

@@ -61,6 +61,8 @@ export class Topic<T = unknown> {
     this.name = name;
     this.#clients = clients;
     this.#format = new DataFormat(name, options);
+    // `Queue.bind` can be the first use of the topic.
+    if (partitions !== undefined) clients.provisioner.declareTopic({ name, partitions });
     this.#setUp = once(() => clients.provisioner.ensureTopic({ name, partitions }));
   }
 

@@ -2,7 +2,8 @@
 // acknowledges it.
 import process from 'node:process';
 import { settledUntil, settledWithin } from '@tidemark/async';
-import type { TidemarkError } from '@tidemark/core';
+import { TidemarkError } from '@tidemark/core';
+import type { BoundTopicsOutput } from '@tidemark/messages';
 import { deserializersOf } from '../consumer/consumer-record.ts';
 import type { QueueConsumerConfigOptions } from '../generated/client-config.ts';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
@@ -53,6 +54,8 @@ export interface QueueConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
   readonly prefetchesShortJobs?: boolean | undefined;
   /** See `ShareMembershipOptions`. @internal */
   readonly beforeRejoin?: () => Promise<void>;
+  /** If set, the consumer also reads the topics to which its group is bound. Called for each new one. @internal */
+  readonly onBoundTopic?: (topic: string) => void;
 }
 
 export interface QueueCloseOptions {
@@ -88,6 +91,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #waiting: (() => void)[] = [];
   #membership: ShareMembership | undefined;
   #isFollowing = false;
+  #boundTopics: BoundTopicsOutput['topics'] = [];
   /** Thrown by the next read. */
   #failure: TidemarkError | undefined;
   #closing: Promise<void> | undefined;
@@ -255,6 +259,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
       random,
       calls: new CoordinatorCalls({ ...settings, clock, random, transport: transportOf(this.#wiring) }),
       beforeRejoin: this.#options.beforeRejoin,
+      onBoundTopics: this.#options.onBoundTopic && ((bound) => this.#followBoundTopics(bound)),
       onAssigned: (memberId, partitions) => {
         this.#acknowledger.memberId = memberId;
         for (const job of this.#open) {
@@ -275,12 +280,25 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     this.#isFollowing = true;
     const { metadata } = this.#wiring;
     metadata.track(topics);
-    metadata.keepTopics(() => topics);
+    metadata.keepTopics(() => [...topics, ...this.#boundTopics.map(({ topic }) => topic)]);
     // Reports new leaders at once.
     metadata.watchTopics('tracked');
     const unauthorized = new UnauthorizedTopics(metadata, this.#onError);
     metadata.onChange(() => unauthorized.check(topics));
     this.#unknown.want(topics);
+  }
+
+  #followBoundTopics({ topics, unauthorizedCount }: BoundTopicsOutput): void {
+    const { groupId, onBoundTopic } = this.#options;
+    const known = new Set(this.#boundTopics.map(({ topicId }) => topicId));
+    this.#boundTopics = topics;
+    for (const { topic } of topics.filter(({ topicId }) => !known.has(topicId))) {
+      this.#wiring.metadata.use(topic);
+      onBoundTopic?.(topic);
+    }
+    if (unauthorizedCount === 0) return;
+    const text = `this worker may not read ${unauthorizedCount} of the topics to which ${groupId} is bound: allow read on the topics in \`tidemark group bindings ${groupId}\``;
+    this.#onError(new TidemarkError('TOPIC_AUTHORIZATION_FAILED', text));
   }
 
   #throwFailure(): void {

@@ -38,8 +38,13 @@ export interface ShareFetcherOptions<K, V> {
   readonly onError: (error: TidemarkError) => void;
 }
 
+export interface AssignedPartition extends TopicPartition {
+  /** Default: the current topic with this name. */
+  readonly topicId?: string;
+}
+
 interface LeaderWithPartitions extends Leader {
-  readonly partitions: readonly TopicPartition[];
+  readonly partitions: readonly AssignedPartition[];
 }
 
 /**
@@ -64,7 +69,7 @@ export class ShareFetcher<K, V> {
   /** Brokers that have delivered records. */
   readonly usedAddresses = new Set<string>();
   #memberId = '';
-  #partitions: readonly TopicPartition[] = [];
+  #partitions: readonly AssignedPartition[] = [];
   /** The application does not request records. */
   #isPaused = false;
   #leaderCount = 0;
@@ -79,7 +84,7 @@ export class ShareFetcher<K, V> {
   }
 
   /** Replaces the partitions to read. Records of an earlier member are dropped. */
-  assign(memberId: string, partitions: readonly TopicPartition[]): void {
+  assign(memberId: string, partitions: readonly AssignedPartition[]): void {
     if (memberId !== this.#memberId) {
       this.#deliveries.clear();
       this.#starts.flush();
@@ -172,7 +177,7 @@ export class ShareFetcher<K, V> {
   #leaders(): readonly LeaderWithPartitions[] {
     const { metadata, clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    const leaders = new Map<number, Leader & { readonly partitions: TopicPartition[] }>();
+    const leaders = new Map<number, Leader & { readonly partitions: AssignedPartition[] }>();
     for (const at of this.#partitions) {
       if ((this.#pausedUntilMs.get(partitionName(at.topic, at.partition)) ?? 0) > nowMs) continue;
       const found = metadata.leader(at.topic, at.partition);
@@ -217,8 +222,8 @@ export class ShareFetcher<K, V> {
     const { settings, calls, clock, metadata } = this.#options;
     const { groupId, maxWaitMs, isExact: exact, requestTimeoutMs } = settings;
     const memberId = this.#memberId;
-    const named = partitions.map(({ topic, partition }) => {
-      return { topic, topicId: metadata.topic(topic)?.id ?? '', partition };
+    const named = partitions.map(({ topic, topicId, partition }) => {
+      return { topic, topicId: topicId ?? metadata.topic(topic)?.id ?? '', partition };
     });
     const request = {
       groupId,

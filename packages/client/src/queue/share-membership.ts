@@ -4,11 +4,15 @@
 import { Backoff, settledUntil, sleep } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
-import type { ShareGroupHeartbeatResponseOutput } from '@tidemark/messages';
+import type {
+  BoundTopicsOutput,
+  GroupPartitionOutput,
+  ShareGroupHeartbeatResponseOutput,
+} from '@tidemark/messages';
 import type { CoordinatorCalls } from '../group/coordinator-calls.ts';
 import { MEMBER_REMOVED_ERRORS, newMemberId } from '../group/member-identity.ts';
-import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
+import type { AssignedPartition } from './share-fetcher.ts';
 
 export interface ShareMembershipOptions {
   readonly settings: QueueSettings;
@@ -17,7 +21,9 @@ export interface ShareMembershipOptions {
   readonly clock: Clock;
   readonly random: () => number;
   /** Called with each new assignment, and without partitions when the group has removed the member. */
-  readonly onAssigned: (memberId: string, partitions: readonly TopicPartition[]) => void;
+  readonly onAssigned: (memberId: string, partitions: readonly AssignedPartition[]) => void;
+  /** If set, the member also subscribes to the topics to which its group is bound. Called when they have changed. */
+  readonly onBoundTopics?: ((bound: BoundTopicsOutput) => void) | undefined;
   /** A removed member waits for this before it joins again. Its group may have been deleted, and joining would create it with the defaults. */
   readonly beforeRejoin?: (() => Promise<void>) | undefined;
   /** The membership has ended with an error that cannot be retried. */
@@ -29,6 +35,7 @@ const MAX_WAIT_MS = 5_000;
 const UNCERTAIN_LEAVE_MS = 1_000;
 const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
+const UNBOUND: BoundTopicsOutput = { topics: [], unauthorizedCount: 0 };
 
 export class ShareMembership {
   readonly #options: ShareMembershipOptions;
@@ -38,6 +45,10 @@ export class ShareMembership {
   #epoch = JOIN_EPOCH;
   /** The coordinator may know the member. */
   #hasRequested = false;
+  #bound = UNBOUND;
+  /** The coordinator does not have the current subscription. */
+  #hasNewTopics = false;
+  #assigned: readonly GroupPartitionOutput[] = [];
 
   constructor(options: ShareMembershipOptions) {
     this.#options = options;
@@ -83,6 +94,8 @@ export class ShareMembership {
           return;
         }
         this.#memberId = newMemberId(random);
+        this.#bound = UNBOUND;
+        this.#assigned = [];
         onAssigned(this.#memberId, []);
         if (beforeRejoin !== undefined) await settledUntil([beforeRejoin()], signal);
         await sleep(clock, backoff.next(), signal).catch(() => undefined);
@@ -97,7 +110,8 @@ export class ShareMembership {
 
   /** Returns when to send the next heartbeat. Retries errors that pass. */
   async #heartbeat(signal: AbortSignal): Promise<number> {
-    const { calls, settings, topics } = this.#options;
+    const { calls, settings, topics, onBoundTopics } = this.#options;
+    const names = [...new Set([...topics, ...this.#bound.topics.map(({ topic }) => topic)])];
     let attempts = 0;
     this.#hasRequested = true;
     const response = await calls.call(
@@ -109,20 +123,32 @@ export class ShareMembership {
         clientId: settings.clientId,
         maxWaitMs: MAX_WAIT_MS,
         // After a lost response, the coordinator must send the whole assignment again.
-        subscribedTopics: this.#epoch === JOIN_EPOCH || attempts++ > 0 ? { names: [...topics] } : null,
+        subscribedTopics:
+          this.#epoch === JOIN_EPOCH || this.#hasNewTopics || attempts++ > 0 ? { names } : null,
+        knownBoundTopics: onBoundTopics === undefined ? null : this.#bound,
       }),
       { timeoutMs: Math.max(settings.requestTimeoutMs, 2 * MAX_WAIT_MS), signal },
     );
     const error = errorFromDetail(response.error);
     if (error !== undefined) throw error;
     this.#received(response);
-    return response.heartbeatIntervalMs;
+    return this.#hasNewTopics ? 0 : response.heartbeatIntervalMs;
   }
 
-  #received({ memberEpoch, assignment }: ShareGroupHeartbeatResponseOutput): void {
+  #received({ memberEpoch, assignment, boundTopics }: ShareGroupHeartbeatResponseOutput): void {
+    const { topics, onAssigned, onBoundTopics } = this.#options;
     this.#epoch = memberEpoch;
-    if (assignment === null) return;
-    const partitions = assignment.partitions.map(({ topic, partition }) => ({ topic, partition }));
-    this.#options.onAssigned(this.#memberId, partitions);
+    this.#hasNewTopics = boundTopics !== null;
+    if (assignment === null && boundTopics === null) return;
+    this.#assigned = assignment?.partitions ?? this.#assigned;
+    this.#bound = boundTopics ?? this.#bound;
+    if (boundTopics !== null) onBoundTopics?.(boundTopics);
+    // Subscriptions are by name, so the coordinator also assigns a recreated topic, which has no bindings.
+    const boundIds = new Set(this.#bound.topics.map(({ topicId }) => topicId));
+    const partitions = this.#assigned.flatMap(({ topic, topicId, partition }): AssignedPartition[] => {
+      if (topics.includes(topic)) return [{ topic, partition }];
+      return boundIds.has(topicId) ? [{ topic, topicId, partition }] : [];
+    });
+    onAssigned(this.#memberId, partitions);
   }
 }

@@ -33,6 +33,7 @@ const properties = {
   onPreparedTransaction: true,
   forwardsJobs: true,
   beforeRejoin: true,
+  onBoundTopic: true,
   prefetchesShortJobs: true,
   failsMissingPartitions: true,
   skipTopicCreation: true,

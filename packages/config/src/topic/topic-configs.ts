@@ -62,6 +62,10 @@ export const retentionGroupsOf = (value = ''): readonly string[] =>
     .map((group) => group.trim())
     .filter((group) => group !== '');
 
+/** Whether a queue has to be added to a value of `share.retention.groups`. An operator can switch that off with an empty list. */
+export const lacksRetentionGroup = (value: string | undefined, queue: string): boolean =>
+  value !== '' && !retentionGroupsOf(value).includes(queue);
+
 /** Topic settings that do not override a broker setting. */
 const topicOnlySpecs = {
   ...accessModeSpecs,

@@ -19,6 +19,7 @@ import {
 import { deadLetterSourceKey } from '@tidemark/queue';
 import {
   JOB_OWNER_HEADER,
+  JOB_TOPIC_HEADER,
   jobHeaders,
   readBatchHeader,
   type Codecs,
@@ -80,7 +81,10 @@ export interface DeadLetterPage {
 }
 
 export interface DeadLetterCloseRequest {
+  /** The topic that gets the copies. */
   readonly topic: string;
+  /** Includes the dead letters that come from other topics. */
+  readonly isQueue: boolean;
   /** Of dead letters, in ascending order. */
   readonly offsets: readonly number[];
   readonly requestId: string;
@@ -194,14 +198,16 @@ export class DeadLetterIndex {
   }
 
   async #close(request: DeadLetterCloseRequest, deadlineMs: number): Promise<ClosedDeadLetters | Failure> {
-    const { topic, offsets, requestId, resender } = request;
+    const { topic, isQueue, offsets, requestId, resender } = request;
     const behind = await this.#readAll(deadlineMs);
     if (behind !== undefined) return behind;
     const read = await readStoredDeadLetters(this.#partition, this.#options.codecs, offsets, CLOSE_BYTES);
     if (isFailure(read)) return read;
     const open = read.letters.flatMap((letter): OpenLetter[] => {
       const origin = readDeadLetterOrigin(letter.headers, this.#groupId);
-      return origin?.topic === topic && this.#scan.open.isOpen(origin, letter.offset)
+      return origin !== undefined &&
+        (isQueue || origin.topic === topic) &&
+        this.#scan.open.isOpen(origin, letter.offset)
         ? [{ ...letter, origin }]
         : [];
     });
@@ -278,8 +284,10 @@ export class DeadLetterIndex {
       };
       const blocked = writer.check({ topicId: queue.id, owner: resender, source: this.#partition.topic });
       if (blocked !== undefined) return blocked.type === 'throttled' ? THROTTLED : blocked.error;
-      const batch = buildResendBatch(letters, clock.wallMs(), { codecs });
-      const invalid = writer.validate(queue.name, batch, letters.length === 1 ? ownerBytes(letters[0]!) : 0);
+      const from = movedFrom({ groupId: this.#groupId, source, target });
+      const batch = buildResendBatch(letters, clock.wallMs(), { codecs }, from);
+      const addedBytes = letters.length === 1 ? addedHeaderBytes(letters[0]!, from) : 0;
+      const invalid = writer.validate(queue.name, batch, addedBytes);
       if (invalid !== undefined) return { invalid };
       writer.charge(resender, batch.length);
     }
@@ -360,7 +368,9 @@ export class DeadLetterIndex {
     // Retention has deleted them.
     if (read.letters.length === 0) return undefined;
     const batch = (): Promise<Uint8Array> =>
-      Promise.resolve(buildResendBatch(read.letters, clock.wallMs(), { ...producer, codecs }));
+      Promise.resolve(
+        buildResendBatch(read.letters, clock.wallMs(), { ...producer, codecs }, movedFrom(closure)),
+      );
     const outcome = await writer.write({ ...closure.target!, owner: undefined, isAccepted: true, batch });
     if (outcome.type === 'throttled') return THROTTLED;
     const isWritten =
@@ -403,10 +413,19 @@ export class DeadLetterIndex {
 
 const THROTTLED = failure('THROTTLING_QUOTA_EXCEEDED', 'producer_byte_rate is used up: try again later');
 
-/** Produce has added this header without counting it against `max.message.bytes`. Its lengths take up to 5 bytes. */
-function ownerBytes({ headers }: StoredDeadLetter): number {
-  const job = jobHeaders(headers);
-  return job === undefined ? 0 : 5 + encodeUtf8(JOB_OWNER_HEADER + job.owner).length;
+/** The topic of the originals, if the copies go to another one. It depends only on the closure, so every leader writes the same copies. */
+const movedFrom = ({
+  groupId,
+  source,
+  target,
+}: Pick<DeadLetterClosure, 'groupId' | 'source' | 'target'>): string | undefined =>
+  source.topic === groupId || source.topicId === target?.topicId ? undefined : source.topic;
+
+/** Headers that brokers add do not count against `max.message.bytes`. The lengths of each take up to 5 bytes. */
+function addedHeaderBytes({ headers }: StoredDeadLetter, from: string | undefined): number {
+  const sizeOf = (key: string, value: string | undefined): number =>
+    value === undefined ? 0 : 5 + encodeUtf8(key + value).length;
+  return sizeOf(JOB_OWNER_HEADER, jobHeaders(headers)?.owner) + sizeOf(JOB_TOPIC_HEADER, from);
 }
 
 const rejected = ({ offset }: StoredDeadLetter, { error, message }: Failure): Failure =>

@@ -1,9 +1,10 @@
 // Reads dead letters from their topic, and builds the batches that send them back to their queue.
 
-import { isTopicName, type Failure, type TimestampMs } from '@tidemark/core';
+import { encodeUtf8, isTopicName, type Failure, type TimestampMs } from '@tidemark/core';
 import {
   BatchBuilder,
   DEAD_LETTER_HEADER_PREFIX,
+  JOB_TOPIC_HEADER,
   readDeadLetterHeaders,
   RecordCursor,
   type BuildOptions,
@@ -75,15 +76,20 @@ export async function readStoredDeadLetters(
   return { ok: true, letters, nextOffset: undefined, sizeBytes };
 }
 
-/** The records as they were before they died, but without a delay and a time of expiry, whose headers have the prefix, too. */
+/**
+ * The records as they were before they died, but without a delay and a time of expiry, whose headers have the prefix, too.
+ * `movedFrom` is their topic, if they go to another one.
+ */
 export function buildResendBatch(
   letters: readonly StoredDeadLetter[],
   nowMs: TimestampMs,
   options: BuildOptions,
+  movedFrom?: string,
 ): Uint8Array {
   const builder = new BatchBuilder({ capacityBytes: 16_384 });
   for (const { key, value, headers } of letters) {
     const own = headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER_PREFIX));
+    if (movedFrom !== undefined) own.push({ key: JOB_TOPIC_HEADER, value: encodeUtf8(movedFrom) });
     builder.append(nowMs, key, value, own);
   }
   // A record may fit into its topic only with compression.

@@ -325,6 +325,26 @@ export interface BindingOutput {
   'expression': (string);
 }
 
+export interface BoundTopic {
+  'topic'?: (string);
+  'topicId'?: (string);
+}
+
+export interface BoundTopicOutput {
+  'topic': (string);
+  'topicId': (string);
+}
+
+export interface BoundTopics {
+  'topics'?: (BoundTopic)[];
+  'unauthorizedCount'?: (number);
+}
+
+export interface BoundTopicsOutput {
+  'topics': (BoundTopicOutput)[];
+  'unauthorizedCount': (number);
+}
+
 export interface Broker {
   'id'?: (number);
   'host'?: (string);
@@ -455,6 +475,7 @@ export interface CloseDeadLettersRequest {
   'offsets'?: (number)[];
   'resend'?: (boolean);
   'requestId'?: (string);
+  'isQueue'?: (boolean);
 }
 
 export interface CloseDeadLettersRequestOutput {
@@ -466,6 +487,7 @@ export interface CloseDeadLettersRequestOutput {
   'offsets': (number)[];
   'resend': (boolean);
   'requestId': (string);
+  'isQueue': (boolean);
 }
 
 export interface CloseDeadLettersResponse {
@@ -4430,6 +4452,7 @@ export interface ShareGroupHeartbeatRequest {
   'rackId'?: (string);
   'subscribedTopics'?: (TopicNames | null);
   'maxWaitMs'?: (number);
+  'knownBoundTopics'?: (BoundTopics | null);
   '_rackId'?: "rackId";
 }
 
@@ -4441,6 +4464,7 @@ export interface ShareGroupHeartbeatRequestOutput {
   'rackId'?: (string);
   'subscribedTopics': (TopicNamesOutput | null);
   'maxWaitMs': (number);
+  'knownBoundTopics': (BoundTopicsOutput | null);
   '_rackId'?: "rackId";
 }
 
@@ -4449,6 +4473,7 @@ export interface ShareGroupHeartbeatResponse {
   'memberEpoch'?: (number);
   'heartbeatIntervalMs'?: (number);
   'assignment'?: (GroupPartitions | null);
+  'boundTopics'?: (BoundTopics | null);
 }
 
 export interface ShareGroupHeartbeatResponseOutput {
@@ -4456,6 +4481,7 @@ export interface ShareGroupHeartbeatResponseOutput {
   'memberEpoch': (number);
   'heartbeatIntervalMs': (number);
   'assignment': (GroupPartitionsOutput | null);
+  'boundTopics': (BoundTopicsOutput | null);
 }
 
 export interface ShareGroupOffset {

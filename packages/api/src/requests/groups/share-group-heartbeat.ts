@@ -5,28 +5,32 @@ import type { ShareGroupHeartbeatRequestOutput, ShareGroupHeartbeatResponse } fr
 import { onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { changedBoundTopics } from './bound-topics.ts';
 import { groupIdOf, memberIdOf } from './group-requests.ts';
 import { memberHeartbeat } from './member-heartbeat.ts';
 
 export const shareGroupHeartbeat = defineRequest({
   name: 'ShareGroupHeartbeat',
   allow: onGroup('read'),
-  handle(
+  async handle(
     context: BrokerContext,
     { groupId, memberId, memberEpoch, clientId, rackId, ...request }: ShareGroupHeartbeatRequestOutput,
     call: ApiCall,
   ): Promise<ShareGroupHeartbeatResponse> {
     call.caller.connection?.addGroup(groupId);
     const topics = request.subscribedTopics?.names;
-    return memberHeartbeat(context, call, {
+    const member = { groupId: groupIdOf(groupId), memberId: memberIdOf(memberId) };
+    const known = request.knownBoundTopics;
+    const changed = () =>
+      known === null ? undefined : changedBoundTopics(context, call.caller, groupId, known);
+    const heartbeat = memberHeartbeat(context, call, {
       isShare: true,
-      groupId: groupIdOf(groupId),
-      memberId: memberIdOf(memberId),
+      ...member,
       memberEpoch,
       clientId,
       rack: rackId,
       topics,
-      maxWaitMs: request.maxWaitMs,
+      maxWaitMs: changed() === undefined ? request.maxWaitMs : 0,
       instanceId: undefined,
       pattern: undefined,
       assignor: undefined,
@@ -34,5 +38,10 @@ export const shareGroupHeartbeat = defineRequest({
       owned: NO_PARTITIONS,
       rebalanceTimeoutMs: topics === undefined ? undefined : 0,
     });
+    if (known === null) return heartbeat;
+    const stop = context.metadata.onImage(() => {
+      if (changed() !== undefined) void context.groups.send<'endWait'>({ type: 'endWait', ...member });
+    });
+    return { ...(await heartbeat.finally(stop)), boundTopics: changed() ?? null };
   },
 });

@@ -41,31 +41,29 @@ async function close(
   request: CloseDeadLettersRequestOutput,
   call: ApiCall,
 ): Promise<ClosedDeadLetters | Failure> {
-  const { groupId, sourceTopic: topic, resend, requestId } = request;
+  const { groupId, isQueue, resend, requestId } = request;
+  const topic = isQueue ? groupId : request.sourceTopic;
   const address = checkJobRequest(context, call, request, resend ? 'read' : 'delete');
   if (isFailure(address)) return address;
   const denied = resend ? topicPermission(context, call.caller, 'write')({ topic, topicId: '' }) : undefined;
-  const error = checkFields(request) ?? denied;
+  const error = checkFields(topic, request) ?? denied;
   if (error !== undefined) return error;
   if (resend) await waitForByteQuota(context, call, 'producer_byte_rate');
   const index = await findDeadLetters(context, groupId, address);
   if (isFailure(index)) return index;
   const offsets = request.offsets.toSorted((one, other) => one - other);
-  return index.close({ topic, offsets, requestId, resender: resend ? call.caller : undefined });
+  return index.close({ topic, isQueue, offsets, requestId, resender: resend ? call.caller : undefined });
 }
 
-function checkFields({
-  sourceTopic,
-  offsets,
-  requestId,
-}: CloseDeadLettersRequestOutput): Failure | undefined {
+function checkFields(
+  topic: string,
+  { offsets, requestId }: CloseDeadLettersRequestOutput,
+): Failure | undefined {
   if (requestId === '' || requestId.length > MAX_REQUEST_ID_LENGTH) {
     return failure('INVALID_REQUEST', `request_id must have 1 to ${MAX_REQUEST_ID_LENGTH} characters`);
   }
   return (
     checkCount('the number of offsets', offsets.length, 0) ??
-    [checkTopicName(sourceTopic), ...offsets.map((offset) => checkOffset(offset, 'an offset'))].find(
-      isFailure,
-    )
+    [checkTopicName(topic), ...offsets.map((offset) => checkOffset(offset, 'an offset'))].find(isFailure)
   );
 }

@@ -49,6 +49,7 @@ export const shareGroupHeartbeatHandler = defineHandler(shareGroupHeartbeat, {
       memberEpoch,
       clientId: caller.clientId,
       maxWaitMs: timing.maxWaitMs,
+      knownBoundTopics: null,
       subscribedTopics: subscribedTopicNames && { names: [...subscribedTopicNames] },
       ...(rackId === null ? {} : { rackId }),
     });
