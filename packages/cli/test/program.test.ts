@@ -207,6 +207,9 @@ describe('completion', () => {
       'clone',
       'configs',
       'alter',
+      'bind',
+      'unbind',
+      'bindings',
       'delete',
     ]);
     expect(await words('consume', 'orders', '--fr')).to.deep.equal(['--from']);

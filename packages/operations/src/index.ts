@@ -43,6 +43,13 @@ export {
   type SeekRow,
   type OffsetReset,
 } from './groups/offset-reset.ts';
+export {
+  bindGroup,
+  bindingsIn,
+  formatBinding,
+  listBindings,
+  type BindingSet,
+} from './groups/group-bindings.ts';
 export { formatAcl, checkAcl } from './manifest/acl-entry.ts';
 export { clusterManifest, manifestChanges } from './manifest/cluster-manifest.ts';
 export { applyChanges } from './manifest/manifest-apply.ts';
@@ -126,6 +133,7 @@ export {
   inspectQueue,
   setQueuePaused,
   dropQueueBacklog,
+  requireBindableQueue,
   requireQueue,
   type QueueRow,
 } from './queues/queues.ts';

@@ -1,4 +1,4 @@
-// Namespaces, group settings and cron entries in `topic export` and `apply`.
+// Namespaces, bindings, group settings and cron entries: their commands, `topic export` and `apply`.
 import { expect } from 'chai';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
@@ -29,8 +29,8 @@ describe('the definitions of a cluster on the command line', function () {
   it('changes the settings of a group at once, and leaves it paused', async () => {
     const file = (retry: string): string => `
 groups: [{ name: mails, configs: { errors.deadletterqueue.topic.name: mails-dead, ${retry} } }]
-topics: [{ name: mails-dead }]`;
-    expect(await apply(file("share.retry.delays: '1s, 1m'"))).to.have.length(3);
+topics: [{ name: events, configs: { unroutable.topic.name: rest } }, { name: rest }, { name: mails-dead }]`;
+    expect(await apply(file("share.retry.delays: '1s, 1m'"))).to.have.length(5);
     await run('group alter mails --set share.paused=true');
     expect(await apply(file('share.retry.backoff.ms: 5s'))).to.deep.equal([
       '+ group mails share.retry.backoff.ms: (default) -> 5000',
@@ -39,6 +39,57 @@ topics: [{ name: mails-dead }]`;
     expect(await run('topic export'))
       .to.include('share.retry.backoff.ms')
       .and.not.include('share.paused');
+  });
+
+  it('binds a queue, reports what has changed, and shows its jobs', async () => {
+    await run('topic create orders');
+    await run('topic create billing -c share.retention.groups=billing');
+    const bind = 'queue bind billing orders --pattern order.* --key refund';
+    expect(await run(bind)).to.equal('added bindings of billing to orders\n');
+    expect(await run(bind)).to.equal('no change: billing already has these bindings to orders\n');
+    expect(await run('topic export orders')).to.include('share.retention.groups: billing');
+    for (const key of ['order.paid', 'other']) await run(`produce orders --routing-key ${key}`, '1\n');
+    expect(await run('queue jobs billing'))
+      .to.match(/orders:0:0 .* orders +order.paid +waiting/)
+      .and.not.include('other');
+    for (const command of [
+      'queue describe billing',
+      'group describe billing',
+      'group bindings --topic orders',
+    ])
+      expect(await run(command)).to.include('orders  pattern "order.*", key "refund"');
+    const unbind = 'group unbind billing orders --key refund -o json';
+    expect(JSON.parse(await run(unbind))).to.include({ isChanged: true });
+    expect(JSON.parse(await run(unbind))).to.include({ isChanged: false });
+    const failures = {
+      'billing orders': 2,
+      'billing billing --fanout': 2,
+      'biling orders --fanout': 4,
+      'billing order --fanout': 4,
+    };
+    for (const [args, code] of Object.entries(failures))
+      expect(await server.cli(['queue', 'bind', ...args.split(' ')]), args).to.include({ code });
+  });
+
+  it('applies bindings, and makes the topic keep the jobs of bound queues', async () => {
+    const file = `
+topics: [{ name: logs, configs: {} }, { name: alerts, configs: { share.retention.groups: alerts } }]
+bindings:
+  - { group: alerts, topic: logs, patterns: ['#.error'], selectors: ["level  >  3"] }
+  - { group: archive, topic: logs, fanout: true, keys: [''] }
+  - { group: idle, topic: logs }`;
+    expect(await apply(file)).to.include('+ topic logs share.retention.groups=alerts');
+    const exported = await run('topic export logs');
+    await run('topic delete logs -y');
+    expect(await apply(exported)).to.include('+ binding idle to logs: no records');
+    expect(await apply(file.replace('#.error', '#.fatal'))).to.deep.equal([
+      '+ binding alerts to logs: pattern "#.fatal"',
+      '- binding alerts to logs: pattern "#.error"',
+    ]);
+    expect(await apply('topics: [{ name: logs, configs: {} }]', '-y --prune')).to.deep.equal([]);
+    const empty = '{ topics: [{ name: logs }], bindings: [] }';
+    expect(await apply(empty)).to.deep.equal([]);
+    expect(await apply(empty, '-y --prune')).to.have.length(4);
   });
 
   it('restores a namespace, whose defaults are no differences', async () => {
@@ -51,11 +102,12 @@ namespaces:
     topicDefaults: { retention.ms: 3d }
     groupDefaults: { share.delivery.count.limit: 7, share.order: key }
 topics: [{ name: shop.orders, configs: {} }]
-groups: [{ name: shop.mails, configs: { share.delivery.count.limit: 7, share.priority.enable: true } }]`;
+groups: [{ name: shop.mails, configs: { share.delivery.count.limit: 7, share.priority.enable: true } }]
+bindings: [{ group: shop.mails, topic: shop.orders, fanout: true }]`;
     expect(await apply(file)).to.include('+ topic shop.orders retention.ms=259200000');
     const scoped = await run('topic export --namespace shop');
     expect(scoped)
-      .to.include('name: mails')
+      .to.include('group: mails')
       .and.not.match(/shop|share\.order/);
     expect(await apply(scoped, '-y --namespace shop')).to.deep.equal([]);
     const exported = await run('topic export');

@@ -1,6 +1,7 @@
 // Declares `tidemark group ...`.
 import { Argument, Option, type Command } from 'commander';
 import { OFFSET_GRAMMAR } from '../offset-spec.ts';
+import { declareBindingCommands } from './bindings.ts';
 import {
   collectRepeatedOption,
   durationArgument,
@@ -70,6 +71,7 @@ subscribed topics count, including those without a member. With bindings or a fi
   );
   declareGroupSeeks(host, groups);
   declareGroupConfigs(host, groups);
+  declareBindingCommands(host, groups, 'group');
   setLazyAction(
     host,
     withClusterOptions(groups.command('delete').alias('rm'))

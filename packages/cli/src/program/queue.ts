@@ -1,5 +1,6 @@
 // Declares `tidemark queue ...`.
 import { Argument, Option, type Command } from 'commander';
+import { declareBindingCommands } from './bindings.ts';
 import {
   bytesArgument,
   collectRepeatedOption,
@@ -19,7 +20,7 @@ const deadJobs = (): Argument =>
 export function declareQueueCommands(host: ProgramHost, program: Command): void {
   const queues = program
     .command('queue')
-    .description('Inspect and pause job queues, and resend or discard their dead jobs');
+    .description('Inspect, pause and bind job queues, and resend or discard their dead jobs');
 
   setLazyAction(
     host,
@@ -35,7 +36,7 @@ A queue is a topic and the share group with the same name.`,
   setLazyAction(
     host,
     withClusterOptions(queues.command('describe'))
-      .description('Show the number of jobs in each state, and the workers')
+      .description('Show the number of jobs in each state, the workers and the bindings')
       .addArgument(queue()),
     async () => (await load()).describeQueue,
   );
@@ -117,6 +118,7 @@ A queue is a topic and the share group with the same name.`,
       .option('-y, --yes', 'skip the confirmation of --all'),
     async () => (await loadJobs()).discardJobs,
   );
+  declareBindingCommands(host, queues, 'queue');
 }
 
 function declareLimitCommand(host: ProgramHost, queues: Command): void {

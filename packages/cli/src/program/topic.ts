@@ -136,7 +136,7 @@ function declareManifest(host: ProgramHost, group: Command): void {
   setLazyAction(
     host,
     withClusterOptions(group.command('export'), ['yaml', 'json'])
-      .description('Write namespaces, topics, settings, cron entries, ACLs and quotas to a file')
+      .description('Write namespaces, topics, settings, bindings, cron entries, ACLs and quotas to a file')
       .addArgument(new Argument('[topic...]', 'only these topics and their groups, without ACLs and quotas'))
       .option('-f, --file <path>', 'write to this file (default: standard output)'),
     async () => (await loadManifest()).exportManifest,
@@ -151,7 +151,7 @@ function declareManifest(host: ProgramHost, group: Command): void {
       )
       .option(
         '--prune',
-        'also remove cron entries, namespace users, ACLs and quotas that the file does not list',
+        'also remove bindings, cron entries, namespace users, ACLs and quotas that the file does not list',
       )
       .option('--dry-run', 'show the changes without applying them')
       .option('-y, --yes', 'skip the confirmation')

@@ -13,6 +13,7 @@ import { pausedDeadLetters, type PausedDeadLetters } from '../dead-letters/pause
 import { formatPartition } from '../partitions/partition-names.ts';
 import { fetchOffsetRanges, type PartitionOffsetRange } from '../partitions/partition-selection.ts';
 import { unstablePartitions, type UnstablePartition } from '../partitions/unstable-partitions.ts';
+import { listBindings, type BindingSet } from './group-bindings.ts';
 
 export interface LagPrecision {
   /** Only present if the lag includes records that may not match the group's bindings or filter. */
@@ -43,9 +44,11 @@ export interface GroupStatus extends GroupInfo {
    * `isolation.level=read_committed` are blocked there.
    */
   readonly blocked: readonly UnstablePartition[];
+  /** Only from `inspectGroup`. */
+  readonly bindings?: readonly BindingSet[];
   /** Only for share groups, from `inspectGroup`. */
   readonly pausedDeadLetters?: readonly PausedDeadLetters[];
-  /** Sum over all partitions with a known lag. */
+  /** Sum over all partitions with a known lag. -1 for a group that only has bindings. */
   readonly totalLag: number;
   readonly partitions: readonly GroupPartitionRow[];
 }
@@ -276,8 +279,32 @@ export async function groupOverview(
 
 /** Like `fetchGroupStatus`, with the paused dead letters of a share group. */
 export async function inspectGroup(admin: Admin, groupId: string): Promise<GroupStatus> {
-  const situation = await fetchGroupStatus(admin, groupId);
+  const bindings = await listBindings(admin, { groupId });
+  const status = await fetchGroupStatus(admin, groupId).catch((error: unknown) => {
+    const isUnknown = error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND';
+    if (isUnknown && bindings.length > 0) return { groupId, ...NEVER_JOINED };
+    throw error;
+  });
+  const situation = { ...status, bindings };
   return situation.type === 'share'
     ? { ...situation, pausedDeadLetters: await pausedDeadLetters(admin, groupId, situation.partitions) }
     : situation;
 }
+
+/** A group can be bound before its first member joins. Until then, its coordinator does not know it. */
+const NEVER_JOINED: Omit<GroupStatus, 'groupId'> = {
+  type: 'unknown',
+  state: 'Empty',
+  stateTimestampMs: 0,
+  protocolType: '',
+  protocol: '',
+  generation: 0,
+  assignmentEpoch: 0,
+  coordinatorId: -1,
+  coordinator: '',
+  members: [],
+  rebalances: [],
+  partitions: [],
+  totalLag: -1,
+  blocked: [],
+};

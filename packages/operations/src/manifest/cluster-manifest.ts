@@ -2,6 +2,7 @@
 import type { Admin } from '@tidemark/client';
 import { isInternalTopic, TidemarkError } from '@tidemark/core';
 import { grpcStatusOf } from '@tidemark/grpc';
+import { listBindings } from '../groups/group-bindings.ts';
 import { replicationFactorOf } from '../moves/reassignment-plan.ts';
 import { OperationError } from '../operation-error.ts';
 import { withoutTemporarySettings } from './config-plan.ts';
@@ -103,8 +104,9 @@ const exported = <T extends GroupManifest>(each: T): T => ({
 });
 
 /**
- * Without names, all topics except internal ones, and everything else. With names, these topics with their cron entries and the settings of their
- * queues. A section that the user may not read, or that the brokers are too old for, is left out as a whole, so that the file does not manage it.
+ * Without names, all topics except internal ones, and everything else. With names, these topics with their bindings, their cron entries and
+ * the settings of their groups. A section that the user may not read, or that the brokers are too old for, is left out as a whole,
+ * so that the file does not manage it.
  */
 export async function clusterManifest(
   admin: Admin,
@@ -124,8 +126,10 @@ export async function clusterManifest(
       onOmitted(section, error);
     };
   const cron = await cronOf(admin, topics).catch(omit('cron'));
+  const bindings = (await listBindings(admin)).filter(({ topic }) => isWhole || names.includes(topic));
+  const related = new Set([...names, ...bindings.map(({ group }) => group)]);
   const configured = await admin.listConfiguredGroups().catch(omit('groups'));
-  const groupIds = configured?.filter((name) => isWhole || names.includes(name));
+  const groupIds = configured?.filter((name) => isWhole || related.has(name));
   const { security } = admin;
   const scope = admin.namespaces.current;
   const isCluster = isWhole && scope === undefined;
@@ -136,6 +140,7 @@ export async function clusterManifest(
     ...(isCluster && namespaces && { namespaces }),
     topics,
     ...(groups && { groups: groups.map(exported) }),
+    bindings,
     ...(cron && { cron }),
     ...(isCluster && {
       acls: await security.describeAcls(),
@@ -144,7 +149,10 @@ export async function clusterManifest(
   };
 }
 
-/** Throws if one of the changes is impossible. `prune` removes the ACLs and quotas that `wanted` lacks, and such cron entries of the topics that it names. */
+/**
+ * Throws if one of the changes is impossible. `prune` removes the ACLs and quotas that `wanted` lacks, and such bindings and cron entries
+ * of the topics that it names.
+ */
 export async function manifestChanges(
   admin: Admin,
   wanted: Manifest,
@@ -158,7 +166,12 @@ export async function manifestChanges(
       'nothing was changed: namespaces, acls and quotas apply to the whole cluster; remove them, or apply them without a namespace',
     );
   }
-  const topics = await topicsOf(admin, topicsNamedBy(wanted));
+  const named = topicsNamedBy(wanted);
+  // The topic with the name of a group shows whether that is a queue.
+  const topics = await topicsOf(
+    admin,
+    new Set([...named, ...(wanted.bindings ?? []).map(({ group }) => group)]),
+  );
   // Reading cron entries needs leaders and the permission to read records.
   const scheduled = new Set(wanted.cron?.map(({ topic }) => topic));
   const namespaces = await (wanted.namespaces
@@ -169,10 +182,11 @@ export async function manifestChanges(
     namespaces: namespaces ?? [],
     topics,
     groups: withoutGroupDefaults(groups, namespaces, scope),
+    bindings: (await listBindings(admin)).filter(({ topic }) => named.has(topic)),
     ...(wanted.cron && {
       cron: await cronOf(
         admin,
-        topics.filter(({ name }) => prune || scheduled.has(name)),
+        topics.filter(({ name }) => (prune ? named : scheduled).has(name)),
       ),
     }),
     ...(wanted.acls === undefined ? {} : { acls: await security.describeAcls() }),

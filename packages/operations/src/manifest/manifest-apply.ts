@@ -3,6 +3,8 @@ import type { Admin } from '@tidemark/client';
 import { toRecurringRecord } from './cron-entry.ts';
 import type { ManifestAction, ManifestChange } from './manifest-change.ts';
 
+const NO_RECORD = { type: 'headers', selector: 'FALSE' } as const;
+
 /** Calls `onApplied` after each change. After a partial failure, `manifestChanges` returns the changes that are left. */
 export async function applyChanges(
   admin: Admin,
@@ -35,6 +37,16 @@ async function applyAction(admin: Admin, action: ManifestAction): Promise<void> 
       if (result?.error !== undefined) throw result.error;
       return;
     }
+    case 'bind':
+      await admin.bindings.add(action.group, action.topic, action.bindings);
+      return;
+    case 'unbind':
+      await admin.bindings.remove(action.group, action.topic, action.bindings);
+      return;
+    case 'bindToNothing':
+      await admin.bindings.add(action.group, action.topic, NO_RECORD);
+      await admin.bindings.remove(action.group, action.topic, NO_RECORD);
+      return;
     case 'putCron':
       await admin.schedules.putRecurring(toRecurringRecord(action.entry));
       return;

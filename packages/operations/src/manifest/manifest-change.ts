@@ -1,6 +1,7 @@
 // The steps of a plan.
 import type {
   AclEntry,
+  Binding,
   ConfigAlteration,
   NamespaceChanges,
   NewNamespace,
@@ -24,6 +25,13 @@ export type ManifestAction =
   | { readonly type: 'createTopic'; readonly topic: NewTopicSpec }
   | { readonly type: 'addPartitions'; readonly name: string; readonly totalCount: number }
   | { readonly type: 'alterConfigs'; readonly alteration: ConfigAlteration }
+  | {
+      readonly type: 'bind' | 'unbind';
+      readonly group: string;
+      readonly topic: string;
+      readonly bindings: readonly Binding[];
+    }
+  | { readonly type: 'bindToNothing'; readonly group: string; readonly topic: string }
   | { readonly type: 'putCron' | 'removeCron'; readonly entry: CronEntry }
   | { readonly type: 'createAcl' | 'deleteAcl'; readonly acl: AclEntry }
   | {

@@ -3,6 +3,7 @@
 import type { AclEntry, QuotaDescription } from '@tidemark/client';
 import { UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import { formatAcl } from './acl-entry.ts';
+import { bindingChanges, withQueueRetention } from './binding-plan.ts';
 import { configChanges } from './config-plan.ts';
 import { formatCronTarget } from './cron-entry.ts';
 import { cronChanges } from './cron-plan.ts';
@@ -17,22 +18,25 @@ export interface ManifestPlan {
 }
 
 /** The topics that a manifest lists or refers to. */
-export const topicsNamedBy = ({ topics, cron = [] }: Manifest): ReadonlySet<string> =>
-  new Set([...topics.map(({ name }) => name), ...cron.map(({ topic }) => topic)]);
+export const topicsNamedBy = ({ topics, bindings = [], cron = [] }: Manifest): ReadonlySet<string> =>
+  new Set([...topics.map(({ name }) => name), ...[...bindings, ...cron].map(({ topic }) => topic)]);
 
 /**
- * `current` must contain the existing topics and groups that `wanted` names. With `prune`, its cron entries, ACLs and quotas that are not
- * in the file are removed. Topics precede the settings that name them. Cron entries write records, so they follow the settings.
+ * `current` must contain the existing topics and groups that `wanted` names. With `prune`, its bindings, cron entries, ACLs and quotas that are not
+ * in the file are removed. Topics precede the settings that name them. Bindings precede the settings that reject unroutable
+ * records, and the cron entries whose records they route.
  */
 export function planManifest(current: Manifest, wanted: Manifest, prune: boolean): ManifestPlan {
   const conflicts = missingTargets(current, wanted);
   const topics = new Map(current.topics.map((topic) => [topic.name, topic]));
   const groups = new Map(current.groups?.map(({ name, configs }) => [name, configs]));
+  const wantedTopics = withQueueRetention(current, wanted);
   const namespaces = new Map(current.namespaces?.map((namespace) => [namespace.name, namespace]));
   const changes = [
     ...(wanted.namespaces ?? []).flatMap((each) => namespaceChanges(namespaces.get(each.name), each, prune)),
-    ...inCreationOrder(wanted.topics.filter(({ name }) => !topics.has(name))).map(creation),
-    ...wanted.topics.flatMap((topic) => {
+    ...inCreationOrder(wantedTopics.filter(({ name }) => !topics.has(name))).map(creation),
+    ...(wanted.bindings === undefined ? [] : bindingChanges(current.bindings ?? [], wanted.bindings, prune)),
+    ...wantedTopics.flatMap((topic) => {
       const now = topics.get(topic.name);
       return now === undefined ? [] : alterations(now, topic, conflicts);
     }),

@@ -1,7 +1,8 @@
-// The manifest, a YAML document with namespaces, topics, group settings, cron entries, ACLs and quotas. The whole document is
+// The manifest, a YAML document with namespaces, topics, group settings, bindings, cron entries, ACLs and quotas. The whole document is
 // validated before anything is changed. Unknown fields are errors, because a misspelled one would otherwise be ignored.
 import type { AclEntry, NamespaceLimits, QuotaDescription } from '@tidemark/client';
 import { formatSetting, groupConfigs, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
+import { formatBindingTarget, type BindingSet } from '../groups/group-bindings.ts';
 import { invalidInputError } from '../operation-error.ts';
 import { checkAcl } from './acl-entry.ts';
 import { formatCronTarget, parseCronEntry, type CronEntry } from './cron-entry.ts';
@@ -39,6 +40,8 @@ export interface Manifest {
   readonly namespaces?: readonly NamespaceManifest[];
   readonly topics: readonly TopicManifest[];
   readonly groups?: readonly GroupManifest[];
+  /** If absent, this file does not manage bindings. */
+  readonly bindings?: readonly BindingSet[];
   /** If absent, this file does not manage cron entries. */
   readonly cron?: readonly CronEntry[];
   /** If absent, this file does not manage ACLs. */
@@ -80,12 +83,21 @@ export async function parseManifest(text: string, source: string): Promise<Manif
     }
     throw error;
   }
-  const root = fieldsOf(value, source, ['namespaces', 'topics', 'groups', 'cron', 'acls', 'quotas']);
+  const root = fieldsOf(value, source, [
+    'namespaces',
+    'topics',
+    'groups',
+    'bindings',
+    'cron',
+    'acls',
+    'quotas',
+  ]);
   return {
     ...sectionOf(root, 'namespaces', namespaceOf, ({ name }) => name),
     topics: [],
     ...sectionOf(root, 'topics', topicOf, ({ name }) => name),
     ...sectionOf(root, 'groups', groupOf, ({ name }) => name),
+    ...sectionOf(root, 'bindings', bindingSetOf, formatBindingTarget),
     ...sectionOf(root, 'cron', parseCronEntry, formatCronTarget),
     ...sectionOf(root, 'acls', aclOf),
     ...sectionOf(root, 'quotas', quotaOf, formatQuotaTarget),
@@ -129,6 +141,27 @@ function groupOf(value: unknown, index: number): GroupManifest {
   return {
     name: textOf(name, `${where}.name`),
     ...(configs === undefined ? {} : { configs: configsOf('group', configs, `${where}.configs`) }),
+  };
+}
+
+function bindingSetOf(value: unknown, index: number): BindingSet {
+  const where = `bindings[${index}]`;
+  const fields = fieldsOf(value, where, ['group', 'topic', 'patterns', 'keys', 'selectors', 'fanout']);
+  const { group, topic, fanout } = fields;
+  const texts = (name: string): readonly string[] => {
+    // YAML reads `patterns: #` as a comment, which would remove all bindings.
+    if (fields[name] === null) throw invalidInputError(`${where}.${name} must be a list`, 'put # in quotes');
+    return listOf(fields[name], `${where}.${name}`).map((each, at) =>
+      textOf(each, `${where}.${name}[${at}]`, true),
+    );
+  };
+  return {
+    group: textOf(group, `${where}.group`),
+    topic: textOf(topic, `${where}.topic`),
+    patterns: texts('patterns'),
+    keys: texts('keys'),
+    selectors: texts('selectors'),
+    fanout: flagOf(fanout, `${where}.fanout`),
   };
 }
 

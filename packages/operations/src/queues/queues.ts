@@ -8,7 +8,8 @@ import {
   retentionGroupsOf,
 } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
-import { OperationError } from '../operation-error.ts';
+import { listBindings, type BindingSet } from '../groups/group-bindings.ts';
+import { invalidInputError, OperationError } from '../operation-error.ts';
 import { queueLimit, type QueueLimit } from './backlog-limit.ts';
 
 export interface QueueRow extends Omit<JobCounts, 'isUpperBound'> {
@@ -55,6 +56,7 @@ export async function inspectQueue(
     readonly deadLetterTopic: string | null;
     readonly maxBacklog: QueueLimit | null;
     readonly workers: readonly JobWorker[];
+    readonly bindings: readonly BindingSet[];
   }
 > {
   await requireQueue(admin, name);
@@ -63,8 +65,19 @@ export async function inspectQueue(
     ...(await rowOf(admin, name)),
     deadLetterTopic,
     maxBacklog: await queueLimit(admin, name),
+    bindings: await listBindings(admin, { groupId: name }),
     workers: await workersOf(admin, name),
   };
+}
+
+/** A binding to its own topic would hide jobs of the queue, and one to its dead-letter topic would repeat failed jobs without end. */
+export async function requireBindableQueue(admin: Admin, name: string, topic: string): Promise<void> {
+  await requireQueue(admin, name);
+  if (![name, ...(await admin.deadLetters.topics([name]))].includes(topic)) return;
+  throw invalidInputError(
+    `${topic} is the topic or the dead-letter topic of the queue ${name}`,
+    'bind the queue to another topic',
+  );
 }
 
 export async function setQueuePaused(admin: Admin, name: string, isPaused: boolean): Promise<void> {

@@ -17,6 +17,7 @@ import {
   suggestTransactionFixes,
   describeBlockingTransactions,
 } from '../transaction/blocking-transactions-view.ts';
+import { bindingSection } from './binding-view.ts';
 import { lagText } from './lag-text.ts';
 
 const known = (value: number): string | number => (value < 0 ? '-' : value);
@@ -102,6 +103,7 @@ export function groupView(group: GroupStatus, wide: boolean, nowMs: number): rea
         .join(''),
     renderTable(group.partitions, group.type === 'share' ? shareColumns : partitionColumns, { wide }),
     hasEpochs && group.members.length > 0 ? renderTable(group.members, epochColumns, { wide }) : '',
+    bindingSection(group.bindings, wide),
   ];
 }
 

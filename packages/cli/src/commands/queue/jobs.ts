@@ -24,7 +24,18 @@ interface CloseOptions {
 }
 
 /** A job in JSON. Its key, value and headers are as in `tidemark consume -o json`. */
-export function jobRow({ id, state, attempts, worker, lastError, ageMs, dueAt, record }: StoredJob) {
+export function jobRow({
+  id,
+  topic,
+  routingKey,
+  state,
+  attempts,
+  worker,
+  lastError,
+  ageMs,
+  dueAt,
+  record,
+}: StoredJob) {
   const sink = new ByteSink();
   writeJson({ ...record, timestampMs: 0 }, sink);
   const content = JSON.parse(Buffer.from(sink.take()).toString()) as Record<string, unknown>;
@@ -32,6 +43,8 @@ export function jobRow({ id, state, attempts, worker, lastError, ageMs, dueAt, r
   return {
     record: formatRecordAddress(record),
     id: id ?? null,
+    sourceTopic: topic,
+    routingKey: routingKey ?? null,
     state,
     attempts,
     worker: worker ?? null,
@@ -61,6 +74,17 @@ const columns: readonly Column<ReturnType<typeof jobRow>>[] = [
   { header: 'error', cell: ({ lastError }) => lastError?.split('\n')[0] ?? '-' },
 ];
 
+/** Only routed jobs have the columns for their origin. */
+const columnsFor = (queue: string, jobs: readonly StoredJob[]): typeof columns =>
+  jobs.every(({ topic, routingKey }) => topic === queue && routingKey === undefined)
+    ? columns
+    : columns.toSpliced(
+        2,
+        0,
+        { header: 'source', cell: ({ sourceTopic }) => sourceTopic },
+        { header: 'routing-key', cell: ({ routingKey }) => routingKey ?? '-' },
+      );
+
 export async function listJobs(
   context: CommandContext,
   [queue]: readonly string[],
@@ -86,7 +110,7 @@ export async function listJobs(
   const { width: terminalWidth } = terminalSize(context.io);
   await writeWithBackpressure(
     context.io.stdout,
-    renderList(context.output ?? 'table', jobs.map(jobRow), columns, { terminalWidth }),
+    renderList(context.output ?? 'table', jobs.map(jobRow), columnsFor(queue!, jobs), { terminalWidth }),
   );
   return undefined;
 }
@@ -102,7 +126,7 @@ export async function findJob(
   if (job === undefined) throw noSuchJob(queue, id);
   const row = jobRow(job);
   const { width: terminalWidth } = terminalSize(context.io);
-  const table = () => [renderList('table', [row], columns, { terminalWidth })];
+  const table = () => [renderList('table', [row], columnsFor(queue, [job]), { terminalWidth })];
   await writeWithBackpressure(context.io.stdout, renderDocument(context.output ?? 'table', row, table));
   return undefined;
 }

@@ -13,6 +13,7 @@ import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
 import { formatQueueLimit } from './limit.ts';
+import { bindingSection } from '../group/binding-view.ts';
 
 const countText = (row: QueueRow, state: JobState): string =>
   row.isUpperBound && row[state] > 0 && (state === 'waiting' || state === 'dead')
@@ -68,6 +69,7 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
       ['workers', queue.workers.length],
     ]),
     queue.workers.length === 0 ? '' : renderTable(queue.workers, workerColumns, { wide }),
+    bindingSection(queue.bindings, wide),
   ];
   await writeWithBackpressure(context.io.stdout, renderDocument(context.output ?? 'table', queue, sections));
   return undefined;
