@@ -64,6 +64,22 @@ describe('the tutorials', function () {
     for (const { prints } of subscribers) await prints('subscribed', 'open');
   });
 
+  it('4: routes by the whole key', async () => {
+    const { prints } = start('4-routing/subscribe.js warning error');
+    await prints('subscribed');
+    for (const args of ['info fine', 'error full']) await run(`4-routing/publish.js ${args}`);
+    await prints('subscribed', 'error: full');
+  });
+
+  it('5: routes by patterns, and ends after Ctrl-C', async () => {
+    const { child, prints } = start('5-topics/subscribe.js eu.* #.paid');
+    await prints('subscribed');
+    for (const args of ['us.new tea', 'eu.paid jam']) await run(`5-topics/publish.js ${args}`);
+    await prints('subscribed', 'eu.paid: jam');
+    child.kill('SIGINT');
+    expect(await once(child, 'exit')).to.deep.equal([0, null]);
+  });
+
   it('6: responds to a request', async () => {
     start('6-rpc/serve.js');
     await start('6-rpc/call.js 30').prints('832040');
@@ -72,7 +88,7 @@ describe('the tutorials', function () {
   it('are not longer than those for amqplib', () => {
     const read = (file: string): string => readFileSync(join(FOLDER, file), 'utf8');
     const rows = [...read('README.md').matchAll(/\]\((\S+\.js)\).*\| +(\d+) +\| +(\d+) +\|$/gm)];
-    expect(rows).to.have.length(8);
+    expect(rows).to.have.length(12);
     for (const [, file, own, other] of rows)
       expect(read(file!).split('\n').length - 1, file)
         .to.equal(Number(own))

@@ -1,0 +1,19 @@
+// Prints the alerts that have one of the given levels.
+import { Admin, Consumer, jsonDeserializer } from '@tidemark/client';
+
+const bindings = process.argv.slice(2).map((key) => ({ type: 'direct', key }));
+if (bindings.length === 0) throw new Error('usage: subscribe.js LEVEL...');
+
+const brokers = (process.env.TIDEMARK_BROKERS ?? '127.0.0.1:9290').split(',');
+const admin = new Admin({ brokers });
+await admin.createTopics([{ name: 'alerts' }]); // does not throw if it exists
+await admin.close();
+
+const consumer = new Consumer({ brokers, bindings, valueDeserializer: jsonDeserializer });
+process.once('SIGINT', () => void consumer.close());
+
+// Without a group, a consumer starts at the end and leaves nothing behind.
+const partitions = await consumer.assignAll(['alerts']);
+await Promise.all(partitions.map((partition) => consumer.position(partition)));
+console.log('subscribed');
+for await (const record of consumer) console.log(`${record.routingKey}: ${record.value}`);
