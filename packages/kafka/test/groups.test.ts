@@ -364,19 +364,12 @@ describe('consumer groups over the Kafka protocol', () => {
       partitions: assignment?.topicPartitions.flatMap(({ partitions }) => partitions),
     });
 
-    it('keeps consumers of both protocols out of a filtered group', async () => {
+    it('keeps consumers of both protocols out of a group with bindings', async () => {
       const classic = await member(9, 'bound');
       await classic.join();
       await classic.sync();
       const admin = new Admin({ brokers: [`127.0.0.1:${broker.port}`] });
-      await admin
-        .alterConfigs([
-          {
-            resource: { type: 'group', name: 'bound' },
-            changes: { 'share.filter.tags': 'eu', 'share.auto.offset.reset': 'earliest' },
-          },
-        ])
-        .finally(() => admin.close());
+      await admin.bindings.add('bound', 'orders', 'eu.#').finally(() => admin.close());
       expect(await classic.heartbeat()).to.equal('REBALANCE_IN_PROGRESS');
       expect((await classic.join()).errorCode).to.equal(errorTable.INCONSISTENT_GROUP_PROTOCOL.code);
       const { errorCode, errorMessage } = await beat(await connect(), 'bound', 0, { memberId: 'a' });

@@ -30,13 +30,7 @@ describe('reading with bindings', function () {
     brokers = [`127.0.0.1:${broker.port('CLIENT')}`];
     admin = new Admin({ brokers });
     await admin.createTopic({ name: topic, partitions: 1 });
-    for (const group of ['ordered', 'shared', 'idle'])
-      await admin.alterConfigs([
-        {
-          resource: { type: 'group', name: group },
-          changes: { 'share.filter.tags': 'error', 'share.auto.offset.reset': 'earliest' },
-        },
-      ]);
+    for (const group of ['ordered', 'shared', 'idle']) await admin.bindings.add(group, topic, 'error');
     const producer = new Producer({
       brokers,
       config: { 'compression.type': 'gzip', 'batch.size': 1_000_000 },
@@ -45,9 +39,7 @@ describe('reading with bindings', function () {
     for (const keyBytes of [10, 200_000]) {
       const key = new Uint8Array(keyBytes);
       await Promise.all(
-        ['info', 'error', 'info'].map((value) =>
-          producer.send({ topic, key, routingKey: value, headers: { TAGS: value }, value }),
-        ),
+        ['info', 'error', 'info'].map((value) => producer.send({ topic, key, routingKey: value, value })),
       );
     }
     await producer.close();
@@ -78,7 +70,7 @@ describe('reading with bindings', function () {
 
   it('commits past filtered records for a gRPC stream', async () => {
     const member = new Member(broker.admin.client, {
-      join: { group: 'ordered', topics: [topic] },
+      join: { group: 'ordered', topics: [topic], skipExisting: true },
     });
     const records = await member.take(2);
     expect(valuesOf(records)).to.deep.equal(['error', 'error']);

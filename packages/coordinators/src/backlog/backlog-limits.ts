@@ -33,7 +33,7 @@ export interface BacklogLimitsOptions
       PartitionBacklogOptions,
       'codecs' | 'onError' | 'onFatal' | 'sharePartitions' | 'states' | 'subscribe'
     > {
-  readonly replicas: Pick<ReplicaManager, 'followLeaderships'>;
+  readonly replicas: Pick<ReplicaManager, 'followLeaderships' | 'routes'>;
   readonly settings: (groupId: string) => ShareGroupSettings;
 }
 
@@ -140,7 +140,9 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
     this.#limited = new Map();
     this.#groupsOfTopics.clear();
     for (const topic of image.topics()) {
-      const groupIds = [...new Set(retentionGroupsOf(topic.configs.get(RETENTION_GROUPS_CONFIG)))].filter(
+      const [retained, bound] = [topic.configs.get(RETENTION_GROUPS_CONFIG), image.bindings(topic.id)];
+      if (retained === undefined && bound === undefined) continue;
+      const groupIds = [...new Set([...retentionGroupsOf(retained), ...(bound?.keys() ?? [])])].filter(
         (groupId) => settings(groupId).backlogLimit !== undefined,
       );
       if (groupIds.length > 0) this.#groupsOfTopics.set(topic.id, groupIds);

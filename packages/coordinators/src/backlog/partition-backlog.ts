@@ -5,7 +5,7 @@ import { Backoff, Sleeper } from '@tidemark/async';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { EMPTY_BACKLOG, subtractSizes, type BacklogPosition, type BacklogSize } from '@tidemark/queue';
 import { RecordCursor, type Codecs } from '@tidemark/record';
-import type { AppendListener, Partition } from '@tidemark/replica';
+import type { AppendListener, Partition, ReplicaManager } from '@tidemark/replica';
 import type {
   ShareGroupSettings,
   SharePartitionLeader,
@@ -19,6 +19,7 @@ import type { Subscribe } from './share-subscriptions.ts';
 export interface PartitionBacklogOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
+  readonly replicas: Pick<ReplicaManager, 'routes'>;
   readonly sharePartitions: Pick<SharePartitions, 'find'>;
   readonly states: Pick<ShareStateClient, 'isEmpty'>;
   readonly subscribe: Subscribe;
@@ -100,7 +101,8 @@ export class PartitionBacklog {
 
   /** Which records the group would get if they were appended now. */
   matcher(): RecordPredicate {
-    return this.#filtered(undefined);
+    const { replicas, partition, groupId } = this.#options;
+    return this.#filtered(replicas.routes.current(partition.topicId, groupId));
   }
 
   /** Turns records that are older than `position` into dead letters. Resolves with their number. */
@@ -169,7 +171,8 @@ export class PartitionBacklog {
 
   /** Loads the state, or checks it from time to time. */
   async #load(): Promise<Failure | undefined> {
-    const { clock, groupId, partition, settings, sharePartitions, states, subscribe } = this.#options;
+    const { clock, groupId, partition, replicas, settings, sharePartitions, states, subscribe } =
+      this.#options;
     const { topic, topicId, index } = partition;
     if (this.#indexer !== undefined && clock.monotonicMs() - this.#checkedAtMs < STATE_CHECK_MS)
       return undefined;
@@ -193,7 +196,7 @@ export class PartitionBacklog {
       records: observed.records,
       isCommitted: settings.isolationLevel === 'read_committed',
       hasTimestamps: this.#hasDeadLetters,
-      matcher: () => this.#filtered(undefined),
+      matcher: () => this.#filtered(replicas.routes.stored(partition, groupId)),
     });
     this.#loaded = { leader, indexer };
     return undefined;

@@ -1,12 +1,7 @@
 // Plans the bindings of a manifest.
+import type { TypedBinding } from '@tidemark/client';
 import { lacksRetentionGroup, RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
-import {
-  bindingsIn,
-  formatBinding,
-  formatBindingTarget,
-  type BindingSet,
-  type TypedBinding,
-} from '../groups/group-bindings.ts';
+import { bindingsIn, formatBinding, formatBindingTarget, type BindingSet } from '../groups/group-bindings.ts';
 import type { ManifestChange } from './manifest-change.ts';
 import type { Manifest, TopicManifest } from './manifest.ts';
 

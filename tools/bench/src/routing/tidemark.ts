@@ -1,4 +1,4 @@
-// Tidemark in the routing benchmark: a topic with one partition, and a share group with a filter for each queue.
+// Tidemark in the routing benchmark: a topic with one partition, and a share group with a binding for each queue.
 import { Admin, Producer, QueueConsumer } from '@tidemark/client';
 import { startSingleBroker } from '../tidemark-system.ts';
 import { EXCHANGE, PATTERN, type RoutingSystem, type Topology } from './load.ts';
@@ -14,13 +14,10 @@ export async function startTidemarkRouting({
   const admin = new Admin({ brokers });
   await admin.createTopic({ name: EXCHANGE, partitions: 1 });
   for (const name of queues) {
-    const changes = {
-      'share.partition.max.record.locks': String(prefetch),
-      'share.auto.offset.reset': 'earliest',
-      'share.filter.selector': `"routing-key" LIKE '${PATTERN.replace('*', '%')}'`,
-    };
+    const changes = { 'share.partition.max.record.locks': String(prefetch) };
     const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
     if (altered?.error !== undefined) throw altered.error;
+    await admin.bindings.add(name, EXCHANGE, PATTERN);
   }
   const config = { 'max.poll.records': prefetch };
   const consumers = queues.map(

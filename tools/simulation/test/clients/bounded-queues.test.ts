@@ -335,6 +335,23 @@ describe('a queue that rejects jobs', () => {
       expect(await q.send([4])).to.deep.equal([4]);
     }),
   );
+
+  it(
+    'rejects only records that are routed to it, and only if their topic names it',
+    scenario({ jobs: 2 }, 1, async (q, fixture) => {
+      const send = (routingKey: string) => failureOf(q.tidemark.topic('events').send(0, { routingKey }));
+      await send('paid.before');
+      await fixture.admin.bindings.add('jobs', 'events', 'paid.*');
+      for (const key of ['paid.a', 'other', 'paid.b', 'paid.c']) expect(await send(key)).to.equal('no error');
+      await fixture.configureTopic('events', { 'share.retention.groups': 'jobs' });
+      await fixture.pause(1_000);
+      expect(await send('paid.d')).to.contain('3 records are waiting');
+      expect([await send('other'), await q.send([1])]).to.deep.equal(['no error', []]);
+      await q.queue.setMaxBacklog({ jobs: 1, overflow: 'dead-letter' });
+      await fixture.pause(1_000);
+      expect(await fixture.records('jobs-dead')).to.have.length(2);
+    }),
+  );
 });
 
 describe('a queue that dead-letters its oldest jobs', () => {

@@ -88,11 +88,36 @@ describe('a consumer with its own bindings', () => {
   );
 });
 
-describe('a consumer group with a filter', () => {
+describe('a consumer group with bindings', () => {
+  for (const [protocol, reset] of [
+    ['classic', 'latest'],
+    ['consumer', 'none'],
+  ] as const) {
+    it(
+      `starts at its first binding, and follows changes through a restart (${protocol}, ${reset})`,
+      scenario(async (fixture, send) => {
+        const { bindings } = fixture.admin;
+        await send('a');
+        await bindings.add('g', topic, 'a');
+        await send('a', 'b');
+        const config = { 'group.protocol': protocol, 'auto.offset.reset': reset };
+        const { seen } = await start(fixture, { groupId: 'g', config });
+        await committed(fixture, 3);
+        await bindings.add('g', topic, 'b');
+        await bindings.remove('g', topic, 'a');
+        await fixture.restartBrokers();
+        await send('a', 'b', 'a');
+        await committed(fixture, 6);
+        expect(seen).to.deep.equal(['a@1', 'b@4']);
+      }),
+    );
+  }
+
   it(
-    'commits past filtered records but not past a failed one',
+    'also applies its filter settings, and commits past filtered records but not past a failed one',
     scenario(async (fixture, send) => {
-      await fixture.configureGroup('g', { 'share.filter.tags': 'b' });
+      await fixture.admin.bindings.add('g', topic, ['a', 'b']);
+      await fixture.configureGroup('g', { 'share.filter.tags': 'b || c' });
       const { brokers, clock, random, transport } = fixture.process('application').options;
       const seen: string[] = [];
       connect(brokers, { clock, random, transport, onError: () => undefined })

@@ -32,6 +32,7 @@ export function checkBacklogLimit(
     change === undefined ? image.groupConfigs(groupId).get(BACKLOG_OVERFLOW_CONFIG) : change.value;
   if (retainingTopics(image, groupId).length > 0) return undefined;
   const isRejecting = (overflow?.trim().toLowerCase() ?? 'reject') === 'reject';
+  if (!isRejecting && image.boundTopics(groupId).length > 0) return undefined;
   const group = groupId.slice(0, 249);
   const remedy = `${isRejecting ? 'First' : 'Bind the group first, or'} add it to that list for each of its topics: tidemark topic alter TOPIC --set ${RETENTION_GROUPS_CONFIG}=${group}`;
   return failure(
