@@ -31,6 +31,19 @@ describe('bindings', () => {
     });
   }
 
+  it('match in one large automaton as each does alone', () => {
+    const words = ['a', 'b', '*', '#', ''];
+    const patterns = words.flatMap((one) =>
+      words.flatMap((two) => [`${one}.${two}`, ...words.map((three) => `${one}.${two}.${three}`)]),
+    );
+    const matcher = new BindingMatcher(patterns.map((expression) => ({ type: 'topic', expression })));
+    for (const pattern of patterns) {
+      const isMatch = (key: string) =>
+        matcher.matches(recordWith([['routing-key', key]]), ({ expression }) => expression === pattern);
+      expect(KEYS.split(' ').filter(isMatch), pattern).to.deep.equal(matching('topic', pattern));
+    }
+  });
+
   it('have wildcards only as whole words of patterns, and are independent of each other', () => {
     expect(matching('topic', 'a#', '##')).to.deep.equal([]);
     expect(matching('direct', 'a.*')).to.deep.equal(['a.*']);

@@ -65,7 +65,7 @@ describe('settings of a topic that reject records', () => {
       batchOf(['eu', 'us', 'eu', ''], { compression: 'gzip' }),
     );
     expect(errorCode).to.equal(errorTable.INVALID_RECORD.code);
-    expect(recordErrors!.map(({ batchIndex }) => batchIndex)).to.deep.equal([1, 3]);
+    expect(recordErrors.map(({ batchIndex }) => batchIndex)).to.deep.equal([1, 3]);
 
     const { producerId } = await secured.admin.call(logService.InitProducerId, {});
     const batch = (baseSequence: number) => batchOf(['eu'], { producerId, producerEpoch: 0, baseSequence });
@@ -85,7 +85,7 @@ describe('settings of a topic that reject records', () => {
     await admin.bindings.add('billing', 'long', '#');
     const { errorMessage, recordErrors } = await send('long', batch);
     expect(errorMessage).to.include('256 bytes');
-    expect(recordErrors!.map(({ batchIndex }) => batchIndex)).to.deep.equal([1]);
+    expect(recordErrors.map(({ batchIndex }) => batchIndex)).to.deep.equal([1]);
   });
 
   it('end a waiting fetch when the topic becomes write-only', async () => {

@@ -18,7 +18,7 @@ import { bindingKey, exceededBindingLimit, type Binding } from '@tidemark/filter
 import type { GroupId } from '@tidemark/group';
 import { waitForBrokersToApply, type MetadataNode } from '@tidemark/quorum';
 import type { BindingPositions } from './binding-positions.ts';
-import { groupProgress, type ProgressSource } from './group-progress.ts';
+import { groupProgress, type ProgressSource, readsOnlyIfBound } from './group-progress.ts';
 
 export interface BindingCoordinatorOptions {
   readonly self: BrokerId;
@@ -119,8 +119,8 @@ export class BindingCoordinator {
     // The controller checks one command at a time, and would accept a part.
     const excess = checkBindingLimits(metadata.image, topic, groupId, missing);
     if (excess !== undefined) return excess;
-    const progress =
-      stored === undefined ? await groupProgress(groups, groupId as GroupId, topic) : undefined;
+    const mayHaveBacklog = stored === undefined && !readsOnlyIfBound(metadata.image, groupId, topic);
+    const progress = mayHaveBacklog ? await groupProgress(groups, groupId as GroupId, topic) : undefined;
     if (isFailure(progress)) return progress;
     const range = await positions.rangeOf(topicId);
     if (isFailure(range)) return range;

@@ -1,6 +1,7 @@
 // How far a group of any type has read a topic, according to its coordinator on this broker.
 
-import type { TopicImage } from '@tidemark/controller';
+import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { isFailure, type Failure } from '@tidemark/core';
 import { decodeSubscription, type DescribedMember, type GroupId } from '@tidemark/group';
 import type { GroupCoordinator } from '../group/index.ts';
@@ -13,6 +14,14 @@ export interface GroupProgress {
   /** The first unfinished record, by partition index. Unknown ones are missing or negative. */
   readonly offsets: ReadonlyMap<number, number>;
 }
+
+/**
+ * A queue reads other topics than its own only through bindings. It can still have offsets in an unbound one: members subscribe by name, and may
+ * be assigned a recreated topic before they learn that its bindings are gone.
+ */
+export const readsOnlyIfBound = (image: MetadataImage, groupId: string, { name }: TopicImage): boolean =>
+  name !== groupId &&
+  retentionGroupsOf(image.topicConfigs(groupId).get(RETENTION_GROUPS_CONFIG)).includes(groupId);
 
 export async function groupProgress(
   groups: ProgressSource,
