@@ -209,6 +209,16 @@ export class RecordStates {
     return { first, last: first + at - 1 - from, state, count: count - (marks << COUNT_BITS), hold, marks };
   }
 
+  /** Calls `visit` for the runs of a range, as far as it is in the window. It may change the run. */
+  eachRun(first: number, last: number, visit: (run: StateRun) => void): void {
+    const end = Math.min(last + 1, this.#end);
+    for (let at = Math.max(first, this.#start); at < end;) {
+      const run = this.runAt(at, end - 1);
+      at = run.last + 1;
+      visit(run);
+    }
+  }
+
   /** The runs from `first` on. `isSparse`: may leave out records without a count or a hold, which is faster. The states must not change meanwhile. */
   *runsFrom(first: number, isSparse: boolean): Generator<StateRun> {
     for (let at = Math.max(first, this.#start); at < this.#end;) {

@@ -4,7 +4,7 @@
 // what `takeChanges` returns. It calls `tick` at `nextDeadlineMs`. After each call, `nextOffset` may have changed.
 
 import { failure, type Failure, type ShardTime } from '@tidemark/core';
-import { checkAcknowledgements, type Acknowledgement, type AcknowledgeType } from './acknowledgement.ts';
+import { checkAcknowledgements, type Acknowledgement } from './acknowledgement.ts';
 import { AcquisitionLocks, type AcquisitionLock } from './acquisition-locks.ts';
 import { acquireRecords, type AcquiredRange, type OffsetRange, type ReadRecords } from './acquisition.ts';
 import { BacklogIndex, isInBacklog } from './backlog/backlog-index.ts';
@@ -24,23 +24,17 @@ import {
   isFinished,
   isTerminal,
   RecordStates,
-  LOCK_LOST_MARK,
   UNSTARTED_MARK,
   WAITING,
   type StateRun,
 } from './record-states.ts';
+import { RecordTransitions, type MemberLeaveReason } from './record-transitions.ts';
 import { checkRedeliverySize } from './redelivery-size.ts';
 import type { LockedRange } from './revoked-locks.ts';
 import type { SharePartitionSettings } from './share-partition-settings.ts';
 import { checkSkipDistance, hasNoHistory, type ShareSeek } from './share-seek.ts';
 import { allStateBatches, type PagedState } from './state/paged-state.ts';
-import {
-  includesOffset,
-  type DeadLetterReason,
-  type ShareStateChange,
-  type StateBatch,
-  type StoredAcquisitionLock,
-} from './state/share-state.ts';
+import { includesOffset, type ShareStateChange } from './state/share-state.ts';
 
 /** Numbers of records. */
 export interface SharePartitionStatus {
@@ -52,17 +46,8 @@ export interface SharePartitionStatus {
   readonly dead: number;
 }
 
-/**
- * How a member has gone.
- * - `lost`: it may have crashed. Only deliveries that it has started count, and its records become suspects. An expired lock has the same effect.
- * - `closed`: it has released its records, and all these deliveries count, as on Kafka.
- */
-export type MemberLeaveReason = 'lost' | 'closed';
-
 /** The number of records at the start of the window that can change however large the stored state is, so that the window always moves on. */
 const FRONT_RECORDS = 1_024;
-
-const LOCK_LOST = 'the lock has expired, or the worker has left the group';
 
 /** While this many records are available, further ones are inspected only within a part of `maxIndexBytes`. The rest is for records that wait. */
 const LOOK_AHEAD = { records: 50_000, part: 1 / 8 };
@@ -71,7 +56,6 @@ export class SharePartition {
   readonly jobs: JobStates;
   /** Empty unless the caller fills it. */
   readonly backlog: BacklogIndex;
-  readonly #errors: LastErrors;
   #settings: SharePartitionSettings;
   readonly #states: RecordStates;
   readonly #locks = new AcquisitionLocks();
@@ -83,17 +67,28 @@ export class SharePartition {
   #deletedTo = 0;
   #deletedCount = 0;
   readonly #inspection: RecordInspection;
+  readonly #transitions: RecordTransitions;
 
   /** `state.startOffset` must be decided. */
   constructor(state: PagedState, settings: SharePartitionSettings, time: ShardTime) {
     this.#settings = settings;
     this.#states = new RecordStates(state.startOffset);
-    this.#errors = new LastErrors(this.#states);
-    this.jobs = new JobStates(this.#states, this.#locks, this.#errors, this.#cancelled);
+    const errors = new LastErrors(this.#states);
+    this.jobs = new JobStates(this.#states, this.#locks, errors, this.#cancelled);
     this.backlog = new BacklogIndex(this.#states, this.#cancelled);
     this.#inspection = new RecordInspection(this.#states, settings.inspection !== undefined);
     this.#changed = new ChangedRecords(this.#states, this.#locks, this.#inspection);
-    for (const batch of allStateBatches(state)) if (!hasNoHistory(batch)) this.#restore(batch, time);
+    this.#transitions = new RecordTransitions({
+      states: this.#states,
+      locks: this.#locks,
+      changed: this.#changed,
+      dead: this.#dead,
+      errors,
+      inspection: this.#inspection,
+      settings: () => this.#settings,
+    });
+    for (const batch of allStateBatches(state))
+      if (!hasNoHistory(batch)) this.#transitions.restore(batch, time);
     this.#advance();
   }
 
@@ -251,7 +246,7 @@ export class SharePartition {
     this.#finishCancelled(found.endOffset);
     for (const { firstOffset, lastOffset } of found.skipped) {
       this.#states.extendTo(firstOffset);
-      this.#skip(firstOffset, lastOffset);
+      this.#finishAbsent(firstOffset, lastOffset);
     }
     this.#states.extendTo(found.endOffset);
     this.#inspection.add(found, time);
@@ -273,10 +268,10 @@ export class SharePartition {
       {
         lock: (run) => {
           hold ??= this.#locks.lock(member, time.nowMs + lockMs);
-          this.#hold(run, hold, run.count + 1, run.marks | UNSTARTED_MARK);
+          this.#transitions.lock(run, hold, run.count + 1, run.marks | UNSTARTED_MARK);
         },
-        exhausted: (run) => this.#deadLetter(run, 'deliveries exhausted'),
-        absent: (first, last) => this.#skip(first, last),
+        exhausted: (run) => this.#transitions.deadLetter(run, 'deliveries exhausted'),
+        absent: (first, last) => this.#finishAbsent(first, last),
       },
       this.#isStateFull ? undefined : this.#inspection.isWanted,
     );
@@ -285,7 +280,7 @@ export class SharePartition {
       acquired.length === 1 && only!.firstOffset === only!.lastOffset && read.hasOthers !== true;
     // Such a member is assumed to start a record if it gets no other one.
     if (isSingle && read.reportsStarts !== true)
-      this.#start(this.#states.runAt(only!.firstOffset, only!.lastOffset));
+      this.#transitions.start(this.#states.runAt(only!.firstOffset, only!.lastOffset));
     this.#advance();
     return acquired;
   }
@@ -310,9 +305,9 @@ export class SharePartition {
     let renewed: AcquisitionLock | undefined;
     const renew = (run: StateRun): void => {
       renewed ??= this.#locks.lock(member, time.nowMs + this.settings.lockMs);
-      this.#hold(run, renewed, run.count, run.marks);
+      this.#transitions.lock(run, renewed, run.count, run.marks);
     };
-    for (const acknowledgement of sorted) this.#apply(acknowledgement, time, renew);
+    for (const acknowledgement of sorted) this.#transitions.acknowledge(acknowledgement, time, renew);
     this.#advance();
     return undefined;
   }
@@ -320,24 +315,25 @@ export class SharePartition {
   /** Undoes deliveries that the member has not received, as far as it still holds the records. They are not counted. */
   takeBack(member: string, ranges: readonly AcquiredRange[]): void {
     for (const { firstOffset, lastOffset, deliveryCount } of ranges) {
-      this.#eachRun(firstOffset, lastOffset, (run) => {
+      this.#states.eachRun(firstOffset, lastOffset, (run) => {
         // The lock may have expired, and another request of the member may have received the records since.
         if (run.count !== deliveryCount) return;
-        if (run.state === ACQUIRED && this.#locks.get(run.hold).member === member) this.#release(run);
+        if (run.state === ACQUIRED && this.#locks.get(run.hold).member === member)
+          this.#transitions.release(run);
       });
     }
   }
 
   /** The member has gone. Others can get its records at once. */
   memberGone(member: string, departure: MemberLeaveReason): void {
-    for (const hold of this.#locks.ofMember(member)) this.#end(hold, departure);
+    for (const hold of this.#locks.ofMember(member)) this.#transitions.endHold(hold, departure);
     this.#advance();
   }
 
   /** Ends expired locks and delays, and archives expired records. */
   tick({ nowMs }: Pick<ShardTime, 'nowMs'>): void {
     for (let hold = this.#locks.takeDue(nowMs); hold !== undefined; hold = this.#locks.takeDue(nowMs)) {
-      this.#end(hold, 'lost');
+      this.#transitions.endHold(hold, 'lost');
     }
     this.#expire(nowMs);
     this.#advance();
@@ -347,10 +343,10 @@ export class SharePartition {
   logStartMoved(logStartOffset: number): void {
     if (logStartOffset <= this.#deletedTo) return;
     this.#deletedTo = logStartOffset;
-    this.#eachRun(this.#states.start, logStartOffset - 1, (run) => {
+    this.#states.eachRun(this.#states.start, logStartOffset - 1, (run) => {
       if (isFinished(run.state)) return;
       this.#deletedCount += run.last + 1 - run.first;
-      this.#finish(run, ARCHIVED);
+      this.#transitions.finish(run, ARCHIVED);
     });
     // A new group that starts at the beginning of the log has the offset 0, also if the first records were deleted long ago.
     if (this.#states.end > 0) this.#deletedCount += Math.max(0, logStartOffset - this.#states.end);
@@ -362,9 +358,13 @@ export class SharePartition {
   overflow(endOffset: number): number {
     if (!this.settings.hasDeadLetters) return 0;
     const before = this.#states.total(DEAD);
-    this.#eachRun(0, Math.min(endOffset, this.#inspection.endOffset, this.#changeableTo) - 1, (run) => {
-      if (isInBacklog(run.state)) this.#deadLetter(run, 'overflow');
-    });
+    this.#states.eachRun(
+      0,
+      Math.min(endOffset, this.#inspection.endOffset, this.#changeableTo) - 1,
+      (run) => {
+        if (isInBacklog(run.state)) this.#transitions.deadLetter(run, 'overflow');
+      },
+    );
     return this.#states.total(DEAD) - before;
   }
 
@@ -405,10 +405,11 @@ export class SharePartition {
       if (error !== undefined) return error;
       states.extendTo(skipFrom);
     }
-    this.#eachRun(skipFrom, offset - 1, (run) => {
-      if (!isTerminal(run.state) && !(keepsLocked && run.state === ACQUIRED)) this.#finish(run, ACKNOWLEDGED);
+    this.#states.eachRun(skipFrom, offset - 1, (run) => {
+      if (!isTerminal(run.state) && !(keepsLocked && run.state === ACQUIRED))
+        this.#transitions.finish(run, ACKNOWLEDGED);
     });
-    this.#skip(states.end, offset - 1);
+    this.#finishAbsent(states.end, offset - 1);
     this.#finishCancelled(states.end);
     this.#advance();
     return undefined;
@@ -507,8 +508,8 @@ export class SharePartition {
       if (firstOffset > Math.max(endOffset, this.#states.end)) break;
       count += 1;
       this.#states.extendTo(lastOffset + 1);
-      this.#eachRun(firstOffset, lastOffset, (run) => {
-        if (run.state !== ACQUIRED && !isTerminal(run.state)) this.#finish(run, ACKNOWLEDGED);
+      this.#states.eachRun(firstOffset, lastOffset, (run) => {
+        if (run.state !== ACQUIRED && !isTerminal(run.state)) this.#transitions.finish(run, ACKNOWLEDGED);
       });
     }
     if (count > 0) this.#cancelled.splice(0, count);
@@ -518,75 +519,23 @@ export class SharePartition {
     this.#inspection.expire(
       nowMs,
       () => this.#changeableTo,
-      (run) => this.#deadLetter(run, 'expired'),
+      (run) => this.#transitions.deadLetter(run, 'expired'),
     );
   }
 
   #markDead(firstOffset: number, lastOffset: number, visit: (run: StateRun) => void): void {
-    this.#eachRun(firstOffset, lastOffset, (run) => {
+    this.#states.eachRun(firstOffset, lastOffset, (run) => {
       if (run.state !== DEAD) return;
       visit(run);
-      this.#finish(run, ARCHIVED);
+      this.#transitions.finish(run, ARCHIVED);
     });
     this.#advance();
   }
 
-  #restore(batch: StateBatch, time: ShardTime): void {
-    const { firstOffset, lastOffset, state, deliveryCount, hold, deadLetterReason } = batch;
-    const marks = (batch.marks ?? 0) & (LOCK_LOST_MARK | UNSTARTED_MARK);
-    const waitMs = leftMs(hold, time);
-    if (state === 'acknowledged') {
-      this.#states.extendTo(firstOffset);
-      this.#states.appendAcknowledged(lastOffset + 1);
-      return;
-    }
-    this.#states.extendTo(lastOffset + 1);
-    if (batch.acknowledgedPriority !== undefined) this.#inspection.joined.add(batch);
-    this.#eachRun(firstOffset, lastOffset, (run) => {
-      if (deadLetterReason !== undefined)
-        this.#deadLetter({ ...run, count: deliveryCount }, deadLetterReason);
-      else if (state === 'archived') this.#states.change(run, ARCHIVED, 0);
-      else if (waitMs > 0 || hold?.member !== undefined) {
-        const { member } = hold!;
-        const deadlineMs = time.nowMs + waitMs;
-        const held =
-          member === undefined ? this.#locks.retry(deadlineMs) : this.#locks.lock(member, deadlineMs);
-        this.#states.change(run, member === undefined ? WAITING : ACQUIRED, deliveryCount, held.id, marks);
-        this.#locks.add(held, run.first, run.last);
-      } else if (deliveryCount >= this.settings.deliveryLimit) {
-        // The limit is lower than before.
-        this.#deadLetter({ ...run, count: deliveryCount }, 'deliveries exhausted');
-      } else this.#states.change(run, AVAILABLE, deliveryCount, 0, marks & LOCK_LOST_MARK);
-    });
-  }
-
-  #apply(
-    { firstOffset, lastOffset, types, retryDelayMs, reason }: Acknowledgement,
-    time: ShardTime,
-    renew: (run: StateRun) => void,
-  ): void {
-    const apply = (type: AcknowledgeType, first: number, last: number): void =>
-      this.#eachRun(first, last, (run) => {
-        if (type === 'accept') this.#finish(run, ACKNOWLEDGED);
-        else if (type === 'gap') this.#finish(run, ARCHIVED);
-        else if (type === 'reject') this.#deadLetter(run, 'rejected', reason);
-        else if (type === 'renew') renew(run);
-        else if (type === 'start') this.#start(run);
-        else if (type === 'release') this.#release(run);
-        else this.#fail(run, retryDelayMs ?? this.settings.retryDelayMs(run.count), time.nowMs, reason);
-      });
-    let from = 0;
-    for (let at = 1; at <= types.length; at++) {
-      if (types[at] === types[from] && at < types.length) continue;
-      apply(types[from]!, firstOffset + from, types.length === 1 ? lastOffset : firstOffset + at - 1);
-      from = at;
-    }
-  }
-
   /** There is nothing to deliver at these offsets, for example because of compaction or a filter. */
-  #skip(first: number, last: number): void {
-    this.#eachRun(first, last, (run) => {
-      if (run.state === AVAILABLE || run.state === WAITING) this.#finish(run, ACKNOWLEDGED);
+  #finishAbsent(first: number, last: number): void {
+    this.#states.eachRun(first, last, (run) => {
+      if (run.state === AVAILABLE || run.state === WAITING) this.#transitions.finish(run, ACKNOWLEDGED);
     });
     const states = this.#states;
     const { end } = states;
@@ -598,91 +547,4 @@ export class SharePartition {
       this.#changed.add({ first: end, last });
     }
   }
-
-  /** Calls `visit` for the runs of a range, as far as it is in the window. It may change the run. */
-  #eachRun(first: number, last: number, visit: (run: StateRun) => void): void {
-    const end = Math.min(last + 1, this.#states.end);
-    for (let at = Math.max(first, this.#states.start); at < end;) {
-      const run = this.#states.runAt(at, end - 1);
-      at = run.last + 1;
-      visit(run);
-    }
-  }
-
-  /** The deadline of a hold has passed, or its member has gone. */
-  #end({ id, member, ranges }: AcquisitionLock, departure: MemberLeaveReason): void {
-    for (let at = 0; at < ranges.length; at += 2) {
-      this.#eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
-        if (run.hold !== id || (run.state !== ACQUIRED && run.state !== WAITING)) return;
-        // A member that closes must not use up the only attempt of records that it has not started.
-        const isLost = run.state === ACQUIRED && (departure === 'lost' || this.settings.deliveryLimit === 1);
-        const count = isLost && (run.marks & UNSTARTED_MARK) !== 0 ? run.count - 1 : run.count;
-        if (run.state === ACQUIRED && count === run.count) this.#errors.set(run, member, LOCK_LOST);
-        if (count >= this.settings.deliveryLimit) this.#deadLetter(run, 'deliveries exhausted');
-        else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_MARK : run.marks & LOCK_LOST_MARK);
-        // Otherwise, the next leader would keep the lock.
-        if (run.state === ACQUIRED) this.#changed.add(run);
-      });
-    }
-  }
-
-  #fail(run: StateRun, delayMs: number, nowMs: number, reason: string | undefined): void {
-    this.#errors.set(run, this.#locks.get(run.hold).member, reason);
-    if (run.count >= this.settings.deliveryLimit) this.#deadLetter(run, 'deliveries exhausted', reason);
-    else if (delayMs <= 0) {
-      this.#move(run, AVAILABLE, run.count);
-      this.#changed.add(run);
-    } else {
-      const hold = this.#locks.retry(nowMs + delayMs);
-      this.#move(run, WAITING, run.count, hold.id);
-      this.#locks.add(hold, run.first, run.last);
-      this.#changed.add(run);
-    }
-  }
-
-  #release(run: StateRun): void {
-    this.#move(run, AVAILABLE, run.count - 1, 0, run.marks & LOCK_LOST_MARK);
-    this.#changed.add(run);
-  }
-
-  #start(run: StateRun): void {
-    this.#states.change(run, ACQUIRED, run.count, run.hold, run.marks & LOCK_LOST_MARK);
-    this.#changed.add(run);
-  }
-
-  #hold(run: StateRun, hold: AcquisitionLock, count: number, marks: number): void {
-    this.#locks.add(hold, run.first, run.last);
-    this.#move(run, ACQUIRED, count, hold.id, marks);
-    this.#changed.add(run);
-  }
-
-  #deadLetter(run: StateRun, cause: DeadLetterReason, reason?: string): void {
-    if (this.settings.hasDeadLetters) {
-      this.#move(run, DEAD, run.count, this.#dead.add(run, cause, reason));
-      this.#changed.add(run);
-    } else {
-      this.#dead.drop(run);
-      this.#finish(run, ARCHIVED);
-    }
-  }
-
-  #finish(run: StateRun, state: typeof ACKNOWLEDGED | typeof ARCHIVED): void {
-    this.#move(run, state, 0);
-    this.#changed.add(run);
-  }
-
-  #move(run: StateRun, state: StateRun['state'], count: number, hold = 0, marks = 0): void {
-    this.#states.change(run, state, count, hold, marks);
-    if (run.state === ACQUIRED || run.state === WAITING) {
-      this.#locks.leave(run.hold, run.last + 1 - run.first);
-    }
-    if (run.state === DEAD) this.#dead.finished(run, this.#states.total(DEAD));
-    this.#inspection.changed(run, state);
-  }
-}
-
-/** How long a new leader keeps a hold. It does not trust the clocks of two brokers to end a lock, which would give the record to a second member. */
-function leftMs(hold: StoredAcquisitionLock | undefined, { timestampMs }: ShardTime): number {
-  if (hold === undefined) return 0;
-  return hold.member === undefined ? Math.min(hold.waitMs, hold.timestampMs - timestampMs) : hold.waitMs;
 }

@@ -26,14 +26,14 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'a crash uses up an attempt of records that were only prefetched',
-    file: 'queue/dist/share-partition.js',
+    file: 'queue/dist/record-transitions.js',
     find: 'isLost && (run.marks & UNSTARTED_MARK) !== 0 ?',
     replace: 'false ?',
     expected: ['attempt-not-started'],
   },
   {
     name: 'a crash does not count for a record that was started',
-    file: 'queue/dist/share-partition.js',
+    file: 'queue/dist/record-transitions.js',
     find: 'isLost && (run.marks & UNSTARTED_MARK) !== 0 ?',
     replace: 'isLost ?',
     expected: ['delivery-not-counted'],
@@ -82,9 +82,9 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   },
   {
     name: 'a rejected record is finished without a dead letter',
-    file: 'queue/dist/share-partition.js',
-    find: 'if (this.settings.hasDeadLetters) {',
-    replace: 'if (this.settings.hasDeadLetters && cause !== "rejected") {',
+    file: 'queue/dist/record-transitions.js',
+    find: 'if (this.#settings().hasDeadLetters) {',
+    replace: 'if (this.#settings().hasDeadLetters && cause !== "rejected") {',
     expected: ['liveness'],
   },
   {

@@ -1,0 +1,193 @@
+// The transitions between the states of a share partition's records. Each one also updates locks, indexes and the changes to store.
+//
+// Contract: the caller has checked that a transition is allowed, and advances the window afterwards.
+
+import type { ShardTime } from '@tidemark/core';
+import type { Acknowledgement, AcknowledgeType } from './acknowledgement.ts';
+import type { AcquisitionLocks, AcquisitionLock } from './acquisition-locks.ts';
+import type { ChangedRecords } from './changed-records.ts';
+import type { DeadLetters } from './dead-letters.ts';
+import type { LastErrors } from './last-errors.ts';
+import type { RecordInspection } from './record-inspection.ts';
+import {
+  ACKNOWLEDGED,
+  ACQUIRED,
+  ARCHIVED,
+  AVAILABLE,
+  DEAD,
+  type RecordStates,
+  LOCK_LOST_MARK,
+  UNSTARTED_MARK,
+  WAITING,
+  type StateRun,
+} from './record-states.ts';
+import type { SharePartitionSettings } from './share-partition-settings.ts';
+import type { DeadLetterReason, StateBatch, StoredAcquisitionLock } from './state/share-state.ts';
+
+/**
+ * How a member has gone.
+ * - `lost`: it may have crashed. Only deliveries that it has started count, and its records become suspects. An expired lock has the same effect.
+ * - `closed`: it has released its records, and all these deliveries count, as on Kafka.
+ */
+export type MemberLeaveReason = 'lost' | 'closed';
+
+export interface RecordTransitionsOptions {
+  readonly states: RecordStates;
+  readonly locks: AcquisitionLocks;
+  readonly changed: ChangedRecords;
+  readonly dead: DeadLetters;
+  readonly errors: LastErrors;
+  readonly inspection: RecordInspection;
+  readonly settings: () => SharePartitionSettings;
+}
+
+const LOCK_LOST = 'the lock has expired, or the worker has left the group';
+
+export class RecordTransitions {
+  readonly #states: RecordStates;
+  readonly #locks: AcquisitionLocks;
+  readonly #changed: ChangedRecords;
+  readonly #dead: DeadLetters;
+  readonly #errors: LastErrors;
+  readonly #inspection: RecordInspection;
+  readonly #settings: () => SharePartitionSettings;
+
+  constructor(options: RecordTransitionsOptions) {
+    this.#states = options.states;
+    this.#locks = options.locks;
+    this.#changed = options.changed;
+    this.#dead = options.dead;
+    this.#errors = options.errors;
+    this.#inspection = options.inspection;
+    this.#settings = options.settings;
+  }
+
+  restore(batch: StateBatch, time: ShardTime): void {
+    const { firstOffset, lastOffset, state, deliveryCount, hold, deadLetterReason } = batch;
+    const marks = (batch.marks ?? 0) & (LOCK_LOST_MARK | UNSTARTED_MARK);
+    const waitMs = leftMs(hold, time);
+    if (state === 'acknowledged') {
+      this.#states.extendTo(firstOffset);
+      this.#states.appendAcknowledged(lastOffset + 1);
+      return;
+    }
+    this.#states.extendTo(lastOffset + 1);
+    if (batch.acknowledgedPriority !== undefined) this.#inspection.joined.add(batch);
+    this.#states.eachRun(firstOffset, lastOffset, (run) => {
+      if (deadLetterReason !== undefined) this.deadLetter({ ...run, count: deliveryCount }, deadLetterReason);
+      else if (state === 'archived') this.#states.change(run, ARCHIVED, 0);
+      else if (waitMs > 0 || hold?.member !== undefined) {
+        const { member } = hold!;
+        const deadlineMs = time.nowMs + waitMs;
+        const held =
+          member === undefined ? this.#locks.retry(deadlineMs) : this.#locks.lock(member, deadlineMs);
+        this.#states.change(run, member === undefined ? WAITING : ACQUIRED, deliveryCount, held.id, marks);
+        this.#locks.add(held, run.first, run.last);
+      } else if (deliveryCount >= this.#settings().deliveryLimit) {
+        // The limit is lower than before.
+        this.deadLetter({ ...run, count: deliveryCount }, 'deliveries exhausted');
+      } else this.#states.change(run, AVAILABLE, deliveryCount, 0, marks & LOCK_LOST_MARK);
+    });
+  }
+
+  acknowledge(
+    { firstOffset, lastOffset, types, retryDelayMs, reason }: Acknowledgement,
+    time: ShardTime,
+    renew: (run: StateRun) => void,
+  ): void {
+    const apply = (type: AcknowledgeType, first: number, last: number): void =>
+      this.#states.eachRun(first, last, (run) => {
+        if (type === 'accept') this.finish(run, ACKNOWLEDGED);
+        else if (type === 'gap') this.finish(run, ARCHIVED);
+        else if (type === 'reject') this.deadLetter(run, 'rejected', reason);
+        else if (type === 'renew') renew(run);
+        else if (type === 'start') this.start(run);
+        else if (type === 'release') this.release(run);
+        else this.#fail(run, retryDelayMs ?? this.#settings().retryDelayMs(run.count), time.nowMs, reason);
+      });
+    let from = 0;
+    for (let at = 1; at <= types.length; at++) {
+      if (types[at] === types[from] && at < types.length) continue;
+      apply(types[from]!, firstOffset + from, types.length === 1 ? lastOffset : firstOffset + at - 1);
+      from = at;
+    }
+  }
+
+  /** The deadline of a hold has passed, or its member has gone. */
+  endHold({ id, member, ranges }: AcquisitionLock, departure: MemberLeaveReason): void {
+    for (let at = 0; at < ranges.length; at += 2) {
+      this.#states.eachRun(ranges[at]!, ranges[at + 1]!, (run) => {
+        if (run.hold !== id || (run.state !== ACQUIRED && run.state !== WAITING)) return;
+        // A member that closes must not use up the only attempt of records that it has not started.
+        const isLost =
+          run.state === ACQUIRED && (departure === 'lost' || this.#settings().deliveryLimit === 1);
+        const count = isLost && (run.marks & UNSTARTED_MARK) !== 0 ? run.count - 1 : run.count;
+        if (run.state === ACQUIRED && count === run.count) this.#errors.set(run, member, LOCK_LOST);
+        if (count >= this.#settings().deliveryLimit) this.deadLetter(run, 'deliveries exhausted');
+        else this.#move(run, AVAILABLE, count, 0, isLost ? LOCK_LOST_MARK : run.marks & LOCK_LOST_MARK);
+        // Otherwise, the next leader would keep the lock.
+        if (run.state === ACQUIRED) this.#changed.add(run);
+      });
+    }
+  }
+
+  #fail(run: StateRun, delayMs: number, nowMs: number, reason: string | undefined): void {
+    this.#errors.set(run, this.#locks.get(run.hold).member, reason);
+    if (run.count >= this.#settings().deliveryLimit) this.deadLetter(run, 'deliveries exhausted', reason);
+    else if (delayMs <= 0) {
+      this.#move(run, AVAILABLE, run.count);
+      this.#changed.add(run);
+    } else {
+      const hold = this.#locks.retry(nowMs + delayMs);
+      this.#move(run, WAITING, run.count, hold.id);
+      this.#locks.add(hold, run.first, run.last);
+      this.#changed.add(run);
+    }
+  }
+
+  release(run: StateRun): void {
+    this.#move(run, AVAILABLE, run.count - 1, 0, run.marks & LOCK_LOST_MARK);
+    this.#changed.add(run);
+  }
+
+  start(run: StateRun): void {
+    this.#states.change(run, ACQUIRED, run.count, run.hold, run.marks & LOCK_LOST_MARK);
+    this.#changed.add(run);
+  }
+
+  lock(run: StateRun, hold: AcquisitionLock, count: number, marks: number): void {
+    this.#locks.add(hold, run.first, run.last);
+    this.#move(run, ACQUIRED, count, hold.id, marks);
+    this.#changed.add(run);
+  }
+
+  deadLetter(run: StateRun, cause: DeadLetterReason, reason?: string): void {
+    if (this.#settings().hasDeadLetters) {
+      this.#move(run, DEAD, run.count, this.#dead.add(run, cause, reason));
+      this.#changed.add(run);
+    } else {
+      this.#dead.drop(run);
+      this.finish(run, ARCHIVED);
+    }
+  }
+
+  finish(run: StateRun, state: typeof ACKNOWLEDGED | typeof ARCHIVED): void {
+    this.#move(run, state, 0);
+    this.#changed.add(run);
+  }
+
+  #move(run: StateRun, state: StateRun['state'], count: number, hold = 0, marks = 0): void {
+    this.#states.change(run, state, count, hold, marks);
+    if (run.state === ACQUIRED || run.state === WAITING) {
+      this.#locks.leave(run.hold, run.last + 1 - run.first);
+    }
+    if (run.state === DEAD) this.#dead.finished(run, this.#states.total(DEAD));
+    this.#inspection.changed(run, state);
+  }
+}
+
+/** How long a new leader keeps a hold. It does not trust the clocks of two brokers to end a lock, which would give the record to a second member. */
+function leftMs(hold: StoredAcquisitionLock | undefined, { timestampMs }: ShardTime): number {
+  if (hold === undefined) return 0;
+  return hold.member === undefined ? Math.min(hold.waitMs, hold.timestampMs - timestampMs) : hold.waitMs;
+}
