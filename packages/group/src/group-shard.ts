@@ -10,22 +10,14 @@ import { ClassicGroups } from './classic-groups.ts';
 import { describeConsumerGroup, listedConsumerGroup } from './consumer/consumer-description.ts';
 import { isConsumerGroupRecord, type ShareGroupPartitions } from './consumer/consumer-group-record.ts';
 import { ConsumerGroups } from './consumer/consumer-groups.ts';
-import { JOIN_EPOCH } from './consumer/consumer-request.ts';
 import { checkConsumerFetch, unknownMemberFailure, wrongGroupTypeFailure } from './consumer/member-check.ts';
-import { groupDowngradeRecord, groupUpgradeRecords } from './consumer/migration.ts';
 import { offsetsOwner } from './consumer/non-heartbeat-requests.ts';
 import type { TopicDirectory } from './consumer/topic-directory.ts';
 import { describeGroup, listedGroup, type GroupDescription, type GroupSummary } from './group-description.ts';
 import { NO_MEMBER_ID, type GroupId, type MemberId } from './group-ids.ts';
 import type { GroupContext, GroupOutput, GroupShardTypes } from './group-output.ts';
 import type { CommittedOffset, GroupRecord } from './group-record.ts';
-import type {
-  ChangeSharesRequest,
-  ConsumerHeartbeatRequest,
-  GroupReply,
-  GroupRequest,
-  OffsetPartition,
-} from './group-request.ts';
+import type { ChangeSharesRequest, GroupReply, GroupRequest, OffsetPartition } from './group-request.ts';
 import type { GroupSettings } from './group-settings.ts';
 import { endTransaction } from './handlers/end-transaction.ts';
 import { lookUpOffsets, type FetchedOffsets } from './handlers/fetch-offsets.ts';
@@ -38,7 +30,7 @@ import {
   expiredOffsetTombstones,
   groupNotFound,
   groupTombstones,
-  type OffsetsOwner,
+  isDeletable,
 } from './handlers/offsets.ts';
 import { refreshIntervalMs, refreshOffsets } from './handlers/refresh-offsets.ts';
 import { seekGroup } from './handlers/seek.ts';
@@ -47,7 +39,7 @@ import { NewTopicTracker } from './new-topic-tracker.ts';
 import { offsetKey } from './offset-key.ts';
 import { offsetTombstones } from './offset-tombstones.ts';
 import { PendingOffsets } from './pending-offsets.ts';
-import { failPendingRequests } from './rebalance.ts';
+import { ProtocolConversion } from './protocol-conversion.ts';
 import { decodeGroupRecord, encodeGroupRecord } from './record-codec.ts';
 import { deletedTopicOffsetRecords, type DeletedTopic } from './recreated-topics.ts';
 import { checkRequest } from './request-check.ts';
@@ -70,6 +62,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
   readonly #classic: ClassicGroups;
   /** Groups with the consumer protocol. A group is either here or above. */
   readonly #consumers: ConsumerGroups;
+  readonly #conversion: ProtocolConversion;
   #serving: Serving = 'loading';
   /** Topics of the offsets that were loaded, by id and name. */
   #loadedTopics = new Map<string, DeletedTopic>();
@@ -89,6 +82,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
       (groupId) => this.#offsets.latest(groupId).size > 0,
     );
     this.#consumers = new ConsumerGroups(settings, this.#newTopics);
+    this.#conversion = new ProtocolConversion(this.#classic, this.#consumers);
   }
 
   nameOf({ groupId }: GroupRecord): string {
@@ -161,73 +155,24 @@ export class GroupShard implements Shard<GroupShardTypes> {
       return this.#output(context);
     }
     if (request.type === 'consumerHeartbeat') {
-      if (this.#convertForConsumerProtocol(request, context)) this.#consumers.heartbeat(request, context);
-      this.#downgrade(context);
+      if (this.#conversion.toConsumerProtocol(request, context)) this.#consumers.heartbeat(request, context);
+      this.#conversion.downgrade(context);
       return this.#output(context);
     }
     if (this.#createsShares(request, time)) {
       this.#consumers.createShares(request, context);
       return this.#output(context);
     }
-    if (this.#consumers.has(request.groupId) && !this.#replacesConsumers(request, context)) {
+    if (this.#consumers.has(request.groupId) && !this.#conversion.toClassicProtocol(request, context)) {
       const offsets = { latest: this.#offsets.latest(request.groupId), pending: this.#pendingOffsets };
       this.#consumers.handle(request, offsets, context);
-      this.#downgrade(context);
+      this.#conversion.downgrade(context);
       return this.#output(context);
     }
     const group = this.#classic.find(request.groupId, time) ?? this.#created(request);
     if (group === undefined) this.#handleWithout(request, context);
     else this.#handleIn(group, request, context);
     return this.#output(context);
-  }
-
-  /** A group without members takes the protocol of the first one. A group with members can change if all of them are consumers. */
-  #convertForConsumerProtocol(request: ConsumerHeartbeatRequest, context: GroupContext): boolean {
-    const { groupId, requestId, type, memberEpoch, isShare } = request;
-    const group = this.#consumers.has(groupId) ? undefined : this.#classic.find(groupId, context.time);
-    if (group === undefined) return true;
-    if (isShare === true) {
-      context.replies.push({ type, requestId, response: wrongGroupTypeFailure(groupId, 'share') });
-      return false;
-    }
-    if (isDeletable(group) && memberEpoch === JOIN_EPOCH) {
-      if (this.#classic.stored(groupId) !== undefined)
-        context.records.push({ type: 'group', groupId, value: undefined });
-      else this.#classic.forget(group);
-      return true;
-    }
-    if (memberEpoch === JOIN_EPOCH && this.#upgrade(group, context)) return true;
-    const message = `Group ${groupId} uses the classic protocol.`;
-    context.replies.push({ type, requestId, response: failure('GROUP_ID_NOT_FOUND', message) });
-    return false;
-  }
-
-  #upgrade(group: ClassicGroup, context: GroupContext): boolean {
-    const { migrationPolicy } = this.#settings.consumer;
-    const mayUpgrade = migrationPolicy === 'bidirectional' || migrationPolicy === 'upgrade';
-    const records = mayUpgrade ? groupUpgradeRecords(group, this.#consumers.topics) : undefined;
-    if (records === undefined) return false;
-    const { groupId } = group;
-    failPendingRequests(group, failure('REBALANCE_IN_PROGRESS'), context);
-    if (this.#classic.stored(groupId) !== undefined)
-      context.records.push({ type: 'group', groupId, value: undefined });
-    this.#classic.forget(group);
-    this.#consumers.adopt(groupId, records, context);
-    return true;
-  }
-
-  /** Groups whose last member with the consumer protocol has left return to the classic one. */
-  #downgrade(context: GroupContext): void {
-    const { migrationPolicy } = this.#settings.consumer;
-    const mayDowngrade = migrationPolicy === 'bidirectional' || migrationPolicy === 'downgrade';
-    for (const consumers of this.#consumers.takeClassicOnly()) {
-      if (!mayDowngrade) continue;
-      const { groupId } = consumers;
-      const record = groupDowngradeRecord(consumers, this.#consumers.topics, context.time.timestampMs);
-      this.#consumers.release(groupId, context);
-      context.records.push(record);
-      this.#classic.startSessions(groupId, record.value, context);
-    }
   }
 
   /** A share group can get its offsets before its first member joins. */
@@ -238,13 +183,6 @@ export class GroupShard implements Shard<GroupShardTypes> {
     )
       return false;
     return !this.#consumers.has(request.groupId) && this.#classic.find(request.groupId, time) === undefined;
-  }
-
-  #replacesConsumers({ type, groupId }: RequestOfGroup, context: GroupContext): boolean {
-    const { isShare, members } = this.#consumers.find(groupId)!.state;
-    if (type !== 'join' || isShare || members.size > 0) return false;
-    context.records.push(...this.#consumers.tombstones(groupId));
-    return true;
   }
 
   #handleIn(group: ClassicGroup, request: RequestOfGroup, context: GroupContext): void {
@@ -333,7 +271,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
     this.#updateTopics(context, this.#settings.maxRecordsPerWrite);
     this.#classic.tick(context, this.#settings.maxRecordsPerWrite);
     this.#consumers.tick(context, this.#settings.maxRecordsPerWrite);
-    this.#downgrade(context);
+    this.#conversion.downgrade(context);
     return this.#output(context);
   }
 
@@ -604,10 +542,6 @@ export class GroupShard implements Shard<GroupShardTypes> {
     );
     return { records, replies, nextDeadlineMs };
   }
-}
-
-function isDeletable({ state, pendingMembers }: OffsetsOwner): boolean {
-  return state === 'Empty' && pendingMembers.size === 0;
 }
 
 function rejectionReason({ type, requestId }: GroupRequest, failed: Failure): GroupReply {

@@ -43,6 +43,10 @@ export interface OffsetsOwner {
   subscribedTopics(): ReadonlySet<string> | undefined;
 }
 
+export function isDeletable({ state, pendingMembers }: OffsetsOwner): boolean {
+  return state === 'Empty' && pendingMembers.size === 0;
+}
+
 /** If the group does not exist (`group` is undefined), only accepts commits without a generation, which create the group. */
 export function commitOffsets(
   group: ClassicGroup | undefined,
