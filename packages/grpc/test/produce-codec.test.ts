@@ -126,6 +126,7 @@ describe('produce codec', () => {
                   duplicate: false,
                   duplicateJobs: isr,
                   invalidRecords: isr,
+                  fittingRecords: 3,
                   currentLeader: { leaderId: -1, leaderEpoch: 7 },
                 },
               ],

@@ -20,6 +20,8 @@ export interface ProducePartitionResponse {
   readonly duplicateJobs?: readonly number[];
   /** The records for which the batch was rejected, by their index in it. */
   readonly invalidRecords?: readonly number[];
+  /** How many of the first rejected records a bounded queue has space for. */
+  readonly fittingRecords?: number;
   readonly currentLeader?: LeaderHintData;
 }
 

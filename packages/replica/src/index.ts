@@ -40,7 +40,7 @@ export {
   type JobIdClaims,
   JobAdmission,
 } from './produce/job-admission.ts';
-export type { BacklogAdmission } from './produce/backlog-admission.ts';
+export type { BacklogAdmission, BacklogRejection } from './produce/backlog-admission.ts';
 export { recordIndexes } from './produce/unroutable-records.ts';
 export {
   type JobTransaction,

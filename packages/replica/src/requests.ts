@@ -44,6 +44,8 @@ export interface ProducePartition {
   readonly currentLeaderEpoch: LeaderEpoch | undefined;
   /** Complete consecutive batches. The log takes ownership and modifies them in place. */
   readonly bytes: Uint8Array;
+  /** The producer can resend the records in smaller batches. */
+  readonly canSplit?: boolean | undefined;
 }
 
 /** Called for every successful append to a partition, but not for duplicates. On the hot path, so it must be fast. */

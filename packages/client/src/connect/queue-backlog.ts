@@ -13,8 +13,8 @@ import { requireInteger } from './argument-checks.ts';
 import type { ProvisionedConfigs } from './provisioner.ts';
 
 /**
- * Limits the waiting and retrying jobs of a queue, over all partitions. Give `jobs`, `bytes` or both. Jobs that are sent together are accepted
- * together, so a burst can exceed the limit. See docs/reference/bounded-queues.md.
+ * Limits the waiting and retrying jobs of a queue, over all partitions. Give `jobs`, `bytes` or both. Transactions and delayed jobs can exceed
+ * the limit. See docs/reference/bounded-queues.md.
  */
 export interface MaxBacklog {
   /** From 1 to 5,000,000. */

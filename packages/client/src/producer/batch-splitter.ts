@@ -21,11 +21,11 @@ export function splitBatch(
   cursor.load(batch.bytes);
   for (const { index, callback } of batch.handOver()) callbacks.set(index, callback);
   const share = second === undefined ? 0.5 : second.size / batch.recordCount;
-  const { topic, partition, ordinal, createdAtMs } = batch;
-  const span = batch.span / 2;
+  const { topic, partition, ordinal, span, createdAtMs } = batch;
+  // Halving the span would exhaust the precision of ordinals when single records are split off repeatedly.
   const parts = [1 - share, share].map((fraction, at) =>
     newBatch(
-      { topic, partition, ordinal: ordinal + at * span, span, createdAtMs },
+      { topic, partition, ordinal: ordinal + at * (1 - share) * span, span: fraction * span, createdAtMs },
       Math.ceil(batch.builder.sizeBytes * fraction) + 1024,
     ),
   );

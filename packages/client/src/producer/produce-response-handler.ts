@@ -107,6 +107,15 @@ export class ProduceResponseHandler {
     return leaderId >= 0 && leaderId !== queue.leaderId;
   }
 
+  /**
+   * Whether a batch in flight may be split if the leader rejects it. Sequence numbers keep the parts in order. No earlier attempt may still arrive,
+   * because the leader would not recognize the parts as its duplicates.
+   */
+  canSplit({ attempts, rejections }: ProducerBatch): boolean {
+    const { identity, settings } = this.#options;
+    return identity?.isTransactional === false && rejections === attempts - 1 && attempts <= settings.retries;
+  }
+
   #handleResult(entry: SentBatches, result: PartitionResponse | undefined): void {
     const { metadata } = this.#options;
     const { topic, partition } = entry.queue;
@@ -121,6 +130,7 @@ export class ProduceResponseHandler {
       return;
     }
     if (this.#failRecords(entry, result.invalidRecords, failed)) return;
+    if (this.#splitToFit(entry, result.fittingRecords, failed)) return;
     const hint = result.currentLeader;
     const learned = hint !== null && metadata.learnLeader(result, hint);
     this.#failedAll(entry, TidemarkError.from(failed), result.error?.retriable === true, learned);
@@ -141,10 +151,31 @@ export class ProduceResponseHandler {
     // An earlier attempt may still arrive, and be valid by then. With the same first sequence number, only one of the two can be stored.
     shareSequence(batch, [rest]);
     rest.attempts = batch.attempts;
+    rest.rejections = batch.rejections + 1;
     queue.replace(batch, [rest]);
     for (const each of later) queue.reenqueue(each);
     onSettled(rejected, undefined, TidemarkError.from(failed));
     onReleased(rejected);
+    onReleased(batch);
+    onGivenBack(queue);
+    return true;
+  }
+
+  /** Resends the first `count` records, for which a bounded queue has space, as a batch of their own. Returns false if no batch is split. */
+  #splitToFit({ queue, batches }: SentBatches, count: number, failed: Failure): boolean {
+    const { metrics, split, onReleased, onGivenBack } = this.#options;
+    const [batch, ...later] = batches as [ProducerBatch, ...ProducerBatch[]];
+    const isInBatch = count > 0 && count < batch.recordCount;
+    if (!isInBatch || batch.settled || !queue.isFirstUnsettled(batch)) return false;
+    metrics.batchesSplit += 1;
+    const excess = Array.from({ length: batch.recordCount - count }, (_, at) => count + at);
+    const parts = split(batch, new Set(excess));
+    shareSequence(batch, parts);
+    for (const part of parts) part.attempts = batch.attempts;
+    for (const each of [...parts, ...later]) each.rejections = each.attempts;
+    queue.throttledBy = TidemarkError.from(failed);
+    queue.replace(batch, parts);
+    for (const each of later) queue.reenqueue(each);
     onReleased(batch);
     onGivenBack(queue);
     return true;

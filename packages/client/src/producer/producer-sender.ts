@@ -298,6 +298,7 @@ export class ProducerSender {
       partition: queue.partition,
       currentLeaderEpoch: metadata.partition(queue.topic, queue.partition)?.leaderEpoch ?? -1,
       batches: batches.map(({ bytes }) => bytes),
+      canSplit: this.#outcomes.canSplit(batches[0]!),
     };
   }
 

@@ -12,6 +12,10 @@ import { UndecidedBatches } from './undecided-batches.ts';
 
 export type RecordPredicate = (cursor: RecordCursor) => boolean;
 
+/** What the current record counts towards `share.backlog.max.bytes`. */
+export const backlogBytes = ({ keyLength, valueLength }: RecordCursor): number =>
+  Math.max(0, keyLength) + Math.max(0, valueLength);
+
 export interface BacklogIndexerOptions {
   readonly clock: Clock;
   readonly codecs: Codecs;
@@ -117,7 +121,7 @@ export class BacklogIndexer {
     cursor.load(batch);
     while (cursor.next()) {
       if (!matches(cursor)) continue;
-      const bytes = Math.max(0, cursor.keyLength) + Math.max(0, cursor.valueLength);
+      const bytes = backlogBytes(cursor);
       if (
         !this.records.backlog.add(cursor.offset, bytes, hasTimestamps ? Math.floor(timestampOf()) : undefined)
       )

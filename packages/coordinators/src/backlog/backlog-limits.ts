@@ -5,13 +5,13 @@
 
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
 import type { TopicImage } from '@tidemark/controller';
-import type { Failure, TopicId } from '@tidemark/core';
+import type { TopicId } from '@tidemark/core';
+import { isExhausted } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
-import { RecordCursor } from '@tidemark/record';
 import {
   brokerCalls,
-  recordIndexes,
   type BacklogAdmission,
+  type BacklogRejection,
   type BrokerCalls,
   type CallContext,
   type LeadershipListener,
@@ -21,8 +21,8 @@ import {
   type ReplicaManager,
 } from '@tidemark/replica';
 import type { ShareGroupSettings } from '../queue/index.ts';
-import type { RecordPredicate } from './backlog-indexer.ts';
 import { backlogReportCodec, type BacklogReport } from './backlog-report.ts';
+import { certainlyFits, findExcess } from './excess-records.ts';
 import { GroupBacklog } from './group-backlog.ts';
 import { countingRules, PartitionBacklog, type PartitionBacklogOptions } from './partition-backlog.ts';
 
@@ -78,7 +78,12 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
     return this.#backlogs;
   }
 
-  check(partition: Partition, sent: PartitionBatches, dropped?: readonly number[]): Failure | undefined {
+  check(
+    partition: Partition,
+    sent: PartitionBatches,
+    canSplit: boolean,
+    dropped?: readonly number[],
+  ): BacklogRejection | undefined {
     const groupIds = this.#groupsOfTopics.get(partition.topicId);
     if (groupIds === undefined) return undefined;
     // An error would tell the producer that a stored batch is not stored.
@@ -88,11 +93,19 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
       const group = this.#backlogs.get(groupId);
       const backlog = group?.led.get(partition);
       if (backlog === undefined || group?.limit.overflow !== 'reject') continue;
-      const full = group.check(partition, isTransactional ? producerId : undefined);
-      if (full === undefined || !partition.settings.retentionGroups.includes(groupId)) continue;
-      const count = this.#countMatches(sent, new Set(dropped), backlog.matcher());
-      group.overflowCount += count;
-      if (count > 0) return full;
+      if (!partition.settings.retentionGroups.includes(groupId)) continue;
+      const allowance = group.allowance(partition, isTransactional ? producerId : undefined);
+      if (canSplit ? certainlyFits(sent, allowance) : !isExhausted(allowance)) continue;
+      const excess = findExcess(sent, allowance, {
+        codecs: this.#options.codecs,
+        dropped,
+        matches: backlog.matcher(),
+      });
+      if (excess === undefined) continue;
+      if (canSplit && excess.firstIndex > 0)
+        return { ...group.rejection(partition), fittingRecords: excess.firstIndex };
+      group.overflowCount += excess.count;
+      return group.rejection(partition);
     }
     return undefined;
   }
@@ -192,12 +205,5 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
     group.configure(group.limit, topics);
     this.#backlogs.set(groupId, group);
     return group;
-  }
-
-  #countMatches(sent: PartitionBatches, dropped: ReadonlySet<number>, matches: RecordPredicate): number {
-    const cursor = new RecordCursor({ codecs: this.#options.codecs, checkCrcs: false });
-    let count = 0;
-    for (const index of recordIndexes(cursor, sent)) if (!dropped.has(index) && matches(cursor)) count += 1;
-    return count;
   }
 }

@@ -9,7 +9,8 @@ import { DeadlineTimer, failure, isFailure, type BrokerId, type Clock, type Fail
 import {
   addSizes,
   EMPTY_BACKLOG,
-  hasUsedShare,
+  isExhausted,
+  leaderAllowance,
   overflowPosition,
   reachesLimit,
   subtractSizes,
@@ -37,6 +38,8 @@ const IDLE_REPORT_MS = 1_000;
 const FIRST_REPORTS_MS = 5_000;
 /** A leader reports at once when it has used about a quarter of its part of the free space, so that it rarely runs out of it. */
 const EARLY_REPORT_FACTOR = 4;
+const UNLIMITED: BacklogSize = { records: Infinity, bytes: Infinity };
+const SETTINGS = { records: BACKLOG_MAX_RECORDS_CONFIG, bytes: BACKLOG_MAX_BYTES_CONFIG };
 
 export class GroupBacklog {
   readonly #options: GroupBacklogOptions;
@@ -107,12 +110,23 @@ export class GroupBacklog {
     this.#remote = undefined;
   }
 
-  /** Why the partition must not append records for the group now. `producerId`: set for a transaction. */
-  check(partition: Partition, producerId: number | undefined): Failure | undefined {
-    const cause = this.#rejectionCause(this.#led.get(partition)!);
+  /** How much the partition may append for the group now. `producerId`: set for a transaction. */
+  allowance(partition: Partition, producerId: number | undefined): BacklogSize {
+    const allowance = this.#isCounted(partition)
+      ? leaderAllowance(this.#size, this.#unreported, this.#peers.length + 1, this.#limit)
+      : EMPTY_BACKLOG;
     // Members get no records behind an open transaction, so they could not make space for the rest of it.
-    if (cause === undefined || (producerId !== undefined && this.#isOpen(producerId))) return undefined;
-    return failure('THROTTLING_QUOTA_EXCEEDED', `queue ${this.#options.groupId.slice(0, 249)} ${cause}`);
+    return producerId !== undefined && isExhausted(allowance) && this.#hasOpenTransaction(producerId)
+      ? UNLIMITED
+      : allowance;
+  }
+
+  /** The error for records beyond the allowance. */
+  rejection(partition: Partition): Failure {
+    return failure(
+      'THROTTLING_QUOTA_EXCEEDED',
+      `queue ${this.#options.groupId.slice(0, 249)} ${this.#rejectionCause(partition)}`,
+    );
   }
 
   appended(added: BacklogSize): void {
@@ -177,32 +191,30 @@ export class GroupBacklog {
   get #isReportUrgent(): boolean {
     if (this.#limit.overflow !== 'reject' || this.#peers.length === 0 || this.#unreported.records === 0)
       return false;
-    return hasUsedShare(
-      this.#size,
-      this.#unreported,
-      EARLY_REPORT_FACTOR * (this.#peers.length + 1),
-      this.#limit,
-    );
+    const parts = EARLY_REPORT_FACTOR * (this.#peers.length + 1);
+    return isExhausted(leaderAllowance(this.#size, this.#unreported, parts, this.#limit));
   }
 
-  #rejectionCause({ isCounted, error }: PartitionBacklog): string | undefined {
+  #isCounted(partition: Partition): boolean {
+    return this.#led.get(partition)!.isCounted && !this.#awaitsFirstReports;
+  }
+
+  #rejectionCause(partition: Partition): string {
     const [size, limit] = [this.#size, this.#limit];
-    if (reachesLimit(size, limit)) {
-      const [unit, setting] =
-        size.records >= limit.records
-          ? (['records', BACKLOG_MAX_RECORDS_CONFIG] as const)
-          : (['bytes', BACKLOG_MAX_BYTES_CONFIG] as const);
-      return `is full: ${size[unit]} ${unit} are waiting, and ${setting} is ${limit[unit]}. Retry later, add workers, or raise the limit`;
-    }
-    if (!isCounted || this.#awaitsFirstReports) {
+    const isFull = reachesLimit(size, limit);
+    if (!isFull && !this.#isCounted(partition)) {
+      const { error } = this.#led.get(partition)!;
       return `has a limit, and its backlog is not counted yet${error === undefined ? '' : ` (${error.message})`}. Retry later`;
     }
-    return hasUsedShare(size, this.#unreported, this.#peers.length + 1, limit)
-      ? 'may be full: its other leaders have not confirmed the free space yet. Retry later'
-      : undefined;
+    const unit =
+      limit.records === Infinity || size.bytes / limit.bytes > size.records / limit.records
+        ? 'bytes'
+        : 'records';
+    const state = isFull ? 'is full' : 'has too little space for this batch';
+    return `${state}: ${size[unit]} ${unit} are waiting, and ${SETTINGS[unit]} is ${limit[unit]}. Retry later, add workers, or raise the limit`;
   }
 
-  #isOpen(producerId: number): boolean {
+  #hasOpenTransaction(producerId: number): boolean {
     const led = new Map([...this.#led.values()].map((backlog) => [backlog.key, backlog]));
     return [...this.#reports].some(
       ([key, report]) => (led.get(key) ?? report)?.producerIds.includes(producerId) === true,

@@ -15,6 +15,7 @@ export interface ProduceEntry {
   readonly currentLeaderEpoch: number;
   /** Consecutive batches in order. */
   readonly batches: readonly Uint8Array[];
+  readonly canSplit?: boolean;
 }
 
 const ACKS_CODES = { 0: 1, 1: 2, [-1]: 3 } as const;
@@ -83,7 +84,7 @@ export function encodeProduceStreamRequest(
   const request = new MessageWriter(32);
   request.int(1, ACKS_CODES[acks]);
   request.int(2, timeoutMs);
-  for (const { topic, topicId, partition, currentLeaderEpoch, batches } of entries) {
+  for (const { topic, topicId, partition, currentLeaderEpoch, batches, canSplit = false } of entries) {
     const entry = new MessageWriter(64 + topic.length + topicId.length);
     entry.string(1, topic);
     entry.string(2, topicId);
@@ -94,6 +95,7 @@ export function encodeProduceStreamRequest(
       batches,
       batches.reduce((sum, { length }) => sum + length, 0),
     );
+    entry.bool(7, canSplit);
     request.message(3, entry);
   }
   request.string(4, transactionalId);

@@ -121,6 +121,10 @@ function readPartition(reader: MessageReader, allowance: ItemBudget): ProducePar
         chargeItemBudget(allowance);
         partition.records.push(readRecord(reader.nested(), allowance));
         break;
+      case 7:
+        partition.canSplit = reader.int32() !== 0;
+        partition._canSplit = 'canSplit';
+        break;
       default:
         reader.skip();
     }
@@ -202,6 +206,7 @@ function writeProduceResponse(writer: MessageWriter, response: ProduceResponseDa
     if (result.currentLeader !== undefined) writeLeaderHint(nested, 12, result.currentLeader);
     if (result.duplicateJobs !== undefined) nested.packedInts(13, result.duplicateJobs);
     if (result.invalidRecords !== undefined) nested.packedInts(14, result.invalidRecords);
+    nested.int(15, result.fittingRecords ?? 0);
     writer.message(1, nested);
   }
   writer.int(2, response.throttleMs);

@@ -3369,7 +3369,9 @@ export interface ProducePartition {
   'currentLeaderEpoch'?: (number);
   'batches'?: (Uint8Array);
   'records'?: (PlainRecord)[];
+  'canSplit'?: (boolean);
   '_currentLeaderEpoch'?: "currentLeaderEpoch";
+  '_canSplit'?: "canSplit";
 }
 
 export interface ProducePartitionOutput {
@@ -3379,7 +3381,9 @@ export interface ProducePartitionOutput {
   'currentLeaderEpoch'?: (number);
   'batches': (Uint8Array);
   'records': (PlainRecordOutput)[];
+  'canSplit'?: (boolean);
   '_currentLeaderEpoch'?: "currentLeaderEpoch";
+  '_canSplit'?: "canSplit";
 }
 
 export interface ProducePartitionResult {
@@ -3397,6 +3401,7 @@ export interface ProducePartitionResult {
   'currentLeader'?: (LeaderHint | null);
   'duplicateJobs'?: (number)[];
   'invalidRecords'?: (number)[];
+  'fittingRecords'?: (number);
 }
 
 export interface ProducePartitionResultOutput {
@@ -3414,6 +3419,7 @@ export interface ProducePartitionResultOutput {
   'currentLeader': (LeaderHintOutput | null);
   'duplicateJobs': (number)[];
   'invalidRecords': (number)[];
+  'fittingRecords': (number);
 }
 
 export interface ProduceRecordsRequest {

@@ -24,21 +24,21 @@ export const reachesLimit = (size: BacklogSize, limit: BacklogSize): boolean =>
   size.records >= limit.records || size.bytes >= limit.bytes;
 
 /**
- * Whether a leader has used its part of the free space. `total` includes `unreported`, which it has appended without the knowledge of the other
+ * What is left of one leader's part of the free space. `total` includes `unreported`, which it has appended without the knowledge of the other
  * leaders. Each of them may have appended as much.
  */
-export function hasUsedShare(
+export function leaderAllowance(
   total: BacklogSize,
   unreported: BacklogSize,
   leaderCount: number,
   limit: BacklogSize,
-): boolean {
-  const others = leaderCount - 1;
-  return reachesLimit(
-    addSizes(total, { records: others * unreported.records, bytes: others * unreported.bytes }),
-    limit,
-  );
+): BacklogSize {
+  const left = (unit: keyof BacklogSize): number =>
+    Math.max(0, Math.ceil((limit[unit] - total[unit] + unreported[unit]) / leaderCount) - unreported[unit]);
+  return { records: left('records'), bytes: left('bytes') };
 }
+
+export const isExhausted = ({ records, bytes }: BacklogSize): boolean => records === 0 || bytes === 0;
 
 /** Orders the records of all partitions by age. */
 export interface BacklogPosition {

@@ -260,7 +260,7 @@ export class ProducePath {
       const attempt =
         this.#firstSequences.check(request.address, partition, valid.batches) ??
         jobs?.check() ??
-        this.backlogAdmission?.check(partition, sent, jobs?.duplicates) ??
+        this.backlogAdmission?.check(partition, sent, request.canSplit === true, jobs?.duplicates) ??
         this.#append(partition, batches, production);
       return isFailure(attempt) ? reject(attempt) : attempt;
     };

@@ -186,6 +186,53 @@ describe('a queue that rejects jobs', () => {
     }),
   );
 
+  for (const [limit, partitions, max] of [
+    [{ jobs: 10 }, 1, 10],
+    [{ jobs: 50, bytes: 60 }, 1, 10],
+    [{ jobs: 10 }, 3, 12],
+  ] as const) {
+    it(
+      `stops concurrent calls at ${JSON.stringify(limit)} with ${partitions} leaders, and stores only the confirmed jobs`,
+      scenario(limit, partitions, async (q) => {
+        const jobs = range(240, 300);
+        const outcomes = await Promise.all(
+          jobs.map((job) => failureOf(q.queue.add(job, { id: `${job}`, key: `${job}` }))),
+        );
+        const accepted = jobs.filter((_, at) => !FULL.test(outcomes[at]!));
+        expect(accepted.length).to.be.within(10, max);
+        expect(await q.jobs('waiting')).to.deep.equal(accepted);
+        await q.queue.setMaxBacklog(null);
+        expect(await q.queue.add(299, { id: '299' })).to.deep.equal({ isDuplicate: false });
+      }),
+    );
+  }
+
+  it(
+    'stores the parts of a split batch once and in order while brokers fail',
+    scenario({ jobs: 1 }, 1, async (q, fixture) => {
+      const producer = new Producer(fixture.main.options);
+      const sent = Promise.all(range(0, 80).map((job) => producer.send(q.record(job))));
+      const seen = q.work();
+      await fixture.until(() => seen.length > 65);
+      await fixture.restartBrokers();
+      expect((await sent).map(({ offset }) => offset)).to.deep.equal(range(0, 80));
+      expect(await fixture.values('jobs')).to.have.length(80);
+    }),
+  );
+
+  it(
+    'counts the jobs that a seek brings back, also in a write-only topic',
+    scenario({ jobs: 2 }, 1, async (q, fixture) => {
+      await q.send([1]);
+      await q.queue.drain();
+      await fixture.admin.groups.seek('jobs', [{ topic: 'jobs', partition: 0, to: 'start' }]);
+      await fixture.configureTopic('jobs', { 'access.mode': 'write-only' });
+      await fixture.restartBrokers();
+      await fixture.pause(5_000);
+      expect(await q.send([2, 3])).to.deep.equal([2]);
+    }),
+  );
+
   it(
     'gets pipelined batches above its limit once and in order',
     scenario({ jobs: 2 }, 1, async (q, fixture) => {
@@ -194,7 +241,7 @@ describe('a queue that rejects jobs', () => {
         config: { 'batch.size': 120, 'max.request.size': 300 },
       });
       const sent = Promise.all(range(0, 100).map((job) => producer.send(q.record(job))));
-      expect((await q.jobs('waiting')).length).to.be.within(3, 30);
+      expect((await q.jobs('waiting')).length).to.equal(2);
       const seen = q.work();
       await sent;
       await fixture.until(() => seen.length >= 100);

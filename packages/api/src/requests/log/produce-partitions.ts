@@ -17,7 +17,13 @@ import {
   DELAY_HEADER,
   DELIVER_AT_HEADER,
 } from '@tidemark/record';
-import type { AcksLevel, ProduceOutcome, ProducePartition, PartitionAddress } from '@tidemark/replica';
+import type {
+  AcksLevel,
+  BacklogRejection,
+  ProduceOutcome,
+  ProducePartition,
+  PartitionAddress,
+} from '@tidemark/replica';
 import type { BrokerContext } from '../../node-context.ts';
 import type { RequestSpan } from '../../ports.ts';
 import type { CallerQuotas } from '../../quotas/client-quotas.ts';
@@ -83,17 +89,19 @@ function checkPartition(
 ): ProducePartition | Failure {
   const currentLeaderEpoch = checkEpoch(wire.currentLeaderEpoch, 'current_leader_epoch');
   if (isFailure(currentLeaderEpoch)) return currentLeaderEpoch;
-  if (wire.records.length === 0) return { address, currentLeaderEpoch, bytes: wire.batches };
+  const { canSplit } = wire;
+  if (wire.records.length === 0) return { address, currentLeaderEpoch, bytes: wire.batches, canSplit };
   if (wire.batches.length > 0) {
     return failure('INVALID_REQUEST', 'a partition has both batches and records; send only one of them');
   }
   const bytes = batchOf(wire.records, nowMs);
-  return isFailure(bytes) ? bytes : { address, currentLeaderEpoch, bytes };
+  return isFailure(bytes) ? bytes : { address, currentLeaderEpoch, bytes, canSplit };
 }
 
-const errorFields = ({ invalidRecords, ...failed }: RejectedBatches) => ({
+const errorFields = ({ invalidRecords, fittingRecords, ...failed }: BacklogRejection & RejectedBatches) => ({
   error: failureDetail(failed),
   ...(invalidRecords && { invalidRecords }),
+  ...(fittingRecords !== undefined && { fittingRecords }),
 });
 
 export function toProducePartitionResponse(

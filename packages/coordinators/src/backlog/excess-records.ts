@@ -1,0 +1,42 @@
+// Finds the records of a produce request for which a backlog has no space.
+
+import { reachesLimit, type BacklogSize } from '@tidemark/queue';
+import { RecordCursor, type Codecs } from '@tidemark/record';
+import { recordIndexes, type PartitionBatches } from '@tidemark/replica';
+import { backlogBytes, type RecordPredicate } from './backlog-indexer.ts';
+
+interface CountingOptions {
+  readonly codecs: Codecs;
+  /** The indexes of the records that will not be appended. */
+  readonly dropped: readonly number[] | undefined;
+  readonly matches: RecordPredicate;
+}
+
+/** Decides from the batch headers, so that most requests need not be decoded. */
+export function certainlyFits({ bytes, batches }: PartitionBatches, allowance: BacklogSize): boolean {
+  const records = batches.reduce((sum, { recordCount }) => sum + recordCount, 0);
+  const maxBytes = batches.every(({ compression }) => compression === 'none') ? bytes.length : Infinity;
+  return records <= allowance.records && maxBytes <= allowance.bytes;
+}
+
+/** Undefined if all records fit. A record fits if any space is left, so that one above the limit in bytes does not wait forever. */
+export function findExcess(
+  sent: PartitionBatches,
+  allowance: BacklogSize,
+  { codecs, dropped, matches }: CountingOptions,
+): { readonly firstIndex: number; readonly count: number } | undefined {
+  const cursor = new RecordCursor({ codecs, checkCrcs: false });
+  const ignored = new Set(dropped);
+  const used = { records: 0, bytes: 0 };
+  let excess: { firstIndex: number; count: number } | undefined;
+  for (const index of recordIndexes(cursor, sent)) {
+    if (ignored.has(index) || !matches(cursor)) continue;
+    if (reachesLimit(used, allowance)) {
+      excess ??= { firstIndex: index, count: 0 };
+      excess.count += 1;
+    }
+    used.records += 1;
+    used.bytes += backlogBytes(cursor);
+  }
+  return excess;
+}
