@@ -148,7 +148,11 @@ export const layers = {
     libraries: ['@opentelemetry/api'],
   },
   gateway: { kind: 'edge', imports: ['core', 'messages', 'async', 'api', 'client'], libraries: [] },
-  operations: { kind: 'edge', imports: ['core', 'config', 'async', 'grpc', 'client'], libraries: ['yaml'] },
+  operations: {
+    kind: 'edge',
+    imports: ['core', 'config', 'controller', 'schedule', 'async', 'grpc', 'client'],
+    libraries: ['yaml'],
+  },
   broker: {
     kind: 'edge',
     imports: [

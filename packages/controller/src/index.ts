@@ -92,7 +92,7 @@ export {
   type ScramCredential,
   type ScramName,
 } from './access.ts';
-export { parseGroupFilter } from './group-filter.ts';
+export { checkGroupFilter, parseGroupFilter } from './group-filter.ts';
 export { bindingSizeBytes, checkBindingLimits, missingBindings } from './bindings/binding-rules.ts';
 export {
   activeBindings,

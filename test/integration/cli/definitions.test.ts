@@ -92,6 +92,19 @@ bindings:
     expect(await apply(empty, '-y --prune')).to.have.length(4);
   });
 
+  it('reports all invalid values before it changes anything', async () => {
+    const file = `
+topics: [{ name: valid }, { name: typo, configs: { retention.msec: 1 } }]
+groups: [{ name: eu, configs: { share.filter.selector: 'region = ', errors.deadletterqueue.topic.name: gone } }]
+cron:
+  - { topic: valid, name: minute, cron: '61 * * * *' }
+  - { topic: valid, name: zone, cron: '@daily', timeZone: Europe/Atlantis }`;
+    const { stderr } = await server.cli(['topic', 'apply', '-f', '-', '-y'], file);
+    for (const part of ['typo: retention.msec', 'eu: share.filter.selector', 'is gone', '0 minute', '0 zone'])
+      expect(stderr).to.include(part);
+    expect(await run('topic list')).not.to.include('valid');
+  });
+
   it('restores a namespace, whose defaults are no differences', async () => {
     const file = `
 namespaces:

@@ -193,8 +193,12 @@ export async function manifestChanges(
     ...(wanted.quotas === undefined ? {} : { quotas: await security.describeQuotas() }),
   };
   const { changes, conflicts } = planManifest(current, withNamespaceDefaults(current, wanted, scope), prune);
-  if (conflicts.length > 0) {
-    throw new OperationError({ type: 'manifest-conflict' }, `nothing was changed: ${conflicts.join('; ')}`);
+  // Other commands need not load the rules of the brokers.
+  const { validatePlan } = await import('./plan-validation.ts');
+  const existingTopics = (await admin.listTopics()).map(({ name }) => name);
+  const problems = [...conflicts, ...validatePlan(wanted, changes, existingTopics, Date.now())];
+  if (problems.length > 0) {
+    throw new OperationError({ type: 'manifest-conflict' }, `nothing was changed: ${problems.join('; ')}`);
   }
   return changes;
 }

@@ -195,7 +195,7 @@ export function configsOf(
   );
 }
 
-/** Converts `7d` to `604800000`, so that another notation of the same value is not a change. Brokers reject invalid values. */
+/** Converts `7d` to `604800000`, so that another notation of the same value is not a change. The plan reports invalid values. */
 function asBrokersShow(type: 'group' | 'topic', name: string, text: string): string {
   const spec = type === 'topic' ? specOf(topicConfigs, name) : specOf(groupConfigs, name);
   const parsed = spec === undefined ? undefined : parseConfigValue(spec, text);
