@@ -132,7 +132,6 @@ export {
   queueOverview,
   inspectQueue,
   setQueuePaused,
-  dropQueueBacklog,
   requireBindableQueue,
   requireQueue,
   type QueueRow,

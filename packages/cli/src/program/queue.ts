@@ -75,7 +75,8 @@ A queue is a topic and the share group with the same name.`,
   setLazyAction(
     host,
     withClusterOptions(queues.command('drain'))
-      .description('Remove all waiting and retrying jobs; active, delayed and dead jobs stay')
+      .description('Remove all waiting and retrying jobs; active and dead jobs stay')
+      .option('--delayed', 'also remove delayed jobs')
       .addArgument(queue())
       .option('-y, --yes', 'skip the confirmation'),
     async () => (await load()).drainQueue,

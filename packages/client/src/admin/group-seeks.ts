@@ -1,13 +1,15 @@
 // Moves groups that may have members. The coordinator moves a consumer group, and the leaders of the partitions move a share group.
-import { partitionName, TidemarkError } from '@tidemark/core';
+import { partitionName, TidemarkError, type IsolationLevel } from '@tidemark/core';
 import { logService, throwFromDetail } from '@tidemark/grpc';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import { checkPosition, lookUpOffsets, type OffsetSpec } from '../metadata/offset-lookup.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import type { TopicDescription } from './admin-types.ts';
 import type { BindingCalls } from './bindings.ts';
 import type { GroupCalls } from './groups.ts';
 import { partitionOutcome, type PartitionOutcome } from './partition-outcome.ts';
+import type { ScheduleCalls } from './schedules.ts';
 import type { RecordReference } from './share-records.ts';
 
 export interface GroupSeekTarget extends TopicPartition {
@@ -20,12 +22,22 @@ export interface GroupSeekOptions {
   readonly forwardOnly?: boolean | undefined;
 }
 
+export interface DrainOptions {
+  /** Also cancels the delayed jobs. Cron entries stay. Default: false. */
+  readonly delayed?: boolean | undefined;
+}
+
+const drainOptions = createPropertyCheck<DrainOptions>({ delayed: true });
+/** How many delayed jobs are cancelled at the same time. */
+const CANCEL_PAGE_SIZE = 100;
+
 interface Seek extends RecordReference {
   readonly skipFrom?: number;
 }
 
 interface Directory {
   readonly bindings: BindingCalls;
+  readonly schedules: ScheduleCalls;
   describeTopics(names: readonly string[]): Promise<readonly TopicDescription[]>;
 }
 
@@ -78,10 +90,13 @@ export class GroupSeekCalls {
   }
 
   /**
-   * Removes the waiting and retrying jobs of a queue, also if it never had a worker. Active, delayed and dead jobs stay. Rejects with the first
+   * Removes the waiting and retrying jobs of a queue, also if it never had a worker. Active and dead jobs stay. Rejects with the first
    * error of a partition; others may have been drained.
    */
-  async drainQueue(name: string): Promise<void> {
+  async drainQueue(name: string, options: DrainOptions = {}): Promise<void> {
+    if (typeof (options as unknown) === 'boolean')
+      throw new TidemarkError('INVALID_REQUEST', 'drain takes options, such as { delayed: true }');
+    requireKnownProperties('drain', drainOptions, options);
     const read = await this.#groups.shareOffsets(name).catch((error: unknown) => {
       if (error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND') return [];
       throw error;
@@ -96,22 +111,42 @@ export class GroupSeekCalls {
     );
     throwFirstError(topics);
     const targets = topics.flatMap(({ name: topic, partitions }) =>
-      partitions.map(({ partition }) => ({ topic, partition, spec: 'end' as const })),
+      partitions.map(({ partition }) => ({ topic, partition })),
     );
+    // First, so that jobs that become due in the meantime are drained, too. The delayed records of other topics also belong to other groups.
+    if (options.delayed === true) await this.#cancelDelayed(targets.filter(({ topic }) => topic === name));
     // The jobs of an open transaction are added after this call.
-    const ends = await lookUpOffsets(this.#leaders, targets, this.#timeoutMs, 'read_committed');
+    const ends = await this.#ends(targets, 'read_committed');
     const seeks = ends.map(({ topic, partition, offset }) => ({ topic, partition, offset, skipFrom: 0 }));
     throwFirstError(await this.#moveShares(name, seeks, true));
+  }
+
+  /** Stops at the current ends, because producers may keep adding jobs. */
+  async #cancelDelayed(partitions: readonly TopicPartition[]): Promise<void> {
+    const { schedules } = this.#directory;
+    for (const end of await this.#ends(partitions)) {
+      for (let fromOffset = 0; fromOffset < end.offset;) {
+        const page = await schedules.list(end, { fromOffset, maxCount: CANCEL_PAGE_SIZE });
+        await Promise.all(
+          page.filter(({ offset }) => offset < end.offset).map((job) => schedules.cancel(job)),
+        );
+        fromOffset = (page.at(-1)?.offset ?? Infinity) + 1;
+      }
+    }
+  }
+
+  #ends(
+    partitions: readonly TopicPartition[],
+    isolationLevel?: IsolationLevel,
+  ): Promise<readonly RecordReference[]> {
+    const lookups = partitions.map(({ topic, partition }) => ({ topic, partition, spec: 'end' as const }));
+    return lookUpOffsets(this.#leaders, lookups, this.#timeoutMs, isolationLevel);
   }
 
   async #resolve(targets: readonly GroupSeekTarget[]): Promise<readonly RecordReference[]> {
     for (const target of targets) checkPosition(target, target.to);
     // The ends come first: a record that is written between the two lookups must not be skipped by a seek to a time.
-    const ends = await lookUpOffsets(
-      this.#leaders,
-      targets.map((each) => ({ ...each, spec: 'end' })),
-      this.#timeoutMs,
-    );
+    const ends = await this.#ends(targets);
     const lookups = targets.map(({ to, ...at }) => ({
       ...at,
       spec: typeof to === 'number' ? ('start' as const) : to,

@@ -3,6 +3,7 @@ import { settledWithin } from '@tidemark/async';
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, type RecordHeader } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
+import type { DrainOptions } from '../admin/group-seeks.ts';
 import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
@@ -385,9 +386,9 @@ export class Queue<T = unknown, R = unknown> {
     return this.#clients.call(() => setPaused(this.#clients, this.name, false));
   }
 
-  /** Removes all waiting and retrying jobs, while workers keep running. Active, delayed and dead jobs stay. */
-  drain(): Promise<void> {
-    return this.#ifUsed(({ groups }) => groups.drainQueue(this.name), undefined);
+  /** Removes all waiting and retrying jobs, while workers keep running. Their IDs stay taken for `deduplicationWindow`. Active and dead jobs stay. */
+  drain(options: DrainOptions = {}): Promise<void> {
+    return this.#ifUsed(({ groups }) => groups.drainQueue(this.name, options), undefined);
   }
 
   /** Whether the queue is paused, by this process or any other. */

@@ -88,12 +88,6 @@ export async function setQueuePaused(admin: Admin, name: string, isPaused: boole
   if (altered?.error !== undefined) throw altered.error;
 }
 
-/** Removes the waiting and retrying jobs. */
-export async function dropQueueBacklog(admin: Admin, name: string): Promise<void> {
-  await requireQueue(admin, name);
-  await admin.groups.drainQueue(name);
-}
-
 async function controlsOf(admin: Admin, name: string): Promise<Pick<QueueRow, 'isPaused' | 'rateLimit'>> {
   const [described] = await admin.describeConfigs([{ type: 'group', name }]);
   if (described!.error !== undefined) throw described!.error;

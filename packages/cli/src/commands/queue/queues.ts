@@ -1,9 +1,9 @@
 // Implements `tidemark queue list`, `describe`, `drain`, `pause` and `resume`.
 import { jobStates, type JobState, type JobWorker } from '@tidemark/client';
 import {
-  dropQueueBacklog,
   inspectQueue,
   queueOverview,
+  requireQueue,
   setQueuePaused,
   type QueueRow,
 } from '@tidemark/operations';
@@ -78,11 +78,15 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
 export async function drainQueue(
   context: CommandContext,
   [name]: readonly string[],
-  { yes }: { readonly yes?: boolean },
+  { delayed, yes }: { readonly delayed?: boolean; readonly yes?: boolean },
 ): Promise<undefined> {
-  if (yes !== true) await confirm(context, `Remove all waiting and retrying jobs of ${name!}?`);
-  await withAdmin(context.cluster, (admin) => dropQueueBacklog(admin, name!));
-  context.io.stderr.write(`removed the waiting and retrying jobs of ${name!}\n`);
+  const jobs = `${delayed === true ? 'delayed, ' : ''}waiting and retrying jobs of ${name!}`;
+  if (yes !== true) await confirm(context, `Remove all ${jobs}?`);
+  await withAdmin(context.cluster, async (admin) => {
+    await requireQueue(admin, name!);
+    await admin.groups.drainQueue(name!, { delayed });
+  });
+  context.io.stderr.write(`removed the ${jobs}\n`);
   return undefined;
 }
 
