@@ -46,6 +46,8 @@ export const formatLevels = {
   shareControls: 2,
   /** The settings `share.backlog.*`, the requests between brokers that enforce them, and the dead-letter reason `overflow`. */
   backlogLimits: 2,
+  /** Moves of running groups: the mark on moved offsets in `__consumer_offsets`, and rewound ranges in `__share_group_state`. */
+  groupSeeks: 2,
   /** The topic setting `access.mode`. */
   accessModes: 2,
   /** The settings for unroutable records and their owners, and forwarded records in control records and in `__schedules`. */

@@ -33,3 +33,4 @@ export { roundRobinAssignor } from './assignors/round-robin.ts';
 export { cooperativeStickyAssignor, stickyAssignor } from './assignors/sticky.ts';
 export { decodeStickyUserData, encodeStickyUserData } from './assignors/sticky-user-data.ts';
 export type { FetchedOffset, FetchedOffsets } from './handlers/fetch-offsets.ts';
+export { blockedByMembers } from './handlers/seek.ts';

@@ -58,7 +58,7 @@ const offsetValue = new StoredFormat(
      * `offsets.retention.minutes`, as they do to every commit, so it needs no level of `metadata.version`.
      */
     expireTimestampMs: tag(10_001, int64),
-    /** The value is empty. Earlier versions ignore this tag, too. */
+    /** The value is empty. Format `groupSeeks`. */
     moved: tag(10_002, rest),
   }),
   { lastVersion: TAGGED_VALUE_VERSION, flexibleSince: TAGGED_VALUE_VERSION },

@@ -5,7 +5,8 @@ import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
 import { Admin, Consumer, stringDeserializer } from '@tidemark/client';
 import { errorTable } from '@tidemark/core';
 import { rangeAssignor, assignorMembers, type GroupId, type MemberId } from '@tidemark/group';
-import { adminService, clusterService } from '@tidemark/grpc';
+import { adminService, clusterService, groupService } from '@tidemark/grpc';
+import { until } from '../../../test/eventually.ts';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import * as messages from '../src/generated/apis.ts';
 import type { RequestOf, ResponseOf } from '../src/wire/api.ts';
@@ -215,6 +216,41 @@ describe('consumer groups over the Kafka protocol', () => {
       expect(await deletion()).to.deep.equal([0, GROUP_ID_NOT_FOUND.code]);
     });
   }
+
+  it('rejects a seek while a client commits without being a member', async () => {
+    const connection = context.connections.add({
+      protocol: 'kafka',
+      listenerName: 'KAFKA',
+      host: 'h',
+      port: 1,
+      destroy: () => undefined,
+    });
+    const client = await KafkaClient.connect(context, { ...ANONYMOUS_CALLER, connection });
+    clients.push(client);
+    const partitions = [
+      { partitionIndex: 0, committedOffset: 5, committedLeaderEpoch: -1, committedMetadata: null },
+    ];
+    await until(async () => {
+      await client.send(messages.findCoordinator, 0, { key: 'standalone' });
+      const { topics } = await client.send(messages.offsetCommit, 8, {
+        groupId: 'standalone',
+        memberId: '',
+        generationIdOrMemberEpoch: -1,
+        topics: [{ name: 'orders', topicId, partitions }],
+      });
+      return topics[0]!.partitions[0]!.errorCode === 0;
+    });
+    const seek = async () =>
+      (
+        await broker.call(groupService.SeekGroup, {
+          groupId: 'standalone',
+          partitions: [{ topic: 'orders', partition: 0, offset: 0 }],
+        })
+      ).error;
+    expect(await seek()).to.include({ name: 'NON_EMPTY_GROUP' });
+    context.connections.remove(connection);
+    expect(await seek()).to.equal(null);
+  });
 
   it('gives a restarted static leader its assignment, and no work in versions that cannot say so', async () => {
     for (const level of [8, 9]) {

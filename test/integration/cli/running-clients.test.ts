@@ -117,6 +117,21 @@ describe('running clients', function () {
     await disconnect('js');
   });
 
+  it('does not move a group while a consumer with manual assignment could undo that', async () => {
+    const consumer = new Consumer({
+      brokers: [server.address],
+      groupId: 'manual',
+      config: { 'client.id': 'own' },
+    });
+    cleanups.push(() => consumer.close());
+    await admin.alterGroupOffsets('manual', [{ ...orders, offset: 3 }]);
+    await consumer.assignAll(['orders']);
+    const seek = () => server.cli('group seek manual --to 1 -y'.split(' '));
+    await until(async () => /clients first: own \(/.test((await seek()).stderr));
+    await consumer.close();
+    await until(async () => (await seek()).code === 0);
+  });
+
   it('skips the record at which a gRPC stream is stuck', async () => {
     const client = new Client(server.address, credentials.createInsecure());
     cleanups.push(() => client.close());

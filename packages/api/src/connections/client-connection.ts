@@ -30,6 +30,7 @@ export class ClientConnection {
   readonly connectTimestampMs: number;
   readonly #topics = new Map<string, TopicUsage>();
   readonly #groupIds = new Set<string>();
+  readonly #standaloneUsesMs = new Map<string, number>();
   #software = { name: '', version: '' };
   /** Of the latest request. Only `ClientConnections.identify` changes it. */
   identity = { principal: '', clientId: '' };
@@ -73,6 +74,16 @@ export class ClientConnection {
   addGroup(groupId: string): void {
     if (this.#groupIds.size < MAX_GROUPS && groupId.length <= MAX_GROUP_ID_LENGTH)
       this.#groupIds.add(groupId);
+  }
+
+  /** The client uses the offsets of this group without being a member. `nowMs` is monotonic. */
+  addStandaloneUse(groupId: string, nowMs: number): void {
+    this.addGroup(groupId);
+    if (this.#groupIds.has(groupId)) this.#standaloneUsesMs.set(groupId, nowMs);
+  }
+
+  lastStandaloneUseMs(groupId: string): number {
+    return this.#standaloneUsesMs.get(groupId) ?? -Infinity;
   }
 
   #usageOf(topic: string): TopicUsage {

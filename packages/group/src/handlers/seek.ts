@@ -77,6 +77,6 @@ export function blockedByMembers(
   if (members.length > NAMED_MEMBERS) names.push(`${members.length - NAMED_MEMBERS} more`);
   return failure(
     'NON_EMPTY_GROUP',
-    `Group ${groupId} cannot be moved while it runs: ${cause}. Stop these members first: ${names.join(', ')}.`,
+    `Group ${groupId} cannot be moved while it runs: ${cause}. Stop these clients first: ${names.join(', ')}.`,
   );
 }

@@ -1,6 +1,7 @@
 // Plans and applies changes to the committed offsets of a group, or to where a share group continues.
 import type { Admin, GroupInfo, OffsetToCommit, PartitionOutcome, TopicPartition } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
+import { grpcStatusOf } from '@tidemark/grpc';
 import { OperationError } from '../operation-error.ts';
 import type { OffsetSpec } from '../partitions/offset-spec.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
@@ -92,7 +93,7 @@ export async function planGroupClone(admin: Admin, source: string, target: strin
   };
 }
 
-export function applyOffsetReset(
+export async function applyOffsetReset(
   admin: Admin,
   { groupId, isShare, hasMembers, forwardOnly, wanted }: OffsetReset,
 ): Promise<readonly PartitionOutcome[]> {
@@ -100,7 +101,10 @@ export function applyOffsetReset(
     const targets = wanted.map(({ topic, partition, offset }) => ({ topic, partition, to: offset }));
     return admin.groups.seek(groupId, targets, { forwardOnly });
   }
-  if (!isShare) return admin.alterGroupOffsets(groupId, wanted);
+  if (!isShare) {
+    await requireNoStandaloneConsumers(admin, groupId);
+    return admin.alterGroupOffsets(groupId, wanted);
+  }
   const starts = wanted.map(({ offset, ...at }) => ({ ...at, startOffset: offset }));
   return admin.alterShareGroupOffsets(groupId, starts);
 }
@@ -148,6 +152,17 @@ export async function findGroup(admin: Admin, groupId: string): Promise<GroupInf
   } catch (error) {
     if (error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND') return undefined;
     throw error;
+  }
+}
+
+/** A seek without targets only runs the checks of the coordinator. A new group needs none, and older clusters have none. */
+async function requireNoStandaloneConsumers(admin: Admin, groupId: string): Promise<void> {
+  try {
+    await admin.groups.seek(groupId, []);
+  } catch (error) {
+    const isUnchecked =
+      error instanceof TidemarkError && ['GROUP_ID_NOT_FOUND', 'UNSUPPORTED_VERSION'].includes(error.error);
+    if (!isUnchecked && grpcStatusOf(error) !== 'UNIMPLEMENTED') throw error;
   }
 }
 

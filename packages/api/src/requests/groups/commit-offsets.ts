@@ -51,6 +51,10 @@ export const commitOffsets = defineRequest({
       })),
     });
     if (!response.ok) return { error: failureDetail(response) };
+    const { connection } = call.caller;
+    // Kafka's protocol has no RefreshOffsets, which tells a consumer from an admin client.
+    if (request.memberId === '' && connection?.endpoint.protocol === 'kafka')
+      connection.addStandaloneUse(request.groupId, context.clock.monotonicMs());
     return {
       results: request.offsets.map((offset, at) => partitionResult(offset, response.partitions[at]!.outcome)),
     };

@@ -24,6 +24,7 @@ export const refreshOffsets = defineRequest({
       partitions: request.partitions.map(toOffsetPartition),
     });
     if (!response.ok) return { error: failureDetail(response) };
+    call.caller.connection?.addStandaloneUse(request.groupId, context.clock.monotonicMs());
     return {
       results: response.partitions.map((each) => partitionResult(each, each.outcome)),
       refreshAfterMs: context.groups.offsetRefreshIntervalMs,

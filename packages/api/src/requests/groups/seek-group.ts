@@ -6,7 +6,7 @@ import { failureDetail, type SeekGroupRequestOutput, type SeekGroupResponse } fr
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { checkSeek } from '../seek-validation.ts';
+import { checkSeek, checkSeeksSupported } from '../seek-validation.ts';
 import {
   callGroupCoordinator,
   checkDistinctPartitions,
@@ -14,6 +14,7 @@ import {
   partitionResult,
   topicIdOf,
 } from './group-requests.ts';
+import { checkNoStandaloneConsumers } from './standalone-consumers.ts';
 
 export const seekGroup = defineRequest({
   name: 'SeekGroup',
@@ -23,7 +24,11 @@ export const seekGroup = defineRequest({
     { groupId, partitions }: SeekGroupRequestOutput,
     call: ApiCall,
   ): Promise<SeekGroupResponse> {
-    const error = checkDistinctPartitions(partitions) ?? partitions.map(checkSeek).find(isFailure);
+    const error =
+      checkSeeksSupported(context.metadata.image) ??
+      checkDistinctPartitions(partitions) ??
+      partitions.map(checkSeek).find(isFailure) ??
+      checkNoStandaloneConsumers(context, groupId);
     if (error !== undefined) return { error: failureDetail(error) };
     const response = await callGroupCoordinator<'commitOffsets'>(context, call, {
       type: 'commitOffsets',
