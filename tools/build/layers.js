@@ -150,7 +150,7 @@ export const layers = {
   gateway: { kind: 'edge', imports: ['core', 'messages', 'async', 'api', 'client'], libraries: [] },
   operations: {
     kind: 'edge',
-    imports: ['core', 'config', 'controller', 'schedule', 'async', 'grpc', 'client'],
+    imports: ['core', 'config', 'filter', 'controller', 'schedule', 'async', 'grpc', 'client'],
     libraries: ['yaml'],
   },
   broker: {

@@ -96,11 +96,19 @@ bindings:
     const file = `
 topics: [{ name: valid }, { name: typo, configs: { retention.msec: 1 } }]
 groups: [{ name: eu, configs: { share.filter.selector: 'region = ', errors.deadletterqueue.topic.name: gone } }]
+bindings: [{ group: us, topic: valid, fanout: true, selectors: ['level >'] }]
 cron:
   - { topic: valid, name: minute, cron: '61 * * * *' }
   - { topic: valid, name: zone, cron: '@daily', timeZone: Europe/Atlantis }`;
     const { stderr } = await server.cli(['topic', 'apply', '-f', '-', '-y'], file);
-    for (const part of ['typo: retention.msec', 'eu: share.filter.selector', 'is gone', '0 minute', '0 zone'])
+    for (const part of [
+      'typo: retention.msec',
+      'eu: share.filter.selector',
+      'is gone',
+      'us to valid',
+      '0 minute',
+      '0 zone',
+    ])
       expect(stderr).to.include(part);
     expect(await run('topic list')).not.to.include('valid');
   });

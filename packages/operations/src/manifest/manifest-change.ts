@@ -1,7 +1,7 @@
 // The steps of a plan.
 import type {
   AclEntry,
-  Binding,
+  TypedBinding,
   ConfigAlteration,
   NamespaceChanges,
   NewNamespace,
@@ -29,7 +29,7 @@ export type ManifestAction =
       readonly type: 'bind' | 'unbind';
       readonly group: string;
       readonly topic: string;
-      readonly bindings: readonly Binding[];
+      readonly bindings: readonly TypedBinding[];
     }
   | { readonly type: 'bindToNothing'; readonly group: string; readonly topic: string }
   | { readonly type: 'putCron' | 'removeCron'; readonly entry: CronEntry }

@@ -1,5 +1,6 @@
 // Applies the brokers' rules to the values in a plan, so that a mistake does not leave a file half applied. Brokers cannot validate a plan
 // themselves, because its steps depend on each other.
+import type { TypedBinding } from '@tidemark/client';
 import {
   checkGroupOverrides,
   checkTopicOverrides,
@@ -8,6 +9,7 @@ import {
   UNROUTABLE_TOPIC_CONFIG,
 } from '@tidemark/config';
 import { checkGroupFilter } from '@tidemark/controller';
+import { checkBindings, type Binding } from '@tidemark/filter';
 import { CronSchedule } from '@tidemark/schedule';
 import { formatCronTarget } from './cron-entry.ts';
 import type { ManifestChange } from './manifest-change.ts';
@@ -23,11 +25,15 @@ export function validatePlan(
   const topics = new Set([...existingTopics, ...wanted.topics.map(({ name }) => name)]);
   const changed = new Set<string>();
   const problems: string[] = [];
-  for (const { action } of changes) {
+  for (const action of new Set(changes.map((change) => change.action))) {
     if (action.type === 'createTopic') changed.add(`topic ${action.topic.name}`);
     else if (action.type === 'alterConfigs') {
       const { type, name } = action.alteration.resource;
       changed.add(`${type} ${name}`);
+    } else if (action.type === 'bind') {
+      const invalid = checkBindings(action.bindings.map(toFilterBinding));
+      if (invalid !== undefined)
+        problems.push(`binding ${action.group} to ${action.topic}: ${invalid.message}`);
     } else if (action.type === 'putCron') {
       const parsed = CronSchedule.parse(action.entry.cron, action.entry.timeZone, nowMs);
       if (!parsed.ok) problems.push(`cron ${formatCronTarget(action.entry)}: ${parsed.message}`);
@@ -39,6 +45,12 @@ export function validatePlan(
       .flatMap((each) => configProblems(type, each, topics));
   return [...check('topic', wanted.topics), ...check('group', wanted.groups), ...problems];
 }
+
+/** Each type has at most one other property: its key, pattern or selector. */
+const toFilterBinding = ({ type, ...rest }: TypedBinding): Binding => ({
+  type,
+  expression: Object.values<string>(rest)[0] ?? '',
+});
 
 function configProblems(
   type: 'group' | 'topic',
