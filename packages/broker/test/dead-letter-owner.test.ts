@@ -180,4 +180,24 @@ describe('the owner of a dead-letter topic', function () {
       (await metrics()).includes('tidemark_share_backlog_usage_ratio{group="idle",limit="records"} 0.5\n'),
     );
   });
+
+  it('needs alter-configs on a topic to bind a queue that could reject its records', async () => {
+    const topics = [
+      { name: 'bounded', configs: { 'share.retention.groups': 'bounded' } },
+      { name: 'events' },
+    ];
+    await secured.admin.call(adminService.CreateTopics, {
+      topics: topics.map((topic) => ({ ...topic, partitionCount: 1 })),
+    });
+    const resource = { type: 'CONFIG_RESOURCE_TYPE_GROUP', name: 'bounded' } as const;
+    const changes = [{ name: 'share.backlog.max.records', value: '1' }];
+    await secured.admin.call(adminService.AlterConfigs, { resources: [{ resource, changes }] });
+    const ann = await secured.as('ann');
+    const request = { groupId: 'bounded', topic: 'events', requestId: 'a', bindings: [{ type: 'fanout' }] };
+    const bind = async () => (await ann.call(groupService.AlterBindings, request)).error?.message;
+    await secured.allow(acl('read', 'group', 'bounded'), acl('read', 'topic', 'events'));
+    expect(await bind()).to.include('a user with alter-configs');
+    await secured.allow(acl('alter-configs', 'topic', 'events'));
+    expect(await bind()).to.equal(undefined);
+  });
 });

@@ -3,9 +3,7 @@
 // Contract: a limit covers the topics that the group is bound to, and those that name it in `share.retention.groups`. Only the latter reject records,
 // so a user who may only read a topic cannot stop its producers. Create it after `SharePartitions.follow`, before the partitions are opened.
 
-import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
-import type { TopicImage } from '@tidemark/controller';
-import type { TopicId } from '@tidemark/core';
+import { DeadlineTimer, failure, type TopicId } from '@tidemark/core';
 import { isExhausted } from '@tidemark/queue';
 import { requestKinds } from '@tidemark/quorum';
 import {
@@ -24,6 +22,7 @@ import type { ShareGroupSettings } from '../queue/index.ts';
 import { backlogReportCodec, type BacklogReport } from './backlog-report.ts';
 import { certainlyFits, findExcess } from './excess-records.ts';
 import { GroupBacklog } from './group-backlog.ts';
+import { findLimitedGroups, type LimitedGroup } from './limited-groups.ts';
 import { countingRules, PartitionBacklog, type PartitionBacklogOptions } from './partition-backlog.ts';
 
 export interface BacklogLimitsOptions
@@ -37,12 +36,9 @@ export interface BacklogLimitsOptions
   readonly settings: (groupId: string) => ShareGroupSettings;
 }
 
-interface LimitedGroup {
-  readonly settings: ShareGroupSettings;
-  readonly topics: TopicImage[];
-}
-
 const EXCHANGE_TIMEOUT_MS = 500;
+/** A new binding precedes its entry in `share.retention.groups`, which is no problem to log. */
+const LOG_DELAY_MS = 5_000;
 
 export class BacklogLimits implements BacklogAdmission, LeadershipListener {
   readonly #options: BacklogLimitsOptions;
@@ -50,14 +46,18 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
   readonly #unfollow: () => void;
   readonly #led = new Map<Partition, LeadingReplica>();
   /** All groups with a limit, by ID and by topic. */
-  #limited = new Map<string, LimitedGroup>();
-  readonly #groupsOfTopics = new Map<TopicId, readonly string[]>();
+  #limited: ReadonlyMap<string, LimitedGroup> = new Map();
+  readonly #groupsOfTopics = new Map<TopicId, string[]>();
   /** The groups with a limit that have partitions here. */
   readonly #backlogs = new Map<string, GroupBacklog>();
+  /** The groups with a new problem. */
+  readonly #unlogged = new Set<string>();
+  readonly #logTimer: DeadlineTimer;
   #sequence = 0;
 
   constructor(options: BacklogLimitsOptions) {
     this.#options = options;
+    this.#logTimer = new DeadlineTimer(options.clock, () => this.#logProblems());
     this.#calls = brokerCalls(options, {
       kind: requestKinds.backlogReports,
       timeoutMs: EXCHANGE_TIMEOUT_MS,
@@ -126,7 +126,7 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
 
   imageChanged(): void {
     const before = this.#limited;
-    this.#findLimitedGroups();
+    this.#updateLimitedGroups();
     for (const [groupId, backlog] of this.#backlogs) {
       const group = this.#limited.get(groupId);
       const isSame =
@@ -142,29 +142,35 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
 
   close(): void {
     this.#unfollow();
+    this.#logTimer.cancel();
     this.#led.clear();
     for (const backlog of this.#backlogs.values()) backlog.close();
     this.#backlogs.clear();
   }
 
-  #findLimitedGroups(): void {
-    const { settings } = this.#options;
-    const image = this.#options.image();
-    this.#limited = new Map();
+  #updateLimitedGroups(): void {
+    const { image, settings, clock } = this.#options;
+    const limited = findLimitedGroups(image(), settings);
     this.#groupsOfTopics.clear();
-    for (const topic of image.topics()) {
-      const [retained, bound] = [topic.configs.get(RETENTION_GROUPS_CONFIG), image.bindings(topic.id)];
-      if (retained === undefined && bound === undefined) continue;
-      const groupIds = [...new Set([...retentionGroupsOf(retained), ...(bound?.keys() ?? [])])].filter(
-        (groupId) => settings(groupId).backlogLimit !== undefined,
-      );
-      if (groupIds.length > 0) this.#groupsOfTopics.set(topic.id, groupIds);
-      for (const groupId of groupIds) {
-        const group = this.#limited.get(groupId) ?? { settings: settings(groupId), topics: [] };
-        group.topics.push(topic);
-        this.#limited.set(groupId, group);
+    for (const [groupId, { topics, problem }] of limited) {
+      for (const { id } of topics) {
+        if (this.#groupsOfTopics.get(id)?.push(groupId) === undefined)
+          this.#groupsOfTopics.set(id, [groupId]);
       }
+      if (problem === undefined || problem === this.#limited.get(groupId)?.problem) continue;
+      this.#unlogged.add(groupId);
+      this.#logTimer.setAt(clock.monotonicMs() + LOG_DELAY_MS);
     }
+    this.#limited = limited;
+  }
+
+  #logProblems(): void {
+    for (const groupId of this.#unlogged) {
+      const problem = this.#limited.get(groupId)?.problem;
+      if (problem !== undefined)
+        this.#options.onError(failure('INVALID_CONFIG', problem), `limiting the backlog of group ${groupId}`);
+    }
+    this.#unlogged.clear();
   }
 
   #startCounting(partition: Partition): void {

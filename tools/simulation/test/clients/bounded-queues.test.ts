@@ -389,14 +389,17 @@ describe('a queue that rejects jobs', () => {
       const send = (routingKey: string) => failureOf(q.tidemark.topic('events').send(0, { routingKey }));
       await send('paid.before');
       await fixture.admin.bindings.add('jobs', 'events', 'paid.*');
-      for (const key of ['paid.a', 'other', 'paid.b', 'paid.c']) expect(await send(key)).to.equal('no error');
-      await fixture.configureTopic('events', { 'share.retention.groups': 'jobs' });
-      await fixture.pause(1_000);
-      expect(await send('paid.d')).to.contain('3 records are waiting');
+      for (const key of ['paid.a', 'other', 'paid.b']) expect(await send(key)).to.equal('no error');
+      expect(await send('paid.c')).to.match(FULL);
+      await fixture.configureTopic('events', { 'share.retention.groups': '' });
+      expect(await send('paid.c')).to.equal('no error');
+      expect(await failureOf(q.queue.setMaxBacklog({ jobs: 1 }))).to.contain('events would not reject');
+      expect(await failureOf(q.queue.bind('events', 'more'))).to.contain('forbids that');
       expect([await send('other'), await q.send([1])]).to.deep.equal(['no error', []]);
       await q.queue.setMaxBacklog({ jobs: 1, overflow: 'dead-letter' });
       await fixture.pause(1_000);
       expect(await fixture.records('jobs-dead')).to.have.length(2);
+      expect(await failureOf(q.queue.setMaxBacklog({ jobs: 1 }))).to.contain('events would not reject');
     }),
   );
 });
@@ -417,6 +420,17 @@ describe('a queue that dead-letters its oldest jobs', () => {
       expect(await q.jobs('waiting')).to.deep.equal(range(1_400, 1_500));
       expect(await q.jobs('dead')).to.deep.equal(range(0, 1_400));
       expect((await q.queue.list('dead'))[0]!.lastError).to.contain('oldest in a full queue');
+    }),
+  );
+
+  it(
+    'does not pass them around a cycle of full queues',
+    scenario({ jobs: 1, overflow }, 1, async (q, fixture) => {
+      await q.tidemark.queue('jobs-dead', { deadLetterTopic: 'jobs' }).setMaxBacklog({ jobs: 1, overflow });
+      await q.send([1, 2, 3]);
+      expect(await q.jobs('waiting')).to.deep.equal([1, 2, 3]);
+      await fixture.configureGroup('jobs-dead', { 'share.backlog.max.records': '-1' });
+      expect(await q.jobs('waiting')).to.deep.equal([3]);
     }),
   );
 

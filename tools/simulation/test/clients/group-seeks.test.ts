@@ -92,6 +92,34 @@ describe('moving a running group', () => {
 });
 
 describe('draining a queue', () => {
+  it('covers a topic that was just bound, whose matching records a seek brings back', () =>
+    ClientFixture.run(async (fixture) => {
+      const queue = openQueue(fixture);
+      const producer = new Producer(fixture.main.options);
+      const events = { topic: 'events', partition: 0 };
+      const send = (value: number, routingKey: string) =>
+        producer.send({ ...events, value: `${value}`, routingKey });
+      const seen: number[] = [];
+      queue.process(({ data }) => seen.push(data));
+      await queue.add(0);
+      await fixture.until(() => seen.length === 1);
+      await queue.pause();
+      await fixture.admin.createTopic({ name: 'events' });
+      await send(1, 'a');
+      await fixture.admin.bindings.add('jobs', 'events', 'a');
+      await Promise.all([send(2, 'a'), send(3, 'b'), send(4, 'a')]);
+      await queue.drain();
+      expect(await queue.counts()).to.include({ waiting: 0 });
+      await queue.unbind('events', 'a');
+      await send(5, 'a');
+      await fixture.admin.groups.seek('jobs', [{ ...events, to: 'start' }]);
+      await fixture.admin.groups.skip('jobs', { ...events, offset: 3 });
+      await queue.resume();
+      await fixture.until(() => seen.length > 1);
+      await fixture.pause(500);
+      expect(seen).to.deep.equal([0, 2]);
+    }));
+
   it('removes jobs with retries, keys and priorities for good, and delayed ones on request', () =>
     ClientFixture.run(async (fixture) => {
       const queue = openQueue(fixture);

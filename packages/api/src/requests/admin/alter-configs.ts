@@ -80,10 +80,7 @@ function checkChanges(
   changes: AlterConfigsResourceOutput['changes'],
 ): Failure | undefined {
   if (type === 'group')
-    return (
-      checkDeadLetterTopic(context, caller, name, changes) ??
-      checkBacklogLimit(context.metadata.image, name, changes)
-    );
+    return checkDeadLetterTopic(context, caller, name, changes) ?? checkBacklogLimit(context, name, changes);
   return (
     checkUnroutableTopic(context, caller, name, unroutableTopicIn(changes)) ??
     changes

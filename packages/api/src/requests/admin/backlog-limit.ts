@@ -1,42 +1,100 @@
-// A topic rejects records only for the groups in its `share.retention.groups`. A limit that would have no effect for that reason is an error.
+// A topic rejects records only for the groups in its `share.retention.groups`, so that a mere reader cannot stop its producers. These rules keep
+// limits and bindings from silently having no effect for that reason.
 
 import {
   BACKLOG_MAX_BYTES_CONFIG,
   BACKLOG_MAX_RECORDS_CONFIG,
   BACKLOG_OVERFLOW_CONFIG,
+  groupConfigOf,
+  NO_LIMIT,
   RETENTION_GROUPS_CONFIG,
+  retentionGroupsOf,
+  type ConfigOverrides,
+  type OverflowPolicy,
 } from '@tidemark/config';
-import type { MetadataImage } from '@tidemark/controller';
-import { failure, type Failure } from '@tidemark/core';
+import { activeBindings } from '@tidemark/controller';
+import { failure, isFailure, type Failure } from '@tidemark/core';
+import type { Caller } from '../../access/caller.ts';
+import type { NodeContext } from '../../node-context.ts';
 import { retainingTopics } from '../groups/retention-groups.ts';
 
 type Changes = readonly { readonly name: string; readonly value?: string | undefined }[];
 
-export const setsBacklogLimit = (changes: Changes): boolean =>
-  changes.some(
-    ({ name, value }) =>
-      (name === BACKLOG_MAX_RECORDS_CONFIG || name === BACKLOG_MAX_BYTES_CONFIG) &&
-      value !== undefined &&
-      Number(value) !== -1,
-  );
+const SIZE_CONFIGS = [BACKLOG_MAX_RECORDS_CONFIG, BACKLOG_MAX_BYTES_CONFIG] as const;
+const ALTERNATIVE = `or use ${BACKLOG_OVERFLOW_CONFIG}=dead-letter`;
 
-/** Checks the changes of a group's configs. `image` must be current, because a queue creates its topic just before. */
+export const setsBacklogLimit = (changes: Changes): boolean =>
+  changes.some(({ name, value }) => SIZE_CONFIGS.some((size) => size === name) && Number(value ?? -1) !== -1);
+
+/** Undefined without a limit. */
+function overflowPolicyOf({ config }: NodeContext, overrides: ConfigOverrides): OverflowPolicy | undefined {
+  const group = groupConfigOf(config, overrides);
+  return SIZE_CONFIGS.every((name) => group.get(name) === NO_LIMIT)
+    ? undefined
+    : group.get(BACKLOG_OVERFLOW_CONFIG);
+}
+
+/** Checks the changes of a group's configs. The image must be current, because a queue creates its topic just before. */
 export function checkBacklogLimit(
-  image: MetadataImage,
+  context: NodeContext,
   groupId: string,
   changes: Changes,
 ): Failure | undefined {
-  if (!setsBacklogLimit(changes) || !image.allows('backlogLimits')) return undefined;
-  const change = changes.find(({ name }) => name === BACKLOG_OVERFLOW_CONFIG);
-  const overflow =
-    change === undefined ? image.groupConfigs(groupId).get(BACKLOG_OVERFLOW_CONFIG) : change.value;
-  if (retainingTopics(image, groupId).length > 0) return undefined;
-  const isRejecting = (overflow?.trim().toLowerCase() ?? 'reject') === 'reject';
-  if (!isRejecting && image.boundTopics(groupId).length > 0) return undefined;
+  const { image } = context.metadata;
+  const isAffected =
+    setsBacklogLimit(changes) || changes.some(({ name }) => name === BACKLOG_OVERFLOW_CONFIG);
+  if (!isAffected || !image.allows('backlogLimits')) return undefined;
+  const overrides = new Map(image.groupConfigs(groupId));
+  for (const { name, value } of changes) {
+    if (value === undefined) overrides.delete(name);
+    else overrides.set(name, value);
+  }
+  const policy = overflowPolicyOf(context, overrides);
+  if (policy === undefined) return undefined;
+  const retaining = retainingTopics(image, groupId);
+  const bound = image
+    .boundTopics(groupId)
+    .filter(({ id }) => activeBindings(image.bindings(id)?.get(groupId)).length > 0);
   const group = groupId.slice(0, 249);
-  const remedy = `${isRejecting ? 'First' : 'Bind the group first, or'} add it to that list for each of its topics: tidemark topic alter TOPIC --set ${RETENTION_GROUPS_CONFIG}=${group}`;
+  if (retaining.length + bound.length === 0) {
+    return failure(
+      'INVALID_CONFIG',
+      `A backlog limit would have no effect, because group ${group} has no topic. First bind it, or run: tidemark topic alter TOPIC --set ${RETENTION_GROUPS_CONFIG}=${group}`,
+    );
+  }
+  const unlimited = policy === 'reject' ? bound.find((topic) => !retaining.includes(topic)) : undefined;
+  if (unlimited === undefined) return undefined;
   return failure(
     'INVALID_CONFIG',
-    `A backlog limit would have no effect, because no topic has group ${group} in ${RETENTION_GROUPS_CONFIG}. ${remedy}`,
+    `The bound topic ${unlimited.name} would not reject records for group ${group}. First add the group to ${RETENTION_GROUPS_CONFIG} of that topic, ${ALTERNATIVE}`,
+  );
+}
+
+/** Whether a new binding must add its group to `share.retention.groups` of the topic. An error if it must, but may not. */
+export async function bindingNeedsRetention(
+  context: NodeContext,
+  caller: Caller,
+  groupId: string,
+  topic: string,
+): Promise<boolean | Failure> {
+  const { authorizer, config, metadata } = context;
+  if (overflowPolicyOf(context, metadata.image.groupConfigs(groupId)) !== 'reject') return false;
+  const barrier = await metadata.readBarrier(config.get('controller.quorum.request.timeout.ms'));
+  if (isFailure(barrier)) return barrier;
+  // The limit may be the default of a namespace, and this a consumer group.
+  if (retainingTopics(metadata.image, groupId).length === 0) return false;
+  const value = metadata.image.topicConfigs(topic).get(RETENTION_GROUPS_CONFIG);
+  if (retentionGroupsOf(value).includes(groupId)) return false;
+  const cause = `The backlog limit of group ${groupId} would reject records of ${topic}`;
+  if (!authorizer.allows(caller, 'alter-configs', 'topic', topic)) {
+    return failure(
+      'TOPIC_AUTHORIZATION_FAILED',
+      `${cause}. Let a user with alter-configs on that topic add the first binding, ${ALTERNATIVE}`,
+    );
+  }
+  if (value !== '') return true;
+  return failure(
+    'INVALID_CONFIG',
+    `${cause}, whose empty ${RETENTION_GROUPS_CONFIG} forbids that. Remove that setting, ${ALTERNATIVE}`,
   );
 }

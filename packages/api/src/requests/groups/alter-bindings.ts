@@ -10,8 +10,10 @@ import {
 import { allOf, onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+import { bindingNeedsRetention } from '../admin/backlog-limit.ts';
 import { checkTopicName } from '../partition-validation.ts';
 import { requestedBindings } from '../requested-bindings.ts';
+import { addRetentionGroup } from './retention-groups.ts';
 
 /** Each binding stores both IDs. */
 const MAX_BYTES = { group_id: 1_024, request_id: 64 };
@@ -33,12 +35,20 @@ export const alterBindings = defineRequest({
     const { groupId, topic, requestId } = request;
     const bindings = checkRequest(context, request) ?? requestedBindings(request.bindings);
     if (isFailure(bindings)) return { error: failureDetail(bindings) };
+    const needsRetention =
+      !request.remove && (await bindingNeedsRetention(context, call.caller, groupId, topic));
+    if (isFailure(needsRetention)) return errorResponse(needsRetention);
     const operation = request.remove ? 'remove' : 'add';
     const outcome = await context.bindings.alter({ operation, groupId, topic, bindings, requestId }, call);
-    return isFailure(outcome)
-      ? { error: failureDetail(asCoordinatorError(outcome)) }
-      : { isChanged: outcome };
+    if (isFailure(outcome)) return errorResponse(outcome);
+    // Before the binding, the limit would subscribe the group to all records of the topic.
+    const error = needsRetention ? await addRetentionGroup(context, call, groupId, topic) : undefined;
+    return error === undefined ? { isChanged: outcome } : errorResponse(error);
   },
+});
+
+const errorResponse = (error: Failure): AlterBindingsResponse => ({
+  error: failureDetail(asCoordinatorError(error)),
 });
 
 function checkRequest(

@@ -3,6 +3,7 @@
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { failure, isFailure, type Failure } from '@tidemark/core';
+import { waitForBrokersToApply } from '@tidemark/quorum';
 import { authorizationErrorMessage, withHint } from '../../access/authorization-messages.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { NodeContext } from '../../node-context.ts';
@@ -49,6 +50,25 @@ export function authorizeRetentionGroups(
   if (denied === undefined) return undefined;
   const message = `${RETENTION_GROUPS_CONFIG}: ${authorizationErrorMessage(caller, 'read', 'group', denied)}`;
   return failure('GROUP_AUTHORIZATION_FAILED', withHint(message, authorizer, caller));
+}
+
+/** The change is in force on all brokers when this resolves without an error. */
+export async function addRetentionGroup(
+  context: NodeContext,
+  call: ApiCall,
+  groupId: string,
+  topic: string,
+): Promise<Failure | undefined> {
+  const resource = { type: 'topic', name: topic } as const;
+  const command = {
+    type: 'alterConfigs',
+    resources: [{ resource, changes: [] }],
+    listChanges: [{ resource, name: RETENTION_GROUPS_CONFIG, operation: 'append', value: groupId }],
+    validateOnly: false,
+  } as const;
+  const response = await submitToController(context, call, command, 0);
+  const outcome = isFailure(response) ? response : response.resources[0];
+  return isFailure(outcome) ? outcome : waitForBrokersToApply(context, call);
 }
 
 /** Removes a deleted group from all topics, which would otherwise keep their records until it starts again. */
