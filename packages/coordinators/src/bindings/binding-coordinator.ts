@@ -95,10 +95,7 @@ export class BindingCoordinator {
       : this.#remove(scope, change));
     // Also without a change: the request that made it may not have waited.
     const error = failed ?? (await waitForBrokersToApply(this.#options, origin));
-    if (error !== undefined)
-      return error.error === 'UNKNOWN_TOPIC_OR_PARTITION'
-        ? failure('LEADER_NOT_AVAILABLE', error.message)
-        : error;
+    if (error !== undefined) return error;
     return (
       this.#entries(scope, ({ addedBy, removedBy }) => addedBy === requestId || removedBy === requestId)
         .length > 0

@@ -99,7 +99,12 @@ export class BindingPositions {
         this.#ranges.call(leader, { topicId, imageOffset: image.offset, partitions }),
       ),
     );
-    if (isFailure(responses)) return responses;
+    // Also a leader that is still starting, and does not serve this request yet.
+    if (isFailure(responses))
+      return failure(
+        'LEADER_NOT_AVAILABLE',
+        `a leader of ${topic.name} is not available: ${responses.message}`,
+      );
     const ranges = responses.flat().sort((one, other) => one.partition - other.partition);
     return {
       logStartOffsets: ranges.map(({ startOffset }) => startOffset),
