@@ -116,7 +116,8 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
       inProgress: () => this.#open.size,
       prefetch,
       forwardsJobs: options.forwardsJobs ?? false,
-      onUpdate: () => this.#wake(),
+      // One more than there are records, because an attempt to take one also resumes the fetches.
+      onUpdate: () => this.#wake(this.#fetcher.recordCount + 1),
       onError: this.#onError,
     });
     const { maxProcessingMs = MAX_PROCESSING_MS, onLate = warnOfLateness } = options;
@@ -315,8 +316,8 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     return job;
   }
 
-  #wake(): void {
-    for (const wake of this.#waiting.splice(0)) wake();
+  #wake(count = Infinity): void {
+    for (const wake of this.#waiting.splice(0, count)) wake();
   }
 }
 
