@@ -4,6 +4,8 @@
 export interface Coverage {
   /** It names a resource or needs a permission on the cluster, and fails with an authorization error. */
   readonly denied: readonly string[];
+  /** By denied request: the names in it that cause no authorization error. Each needs a reason. */
+  readonly neverDenied: Readonly<Record<string, string>>;
   /** It leaves out what the user may not see. */
   readonly filtered: readonly string[];
   /** It concerns only the connection or the brokers. */
@@ -26,6 +28,12 @@ export const grpcCoverage: Coverage = {
     RemoveVoter RescheduleRecords SearchRecords SeekGroup ShareSeek ShareAcknowledge ShareDescribeRecords ShareFetch ShareGroupHeartbeat
     ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
     WatchMetadata`),
+  neverDenied: {
+    // The topic only selects from the bindings that the user may see.
+    DescribeBindings: 'topic',
+    // Known bound topics are only compared with those that the user may see.
+    ShareGroupHeartbeat: 'topicId',
+  },
   filtered: names(`
     DescribeReplicas ListConfiguredGroups ListGroups ListTransactions PollPreparedTransactions`),
   public: names(`
@@ -42,6 +50,16 @@ export const kafkaCoverage: Coverage = {
     IncrementalAlterConfigs InitProducerId JoinGroup LeaveGroup ListOffsets ListPartitionReassignments
     Metadata OffsetCommit OffsetDelete OffsetFetch OffsetForLeaderEpoch Produce ShareAcknowledge ShareFetch ShareGroupDescribe
     ShareGroupHeartbeat SyncGroup TxnOffsetCommit UnregisterBroker UpdateFeatures WriteTxnMarkers`),
+  neverDenied: {
+    // Owned partitions are only compared with the member's assignment.
+    ConsumerGroupHeartbeat: 'topicId',
+    // Versions 1 and 2 have no error code, and return an empty list.
+    DescribeLogDirs: 'topic',
+    // The topics select from the offsets that the gRPC request of this name returns.
+    DescribeShareGroupOffsets: 'topic',
+    // The generated request has no share session. With one, it runs the gRPC request of this name.
+    ShareAcknowledge: 'topicId',
+  },
   filtered: names(`
     ListConfigResources ListGroups ListTransactions`),
   public: names(`

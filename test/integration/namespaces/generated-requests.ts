@@ -41,7 +41,7 @@ function textAt(path: string, target: Target): string {
     [/^(changes|configs)\.value$/, isGroup ? target.topic : target.group],
     [/\.protocolType$/, 'consumer'],
     [/\.cron$/, '0 0 1 1 *'],
-    [/\.(memberId|requestId|id|name|clientSoftware\w+)$/, 'x'],
+    [/\.(memberId|requestId|id|name|protocolName|clientSoftware\w+)$/, 'x'],
   ];
   return values.find(([pattern]) => pattern.test(path))?.[1] ?? '';
 }
@@ -78,7 +78,7 @@ function scalarAt(path: string, type: string, target: Target): unknown {
 
 /** They exclude other fields, or contradict them. */
 const OMITTED =
-  /^(partitions\.records|records\.delayMs|topics\.assignments|\.(acknowledge|remove|ownedPartitions|forgottenTopicsData|cursor)|\w*\.acknowledgementBatches)$/;
+  /^(partitions\.records|records\.delayMs|topics\.assignments|\.(acknowledge|remove|ownedPartitions|forgottenTopicsData|cursor|inlineBindings)|\w*\.acknowledgementBatches)$/;
 const childPath = (path: string, name: string): string => `${path.split('.').at(-1)!}.${name}`;
 const listOf = (item: unknown): unknown[] => (item === '' ? [] : [item]);
 

@@ -1,7 +1,8 @@
 // The user of the namespace `shop` sends every request of both protocols, in every version, with names and IDs of the namespace `bank`.
 //
 // It learns nothing: no response contains a name, an ID or content of `bank` that was not in the request, and each is the same as for `void`, which
-// does not exist. It changes nothing: the operator sees the same state afterwards.
+// does not exist. It changes nothing: the operator sees the same state afterwards. Many generated requests would fail for other reasons, so
+// each name of `bank` must also cause an authorization error by itself.
 import { errorTable } from '@tidemark/core';
 import { type MethodSchema, methodSchemas } from '@tidemark/grpc';
 import { expect } from 'chai';
@@ -13,16 +14,37 @@ import { grpcRequest, kafkaRequest, type Target } from './generated-requests.ts'
 import { NamespaceBroker } from './namespace-broker.ts';
 import { populate, SECRET } from './victim.ts';
 
-const DENIAL_CODES = Object.entries(errorTable).flatMap(([name, { code }]) =>
-  name.endsWith('AUTHORIZATION_FAILED') ? [code] : [],
-);
-const DENIAL = new RegExp(`AUTHORIZATION_FAILED|PERMISSION_DENIED|rrorCode":(${DENIAL_CODES.join('|')})\\b`);
+/** Matches the authorization errors of these resource types, and that of the cluster. */
+function denialOf(...types: readonly ('TOPIC' | 'GROUP' | 'TRANSACTIONAL_ID')[]): RegExp {
+  const names = [...types, 'CLUSTER' as const].map((type) => `${type}_AUTHORIZATION_FAILED` as const);
+  const codes = names.map((name) => errorTable[name].code);
+  return new RegExp(`${names.join('|')}|PERMISSION_DENIED|rrorCode":(${codes.join('|')})\\b`);
+}
+
+const ANY_DENIAL = denialOf('TOPIC', 'GROUP', 'TRANSACTIONAL_ID');
+const DENIAL_BY_FIELD: Readonly<Record<string, RegExp>> = {
+  topic: denialOf('TOPIC'),
+  topicId: denialOf('TOPIC'),
+  group: denialOf('GROUP'),
+  transactionalId: denialOf('TRANSACTIONAL_ID'),
+};
 
 /** Shows bytes as text, so that names and records in them are found. */
 const textOf = (message: unknown): string =>
   JSON.stringify(message, function (this: Record<string, unknown>, key, value: unknown) {
     return this[key] instanceof Uint8Array ? Buffer.from(this[key]).toString('latin1') : value;
   });
+
+/** By the fields of the target that refer to `bank`: whether such a request was denied. */
+type Denials = Map<string, boolean>;
+
+const OWN_NAMES = {
+  topic: 'shop.orders',
+  topicId: '',
+  group: 'shop.billing',
+  transactionalId: 'shop.tx',
+} as const;
+const NAME_FIELDS = Object.keys(OWN_NAMES) as readonly (keyof typeof OWN_NAMES)[];
 
 const nameOf = ({ path }: MethodSchema): string => path.split('/').at(-1)!;
 
@@ -111,14 +133,21 @@ describe('isolation of namespaces', function () {
     }
   }
 
-  /** Returns whether any request was denied. */
+  /** The fields of the target that refer to `bank` and are part of the request. */
+  function foreignFields(build: (target: Target) => unknown, target: Target): readonly string[] {
+    const text = textOf(build(target));
+    return NAME_FIELDS.filter(
+      (field) => target[field].startsWith('bank.') || target[field] === bank.topicId,
+    ).filter((field) => textOf(build({ ...target, [field]: OWN_NAMES[field] })) !== text);
+  }
+
   async function probe(
     build: (target: Target) => unknown,
     send: (request: never) => Promise<unknown>,
-  ): Promise<boolean> {
+  ): Promise<Denials> {
     const twins = [...targets('void')];
     const sent = new Set<string>();
-    let isDenied = false;
+    const denials: Denials = new Map();
     for (const [at, target] of [...targets('bank')].entries()) {
       const request = build(target);
       if (request === undefined) continue;
@@ -130,7 +159,11 @@ describe('isolation of namespaces', function () {
       if (isOwn || sent.has(text)) continue;
       sent.add(text);
       const response = textOf(await send(request as never));
-      isDenied ||= DENIAL.test(response);
+      const fields = foreignFields(build, target).join();
+      // A field such as `resourceName` can have the name of a topic where the broker expects that of a group.
+      const hasSubject = textOf(build({ ...target, subject: 'group' })) !== text;
+      const denial = hasSubject ? ANY_DENIAL : (DENIAL_BY_FIELD[fields] ?? ANY_DENIAL);
+      denials.set(fields, denials.get(fields) === true || denial.test(response));
       const secrets = [
         SECRET,
         bank.topicId,
@@ -150,15 +183,19 @@ describe('isolation of namespaces', function () {
       if (comparable(twin) !== comparable(response))
         expect.fail(`${text} reveals what exists: ${response} instead of ${twin}`);
     }
-    return isDenied;
+    return denials;
   }
 
-  async function verify(coverage: Coverage, name: string, isDenied: boolean): Promise<void> {
+  async function verify(coverage: Coverage, name: string, versions: readonly Denials[]): Promise<void> {
     expect(Object.values(coverage).flat(), 'add the request to covered-requests.ts').to.include(name);
     const before = state;
     state = await bank.state();
     if (state !== before) expect(JSON.parse(state)).to.deep.equal(JSON.parse(before));
+    const isDenied = versions.some((denials) => [...denials.values()].includes(true));
     expect(isDenied, 'denied').to.equal(coverage.denied.includes(name));
+    if (!isDenied) return;
+    const unchecked = NAME_FIELDS.filter((field) => versions.some((denials) => denials.get(field) === false));
+    expect(unchecked.join(), 'names that are never denied').to.equal(coverage.neverDenied[name] ?? '');
   }
 
   for (const method of methodSchemas()) {
@@ -166,17 +203,15 @@ describe('isolation of namespaces', function () {
       // A stream does not respond to an empty message.
       const build = (target: Target) =>
         method.requestStream && target.selectsAll ? undefined : grpcRequest(method.request, target);
-      await verify(
-        grpcCoverage,
-        nameOf(method),
+      await verify(grpcCoverage, nameOf(method), [
         await probe(build, (request) => firstResponse(intruder, method, request)),
-      );
+      ]);
     });
   }
 
   for (const api of Object.values(apis)) {
     it(`Kafka ${api.name}`, async () => {
-      const denials: boolean[] = [];
+      const denials: Denials[] = [];
       for (let [version] = api.versions; version <= api.versions[1]; version++) {
         const send = (request: never) =>
           kafka.call(api, version, request).catch(async (error: unknown) => {
@@ -186,7 +221,7 @@ describe('isolation of namespaces', function () {
           });
         denials.push(await probe((target) => kafkaRequest(api.request.field, version, target), send));
       }
-      await verify(kafkaCoverage, api.name, denials.includes(true));
+      await verify(kafkaCoverage, api.name, denials);
     });
   }
 });
