@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import type { AccessImage } from '@tidemark/controller';
 import type { BrokerId, Clock } from '@tidemark/core';
 import { ClientConnections } from '../src/connections/client-connections.ts';
 import type { ApiCall } from '../src/request.ts';
@@ -25,6 +26,20 @@ describe('the connections of a node', () => {
     connections.remove(connection);
     connections.identify(connection, { principal: 'a', clientId: '' });
     expect(counts()).to.deep.equal([0, 0]);
+  });
+
+  it('counts a connection once for the users of a namespace that share it', () => {
+    const access = {
+      namespaces: new Map([['shop', { limits: { maxConnections: 1 } }]]),
+      namespaceUsers: new Map(['a', 'b'].map((principal) => [principal, { namespace: 'shop' }])),
+    } as unknown as AccessImage;
+    const connections = new ClientConnections(1 as BrokerId, { wallMs: () => 0 } as Clock, () => access);
+    const [shared, other] = [connections.add(ENDPOINT), connections.add(ENDPOINT)];
+    connections.identify(shared, { principal: 'a', clientId: '' });
+    expect(connections.identify(shared, { principal: 'b', clientId: '' })).to.equal(undefined);
+    expect(connections.identify(other, { principal: 'a', clientId: '' })).to.include({
+      error: 'THROTTLING_QUOTA_EXCEEDED',
+    });
   });
 
   it('does not reuse IDs after a restart', () => {

@@ -45,7 +45,8 @@ export class ClientConnections {
     if (principal === identity.principal && clientId === identity.clientId) return undefined;
     // Requests can still be handled after their connection has closed.
     if (!this.#open.has(id)) return undefined;
-    const error = principal === identity.principal ? undefined : this.#checkLimit(principal);
+    const error =
+      principal === identity.principal ? undefined : this.#checkLimit(principal, identity.principal);
     if (error !== undefined) return error;
     this.#count(connection, -1);
     connection.identity = { principal, clientId };
@@ -84,11 +85,13 @@ export class ClientConnections {
     return this.#countByPrincipal.get(principal) ?? 0;
   }
 
-  #checkLimit(principal: string): Failure | undefined {
+  #checkLimit(principal: string, previousPrincipal: string): Failure | undefined {
     const { namespaces, namespaceUsers } = this.#access();
     const namespace = namespaceUsers.get(principal)?.namespace;
     const limit = namespace == null ? undefined : namespaces.get(namespace)?.limits.maxConnections;
     if (limit === undefined) return undefined;
+    // Several users can share a gRPC connection, which counts once.
+    if (namespaceUsers.get(previousPrincipal)?.namespace === namespace) return undefined;
     let open = 0;
     for (const [user, count] of this.#countByPrincipal) {
       if (namespaceUsers.get(user)?.namespace === namespace) open += count;
