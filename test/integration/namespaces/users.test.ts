@@ -133,6 +133,17 @@ describe('users of namespaces, without ACLs', function () {
     await until(async () => (await call()) === 'no error', 10_000);
   });
 
+  it('are listed for a topic beyond those that their connection can name', async () => {
+    const options = await broker.create('wide');
+    const names = Array.from({ length: 33 }, (_, at) => `t${at}`);
+    await broker.own(new Admin(options)).createTopics(names.map((name) => ({ name, partitions: 1 })));
+    const producer = broker.own(new Producer(options));
+    await Promise.all(names.slice(1).map((topic) => producer.send({ topic, value: 'x' })));
+    await producer.send({ topic: 't0', value: 'x' });
+    const { connections } = await broker.operator.connections.list({ topic: 'wide.t0' });
+    expect(connections.map(({ principal }) => principal)).to.deep.equal(['User:wide']);
+  });
+
   it('share a classic group with clients that use full names', async () => {
     const options = await broker.create('mixed');
     await broker.operator.createTopic({ name: 'mixed.a', partitions: 2 });

@@ -41,6 +41,7 @@ export interface ConnectionInfo {
 export interface ListConnectionsOptions {
   readonly principal?: string | undefined;
   readonly clientId?: string | undefined;
+  /** Also selects connections that use more topics than they can list, because this may be one of them. */
   readonly topic?: string | undefined;
   readonly groupId?: string | undefined;
   /** For each request, in ms. Default: `request.timeout.ms`. */
@@ -121,7 +122,7 @@ function matches(
   return (
     (principal === undefined || connection.principal === principal) &&
     (clientId === undefined || connection.clientId === clientId) &&
-    (topic === undefined || connection.topics.some((each) => each.topic === topic)) &&
+    (topic === undefined || connection.topics.some((each) => each.topic === topic || each.topic === '')) &&
     (groupId === undefined || connection.groupIds.includes(groupId))
   );
 }
