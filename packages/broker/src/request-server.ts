@@ -7,6 +7,7 @@ import {
   ClientQuotas,
   FetchReaders,
   forwardedRequests,
+  namespaceOfCaller,
   isBrokerContext,
   maxThrottledBytes,
   ownerPolicy,
@@ -14,7 +15,7 @@ import {
   type OnDenied,
 } from '@tidemark/api';
 import { VERSION } from '@tidemark/core';
-import { StreamSlots, type GatewayContext } from '@tidemark/gateway';
+import { streamSlots, type GatewayContext } from '@tidemark/gateway';
 import type { HealthRegistry } from '@tidemark/grpc';
 import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
@@ -121,6 +122,7 @@ function gatewayOf(
         ? undefined
         : (caller) => ({ brokers: [address], transport: peerCalls!.transport(caller) }),
     brokerCount: () => metadata.image.brokers().length,
-    slots: new StreamSlots(config.get('record.streams.max.bytes')),
+    slots: streamSlots(config.get('record.streams.max.bytes')),
+    namespaceOf: (caller) => namespaceOfCaller(metadata.image.access, caller) ?? undefined,
   };
 }

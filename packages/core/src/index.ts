@@ -16,6 +16,7 @@ export * from './metadata-version.ts';
 export * from './isolation-level.ts';
 export * from './join-bytes.ts';
 export * from './namespace-names.ts';
+export * from './shared-capacity.ts';
 export * from './ports/clock.ts';
 export * from './ports/deadline-timer.ts';
 export * from './ports/disk.ts';

@@ -2,8 +2,7 @@
 
 import type { Caller } from '@tidemark/api';
 import type { Transport } from '@tidemark/client';
-import type { Clock } from '@tidemark/core';
-import type { StreamSlots } from './stream-slots.ts';
+import type { Clock, SharedCapacity } from '@tidemark/core';
 
 /** Options of a client in this process. */
 export interface ClusterAccess {
@@ -22,6 +21,7 @@ export interface GatewayContext {
     readonly connect: ((caller: Caller) => ClusterAccess) | undefined;
     /** The number of brokers, which share the memory of a stream. */
     readonly brokerCount: () => number;
-    readonly slots: StreamSlots;
+    readonly slots: SharedCapacity;
+    readonly namespaceOf: (caller: Caller) => string | undefined;
   };
 }

@@ -17,11 +17,15 @@ export function connectStream({ clock, gateway }: GatewayContext, caller: Caller
     const text = 'RecordService needs a PEER listener; add PEER://0.0.0.0:9291 to `listeners` of this broker';
     throw new TidemarkError('INVALID_CONFIG', text);
   }
-  if (!slots.acquire()) {
-    const text = `this broker has ${slots.max} streams of RecordService, as many as record.streams.max.bytes allows; connect to another broker, or raise the setting`;
+  const namespace = gateway.namespaceOf(caller);
+  if (!slots.acquire(namespace)) {
+    const cause = slots.isFull
+      ? `this broker has ${slots.max} streams of RecordService, as many as record.streams.max.bytes allows`
+      : `namespace ${namespace} has its share of the ${slots.max} streams of RecordService that record.streams.max.bytes allows`;
+    const text = `${cause}; connect to another broker, or raise the setting`;
     throw new TidemarkError('THROTTLING_QUOTA_EXCEEDED', text);
   }
-  return { connection: { ...connect(caller), clock }, release: () => slots.release() };
+  return { connection: { ...connect(caller), clock }, release: () => slots.release(namespace) };
 }
 
 export const shuttingDownError = (): TidemarkError =>

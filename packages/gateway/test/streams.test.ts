@@ -2,7 +2,7 @@
 import { expect } from 'chai';
 import { TidemarkError } from '@tidemark/core';
 import { connectStream } from '../src/stream-connection.ts';
-import { MEMORY_PER_STREAM_BYTES, StreamSlots } from '../src/stream-slots.ts';
+import { MEMORY_PER_STREAM_BYTES, streamSlots } from '../src/stream-slots.ts';
 import type { GatewayContext } from '../src/context.ts';
 
 const caller = { principal: 'User:ann', host: '10.0.0.1', clientId: '' };
@@ -14,7 +14,8 @@ function contextOf(streams: number, hasPeer = true): GatewayContext {
     gateway: {
       connect: hasPeer ? () => access : undefined,
       brokerCount: () => 1,
-      slots: new StreamSlots(streams * MEMORY_PER_STREAM_BYTES),
+      namespaceOf: ({ clientId }) => clientId || undefined,
+      slots: streamSlots(streams * MEMORY_PER_STREAM_BYTES),
     },
   };
 }
@@ -29,6 +30,15 @@ describe('streams of RecordService', () => {
       .with.property('retriable', true);
     first.release();
     connectStream(context, caller);
+  });
+
+  it('of one namespace leave room for others', () => {
+    const context = contextOf(4);
+    const open = (namespace: string) => connectStream(context, { ...caller, clientId: namespace });
+    const [first] = [open('shop'), open('shop')];
+    expect(() => open('shop')).to.throw('namespace shop has its share of the 4 streams');
+    first.release();
+    for (const namespace of ['shop', 'bank', '']) open(namespace);
   });
 
   it('need a PEER listener', () => {

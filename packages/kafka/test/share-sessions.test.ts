@@ -50,6 +50,22 @@ describe('the cache of share sessions', () => {
     expect(cache.acknowledge({}, other)).equal('SHARE_SESSION_NOT_FOUND');
   });
 
+  it('lets no namespace take the partitions that others need', () => {
+    const cache = new ShareSessionCache(4);
+    const opens = (namespace: string, ...indexes: number[]): boolean => {
+      const request = { ...member, groupId: `${namespace}.workers`, namespace, epoch: 0, forgotten: [] };
+      return (
+        cache.fetch({}, { ...request, added: partitionsOf(...indexes) }) !== 'SHARE_SESSION_LIMIT_REACHED'
+      );
+    };
+    expect([opens('shop', 0, 1, 2), opens('shop', 0, 1), opens('bank', 0, 1), opens('bank', 0)]).deep.equal([
+      false,
+      true,
+      false,
+      true,
+    ]);
+  });
+
   it('limits the number of sessions and of their partitions', () => {
     const cache = new ShareSessionCache(10_000);
     const many = Array.from({ length: 10_001 }, (_, index) => index);

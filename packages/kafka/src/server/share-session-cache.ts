@@ -3,7 +3,7 @@
 //
 // Contract: a session belongs to the connection that has used it last. When that connection ends, the session ends, too.
 
-import type { ErrorName } from '@tidemark/core';
+import { type ErrorName, SharedCapacity } from '@tidemark/core';
 import type { PartitionRefOutput } from '@tidemark/messages';
 
 /** The epoch of a request that begins a session. */
@@ -23,6 +23,7 @@ export interface ShareMember {
 interface ShareSession extends ShareMember {
   /** Others cannot use the session. */
   readonly principal: string;
+  readonly namespace: string | undefined;
   connection: object;
   /** The epoch of the next request. */
   epoch: number;
@@ -35,6 +36,8 @@ interface EpochRequest extends ShareMember {
 }
 
 export interface ShareSessionRequest extends EpochRequest {
+  /** Of the group. */
+  readonly namespace?: string | undefined;
   readonly added: readonly PartitionRefOutput[];
   readonly forgotten: readonly PartitionRefOutput[];
 }
@@ -52,11 +55,11 @@ export class ShareSessionCache {
   readonly #sessions = new Map<string, ShareSession>();
   /** By connection. May contain sessions that have moved to another one. */
   readonly #used = new WeakMap<object, Set<ShareSession>>();
-  readonly #maxPartitions: number;
-  #partitionCount = 0;
+  readonly #sessionSlots = new SharedCapacity(MAX_SESSIONS);
+  readonly #partitionSlots: SharedCapacity;
 
   constructor(maxPartitions = MAX_PARTITIONS) {
-    this.#maxPartitions = maxPartitions;
+    this.#partitionSlots = new SharedCapacity(maxPartitions);
   }
 
   get size(): number {
@@ -73,9 +76,10 @@ export class ShareSessionCache {
     const before = session.partitions.size;
     for (const partition of request.added) session.partitions.set(keyOf(partition), partition);
     for (const partition of request.forgotten) session.partitions.delete(keyOf(partition));
-    this.#partitionCount += session.partitions.size - before;
-    if (this.#partitionCount > this.#maxPartitions) {
-      this.#remove(memberKey(request));
+    const growth = session.partitions.size - before;
+    if (growth <= 0) this.#partitionSlots.release(session.namespace, -growth);
+    else if (!this.#partitionSlots.acquire(session.namespace, growth)) {
+      this.#remove(memberKey(request), before);
       return 'SHARE_SESSION_LIMIT_REACHED';
     }
     return { partitions: [...session.partitions.values()], isFinal, isNew: request.epoch === INITIAL_EPOCH };
@@ -99,12 +103,15 @@ export class ShareSessionCache {
   }
 
   /** A new session replaces the previous one of the member, which keeps its records. */
-  #open(connection: object, { groupId, memberId, principal }: EpochRequest): ShareSession | ErrorName {
+  #open(
+    connection: object,
+    { groupId, memberId, principal, namespace }: ShareSessionRequest,
+  ): ShareSession | ErrorName {
     const key = memberKey({ groupId, memberId });
-    if (this.#sessions.size >= MAX_SESSIONS && !this.#sessions.has(key)) return 'SHARE_SESSION_LIMIT_REACHED';
-    const member = { groupId, memberId, principal };
-    const session: ShareSession = { ...member, connection, epoch: 1, partitions: new Map() };
     this.#remove(key);
+    if (!this.#sessionSlots.acquire(namespace)) return 'SHARE_SESSION_LIMIT_REACHED';
+    const member = { groupId, memberId, principal, namespace };
+    const session: ShareSession = { ...member, connection, epoch: 1, partitions: new Map() };
     this.#sessions.set(key, session);
     this.#moveTo(connection, session);
     return session;
@@ -121,11 +128,15 @@ export class ShareSessionCache {
     return session;
   }
 
-  #remove(key: string): void {
-    const partitions = this.#sessions.get(key)?.partitions;
-    this.#partitionCount -= partitions?.size ?? 0;
+  /** `heldSlots` is for a session that got no slots for its latest partitions. */
+  #remove(key: string, heldSlots?: number): void {
+    const session = this.#sessions.get(key);
+    if (session === undefined) return;
+    const { namespace, partitions } = session;
+    this.#sessionSlots.release(namespace);
+    this.#partitionSlots.release(namespace, heldSlots ?? partitions.size);
     // The connection may still refer to the session.
-    partitions?.clear();
+    partitions.clear();
     this.#sessions.delete(key);
   }
 

@@ -137,6 +137,7 @@ export const shareFetchHandler = defineHandler(shareFetch, {
     const begun = shareSessions.fetch(connection, {
       ...member,
       principal: caller.principal,
+      namespace: context.metadata.image.namespaceOf(member.groupId)?.name,
       epoch: request.shareSessionEpoch,
       added: request.topics.flatMap(({ topicId, partitions }) =>
         partitions.map(({ partitionIndex: partition }) => ({ topic: '', topicId, partition })),

@@ -1,0 +1,40 @@
+// A limited resource of a broker that all clients share. A namespace may hold only as much as it leaves free, so the first one gets up to half, and
+// the next one half of the rest. Clients outside of namespaces can use all of it.
+
+export class SharedCapacity {
+  readonly max: number;
+  readonly #usedByNamespace = new Map<string, number>();
+  #used = 0;
+
+  constructor(max: number) {
+    this.max = max;
+  }
+
+  get isFull(): boolean {
+    return this.#used >= this.max;
+  }
+
+  /** Returns false if the amount is not available to the namespace. Otherwise, the caller must `release` it. */
+  acquire(namespace: string | undefined, amount = 1): boolean {
+    const reserve = namespace === undefined ? 0 : this.#usedBy(namespace) + amount;
+    if (this.#used + amount + reserve > this.max) return false;
+    this.#add(namespace, amount);
+    return true;
+  }
+
+  release(namespace: string | undefined, amount = 1): void {
+    this.#add(namespace, -amount);
+  }
+
+  #usedBy(namespace: string): number {
+    return this.#usedByNamespace.get(namespace) ?? 0;
+  }
+
+  #add(namespace: string | undefined, amount: number): void {
+    this.#used += amount;
+    if (namespace === undefined) return;
+    const used = this.#usedBy(namespace) + amount;
+    if (used === 0) this.#usedByNamespace.delete(namespace);
+    else this.#usedByNamespace.set(namespace, used);
+  }
+}
