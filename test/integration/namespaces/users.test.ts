@@ -1,6 +1,6 @@
 // The users of namespaces on a broker without ACLs: their limits, the command line, and what is left after a deletion.
 import { Admin, connect, Consumer, Producer, UnrecoverableError } from '@tidemark/client';
-import { clusterService, logService } from '@tidemark/grpc';
+import { clusterService, groupService, logService } from '@tidemark/grpc';
 import { expect } from 'chai';
 import { batchOf } from '../../../packages/broker/test/harness.ts';
 import { fetch } from '../../../packages/kafka/src/generated/apis.ts';
@@ -142,6 +142,22 @@ describe('users of namespaces, without ACLs', function () {
     await producer.send({ topic: 't0', value: 'x' });
     const { connections } = await broker.operator.connections.list({ topic: 'wide.t0' });
     expect(connections.map(({ principal }) => principal)).to.deep.equal(['User:wide']);
+  });
+
+  it('have groups whose patterns are not evaluated for other topics', async () => {
+    // The operator may describe all topics, so only the namespace of the group keeps them out.
+    const { admin } = broker.secured;
+    const groupId = 'narrow.g';
+    const member = { groupId, memberId: 'x', rebalanceTimeoutMs: 60_000, ownedPartitions: {} };
+    const join = () =>
+      admin.call(groupService.ConsumerGroupHeartbeat, { ...member, subscribedPattern: '.*' });
+    await admin.call(groupService.FindCoordinator, { groupIds: [groupId] });
+    await broker.create('narrow');
+    await until(async () => (await join()).error === null, 10_000);
+    await broker.operator.createTopics([{ name: 'narrower.a' }, { name: 'narrow.a' }]);
+    const assigned = async () => (await join()).assignment?.partitions.map(({ topic }) => topic) ?? [];
+    await until(async () => (await assigned()).includes('narrow.a'), 10_000);
+    expect(await assigned()).to.deep.equal(['narrow.a']);
   });
 
   it('share a classic group with clients that use full names', async () => {

@@ -273,8 +273,9 @@ export class GroupCoordinator {
       if (before === undefined || after !== undefined) continue;
       for (const served of this.#coordinator.partitions) served.topicDeleted(before);
     }
+    const haveNamespacesChanged = image.access.namespaces !== previous.access.namespaces;
     for (const served of this.#coordinator.partitions) {
-      if (names.size > 0) served.topicsChanged(image, names);
+      if (names.size > 0 || haveNamespacesChanged) served.topicsChanged(image, names);
       if (havePermissionsChanged(image.access, previous.access)) served.aclsChanged();
     }
   }

@@ -26,6 +26,7 @@ export function topicsOfImage(image: MetadataImage): TopicDirectory {
     byName: (name) => describe(image.topicByName(name)),
     byId: (id) => describe(image.topicById(id)),
     names: () => [...image.topics()].map(({ name }) => name),
+    namespaceOf: (groupId) => image.namespaceOf(groupId)?.name,
     matching: matchingNames,
   };
 }

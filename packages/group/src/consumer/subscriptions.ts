@@ -15,7 +15,7 @@ export function addPattern(
   { topics }: ConsumerContext,
 ): Failure | undefined {
   if (live.state.patterns.has(pattern)) return undefined;
-  const matches = new PatternMatches(pattern, topics);
+  const matches = new PatternMatches(live.state.groupId, pattern, topics);
   const matched = matches.step(topics);
   if (isFailure(matched)) return matched;
   if (matches.unchecked.size > 0) {
@@ -30,7 +30,7 @@ export function addPattern(
 export function matchTopics(live: LiveGroup, { topics }: ConsumerContext): boolean {
   let isComplete = true;
   for (const [pattern, memberIds] of membersByPattern(live)) {
-    const matches = live.matches.get(pattern) ?? new PatternMatches(pattern, topics);
+    const matches = live.matches.get(pattern) ?? new PatternMatches(live.state.groupId, pattern, topics);
     live.matches.set(pattern, matches);
     const found = matches.unchecked.size === 0 ? [] : matches.step(topics);
     isComplete &&= matches.unchecked.size === 0;

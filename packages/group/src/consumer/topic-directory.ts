@@ -14,6 +14,8 @@ export interface TopicDirectory {
   byName(name: string): DirectoryTopic | undefined;
   byId(id: TopicId): DirectoryTopic | undefined;
   names(): Iterable<string>;
+  /** The namespace of a group, if it has one. */
+  namespaceOf?(groupId: string): string | undefined;
   /**
    * Evaluates a regular expression (RE2) for the first `checkedCount` of the names: as many as possible in a limited time, and at least one. It
    * must match a name as a whole. Returns INVALID_REGULAR_EXPRESSION if it cannot be used.
