@@ -85,9 +85,11 @@ const notFoundErrors: ReadonlySet<ErrorName> = new Set([
 /** The error message already says what is listening at the address. */
 const OTHER_CONNECTION = 'give the address with --brokers HOST:PORT, and client settings with -X name=value';
 
+/** Access modes and namespaces use the error codes of ACLs, but no ACL helps. */
+const CAUSES_BEYOND_ACLS = /access\.mode=|\(the user is (confined|locked)/;
+
 function hintOf(error: TidemarkError): string | undefined {
-  // No ACL helps, and the message has the command.
-  if (error.message.includes('access.mode=')) return undefined;
+  if (CAUSES_BEYOND_ACLS.test(error.message)) return undefined;
   // Checks the error's fields, because importing its class would load the client library with every command.
   const { addresses = [] } = error as Partial<BrokersUnreachable>;
   const isMismatch =

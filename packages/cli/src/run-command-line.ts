@@ -1,6 +1,7 @@
 // Runs one command line: parses it, runs the command, and turns errors into messages and exit codes. It does not use `process`.
 import { CommanderError } from 'commander';
 import picocolors from 'picocolors';
+import { withNamespaceFlag } from '@tidemark/core';
 import type { CommandIo } from './command-context.ts';
 import { CommandFailure, exitCodes, toCommandFailure, type ExitCode } from './exit.ts';
 import type { Interruption } from './interruption.ts';
@@ -16,22 +17,28 @@ export async function runCommandLine(
   const setExitCode = (code: number): void => {
     exitCode = code;
   };
+  let namespace: string | undefined;
   try {
-    await makeProgram({ io, interruption, setExitCode }).parseAsync(args, { from: 'user' });
+    await makeProgram({ io, interruption, setExitCode })
+      .hook('preAction', (_, command) => {
+        namespace = command.opts<{ namespace?: string }>().namespace || undefined;
+      })
+      .parseAsync(args, { from: 'user' });
     return exitCode;
   } catch (error) {
-    return report(error, io);
+    return report(error, io, namespace);
   }
 }
 
-function report(error: unknown, { stderr, environment }: CommandIo): ExitCode {
+function report(error: unknown, { stderr, environment }: CommandIo, namespace: string | undefined): ExitCode {
   // Commander has already printed the message. Requested help is a success, but help because of a missing command is not.
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
   const failure = toCommandFailure(error);
   // `stderr.isTTY` is undefined for a pipe. picocolors would then decide by itself and enable colors in CI.
   const colors = picocolors.createColors(stderr.isTTY === true && environment['NO_COLOR'] === undefined);
   let text = `${colors.red('error:')} ${failure.message}\n`;
-  if (failure.hint !== undefined) text += `${colors.cyan('next:')}  ${failure.hint}\n`;
+  if (failure.hint !== undefined)
+    text += `${colors.cyan('next:')}  ${withNamespaceFlag(namespace, failure.hint)}\n`;
   if (environment['TIDEMARK_DEBUG'] !== undefined || isUnforeseen(error)) {
     text += `${error instanceof Error ? (error.stack ?? '') : ''}\n`;
   }

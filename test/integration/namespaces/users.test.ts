@@ -220,6 +220,17 @@ describe('users of namespaces, without ACLs', function () {
     await cli('topic delete jobs -y');
   });
 
+  it('get suggestions that stay in their namespace', async () => {
+    const { config } = await broker.create('hint');
+    const missing = await operatorCli('group describe none --namespace hint');
+    expect(missing.stderr).to.include('tidemark group list --namespace hint');
+    const login = Object.entries(config).flatMap((entry) => ['-X', entry.join('=')]);
+    for (const line of ['topic describe outside', 'quota list']) {
+      const { stderr } = await runInProcess([...line.split(' '), '--brokers', userBrokers()[0]!, ...login]);
+      expect(stderr).to.include('confined to namespace hint').and.not.include('acl add');
+    }
+  });
+
   it('are locked by a deletion, after which a new namespace with that name is empty', async () => {
     const { operator, secured } = broker;
     const options = await broker.create('gone', { limits: { maxPartitions: 9 } });

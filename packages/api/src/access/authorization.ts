@@ -84,7 +84,7 @@ export class Authorization {
         this.#parts.onDenied();
         throw new TidemarkError(
           errors.cluster,
-          authorizationErrorMessage(this.#parts.caller, rule.operation, 'cluster'),
+          this.#withHint(authorizationErrorMessage(this.#parts.caller, rule.operation, 'cluster')),
         );
       case 'clusterOrTopic':
         return this.#clusterOrTopic(rule, request);
@@ -110,7 +110,11 @@ export class Authorization {
   }
 
   #error(type: AclResourceType, message: string): ResponseError {
-    return errorDetail(errors[type], withHint(message, this.#parts.authorizer, this.#parts.caller));
+    return errorDetail(errors[type], this.#withHint(message));
+  }
+
+  #withHint(message: string): string {
+    return withHint(message, this.#parts.authorizer, this.#parts.caller);
   }
 
   #denied<Response>(field: ErrorField<Response>, error: ResponseError): Denied<Response> {

@@ -1,6 +1,6 @@
 // The tree of commands. This folder contains only declarations. The implementations are in `../commands` and `../bench`.
 import { Command } from 'commander';
-import { VERSION } from '@tidemark/core';
+import { NAMESPACED_COMMANDS, VERSION } from '@tidemark/core';
 import { declareBenchCommands } from './bench.ts';
 import { declareBrokerCommands } from './broker.ts';
 import { declareClusterCommands } from './cluster.ts';
@@ -23,20 +23,7 @@ import { declareTopicCommands } from './topic.ts';
 import { declareTransactionCommands } from './transaction.ts';
 import { declareUsageCommands } from './usage.ts';
 
-/** The others concern the whole cluster. A restart check, for example, must not overlook the partitions of other namespaces. */
-const IN_NAMESPACE = [
-  'topic',
-  'produce',
-  'consume',
-  'verify',
-  'message',
-  'group',
-  'queue',
-  'dlq',
-  'schedule',
-  'transaction',
-  'bench',
-];
+const IN_NAMESPACE: readonly string[] = Object.values(NAMESPACED_COMMANDS).flat();
 
 export function makeProgram(host: ProgramHost): Command {
   const program = new Command('tidemark')

@@ -2,7 +2,7 @@
 // That is a warning and no error, because a deployment must still add and process jobs, and be able to close the dead ones.
 import process from 'node:process';
 import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
-import { TidemarkError } from '@tidemark/core';
+import { TidemarkError, withNamespaceFlag } from '@tidemark/core';
 import type { Provisioner } from './provisioner.ts';
 
 /** Resolves with `wanted`, unless that could hide dead jobs in `current`. */
@@ -15,7 +15,10 @@ export async function chooseDeadLetterTopic(
   if (!current || wanted === undefined || wanted === current) return wanted ?? current;
   const reason = await reasonToKeep(provisioner, queue, current);
   if (reason === undefined) return wanted;
-  const command = `tidemark group alter ${queue} --set ${DEAD_LETTER_TOPIC_CONFIG}=${wanted}`;
+  const command = withNamespaceFlag(
+    provisioner.admin.namespaces.current,
+    `tidemark group alter ${queue} --set ${DEAD_LETTER_TOPIC_CONFIG}=${wanted}`,
+  );
   const remedy = `resend or discard them and restart this process, or leave them behind with: ${command}`;
   process.emitWarning(
     `the queue ${queue} keeps its dead-letter topic ${current}, ${reason}; ${remedy}`,

@@ -2,7 +2,7 @@
 // prepared everything needs no permission to create or alter.
 import { setMaxListeners } from 'node:events';
 import { fixedBackoff, retryOnThrow } from '@tidemark/async';
-import { TidemarkError, type Clock } from '@tidemark/core';
+import { type Clock, TidemarkError, withNamespaceFlag } from '@tidemark/core';
 import type { ConfigAlteration, ConfigResourceRef, NewTopicSpec } from '../admin/admin-types.ts';
 import { Admin } from '../admin/admin.ts';
 import { BrokersUnreachable } from '../connection/first-contact.ts';
@@ -175,7 +175,10 @@ export class Provisioner {
     const flags = Object.entries(alteration.changes).map(([key, value]) =>
       value === null ? `--unset ${key}` : `--set ${key}=${value}`,
     );
-    const remedy = `allow alter-configs, or let an operator run: tidemark group alter ${alteration.resource.name} ${flags.join(' ')}`;
+    const remedy = withNamespaceFlag(
+      this.admin.namespaces.current,
+      `allow alter-configs, or let an operator run: tidemark group alter ${alteration.resource.name} ${flags.join(' ')}`,
+    );
     throw new TidemarkError(error.error, `${error.detail}; ${remedy}`, { cause: error });
   }
 

@@ -2,7 +2,7 @@
 // setting when it is recreated or its group is deleted. No response shows the latter, so a check follows each use of the queue.
 import process from 'node:process';
 import { lacksRetentionGroup, RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
-import { TidemarkError, type Clock, type Timer } from '@tidemark/core';
+import { type Clock, TidemarkError, type Timer, withNamespaceFlag } from '@tidemark/core';
 import type { NewTopicSpec } from '../admin/admin-types.ts';
 import { isDenied, type Provisioner } from './provisioner.ts';
 
@@ -113,7 +113,7 @@ export async function keepJobs(provisioner: Provisioner, queue: string, topic: s
       await provisioner.append({ type: 'topic', name: topic }, { [RETENTION_GROUPS_CONFIG]: queue });
     return true;
   } catch (error) {
-    if (isUnsupported(error)) warn(queue, topic, error, retentionGroupsOf(value));
+    if (isUnsupported(error)) warn(provisioner, queue, topic, error, retentionGroupsOf(value));
     else if (isDenied(error)) {
       const warned = warnUnlessKept(provisioner, queue, topic, error);
       // Adding a job must not wait for all brokers. A process that only binds would end before the warning.
@@ -125,21 +125,27 @@ export async function keepJobs(provisioner: Provisioner, queue: string, topic: s
 
 /** This request needs no permission beyond that to add or process jobs. */
 async function warnUnlessKept(
-  { admin }: Provisioner,
+  provisioner: Provisioner,
   queue: string,
   topic: string,
   cause: unknown,
 ): Promise<void> {
   // If it fails, so do the requests for jobs, which report the reason.
-  const described = await admin.describeReplicas([topic]).catch(() => undefined);
+  const described = await provisioner.admin.describeReplicas([topic]).catch(() => undefined);
   const replica = described?.replicas.find(({ error }) => error === undefined);
   const groups = replica?.retentionGroups.map(({ groupId }) => groupId);
-  if (groups?.includes(queue) === false) warn(queue, topic, cause, groups);
+  if (groups?.includes(queue) === false) warn(provisioner, queue, topic, cause, groups);
 }
 
 /** `others`: the groups that the topic has, which the suggested command must keep. */
-function warn(queue: string, topic: string, cause: unknown, others: readonly string[]): void {
+function warn(
+  { admin }: Provisioner,
+  queue: string,
+  topic: string,
+  cause: unknown,
+  others: readonly string[],
+): void {
   const remedy = `tidemark topic alter ${topic} --set ${RETENTION_GROUPS_CONFIG}=${[...others, queue].join()}`;
-  const text = `retention can delete unfinished jobs of the queue ${queue} until an operator runs: ${remedy} (${(cause as Error).message})`;
+  const text = `retention can delete unfinished jobs of the queue ${queue} until an operator runs: ${withNamespaceFlag(admin.namespaces.current, remedy)} (${(cause as Error).message})`;
   process.emitWarning(text, 'TidemarkWarning');
 }

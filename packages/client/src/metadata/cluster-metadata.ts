@@ -3,7 +3,7 @@
 // client also watches one broker for changes and polls the others. Brokers that recently failed to respond are queried last. A partition
 // never returns to an older leader epoch (KIP-320).
 import { backoffMs, type BackoffRange } from '@tidemark/async';
-import { partitionName, TidemarkError, type Clock, type Timer } from '@tidemark/core';
+import { type Clock, partitionName, TidemarkError, type Timer, withNamespaceFlag } from '@tidemark/core';
 import { clusterService, errorFromDetail, type RequestOf, type ResponseOf } from '@tidemark/grpc';
 import { SLOW_RESPONSE_MS, type Connections } from '../connection/connections.ts';
 import { BrokerAddresses } from './broker-addresses.ts';
@@ -517,7 +517,8 @@ export class ClusterMetadata {
     }
     const error = this.#topics.error(name);
     if (error?.error === 'UNKNOWN_TOPIC_OR_PARTITION') {
-      const text = `topic "${name}" does not exist (waited ${waitedMs} ms); create it with: tidemark topic create ${name}`;
+      const command = withNamespaceFlag(this.#options.connections.namespace, `tidemark topic create ${name}`);
+      const text = `topic "${name}" does not exist (waited ${waitedMs} ms); create it with: ${command}`;
       return new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION', text, { cause: error });
     }
     const cause = error ?? this.#lastError;

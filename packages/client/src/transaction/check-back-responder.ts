@@ -4,7 +4,7 @@
 //
 // Contract: an answer that comes too late is reported and has no effect, because the coordinator accepts only the first decision.
 import { backoffMs, sleep, unlessAborted } from '@tidemark/async';
-import { TidemarkError } from '@tidemark/core';
+import { TidemarkError, withNamespaceFlag } from '@tidemark/core';
 import { throwFromDetail, transactionService } from '@tidemark/grpc';
 import { callAllBrokers } from '../admin/call-all-brokers.ts';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
@@ -64,7 +64,8 @@ export class CheckBackResponder {
         ? `Pass onPreparedTransaction to the producer, or run \`tidemark transaction commit ${transactionalId}\` or \`abort\``
         : 'onPreparedTransaction does not know its outcome yet. Try again later';
     const text = `an earlier producer with transactional.id "${transactionalId}" has left the prepared transaction ${token}. ${next}`;
-    throw new TidemarkError('INVALID_TXN_STATE', text);
+    const { namespace } = this.#options.wiring.connections;
+    throw new TidemarkError('INVALID_TXN_STATE', withNamespaceFlag(namespace, text));
   }
 
   close(): void {

@@ -1,6 +1,7 @@
 // Implements `tidemark group seek`, `skip` and `clone`: changes a group's committed offsets, or where a share group continues. `seek` shows the
 // changes and applies them only with --execute.
 import type { Admin, PartitionOutcome } from '@tidemark/client';
+import { withNamespaceFlag } from '@tidemark/core';
 import {
   applyOffsetReset,
   formatPartition,
@@ -84,7 +85,10 @@ function report(
   const failed = outcomes.filter(({ error }) => error !== undefined);
   for (const each of failed) context.io.stderr.write(`${formatPartition(each)}: ${each.error!.message}\n`);
   context.io.stderr.write(
-    `${outcomes.length - failed.length} of ${outcomes.length} partitions of ${groupId} were set; see \`tidemark group describe ${groupId}\`\n`,
+    withNamespaceFlag(
+      context.cluster.namespace,
+      `${outcomes.length - failed.length} of ${outcomes.length} partitions of ${groupId} were set; see \`tidemark group describe ${groupId}\`\n`,
+    ),
   );
   return failed.length === 0 ? undefined : exitCodes.failure;
 }

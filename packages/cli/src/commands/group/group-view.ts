@@ -1,5 +1,6 @@
 // Formats groups, their partitions and recent rebalances as text. Pure functions.
 import type { GroupListing, GroupMemberInfo, TopicPartition } from '@tidemark/client';
+import { withNamespaceFlag } from '@tidemark/core';
 import {
   diagnoseGroup,
   formatPartitions,
@@ -120,9 +121,10 @@ export interface GroupExplanation extends GroupDiagnosis {
   readonly next: readonly string[];
 }
 
-export function explainGroup(group: GroupStatus): GroupExplanation {
+export function explainGroup(group: GroupStatus, namespace?: string): GroupExplanation {
   const diagnosis = diagnoseGroup(group);
-  return { ...diagnosis, next: nextSteps(group, diagnosis.awaited, diagnosis.members) };
+  const steps = nextSteps(group, diagnosis.awaited, diagnosis.members);
+  return { ...diagnosis, next: steps.map((step) => withNamespaceFlag(namespace, step)) };
 }
 
 /** The coordinator cannot distinguish a busy member from one whose process was killed until the session ends. */

@@ -88,7 +88,7 @@ export async function explainGroupCommand(
   [groupId]: readonly string[],
 ): Promise<undefined> {
   const group = await withAdmin(context.cluster, (admin) => fetchGroupStatus(admin, groupId!));
-  const explanation = explainGroup(group);
+  const explanation = explainGroup(group, context.cluster.namespace);
   await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', explanation, () =>

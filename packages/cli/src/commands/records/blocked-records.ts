@@ -1,7 +1,7 @@
 // With `isolation.level=read_committed`, `tidemark consume -e` stops at the last stable offset. Reports which records were not read for this
 // reason, so that the output is not mistaken for the whole topic.
 import type { TopicPartition } from '@tidemark/client';
-import type { IsolationLevel } from '@tidemark/core';
+import { type IsolationLevel, withNamespaceFlag } from '@tidemark/core';
 import { findUnstablePartitions, type UnstablePartition } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import type { ClusterSettings, CommandContext } from '../../command-context.ts';
@@ -22,10 +22,13 @@ export async function blockedRecords(
   return withAdmin(cluster, (admin) => findUnstablePartitions(admin, partitions));
 }
 
-export function reportBlockedRecords({ io }: CommandContext, blocked: readonly UnstablePartition[]): void {
+export function reportBlockedRecords(
+  { cluster, io }: CommandContext,
+  blocked: readonly UnstablePartition[],
+): void {
   if (blocked.length === 0) return;
   for (const text of describeBlockingTransactions(blocked, Date.now()))
     io.stderr.write(`not read: ${text}\n`);
   for (const { text, command } of suggestTransactionFixes(blocked))
-    io.stderr.write(`next:  ${text}: ${command}\n`);
+    io.stderr.write(`next:  ${text}: ${withNamespaceFlag(cluster.namespace, command)}\n`);
 }

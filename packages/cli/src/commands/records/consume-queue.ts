@@ -1,6 +1,6 @@
 // Implements `tidemark consume -q GROUP`, which takes records as a member of a share group. A record is acknowledged when it was written to stdout.
 import { QueueConsumer, type Job } from '@tidemark/client';
-import { TidemarkError } from '@tidemark/core';
+import { TidemarkError, withNamespaceFlag } from '@tidemark/core';
 import { clientOptions, requireTopic, withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
@@ -106,6 +106,9 @@ async function warnOfNewGroup(context: CommandContext, groupId: string): Promise
   });
   if (!isLatest) return;
   context.io.stderr.write(
-    `share group ${groupId} is new, so it gets only new records; to get the existing ones, stop its workers, then: tidemark group seek ${groupId} --to start --execute\n`,
+    withNamespaceFlag(
+      context.cluster.namespace,
+      `share group ${groupId} is new, so it gets only new records; to get the existing ones, stop its workers, then: tidemark group seek ${groupId} --to start --execute\n`,
+    ),
   );
 }
