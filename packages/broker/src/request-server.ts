@@ -107,7 +107,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     listenerKind: 'CLIENT',
   };
   if (broker === undefined) return shared;
-  broker.internalProducer.usePolicy({ ...ownerPolicy(shared), storage: broker.namespaces.storage });
+  broker.internalProducer.usePolicy({ ...ownerPolicy(shared), storage: broker.namespaces.limiter });
   return { ...shared, ...broker, codecs, fetchReaders: new FetchReaders(clock) };
 }
 

@@ -407,7 +407,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
   list(): { readonly ok: true; readonly groups: readonly GroupSummary[] } | Failure {
     const error = this.#notServing();
     if (error !== undefined) return error;
-    const groups = this.#groupIds().map((groupId) => {
+    const groups = this.groupIds().map((groupId) => {
       const offsetCount = this.#offsets.committed(groupId).size;
       const consumers = this.#consumers.find(groupId)?.state;
       if (consumers !== undefined) return { ...listedConsumerGroup(consumers), offsetCount };
@@ -423,7 +423,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
   expireOffsets(time: ShardTime, maxRecords = this.#settings.maxRecordsPerWrite): GroupOutput {
     const context = this.#context(time);
     if (this.#serving !== 'active' || time.nowMs < this.#expiresFromMs) return this.#output(context);
-    for (const groupId of this.#groupIds()) {
+    for (const groupId of this.groupIds()) {
       const left = maxRecords - context.records.length;
       if (left <= 0) break;
       const consumers = this.#consumers.find(groupId)?.state;
@@ -520,7 +520,7 @@ export class GroupShard implements Shard<GroupShardTypes> {
     this.#expiresFromMs = nowMs + 2 * refreshIntervalMs(this.#settings);
   }
 
-  #groupIds(): readonly GroupId[] {
+  groupIds(): readonly GroupId[] {
     const withOffsets = this.#offsets.latestOwners() as Iterable<GroupId>;
     return [...new Set([...this.#classic.groupIds(), ...withOffsets, ...this.#consumers.groupIds()])];
   }

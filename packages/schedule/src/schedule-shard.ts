@@ -211,6 +211,12 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
     };
   }
 
+  /** The size of the waiting and recurring records. */
+  sizeBytes(destination: Destination): number {
+    const { waiting, recurring } = this.#state.of(destination);
+    return recurring.list().reduce((sum, { sizeBytes }) => sum + sizeBytes, waiting.sizeBytes);
+  }
+
   /** The records that have left `list`, and whose delivery is not confirmed yet. */
   delivering(destination: TopicIdPartition): readonly WaitingRecord[] {
     const { progress, delivering } = this.#state.of(destination);

@@ -34,6 +34,7 @@ export class WaitingRecords {
   readonly #sizeByOwner = new Map<string, number>();
   #slotCount = 0;
   #size = 0;
+  #sizeBytes = 0;
   /**
    * The last slots by offset, from the first one that is out of order. In those before it, the offsets increase. A record is out of order if it was
    * rescheduled and `__schedules` is compacted, after an unclean election of the topic, or when its removal was undone.
@@ -47,6 +48,10 @@ export class WaitingRecords {
 
   get size(): number {
     return this.#size;
+  }
+
+  get sizeBytes(): number {
+    return this.#sizeBytes;
   }
 
   /** By principal. Records without an owner are left out. */
@@ -121,8 +126,9 @@ export class WaitingRecords {
     if (this.#slotCount - this.#size >= Math.max(MIN_REMOVED, this.#size)) this.#rebuild();
   }
 
-  #count({ owner }: WaitingRecord, change: 1 | -1): void {
+  #count({ owner, sizeBytes }: WaitingRecord, change: 1 | -1): void {
     this.#size += change;
+    this.#sizeBytes += change * sizeBytes;
     if (owner === undefined) return;
     const size = (this.#sizeByOwner.get(owner) ?? 0) + change;
     if (size === 0) this.#sizeByOwner.delete(owner);

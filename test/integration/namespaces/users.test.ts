@@ -160,6 +160,21 @@ describe('users of namespaces, without ACLs', function () {
     expect(await assigned()).to.deep.equal(['narrow.a']);
   });
 
+  it('cannot exceed their limit on groups with a burst of commits', async () => {
+    await broker.create('burst');
+    await operatorCli('namespace alter burst --max-groups 3');
+    await broker.operator.createTopic({ name: 'burst.a' });
+    const user = await broker.secured.as('burst');
+    const offsets = [{ topic: 'burst.a', partition: 0, offset: 0 }];
+    const commit = async (at: number) =>
+      (await user.call(groupService.CommitOffsets, { groupId: `burst.${at}`, generationId: -1, offsets }))
+        .error === null;
+    await user.call(groupService.FindCoordinator, { groupIds: ['burst.0'] });
+    await until(async () => (await commit(0)) && commit(1), 10_000);
+    const accepted = await Promise.all(Array.from({ length: 20 }, (_, at) => commit(at)));
+    expect(accepted.filter(Boolean)).to.have.length(3);
+  });
+
   it('share a classic group with clients that use full names', async () => {
     const options = await broker.create('mixed');
     await broker.operator.createTopic({ name: 'mixed.a', partitions: 2 });

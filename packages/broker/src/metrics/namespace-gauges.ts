@@ -7,12 +7,12 @@ export function addNamespaceGauges(add: AddGauge, context: NodeContext): void {
   const { metadata, namespaces } = context;
   add(
     'tidemark_namespace_storage_bytes',
-    'Size of the partitions of a namespace that this broker leads.',
+    'Size of the partitions of a namespace that this broker leads, and of the scheduled records that it coordinates.',
     ['name'],
     () =>
-      namespaces.storage
-        .ledSizes()
-        .map(({ namespace, bytes }) => ({ labels: { name: namespace }, value: bytes })),
+      namespaces.limiter
+        .localUsage()
+        .map(({ namespace, storageBytes }) => ({ labels: { name: namespace }, value: storageBytes })),
   );
   add(
     'tidemark_namespace_storage_limit_bytes',

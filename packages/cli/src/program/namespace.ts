@@ -14,6 +14,8 @@ const load = () => import('../commands/namespace/namespace.ts');
 const LIMITS = [
   ['--max-partitions', 'count', 'limit for the partitions of all topics'],
   ['--max-storage', 'size', 'limit for the size of all topics, without replication, e.g. 10GiB'],
+  ['--max-groups', 'count', 'limit for the groups, including those of queues'],
+  ['--max-transactional-ids', 'count', 'limit for the transactional IDs'],
   ['--producer-byte-rate', 'size', 'limit for the bytes written to each broker per second'],
   ['--consumer-byte-rate', 'size', 'limit for the bytes read from each broker per second'],
   ['--max-connections', 'count', 'limit for the connections to each broker'],

@@ -17,8 +17,12 @@ import type { AnyBroker } from './any-broker.ts';
 export interface NamespaceLimits<Value = number> {
   /** Of all topics together. */
   readonly maxPartitions?: Value | undefined;
-  /** Counts one replica of each partition. Above it, writes fail with POLICY_VIOLATION. */
+  /** Counts one replica of each partition, and scheduled records. Above it, writes fail with POLICY_VIOLATION. */
   readonly maxStorageBytes?: Value | undefined;
+  /** Of all types, also without members. Further groups fail with POLICY_VIOLATION. */
+  readonly maxGroups?: Value | undefined;
+  /** An ID counts until `transactional.id.expiration.ms` after its last use. Further IDs fail with POLICY_VIOLATION. */
+  readonly maxTransactionalIds?: Value | undefined;
   /** Bytes per second that all users together may write to each broker. */
   readonly producerByteRate?: Value | undefined;
   /** Bytes per second that all users together may read from each broker. */
@@ -69,6 +73,8 @@ export interface NamespaceDescription {
 const LIMITS = {
   maxPartitions: true,
   maxStorageBytes: true,
+  maxGroups: true,
+  maxTransactionalIds: true,
   producerByteRate: true,
   consumerByteRate: true,
   maxConnections: true,

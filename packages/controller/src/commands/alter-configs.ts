@@ -36,6 +36,7 @@ import { applyRecords } from '../image/image-builder.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
+import { ConfiguredGroupQuota } from '../namespaces/configured-group-quota.ts';
 import { checkReferences } from '../namespaces/namespace-rules.ts';
 import { changePartition } from '../partitions/partition-change.ts';
 import { topicsOf } from '../partitions/partition-reconciliation.ts';
@@ -111,6 +112,7 @@ export const alterConfigs = defineCommand({
       else known.push(edit);
     }
     const unroutable = new UnroutableTopicChanges(image);
+    const groupQuota = new ConfiguredGroupQuota(image);
     const results = resources.map(({ resource, changes }): CodecValue<typeof resourceResult> => {
       if (times.get(keyOf(resource))! > 1) {
         const message = `The request contains ${resource.type} ${resource.name} more than once.`;
@@ -139,6 +141,9 @@ export const alterConfigs = defineCommand({
         resource.type === 'topic' ? all.find(({ name }) => name === UNROUTABLE_TOPIC_CONFIG) : undefined;
       const invalid = named && unroutable.set(resource.name, named.value);
       if (invalid !== undefined) return { ...invalid, resource };
+      const overQuota =
+        resource.type === 'group' && altered.records.length > 0 ? groupQuota.admit(resource.name) : undefined;
+      if (overQuota !== undefined) return { ...overQuota, resource };
       records.push(...altered.records, ...owners);
       return { ok: true, resource };
     });

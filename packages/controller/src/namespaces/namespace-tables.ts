@@ -7,6 +7,8 @@ export const limitFields = (value: FieldCodec<number>) => ({
   maxPartitions: optional(value),
   /** One replica of each partition counts. */
   maxStorageBytes: optional(value),
+  maxGroups: optional(value),
+  maxTransactionalIds: optional(value),
   /** This and the following limits apply to each broker. */
   producerByteRate: optional(value),
   consumerByteRate: optional(value),

@@ -1,6 +1,6 @@
 // What a coordinator needs from its broker, and its limits.
 
-import type { Clock } from '@tidemark/core';
+import type { Clock, Failure } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import type { Partition, LeadingReplica } from '@tidemark/replica';
 
@@ -48,3 +48,6 @@ export const defaultCoordinatorLimits: CoordinatorLimits = {
   appendLingerMs: 5,
   retryMs: 1_000,
 };
+
+/** Returns an error if the key, such as a group ID, is new and must not be created. */
+export type KeyAdmission = (key: string, isNew: () => boolean) => Failure | undefined;

@@ -28,7 +28,7 @@ import {
 } from '@tidemark/group';
 import type { LeadershipListener, TransactionMarker } from '@tidemark/replica';
 import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
-import type { CoordinatorOptions } from '../coordinator/coordinator-options.ts';
+import type { CoordinatorOptions, KeyAdmission } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
 import { immediateResponse, type PendingResponse } from '../coordinator/pending-requests.ts';
 import { GroupPartition } from './group-partition.ts';
@@ -78,6 +78,7 @@ export class GroupCoordinator {
   readonly #options: GroupCoordinatorOptions;
   readonly #coordinator: Coordinator<GroupShardTypes, GroupPartition>;
   #shareStates: ShareStatePort | undefined;
+  #admit: KeyAdmission | undefined;
   #stopListening: (() => void) | undefined;
   #expiry: PeriodicTask | undefined;
 
@@ -105,6 +106,11 @@ export class GroupCoordinator {
     this.#shareStates = states;
   }
 
+  /** Until this is called, the number of groups is not limited. */
+  useAdmission(admit: KeyAdmission): void {
+    this.#admit = admit;
+  }
+
   async #initializeShare(partition: UninitializedPartition): Promise<Failure | undefined> {
     const start = (await this.#options.shareOffsets?.start(partition)) ?? START;
     if (isFailure(start)) return start;
@@ -129,7 +135,8 @@ export class GroupCoordinator {
   /** Sends a request to the group's coordinator, if it is this broker. */
   send<T extends GroupReply['type']>(request: RequestOf<T>): PendingGroupResponse<T> {
     const requested = request as unknown as WithoutRequestId<GroupRequest>;
-    const found = this.#coordinator.find(requested.groupId);
+    const { groupId } = requested;
+    const found = mayCreateGroup(requested) ? this.#findAdmitted(groupId) : this.#coordinator.find(groupId);
     return (isFailure(found) ? immediateResponse(found) : found.send(requested)) as PendingGroupResponse<T>;
   }
 
@@ -205,7 +212,7 @@ export class GroupCoordinator {
     groupId: GroupId,
     partitions: readonly ShareReset[],
   ): ReturnType<GroupPartition['resetShares']> {
-    const found = this.#coordinator.find(groupId);
+    const found = this.#findAdmitted(groupId);
     return isFailure(found) ? found : found.resetShares(groupId, partitions);
   }
 
@@ -234,6 +241,11 @@ export class GroupCoordinator {
     const listed = this.#coordinator.partitions.map((served) => served.list());
     const groups = listed.flatMap((each) => (each.ok ? each.groups : []));
     return { groups, failure: listed.find(isFailure) };
+  }
+
+  /** As far as they are loaded. Cheaper than `list`. */
+  groupIds(): readonly GroupId[] {
+    return this.#coordinator.partitions.flatMap((served) => served.groupIds());
   }
 
   /** Lists the groups of one `__consumer_offsets` partition at a time, so that the caller can yield in between. */
@@ -265,6 +277,12 @@ export class GroupCoordinator {
     await this.#expiry?.close();
   }
 
+  /** The partition of a group that exists or may be created. */
+  #findAdmitted(groupId: GroupId): GroupPartition | Failure {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? found : (this.#admit?.(groupId, () => found.lacks(groupId)) ?? found);
+  }
+
   #imageChanged(image: MetadataImage, previous: MetadataImage): void {
     // Checks only changed topics. Topics change with every ISR change.
     const names = new Set<string>();
@@ -279,6 +297,11 @@ export class GroupCoordinator {
       if (havePermissionsChanged(image.access, previous.access)) served.aclsChanged();
     }
   }
+}
+
+function mayCreateGroup(request: WithoutRequestId<GroupRequest>): boolean {
+  if (request.type === 'consumerHeartbeat') return request.memberEpoch === 0;
+  return request.type === 'join' || request.type === 'commitOffsets' || request.type === 'changeShares';
 }
 
 /** RFC 9562, version 4. */

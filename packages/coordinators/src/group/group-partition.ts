@@ -148,6 +148,18 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     return this.rejection() ?? this.#shard.list();
   }
 
+  groupIds(): readonly GroupId[] {
+    return this.#shard.groupIds();
+  }
+
+  /** True if the group is known not to exist. False while the partition is loading. */
+  lacks(groupId: GroupId): boolean {
+    // Most requests end here, without the cost of a description.
+    if (this.#shard.offsetCount(groupId) > 0 || this.#shard.shareEpoch(groupId) > 0) return false;
+    const described = this.describe(groupId);
+    return !described.ok && described.error === 'GROUP_ID_NOT_FOUND';
+  }
+
   /** See `MarkerEpochs.latest`. */
   latestMarker(producerId: ProducerId): TransactionMarker | undefined {
     return this.#markerEpochs.latest(producerId);

@@ -1,2 +1,2 @@
 export { NamespaceContents } from './namespace-contents.ts';
-export { NamespaceStorage } from './namespace-storage.ts';
+export { NamespaceLimiter } from './namespace-limiter.ts';

@@ -12,6 +12,7 @@ import {
   partitionName,
   type ProducerId,
   SCHEDULES_TOPIC,
+  type TopicId,
   type TopicIdPartition,
 } from '@tidemark/core';
 import { checkExpiration, jobHeaders } from '@tidemark/record';
@@ -119,6 +120,13 @@ export class ScheduleCoordinator {
       }
     }
     return counts;
+  }
+
+  /** The size of the records that wait in the partitions of this broker, for each destination. */
+  sizes(): readonly { readonly topicId: TopicId; readonly sizeBytes: number }[] {
+    return this.#shards.flatMap((shard) =>
+      shard.destinations.map((each) => ({ topicId: each.topicId, sizeBytes: shard.sizeBytes(each) })),
+    );
   }
 
   /** For how long the oldest record has been due, in ms. */

@@ -15,7 +15,7 @@ import type {
   TransactionShardTypes,
 } from '@tidemark/transaction';
 import type { WithoutRequestId } from '../coordinator/coordinated-partition.ts';
-import type { CoordinatorOptions } from '../coordinator/coordinator-options.ts';
+import type { CoordinatorOptions, KeyAdmission } from '../coordinator/coordinator-options.ts';
 import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.ts';
 import { immediateResponse, type PendingResponse } from '../coordinator/pending-requests.ts';
 import { CoordinatedTransactions, type CoordinatedTransactionsOptions } from './coordinated-transactions.ts';
@@ -40,6 +40,7 @@ export class TransactionCoordinator {
   readonly #options: TransactionCoordinatorOptions;
   readonly #coordinator: Coordinator<TransactionShardTypes, CoordinatedTransactions>;
   #expiry: PeriodicTask | undefined;
+  #admit: KeyAdmission | undefined;
   #abandonedCount = 0;
 
   constructor(options: TransactionCoordinatorOptions) {
@@ -59,6 +60,11 @@ export class TransactionCoordinator {
     });
   }
 
+  /** Until this is called, the number of transactional IDs is not limited. */
+  useAdmission(admit: KeyAdmission): void {
+    this.#admit = admit;
+  }
+
   /** Call this before the replica manager opens its partitions. */
   follow(source: { followLeaderships(listener: LeadershipListener): () => void }): void {
     const { clock, expirationCheckMs, onError } = this.#options;
@@ -76,7 +82,7 @@ export class TransactionCoordinator {
   /** Sends a request to the coordinator of the transactional ID, if it is this broker. */
   send<T extends Type>(request: RequestOf<T>): PendingResponse<TransactionResponseOf<T>> {
     const requested = request as unknown as WithoutRequestId<TransactionRequest>;
-    const found = this.#coordinator.find(requested.transactionalId);
+    const found = this.#checkAdmission(requested) ?? this.#coordinator.find(requested.transactionalId);
     return (isFailure(found) ? immediateResponse(found) : found.send(requested)) as PendingResponse<
       TransactionResponseOf<T>
     >;
@@ -133,5 +139,13 @@ export class TransactionCoordinator {
   async close(): Promise<void> {
     this.#coordinator.close();
     await this.#expiry?.close();
+  }
+
+  #checkAdmission({ type, transactionalId }: WithoutRequestId<TransactionRequest>): Failure | undefined {
+    if (type !== 'initProducerId') return undefined;
+    return this.#admit?.(transactionalId, () => {
+      const described = this.describe(transactionalId);
+      return !described.ok && described.error === 'TRANSACTIONAL_ID_NOT_FOUND';
+    });
   }
 }

@@ -3010,11 +3010,15 @@ export interface NamespaceLimits {
   'producerByteRate'?: (number);
   'consumerByteRate'?: (number);
   'maxConnections'?: (number);
+  'maxGroups'?: (number);
+  'maxTransactionalIds'?: (number);
   '_maxPartitions'?: "maxPartitions";
   '_maxStorageBytes'?: "maxStorageBytes";
   '_producerByteRate'?: "producerByteRate";
   '_consumerByteRate'?: "consumerByteRate";
   '_maxConnections'?: "maxConnections";
+  '_maxGroups'?: "maxGroups";
+  '_maxTransactionalIds'?: "maxTransactionalIds";
 }
 
 export interface NamespaceLimitsOutput {
@@ -3023,11 +3027,15 @@ export interface NamespaceLimitsOutput {
   'producerByteRate'?: (number);
   'consumerByteRate'?: (number);
   'maxConnections'?: (number);
+  'maxGroups'?: (number);
+  'maxTransactionalIds'?: (number);
   '_maxPartitions'?: "maxPartitions";
   '_maxStorageBytes'?: "maxStorageBytes";
   '_producerByteRate'?: "producerByteRate";
   '_consumerByteRate'?: "consumerByteRate";
   '_maxConnections'?: "maxConnections";
+  '_maxGroups'?: "maxGroups";
+  '_maxTransactionalIds'?: "maxTransactionalIds";
 }
 
 export interface NewPartitions {

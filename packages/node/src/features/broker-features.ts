@@ -35,9 +35,9 @@ export function featureSettings(config: BrokerConfig) {
 export function openFeatures(context: FeatureContext, settings: FeatureSettings): Feature<FeatureServices> {
   const groups = openGroups(context, settings.groups);
   const transactions = openTransactions(context, settings.transactions, groups.services);
-  const namespaces = openNamespaces(context, groups.services, transactions.services);
   const shares = openShareGroups(context, settings.shares, groups.services);
   const schedules = openSchedules(context, settings.schedules);
+  const namespaces = openNamespaces(context, groups.services, transactions.services, schedules.services);
   const jobs = openJobs(context, settings.shares, shares.services, schedules.services);
   return {
     services: {

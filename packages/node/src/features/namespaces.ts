@@ -1,33 +1,37 @@
-// Namespaces: their storage limit, and their groups and transactional IDs. The authorizer in `api` keeps their users apart.
-import { NamespaceContents, NamespaceStorage } from '@tidemark/coordinators';
+// Namespaces: their limits, and the deletion of their groups and transactional IDs. The authorizer in `api` keeps their users apart.
+import { NamespaceContents, NamespaceLimiter } from '@tidemark/coordinators';
 import type { Feature, FeatureContext } from './feature.ts';
 import type { GroupServices } from './groups.ts';
+import type { ScheduleServices } from './schedules.ts';
 import type { TransactionServices } from './transactions.ts';
 
 export interface NamespaceServices {
-  readonly namespaces: { readonly storage: NamespaceStorage; readonly contents: NamespaceContents };
+  readonly namespaces: { readonly limiter: NamespaceLimiter; readonly contents: NamespaceContents };
 }
 
 export function openNamespaces(
   { calls, metadata, onError, replicas }: FeatureContext,
   { groups }: GroupServices,
   { transactions }: TransactionServices,
+  { scheduleCoordinator: schedules }: ScheduleServices,
 ): Feature<NamespaceServices> {
-  const storage = new NamespaceStorage({ ...calls, replicas, onError });
+  const limiter = new NamespaceLimiter({ ...calls, replicas, groups, transactions, schedules, onError });
   const contents = new NamespaceContents({ ...calls, groups, transactions });
   const startIfUsed = (): void => {
     if (metadata.image.access.namespaces.size === 0) return;
-    storage.start();
-    replicas.useStorageLimit(storage);
+    limiter.start();
+    replicas.useStorageLimit(limiter);
+    groups.useAdmission((groupId, isNew) => limiter.admit('groups', groupId, isNew));
+    transactions.useAdmission((id, isNew) => limiter.admit('transactionalIds', id, isNew));
   };
   startIfUsed();
   const stopListening = metadata.onImage(startIfUsed);
   return {
-    services: { namespaces: { storage, contents } },
+    services: { namespaces: { limiter, contents } },
     close: () => {
       stopListening();
       contents.close();
-      return storage.close();
+      return limiter.close();
     },
   };
 }

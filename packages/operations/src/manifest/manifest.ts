@@ -56,6 +56,8 @@ export const MAX_MANIFEST_BYTES = 16 * 1024 * 1024;
 const LIMITS: readonly (keyof NamespaceLimits)[] = [
   'maxPartitions',
   'maxStorageBytes',
+  'maxGroups',
+  'maxTransactionalIds',
   'producerByteRate',
   'consumerByteRate',
   'maxConnections',

@@ -54,7 +54,7 @@ export const requestKinds = {
   brokerBarrier: 70,
   sharePermits: 71,
   sharePermitReports: 72,
-  namespaceStorage: 73,
+  namespaceUsage: 73,
   namespaceContents: 74,
 } as const;
 

@@ -34,7 +34,7 @@ export interface OwnerPolicy {
   authorize(owner: Owner, operation: 'read' | 'write', topic: TopicName): Failure | undefined;
   /** Returns undefined unless the header names a topic for replies that the owner may not use. */
   authorizeHeader(owner: Owner, header: RecordHeader): Failure | undefined;
-  /** Applies to new records. Copies are exempt, because retention may wait for a dead letter before it frees space. */
+  /** Copies may use its reserve, because retention may wait for a dead letter before it frees space. */
   readonly storage?: StorageLimit | undefined;
   /** The time until `producer_byte_rate` allows the next write, in ms. */
   throttleMs(owner: Owner): number;
@@ -112,7 +112,8 @@ export class InternalProducer {
       return retriable(failure('BROKER_NOT_AVAILABLE', 'this broker is still starting'));
     const denied =
       policy.authorize(owner, 'write', topic) ??
-      (source === undefined ? policy.storage?.check(topic) : policy.authorize(owner, 'read', source));
+      (source === undefined ? undefined : policy.authorize(owner, 'read', source)) ??
+      policy.storage?.checkStorage(topic, { usesReserve: source !== undefined });
     if (denied !== undefined) return { type: 'rejected', scope: 'destination', error: denied };
     const throttleMs = policy.throttleMs(owner);
     return throttleMs > 0 ? { type: 'throttled', throttleMs } : undefined;

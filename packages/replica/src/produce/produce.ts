@@ -233,9 +233,9 @@ export class ProducePath {
     const valid =
       validated ?? this.validate(partition.settings, bytes, nowMs, addedBytes, production.headerRule);
     if (!valid.ok) return reject(valid);
-    const readOnly =
+    const unwritable =
       checkWritable(partition, valid.batches) ?? checkStorage(this.storageLimit, partition, valid.batches);
-    if (readOnly !== undefined) return reject(readOnly);
+    if (unwritable !== undefined) return reject(unwritable);
     const sent = { bytes, batches: valid.batches };
     if (mayWait && jobs === undefined && this.jobAdmission?.isNeeded(partition, valid.batches) === true) {
       return this.jobAdmission

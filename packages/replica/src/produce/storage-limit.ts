@@ -4,8 +4,8 @@ import type { ValidatedBatch } from '@tidemark/record';
 import type { Partition } from '../partition.ts';
 
 export interface StorageLimit {
-  /** Returns an error if the topic must not grow. */
-  check(topic: string): Failure | undefined;
+  /** Returns an error if the topic must not grow. A reserve above the limit is for writes without which consumers could not free space. */
+  checkStorage(topic: string, options?: { readonly usesReserve: boolean }): Failure | undefined;
 }
 
 /** A retry of stored batches passes, because an error would tell the producer that they are not stored. */
@@ -14,6 +14,6 @@ export function checkStorage(
   { topic, log }: Partition,
   batches: readonly ValidatedBatch[],
 ): Failure | undefined {
-  const full = limit?.check(topic);
+  const full = limit?.checkStorage(topic);
   return full === undefined || batches.every((batch) => log.producers.isDuplicate(batch)) ? undefined : full;
 }

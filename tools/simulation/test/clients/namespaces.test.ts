@@ -1,6 +1,6 @@
 // Namespaces on three brokers: the client's option, defaults, limits, and a deletion that is interrupted.
 import { expect } from 'chai';
-import { Admin, connect, type NewNamespace, Producer, UnrecoverableError } from '@tidemark/client';
+import { Admin, connect, Consumer, type NewNamespace, Producer, UnrecoverableError } from '@tidemark/client';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
 async function createShop(fixture: ClientFixture, settings: NewNamespace = {}) {
@@ -153,6 +153,73 @@ describe('a namespace', () => {
       void failureOf(queue.add(2));
       await fixture.pause(2_000);
       expect(await queue.counts()).to.include({ waiting: 1 });
+    }));
+
+  it('limits new groups and transactional IDs, while existing ones keep working after a restart', () =>
+    ClientFixture.run(async (fixture) => {
+      const { admin, options } = await createShop(fixture, {
+        limits: { maxGroups: 1, maxTransactionalIds: 1 },
+      });
+      await admin.createTopic({ name: 'a', partitions: 1 });
+      const write = (id: string) =>
+        failureOf(
+          new Producer({ ...options, config: { 'transactional.id': id } }).transaction((transaction) =>
+            transaction.send({ topic: 'a', value: 'x' }),
+          ),
+        );
+      const read = (groupId: string, protocol: 'classic' | 'consumer' = 'consumer') => {
+        const config = { 'group.protocol': protocol, 'auto.offset.reset': 'earliest' } as const;
+        const consumer = new Consumer({ ...options, groupId, config });
+        consumer.subscribe(['a']);
+        return failureOf(consumer.poll({ timeoutMs: 20_000 }).finally(() => consumer.close()));
+      };
+      expect([await write('one'), await read('one')]).to.deep.equal(['no error', 'no error']);
+      await fixture.restartBrokers();
+      expect([await write('one'), await read('one')]).to.deep.equal(['no error', 'no error']);
+      await fixture.pause(3_500);
+      expect(await write('two')).to.include('has 1 transactional IDs and a limit of 1');
+      for (const protocol of ['classic', 'consumer'] as const)
+        expect(await read('two', protocol)).to.include('has 1 groups and a limit of 1');
+      await admin.deleteGroups(['one']);
+      await fixture.pause(1_500);
+      expect(await read('two')).to.equal('no error');
+
+      const changes = { 'share.delivery.count.limit': '3' };
+      const altered = await admin.alterConfigs(
+        ['x', 'y'].map((name) => ({ resource: { type: 'group', name }, changes })),
+      );
+      expect(altered.map(({ error }) => error?.error)).to.deep.equal([undefined, 'POLICY_VIOLATION']);
+      await fixture.configureGroup('shop.x', { 'share.delivery.count.limit': '4' });
+    }));
+
+  it('counts scheduled and recurring records as storage', () =>
+    ClientFixture.run(async (fixture) => {
+      const { admin, tidemark } = await createShop(fixture);
+      const queue = tidemark.queue<string>('jobs', { partitions: 1 });
+      const storedBytes = async () => (await admin.namespaces.describe('shop')).storageBytes;
+      await queue.cron('yearly', '0 0 1 1 *', 'x'.repeat(500));
+      expect(await storedBytes()).to.be.within(500, 600);
+      await queue.add('x'.repeat(600), { delay: '3s' });
+      // One copy is in the topic until retention deletes it. The other one moves there when it is due.
+      for (const pauseMs of [1_000, 4_000]) {
+        await fixture.pause(pauseMs);
+        expect(await storedBytes()).to.be.within(1_700, 2_100);
+      }
+    }));
+
+  it('stores dead letters and recurring records only up to twice its limit', () =>
+    ClientFixture.run(async (fixture) => {
+      const { admin, tidemark } = await createShop(fixture);
+      const queue = tidemark.queue<string>('jobs', { partitions: 1 });
+      await queue.add('x'.repeat(300));
+      await admin.namespaces.alter('shop', { limits: { maxStorageBytes: 100 } });
+      await fixture.pause(1_500);
+      expect(await failureOf(queue.cron('yearly', '0 0 1 1 *', 'x'))).to.include('a limit of 100');
+      queue.process(() => Promise.reject(new UnrecoverableError('bad')));
+      await fixture.pause(5_000);
+      expect(await fixture.values('shop.jobs-dead')).to.have.length(0);
+      await admin.namespaces.alter('shop', { limits: { maxStorageBytes: 300 } });
+      await fixture.until(async () => (await fixture.values('shop.jobs-dead')).length === 1);
     }));
 
   it('needs metadata.version 2', () =>

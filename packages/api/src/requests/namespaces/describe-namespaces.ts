@@ -38,10 +38,11 @@ export const describeNamespaces = defineRequest({
     if (error !== undefined) return { error };
     const { image } = context.metadata;
     const found = [...image.access.namespaces.values()]
-      .filter(({ name }) => name === (wanted || name))
+      .filter(({ name }) => wanted === '' || name === wanted)
       .sort((a, b) => (a.name < b.name ? -1 : 1));
     if (wanted !== '' && found.length === 0) return { error: failureDetail(namespaceNotFound(wanted)) };
-    const sizes = found.length === 0 ? undefined : await context.namespaces.storage.measure();
+    const { limiter } = context.namespaces;
+    if (found.length > 0) await limiter.measure();
     const [users, counts] = [usersByNamespace(image), countsByPrefix(image)];
     return {
       namespaces: found.map(({ name, limits, topicDefaults, groupDefaults, isDeleting }) => ({
@@ -52,7 +53,7 @@ export const describeNamespaces = defineRequest({
         groupDefaults: defaultsResponse(groupDefaults),
         deleting: isDeleting,
         ...counts.get(name),
-        storageBytes: sizes?.get(name) ?? 0,
+        storageBytes: limiter.used(name, 'storageBytes'),
         anonymousListeners: own === undefined ? anonymousListeners(context, name) : [],
       })),
       lockedUsers: wanted === '' ? (users.get(null)?.sort() ?? []) : [],
@@ -67,7 +68,9 @@ function usersByNamespace({ access }: MetadataImage): ReadonlyMap<string | null,
   const users = new Map<string | null, string[]>();
   for (const { principal, namespace } of access.namespaceUsers.values()) {
     const user = principal.replace(/^User:/, '');
-    if (users.get(namespace)?.push(user) === undefined) users.set(namespace, [user]);
+    const known = users.get(namespace);
+    if (known === undefined) users.set(namespace, [user]);
+    else known.push(user);
   }
   return users;
 }

@@ -54,6 +54,9 @@ export const putRecurringRecords = defineRequest({
         const payload = encodeScheduleContent(content ?? {});
         const tooLarge = checkScheduledSize(payload);
         if (tooLarge !== undefined) return tooLarge;
+        // Workers repeat this request when they start, also in a full namespace.
+        const full = context.namespaces.limiter.checkStorage(topic, { usesReserve: true });
+        if (full !== undefined) return full;
         const nowMs = context.clock.wallMs();
         const first = CronSchedule.parse(expression, timeZone || 'UTC', nowMs);
         if (!first.ok) return first;

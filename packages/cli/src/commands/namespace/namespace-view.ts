@@ -60,6 +60,8 @@ export function renderNamespace(report: NamespaceReport, wide: boolean): string 
     ['transactional IDs', names(report.transactionalIds) + missing],
     ['partitions', partitions(report)],
     ['storage', storage(report)],
+    ['group limit', limits.maxGroups ?? '-'],
+    ['transactional ID limit', limits.maxTransactionalIds ?? '-'],
     ['write limit', rate(limits.producerByteRate)],
     ['read limit', rate(limits.consumerByteRate)],
     ['connection limit', limits.maxConnections === undefined ? '-' : `${limits.maxConnections} per broker`],

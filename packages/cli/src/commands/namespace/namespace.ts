@@ -16,6 +16,8 @@ interface SettingOptions {
   readonly groupDefault?: readonly string[];
   readonly maxPartitions?: Limit;
   readonly maxStorage?: Limit;
+  readonly maxGroups?: Limit;
+  readonly maxTransactionalIds?: Limit;
   readonly producerByteRate?: Limit;
   readonly consumerByteRate?: Limit;
   readonly maxConnections?: Limit;
@@ -29,6 +31,8 @@ function settingsOf(options: SettingOptions) {
     limits: {
       maxPartitions: limit(options.maxPartitions),
       maxStorageBytes: limit(options.maxStorage),
+      maxGroups: limit(options.maxGroups),
+      maxTransactionalIds: limit(options.maxTransactionalIds),
       producerByteRate: limit(options.producerByteRate),
       consumerByteRate: limit(options.consumerByteRate),
       maxConnections: limit(options.maxConnections),

@@ -1,0 +1,141 @@
+// Limits the storage, groups and transactional IDs of namespaces. While any namespace has such a limit, each broker requests the usage of the others
+// once a second. A namespace can therefore exceed a limit by what it adds between two measurements.
+import { PeriodicTask } from '@tidemark/async';
+import { exceedsMaxStringBytes, listOf, struct } from '@tidemark/codec';
+import { type BrokerId, failure, type Failure, isFailure } from '@tidemark/core';
+import { requestKinds } from '@tidemark/quorum';
+import { type BrokerCalls, brokerCalls, type CallContext } from '@tidemark/replica';
+import {
+  localUsage,
+  type NamespaceUsage,
+  type Resource,
+  usageCodec,
+  type UsageSources,
+} from './local-usage.ts';
+
+const INTERVAL_MS = 1_000;
+const TIMEOUT_MS = 2_000;
+/** The storage limit with its reserve, as a multiple of the limit. */
+const RESERVE_FACTOR = 2;
+
+const COUNT_LIMITS = {
+  groups: { limitName: 'maxGroups', noun: 'groups', remedy: 'delete a group, or raise --max-groups' },
+  transactionalIds: {
+    limitName: 'maxTransactionalIds',
+    noun: 'transactional IDs',
+    remedy: 'wait until unused IDs expire (transactional.id.expiration.ms), or raise --max-transactional-ids',
+  },
+} as const;
+
+interface Options extends CallContext, UsageSources {
+  readonly onError: (cause: unknown, doing: string) => void;
+}
+
+export class NamespaceLimiter {
+  readonly #options: Options;
+  readonly #calls: BrokerCalls<object, readonly NamespaceUsage[]>;
+  /** The latest usage by broker and namespace. A broker that does not respond keeps it until it is fenced. */
+  readonly #usage = new Map<BrokerId, ReadonlyMap<string, NamespaceUsage>>();
+  /** The names that this broker has admitted since the last measurement, by resource and namespace. */
+  readonly #admitted = new Map<string, Set<string>>();
+  #measuring: Promise<void> | undefined;
+  #task: PeriodicTask | undefined;
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.#calls = brokerCalls<object, readonly NamespaceUsage[]>(options, {
+      kind: requestKinds.namespaceUsage,
+      timeoutMs: TIMEOUT_MS,
+      request: struct({}),
+      response: () => listOf(usageCodec),
+      handle: () => Promise.resolve(this.localUsage()),
+    });
+  }
+
+  /** Call it once the cluster has a namespace. Idempotent. */
+  start(): void {
+    const { clock, image, onError } = this.#options;
+    const run = async (): Promise<void> => {
+      const hasLimits = [...image().access.namespaces.values()].some(
+        ({ limits }) =>
+          (limits.maxStorageBytes ?? limits.maxGroups ?? limits.maxTransactionalIds) !== undefined,
+      );
+      if (hasLimits) await this.measure();
+      else this.#usage.clear();
+    };
+    this.#task ??= new PeriodicTask(clock, INTERVAL_MS, run, (cause) =>
+      onError(cause, 'measuring namespaces'),
+    );
+  }
+
+  /** Updates `used`. Partitions without a leader are missing. Concurrent calls share their requests. */
+  measure(): Promise<void> {
+    return (this.#measuring ??= this.#measure().finally(() => (this.#measuring = undefined)));
+  }
+
+  /** On all brokers together, at the last measurement. */
+  used(namespace: string, resource: Resource): number {
+    let total = 0;
+    for (const ofBroker of this.#usage.values()) total += ofBroker.get(namespace)?.[resource] ?? 0;
+    return total;
+  }
+
+  localUsage(): readonly NamespaceUsage[] {
+    return localUsage(this.#options);
+  }
+
+  /** Returns POLICY_VIOLATION if the namespace of the topic is full. See `StorageLimit`. */
+  checkStorage(topic: string, options?: { readonly usesReserve: boolean }): Failure | undefined {
+    const namespace = this.#options.image().namespaceOf(topic);
+    const limit = namespace?.limits.maxStorageBytes;
+    if (namespace === undefined || limit === undefined) return undefined;
+    const bytes = this.used(namespace.name, 'storageBytes');
+    if (bytes < (options?.usesReserve === true ? RESERVE_FACTOR * limit : limit)) return undefined;
+    return failure(
+      'POLICY_VIOLATION',
+      `namespace ${namespace.name} stores ${bytes} bytes and has a limit of ${limit}: delete a topic, lower its retention, or raise --max-storage of the namespace`,
+    );
+  }
+
+  /** Counts a new group or transactional ID, or returns POLICY_VIOLATION. Calls `isNew` only if there is a limit. */
+  admit(resource: keyof typeof COUNT_LIMITS, name: string, isNew: () => boolean): Failure | undefined {
+    const { limitName, noun, remedy } = COUNT_LIMITS[resource];
+    const namespace = this.#options.image().namespaceOf(name);
+    const limit = namespace?.limits[limitName];
+    if (namespace === undefined || limit === undefined || !isNew()) return undefined;
+    const key = `${resource} ${namespace.name}`;
+    const admitted = this.#admitted.get(key) ?? new Set();
+    const count = this.used(namespace.name, resource) + admitted.size;
+    if (count >= limit && !admitted.has(name)) {
+      return failure(
+        'POLICY_VIOLATION',
+        `namespace ${namespace.name} has ${count} ${noun} and a limit of ${limit}: ${remedy} of the namespace`,
+      );
+    }
+    // The coordinator rejects a longer name, which must not stay in memory.
+    if (!exceedsMaxStringBytes(name)) this.#admitted.set(key, admitted.add(name));
+    return undefined;
+  }
+
+  async close(): Promise<void> {
+    await this.#task?.close();
+  }
+
+  async #measure(): Promise<void> {
+    const { self, image } = this.#options;
+    const others = image()
+      .brokers()
+      .flatMap(({ id, fenced }) => (fenced || id === self ? [] : [id]));
+    const responses = await Promise.all(others.map((id) => this.#calls.call(id, {})));
+    for (const id of this.#usage.keys()) if (!others.includes(id)) this.#usage.delete(id);
+    for (const [at, response] of responses.entries()) {
+      if (!isFailure(response)) this.#usage.set(others[at]!, byNamespace(response));
+    }
+    // In the same turn, so that no admitted name counts twice.
+    this.#usage.set(self, byNamespace(this.localUsage()));
+    this.#admitted.clear();
+  }
+}
+
+const byNamespace = (all: readonly NamespaceUsage[]): ReadonlyMap<string, NamespaceUsage> =>
+  new Map(all.map((usage) => [usage.namespace, usage]));
