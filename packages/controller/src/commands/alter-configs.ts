@@ -37,7 +37,7 @@ import type { MetadataImage } from '../image/metadata-image.ts';
 import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { ConfiguredGroupQuota } from '../namespaces/configured-group-quota.ts';
-import { checkReferences } from '../namespaces/namespace-rules.ts';
+import { checkDeleteDelay, checkReferences } from '../namespaces/namespace-rules.ts';
 import { changePartition } from '../partitions/partition-change.ts';
 import { topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
@@ -133,7 +133,10 @@ export const alterConfigs = defineCommand({
       }
       if (emptied.has(keyOf(resource))) all.push(...unnamed(target, all));
       const values = new Map(all.map(({ name, value = '' }) => [name, value]));
-      const altered = checkReferences(image, resource.name, values) ?? alter(image, target, all);
+      const altered =
+        checkReferences(image, resource.name, values) ??
+        checkDeleteDelay(image, resource.name, values) ??
+        alter(image, target, all);
       if (!altered.ok) return { ...altered, resource };
       const owners = deadLetterRecords(image, resource, all, altered.records, owner);
       if (isFailure(owners)) return { ...owners, resource };

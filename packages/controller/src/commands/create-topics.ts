@@ -25,7 +25,7 @@ import { int32, resultCodec, signedVarint, textMap } from '../field-codecs.ts';
 import { topicCollisionKey, type MetadataImage, type TopicImage } from '../image/metadata-image.ts';
 import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { checkReferences, checkReservedPrefix } from '../namespaces/namespace-rules.ts';
+import { checkDeleteDelay, checkReferences, checkReservedPrefix } from '../namespaces/namespace-rules.ts';
 import { PartitionQuota } from '../partitions/partition-quota.ts';
 import {
   automaticPlacement,
@@ -105,7 +105,8 @@ export const createTopics = defineCommand({
       const error =
         rejectName(name, named, newNames, context.image) ??
         checkReservedPrefix(context.image, name) ??
-        checkReferences(context.image, name, topic.configs);
+        checkReferences(context.image, name, topic.configs) ??
+        checkDeleteDelay(context.image, name, topic.configs);
       if (error !== undefined) return { ...error, name };
       const placement = place(topic, quota, context);
       if (!placement.ok) return { ...placement, name };

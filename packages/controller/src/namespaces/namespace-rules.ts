@@ -1,9 +1,13 @@
 // Rules that keep topics and groups within their namespace. They apply to operators, too.
-import { type ConfigOverrides, referencedNames } from '@tidemark/config';
+import { type ConfigOverrides, referencedNames, topicConfigs } from '@tidemark/config';
 import { failure, type Failure, isInNamespace, scramMechanisms } from '@tidemark/core';
 import { scramCredential } from '../access.ts';
 import { type MetadataImage, topicCollisionKey, type TopicImage } from '../image/metadata-image.ts';
+import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
+
+const DELETE_DELAY_CONFIG = 'file.delete.delay.ms';
+const MAX_DELETE_DELAY_MS = 60_000;
 
 export const topicsInNamespace = (image: MetadataImage, namespace: string): readonly TopicImage[] =>
   [...image.topics()].filter(({ name }) => isInNamespace(namespace, name));
@@ -34,6 +38,28 @@ export function checkReferences(
     );
   }
   return undefined;
+}
+
+/** Deleted segments do not count as storage, so they must not stay on disk for long. An operator can allow more with a default. */
+export function checkDeleteDelay(
+  image: MetadataImage,
+  topic: string,
+  configs: ConfigOverrides,
+): Failure | undefined {
+  const namespace = image.namespaceOf(topic);
+  const value = configs.get(DELETE_DELAY_CONFIG);
+  if (namespace === undefined || value === undefined) return undefined;
+  const delayMs = Number(storedConfigText(image, topicConfigs, DELETE_DELAY_CONFIG, value));
+  const limitMs = Math.max(
+    MAX_DELETE_DELAY_MS,
+    Number(namespace.topicDefaults.get(DELETE_DELAY_CONFIG) ?? 0),
+  );
+  // The validation of all settings reports an invalid value.
+  if (Number.isNaN(delayMs) || delayMs <= limitMs) return undefined;
+  return failure(
+    'INVALID_CONFIG',
+    `${DELETE_DELAY_CONFIG} is ${delayMs}, above the limit of ${limitMs} in namespace ${namespace.name}. Lower it, or raise the topic default of the namespace.`,
+  );
 }
 
 /** `shop_orders` would keep the namespace `shop` from creating `shop.orders`, and the error would reveal it. */

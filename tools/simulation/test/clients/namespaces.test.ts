@@ -103,6 +103,13 @@ describe('a namespace', () => {
       };
       await admin.createTopic({ name: 'a', configs: { 'retention.ms': '5' } });
       expect(await settings('topic')).to.have.members(['retention.ms=5', 'retention.bytes=2000']);
+      const configs = { 'file.delete.delay.ms': '365d' };
+      expect(await failureOf(admin.createTopic({ name: 'b', configs }))).to.include(
+        'above the limit of 60000',
+      );
+      expect(await failureOf(fixture.configureTopic('shop.a', configs))).to.include(
+        'above the limit of 60000',
+      );
       await fixture.configureGroup('shop.a', { 'share.retry.backoff.ms': '7' });
       await admin.namespaces.alter('shop', { groupDefaults: { 'share.delivery.count.limit': '3' } });
       expect(await settings('group')).to.have.members([
