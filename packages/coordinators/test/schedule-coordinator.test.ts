@@ -41,6 +41,7 @@ class ScheduleNode extends ReplicaNode {
         authorizeHeaders: () => undefined,
         validate: () => undefined,
         charge: () => undefined,
+        isThrottled: () => false,
         write: async ({ batch: read }) => {
           const bytes = await read();
           if (bytes instanceof Uint8Array) this.begun.push(bytes);

@@ -1,6 +1,6 @@
 // The users of namespaces on a broker without ACLs: their limits, the command line, and what is left after a deletion.
 import { Admin, connect, Consumer, Producer, UnrecoverableError } from '@tidemark/client';
-import { clusterService, groupService, logService } from '@tidemark/grpc';
+import { clusterService, groupService, logService, scheduleService } from '@tidemark/grpc';
 import { expect } from 'chai';
 import { batchOf } from '../../../packages/broker/test/harness.ts';
 import { fetch } from '../../../packages/kafka/src/generated/apis.ts';
@@ -104,6 +104,20 @@ describe('users of namespaces, without ACLs', function () {
     expect(fetched.throttleMs).to.be.above(0);
     await broker.operator.namespaces.alter('slow', { limits: { producerByteRate: null } });
     expect((await second.call(logService.Produce, request)).throttleMs).to.equal(0);
+  });
+
+  it('are throttled for moving scheduled records, also in a read-only topic', async () => {
+    const options = await broker.create('mover');
+    const { offset } = await broker
+      .own(new Producer(options))
+      .send({ topic: 'a', value: 'x'.repeat(1_000), delayMs: 3_600_000 });
+    await operatorCli('topic alter mover.a --set access.mode=read-only');
+    await broker.operator.namespaces.alter('mover', { limits: { producerByteRate: 1 } });
+    const user = await broker.secured.as('mover');
+    const records = [{ topic: 'mover.a', offset, deliverAtMs: Date.now() + 7_200_000 }];
+    const move = async () =>
+      (await user.call(scheduleService.RescheduleRecords, { records })).results[0]!.error?.name;
+    expect([await move(), await move()]).to.deep.equal([undefined, 'THROTTLING_QUOTA_EXCEEDED']);
   });
 
   it('can free the storage of a full namespace by deleting records', async () => {

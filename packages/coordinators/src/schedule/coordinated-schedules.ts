@@ -34,7 +34,10 @@ import type { RecurringAdmission } from './recurring-admission.ts';
 export interface CoordinatedSchedulesOptions {
   readonly settings: ScheduleSettings;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
-  readonly producer: Pick<InternalProducer, 'authorizeHeaders' | 'charge' | 'check' | 'validate' | 'write'>;
+  readonly producer: Pick<
+    InternalProducer,
+    'authorizeHeaders' | 'charge' | 'isThrottled' | 'check' | 'validate' | 'write'
+  >;
   readonly admission: RecurringAdmission;
   /** Memory for deliveries of all partitions. */
   readonly budget: Pick<ByteBudget, 'release' | 'acquire'>;
@@ -98,13 +101,9 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
    * Charges the caller for a waiting record that it has the broker write again. Returns THROTTLING_QUOTA_EXCEEDED instead if its quota is used
    * up.
    */
-  chargeMove(
-    { topicId }: TopicIdPartition,
-    { sizeBytes }: WaitingRecord,
-    caller: Owner,
-  ): Failure | undefined {
+  chargeMove({ sizeBytes }: WaitingRecord, caller: Owner): Failure | undefined {
     const { producer } = this.#parts;
-    if (producer.check({ topicId, owner: caller })?.type === 'throttled') {
+    if (producer.isThrottled(caller)) {
       return failure(
         'THROTTLING_QUOTA_EXCEEDED',
         `${caller.principal} has exceeded its producer_byte_rate: try again later`,

@@ -207,13 +207,13 @@ const responses: {
   cancel: (served, request) => send<'cancel'>(served, { type: 'cancel', ...request }),
   reschedule: async (served, request) => {
     const waiting = served.shard?.find(request.destination, request.offset);
-    const { destination, offset, requester } = request;
+    const { offset, requester } = request;
     // The shard checks the owner, too. Here it keeps other users from having the record read.
     const denied =
       waiting &&
       requester &&
       (checkOwner(requester, waiting.owner, `scheduled record ${offset}`) ??
-        served.chargeMove(destination, waiting, requester.caller));
+        served.chargeMove(waiting, requester.caller));
     if (denied !== undefined) return denied;
     const payload = waiting === undefined ? new Uint8Array(0) : await served.payloadOf(waiting);
     if (isFailure(payload)) return payload;

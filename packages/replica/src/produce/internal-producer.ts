@@ -129,6 +129,11 @@ export class InternalProducer {
     return headers.map((header) => this.#policy?.authorizeHeader(owner, header)).find(isFailure);
   }
 
+  /** Unlike `check`, it does not depend on whether a topic accepts records. */
+  isThrottled(owner: Owner): boolean {
+    return (this.#policy?.throttleMs(owner) ?? 0) > 0;
+  }
+
   /** For batches with records of several owners. Call `check` for each of them first. */
   charge(owner: Owner, bytes: number): void {
     this.#policy?.charge(owner, bytes);
