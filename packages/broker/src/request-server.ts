@@ -84,7 +84,9 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     metrics.security,
     maxThrottledBytes(config),
   );
+  const connections = new ClientConnections(self, clock, () => metadata.image.access);
   metadata.onImage(({ access }, previous) => {
+    connections.closeLocked(previous.access);
     if (access.quotas !== previous.access.quotas || access.namespaces !== previous.access.namespaces)
       quotas.changed();
   });
@@ -100,7 +102,7 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
     authorizer: authorizerOf({ config, metadata }),
     quotas,
     traffic: new TrafficMeter(clock),
-    connections: new ClientConnections(self, clock, () => metadata.image.access),
+    connections,
     canonicalAddress,
     version: VERSION,
     listenerName: 'CLIENT',

@@ -270,9 +270,11 @@ describe('users of namespaces, without ACLs', function () {
       principal: 'User:partner',
       operation: 'read',
     });
+    const idle = await broker.kafka('gone');
     const asked = await operatorCli('namespace delete gone');
     expect(asked.stderr).to.match(/old, orders[^]*billing, old, orders[^]*old, tx[^]*confirmation needed/);
     expect(await operatorCli('namespace delete gone -y')).to.include({ stdout: 'deleted namespace gone\n' });
+    await idle.closed;
     expect(await operator.security.describeCredentials(['gone'])).to.deep.equal([]);
     expect(await operator.security.describeAcls()).to.deep.equal([]);
 

@@ -4,6 +4,7 @@
 
 import { type AccessImage, EMPTY_ACCESS_IMAGE } from '@tidemark/controller';
 import { type BrokerId, type Clock, failure, type Failure } from '@tidemark/core';
+import { namespaceOfCaller } from '../access/namespace-authorizer.ts';
 import { ClientConnection, type ConnectionEndpoint } from './client-connection.ts';
 
 const REJECTION_GRACE_MS = 1_000;
@@ -70,6 +71,17 @@ export class ClientConnections {
     this.#clock.setTimer(REJECTION_GRACE_MS, () => {
       if (connection.identity.principal === principal) this.close(connection);
     });
+  }
+
+  /** Closes the connections of users that were locked since `previous`. They would count for the next namespace that has a user with the same name. */
+  closeLocked(previous: AccessImage): void {
+    const access = this.#access();
+    if (access.namespaceUsers === previous.namespaceUsers) return;
+    for (const connection of this.#open.values()) {
+      const isLockedIn = (image: AccessImage): boolean =>
+        namespaceOfCaller(image, connection.identity) === null;
+      if (isLockedIn(access) && !isLockedIn(previous)) this.close(connection);
+    }
   }
 
   find(id: string): ClientConnection | undefined {
