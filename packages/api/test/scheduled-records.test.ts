@@ -1,4 +1,5 @@
 import type { ListScheduledRecordsRequestOutput } from '@tidemark/messages';
+import { MetadataImage } from '@tidemark/controller';
 import { failure } from '@tidemark/core';
 import { BatchBuilder } from '@tidemark/record';
 import { encodePayload } from '@tidemark/schedule';
@@ -30,7 +31,7 @@ function brokerWith(sizeBytes: number, isReplaced = false): BrokerContext {
     return Promise.resolve({ ok: true });
   };
   const context = {
-    metadata: { readBarrier },
+    metadata: { readBarrier, image: MetadataImage.empty() },
     authorizer: allowAllAuthorizer,
     quotas: { of: () => ({ waitMs: () => 0, use: () => 0 }) },
     replicas: {
