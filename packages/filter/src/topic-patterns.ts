@@ -4,13 +4,17 @@
 /** Empty words count, but the empty text has none. */
 const wordsOf = (text: string): readonly string[] => (text === '' ? [] : text.split('.'));
 
-const hasBit = (bits: Int32Array, at: number): boolean => (bits[at >> 5]! & (1 << (at & 31))) !== 0;
-
 function setBit(bits: Int32Array, at: number): void {
   bits[at >> 5]! |= 1 << (at & 31);
 }
 
-const NO_STATES: readonly number[] = [];
+/** Up to 32 states, as one element of a bit array. */
+interface StateMask {
+  readonly at: number;
+  bits: number;
+}
+
+const NO_STATES: readonly StateMask[] = [];
 
 /** A map from patterns to values. */
 export class TopicPatterns<T> {
@@ -20,7 +24,8 @@ export class TopicPatterns<T> {
   readonly #looping: Int32Array;
   /** The states that any word advances. */
   readonly #anyWord: Int32Array;
-  readonly #byWord = new Map<string, number[]>();
+  /** The states that one word advances. Sparse, because most words occur in few patterns. */
+  readonly #byWord = new Map<string, StateMask[]>();
   /** By accepting state. */
   readonly #values = new Map<number, T>();
   /** The states before and after a word, in turn. */
@@ -40,8 +45,7 @@ export class TopicPatterns<T> {
       for (const word of wordsOf(pattern)) {
         if (word === '#') setBit(this.#looping, state);
         else if (word === '*') setBit(this.#anyWord, state++);
-        else if (this.#byWord.has(word)) this.#byWord.get(word)!.push(state++);
-        else this.#byWord.set(word, [state++]);
+        else this.#addWord(word, state++);
       }
       setBit(this.#accepting, state);
       this.#values.set(state++, value);
@@ -63,14 +67,24 @@ export class TopicPatterns<T> {
     return values;
   }
 
+  #addWord(word: string, state: number): void {
+    const masks = this.#byWord.get(word) ?? [];
+    if (masks.at(-1)?.at !== state >> 5) masks.push({ at: state >> 5, bits: 0 });
+    masks.at(-1)!.bits |= 1 << (state & 31);
+    this.#byWord.set(word, masks);
+  }
+
   #advance(before: Int32Array, word: string, after: Int32Array): Int32Array {
     for (let at = 0, carry = 0; at < before.length; at++) {
       const advancing = before[at]! & this.#anyWord[at]!;
       after[at] = (advancing << 1) | carry | (before[at]! & this.#looping[at]!);
       carry = advancing >>> 31;
     }
-    for (const state of this.#byWord.get(word) ?? NO_STATES)
-      if (hasBit(before, state)) setBit(after, state + 1);
+    for (const { at, bits } of this.#byWord.get(word) ?? NO_STATES) {
+      const advancing = before[at]! & bits;
+      after[at]! |= advancing << 1;
+      if (advancing >>> 31 === 1) after[at + 1]! |= 1;
+    }
     return after;
   }
 }
