@@ -47,6 +47,7 @@ export * from './topic/topic-configs.ts';
 export * from './value.ts';
 export {
   MAX_UNROUTABLE_HOPS,
+  UNROUTABLE_ORIGIN_HEADER,
   UNROUTABLE_POLICY_CONFIG,
   UNROUTABLE_TOPIC_CONFIG,
 } from './topic/unroutable-configs.ts';

@@ -116,6 +116,23 @@ describe('tidemark produce --receipts and tidemark verify', function () {
     await victim.start();
   });
 
+  it('find forwarded records in their target, until they are deleted there', async () => {
+    const admin = cluster.admin();
+    await admin.createTopic({ name: 'last', partitions: 1 });
+    await admin.createTopic({ name: 'next', partitions: 1, configs: { 'unroutable.topic.name': 'last' } });
+    await admin.createTopic({ name: 'first', partitions: 2, configs: { 'unroutable.topic.name': 'next' } });
+    const [input, path] = [join(folder, 'input'), join(folder, 'forwarded.jsonl')];
+    await writeFile(input, 'a\na\nb\n');
+    await cluster.cli(['produce', 'first', '--partition', '1', '--file', input, '--receipts', path]);
+    await eventually(
+      'the forwarded records',
+      20_000,
+      async () => (await verify(path)).code === 0 || undefined,
+    );
+    await admin.deleteRecords([{ topic: 'last', partition: 0, beforeOffset: 1 }]);
+    expect((await verify(path)).document.summary.records).to.include({ ok: 2, lost: 1 });
+  });
+
   it('report lost, moved and changed records, and exit with 1', async () => {
     const lines = await linesOf();
     const [lost, moved, changed] = [lines[3]!, lines[10]!, lines[20]!];

@@ -22,3 +22,6 @@ export const unroutableSpecs = {
     doc: 'The topic to which records are moved if no binding of any group matches them. Records that it cannot take are rejected. The client that sets this must be allowed to read this topic and to write to the other one. Empty: `unroutable.policy` applies.',
   }),
 };
+
+/** The header of a forwarded record that names the topic that it came from. */
+export const UNROUTABLE_ORIGIN_HEADER = 'tidemark.unroutable.topic';

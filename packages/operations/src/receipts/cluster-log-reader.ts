@@ -1,6 +1,7 @@
 // Reads committed records to verify receipts. Batch CRCs are not checked, so that a damaged batch does not end the verification. The checksums of
 // the affected records show the damage.
 import { Consumer, type ConsumerBatch } from '@tidemark/client';
+import { MAX_UNROUTABLE_HOPS, UNROUTABLE_ORIGIN_HEADER, UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import { partitionName, TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
@@ -11,6 +12,16 @@ import { RecordChecksum } from './record-checksum.ts';
 const NO_HEADERS: readonly HeaderView[] = [];
 /** Stands for the checksum of a record that cannot be decoded. */
 const UNREADABLE = -1;
+
+/** The headers that count for the checksum of a record. Undefined leaves the record out. */
+type HeaderSelection = (headers: readonly HeaderView[]) => readonly HeaderView[] | undefined;
+
+const allHeaders: HeaderSelection = (headers) => headers;
+
+const headersBeforeForwarding: HeaderSelection = (headers) => {
+  const sent = headers.filter(({ key }) => key !== UNROUTABLE_ORIGIN_HEADER);
+  return sent.length < headers.length ? sent : undefined;
+};
 
 export class ClusterLogReader implements LogReader {
   readonly #context: OperationContext;
@@ -49,10 +60,11 @@ export class ClusterLogReader implements LogReader {
     partition: number,
     fromOffset: number,
     toOffset: number,
+    select: HeaderSelection = allHeaders,
   ): AsyncGenerator<RecordChecksums, void, undefined> {
     for (let at = fromOffset; at < toOffset;) {
       try {
-        for await (const chunk of this.#stretch(topic, partition, at, toOffset)) {
+        for await (const chunk of this.#stretch(topic, partition, at, toOffset, select)) {
           yield chunk;
           at = chunk.nextOffset;
         }
@@ -64,12 +76,31 @@ export class ClusterLogReader implements LogReader {
     }
   }
 
+  /** Follows the current `unroutable.topic.name` of each topic. */
+  async *forwarded(topic: string, partition: number): AsyncGenerator<readonly number[], void, undefined> {
+    let [name, index] = [topic, partition];
+    for (let hops = 0; hops < MAX_UNROUTABLE_HOPS; hops++) {
+      const [described] = await this.#context.admin.describeConfigs(
+        [{ type: 'topic', name }],
+        [UNROUTABLE_TOPIC_CONFIG],
+      );
+      name = described!.entries[0]?.value ?? '';
+      const target = name === '' ? undefined : await this.topic(name);
+      if (target === undefined) return;
+      index %= target.partitions;
+      const { startOffset, endOffset } = await this.bounds(name, index);
+      const chunks = this.read(name, index, startOffset, endOffset, headersBeforeForwarding);
+      for await (const { checksums } of chunks) yield checksums;
+    }
+  }
+
   /** Reads up to `toOffset`, or throws CORRUPT_MESSAGE. */
   async *#stretch(
     topic: string,
     partition: number,
     fromOffset: number,
     toOffset: number,
+    select = allHeaders,
   ): AsyncGenerator<RecordChecksums & { readonly nextOffset: number }, void, undefined> {
     const timeoutMs = this.#idleTimeoutMs;
     const { signal: interrupted } = this.#context;
@@ -81,7 +112,7 @@ export class ClusterLogReader implements LogReader {
       const signal = AbortSignal.any([interrupted, idle.signal]);
       for await (const batch of this.#consumer.batches({ signal, withEmpty: true })) {
         clearTimeout(timer);
-        const records = this.#recordsOf(batch, toOffset);
+        const records = this.#recordsOf(batch, toOffset, select);
         nextOffset = batch.lastOffset + 1;
         yield { ...records, nextOffset };
         if (nextOffset >= toOffset) return;
@@ -99,14 +130,19 @@ export class ClusterLogReader implements LogReader {
     );
   }
 
-  #recordsOf(batch: ConsumerBatch<Uint8Array, Uint8Array>, toOffset: number): RecordChecksums {
+  #recordsOf(
+    batch: ConsumerBatch<Uint8Array, Uint8Array>,
+    toOffset: number,
+    select: HeaderSelection,
+  ): RecordChecksums {
     const offsets: number[] = [];
     const checksums: number[] = [];
     const cursor = batch.cursor();
     let next = batch.firstOffset;
     while (cursor.next() && cursor.offset < toOffset) {
       next = cursor.offset + 1;
-      const headers = cursor.headerCount === 0 ? NO_HEADERS : cursor.headers();
+      const headers = select(cursor.headerCount === 0 ? NO_HEADERS : cursor.headers());
+      if (headers === undefined) continue;
       offsets.push(cursor.offset);
       checksums.push(this.#checksum.of(cursor.key(), cursor.value(), headers));
     }

@@ -21,6 +21,8 @@ export interface LogReader {
     fromOffset: number,
     toOffset: number,
   ): AsyncIterable<RecordChecksums>;
+  /** Yields the checksums of the records that were forwarded to the topics for the unroutable records of this partition, as they were sent. */
+  forwarded?(topic: string, partition: number): AsyncIterable<readonly number[]>;
 }
 
 export interface LogBounds {
@@ -34,7 +36,7 @@ export interface RecordChecksums {
 }
 
 export type ReceiptVerdict =
-  /** The record is at its offset with the acknowledged content. */
+  /** The record has the acknowledged content, and is at its offset or in the topic for unroutable records. */
   | 'ok'
   /** The offset does not exist, and the content was not found nearby. */
   | 'lost'
@@ -173,6 +175,7 @@ export class ReceiptVerifier {
       });
       try {
         await this.#compare(checks, bounds);
+        await this.#findForwarded(checks, bounds);
         await this.#search(checks, bounds);
       } catch (error) {
         // Retention has deleted records in the meantime. With new bounds they count as expired.
@@ -211,6 +214,32 @@ export class ReceiptVerifier {
         }
         this.#options.onRead?.(offsets.length);
       }
+    }
+  }
+
+  /** A forwarded record leaves a gap in the log. Each record of the target accounts for one gap. */
+  async #findForwarded(checks: readonly Check[], { startOffset, endOffset }: LogBounds): Promise<void> {
+    const gaps = new Map<number, { readonly states: Uint8Array; readonly at: number }[]>();
+    for (const { receipt, states } of checks) {
+      states.forEach((state, at) => {
+        const offset = receipt.baseOffset + at;
+        if (state !== 0 || offset < startOffset || offset >= endOffset) return;
+        const checksum = receipt.checksums[at]!;
+        if (!gaps.has(checksum)) gaps.set(checksum, []);
+        gaps.get(checksum)!.push({ states, at });
+      });
+    }
+    if (gaps.size === 0) return;
+    const { topic, partition } = checks[0]!.receipt;
+    for await (const checksums of this.#options.reader.forwarded?.(topic, partition) ?? []) {
+      for (const checksum of checksums) {
+        const equal = gaps.get(checksum);
+        if (equal === undefined) continue;
+        const { states, at } = equal.pop()!;
+        states[at] = FOUND;
+        if (equal.length === 0) gaps.delete(checksum);
+      }
+      if (gaps.size === 0) return;
     }
   }
 

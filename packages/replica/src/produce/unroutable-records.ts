@@ -2,6 +2,7 @@
 //
 // Contract: a decision is valid only for an append in the same turn. The log then contains it, so no later change of bindings or leaders affects it.
 
+import { UNROUTABLE_ORIGIN_HEADER } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import {
   encodeUtf8,
@@ -37,8 +38,6 @@ export interface UnroutableRecordsOptions extends Pick<ChainContext, 'route'> {
 
 type Counts = Record<'forwarded' | 'rejected', number>;
 
-/** Names the topic that a record was forwarded from. */
-const ORIGIN_HEADER = 'tidemark.unroutable.topic';
 /** Per partition of a request. Staging takes several hundred bytes of memory even for an empty record. */
 const MAX_FORWARDED = 20_000;
 /** Number of different routing keys in an error message. */
@@ -143,7 +142,7 @@ export class UnroutableRecords {
           topicId: target.id,
           partition: (partition.index % target.partitions.length) as PartitionIndex,
         },
-        header: { key: ORIGIN_HEADER, value: encodeUtf8(partition.topic) },
+        header: { key: UNROUTABLE_ORIGIN_HEADER, value: encodeUtf8(partition.topic) },
       }
     );
   }
