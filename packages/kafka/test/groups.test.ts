@@ -400,15 +400,27 @@ describe('consumer groups over the Kafka protocol', () => {
       partitions: assignment?.topicPartitions.flatMap(({ partitions }) => partitions),
     });
 
-    it('keeps consumers of both protocols out of a group with bindings', async () => {
-      const classic = await member(9, 'bound');
+    it('keeps consumers of both protocols out of a filtered group, and lets no binding stop them', async () => {
+      const endpoint = { protocol: 'kafka', listenerName: 'KAFKA', host: '', port: 0 } as const;
+      const connection = context.connections.add({ ...endpoint, destroy: () => undefined });
+      clients.push(await KafkaClient.connect(context, { ...ANONYMOUS_CALLER, connection }));
+      const classic = new KafkaMember(clients.at(-1)!, 9, 'bound', null);
       await classic.join();
       await classic.sync();
       const admin = new Admin({ brokers: [`127.0.0.1:${broker.port}`] });
-      await admin.bindings.add('bound', 'orders', 'eu.#').finally(() => admin.close());
+      const outcomes = [
+        await admin.bindings.add('bound', 'orders', 'eu.#').catch(String),
+        await admin.bindings.add('bound', 'orders', ['eu.#', { type: 'fanout' }]),
+        await admin.bindings.remove('bound', 'orders', { type: 'fanout' }).catch(String),
+      ];
+      await admin.alterConfigs([
+        { resource: { type: 'group', name: 'bound' }, changes: { 'share.filter.tags': 'a' } },
+      ]);
+      await admin.bindings.add('idle', 'orders', 'eu.#').finally(() => admin.close());
+      expect(outcomes.join()).to.match(/NON_EMPTY_GROUP.*,true,.*NON_EMPTY_GROUP/);
       expect(await classic.heartbeat()).to.equal('REBALANCE_IN_PROGRESS');
       expect((await classic.join()).errorCode).to.equal(errorTable.INCONSISTENT_GROUP_PROTOCOL.code);
-      const { errorCode, errorMessage } = await beat(await connect(), 'bound', 0, { memberId: 'a' });
+      const { errorCode, errorMessage } = await beat(await connect(), 'idle', 0, { memberId: 'a' });
       expect(errorCode).to.equal(INVALID_REQUEST.code);
       expect(errorMessage).to.include('use a share consumer');
     });

@@ -33,6 +33,7 @@ export class BindingCalls {
   /**
    * Resolves with false if the group already had these bindings. The group need not exist. Rejects with UNKNOWN_TOPIC_OR_PARTITION, with
    * INVALID_REQUEST for an invalid binding or an empty list, and with POLICY_VIOLATION above a limit, such as 10,000 bindings per group and topic.
+   * Like `remove`, it rejects with NON_EMPTY_GROUP if the change would stop running Kafka consumers.
    */
   async add(groupId: string, topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
     const bindings = [binding].flat().map(toWireBinding);

@@ -343,7 +343,7 @@ export class Queue<T = unknown, R = unknown> {
    * Makes the matching records of another topic jobs of this queue, from now on and for all its workers. A string is a pattern for the routing key,
    * in which `*` is one word and `#` any number of words. Creates the topic if it does not exist, and makes it keep unfinished jobs. Resolves with
    * false if the queue already had these bindings. Rejects with INVALID_REQUEST for an invalid binding, and for the queue's own topic or its
-   * dead-letter topic.
+   * dead-letter topic. Rejects with POLICY_VIOLATION above a limit, such as 1,000 queues per topic.
    */
   bind(topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
     return this.#clients.call(async () => {

@@ -1,7 +1,7 @@
 // Topic settings: overrides of broker settings, and settings that only topics have. The order of precedence is the same as in Kafka:
 // topic override, dynamic setting of the broker, dynamic setting of all brokers, configuration of the node, default.
 
-import { isInternalTopic } from '@tidemark/core';
+import { encodeUtf8, isInternalTopic } from '@tidemark/core';
 import { brokerSpecs, type BrokerConfig, type BrokerSpecs } from '../broker/broker-configs.ts';
 import { brokerConfigs } from '../broker/broker-rules.ts';
 import { Config, configTable, specOf, type ConfigSetting } from '../config.ts';
@@ -41,13 +41,20 @@ export const topicToBrokerConfig = {
 } as const satisfies Record<string, ConfigName<BrokerSpecs>>;
 
 export const RETENTION_GROUPS_CONFIG = 'share.retention.groups';
-const MAX_RETENTION_GROUPS = 100;
+const MAX_RETENTION_GROUPS = 1_000;
+/** The longest string in Kafka's DescribeConfigs response. */
+const MAX_RETENTION_GROUPS_BYTES = 32_767;
 const MAX_RETENTION_GROUP_LENGTH = 1_000;
 
-function retentionGroupsProblem(value: ConfigValue) {
+/** Why these groups do not fit into `share.retention.groups`. */
+export function retentionGroupsProblem(
+  value: ConfigValue,
+): { readonly cause: string; readonly remedy: string } | undefined {
   const groups = value as readonly string[];
   if (groups.length > MAX_RETENTION_GROUPS)
     return { cause: `has more than ${MAX_RETENTION_GROUPS} groups`, remedy: 'Remove some.' };
+  if (encodeUtf8(groups.join()).length > MAX_RETENTION_GROUPS_BYTES)
+    return { cause: `has more than ${MAX_RETENTION_GROUPS_BYTES} bytes`, remedy: 'Remove some groups.' };
   if (groups.every(({ length }) => length <= MAX_RETENTION_GROUP_LENGTH)) return undefined;
   return {
     cause: `has a group ID with more than ${MAX_RETENTION_GROUP_LENGTH} characters`,

@@ -13,7 +13,7 @@ import {
   type OverflowPolicy,
 } from '@tidemark/config';
 import { activeBindings } from '@tidemark/controller';
-import { failure, isFailure, type Failure } from '@tidemark/core';
+import { failure, type Failure } from '@tidemark/core';
 import type { Caller } from '../../access/caller.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { retainingTopics } from '../groups/retention-groups.ts';
@@ -70,17 +70,15 @@ export function checkBacklogLimit(
   );
 }
 
-/** Whether a new binding must add its group to `share.retention.groups` of the topic. An error if it must, but may not. */
-export async function bindingNeedsRetention(
+/** Whether a new binding must add its group to `share.retention.groups` of the topic. An error if it must, but may not. The image must be current. */
+export function limitNeedsRetention(
   context: NodeContext,
   caller: Caller,
   groupId: string,
   topic: string,
-): Promise<boolean | Failure> {
-  const { authorizer, config, metadata } = context;
+): boolean | Failure {
+  const { authorizer, metadata } = context;
   if (overflowPolicyOf(context, metadata.image.groupConfigs(groupId)) !== 'reject') return false;
-  const barrier = await metadata.readBarrier(config.get('controller.quorum.request.timeout.ms'));
-  if (isFailure(barrier)) return barrier;
   // The limit may be the default of a namespace, and this a consumer group.
   if (retainingTopics(metadata.image, groupId).length === 0) return false;
   const value = metadata.image.topicConfigs(topic).get(RETENTION_GROUPS_CONFIG);

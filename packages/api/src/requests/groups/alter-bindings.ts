@@ -10,10 +10,11 @@ import {
 import { allOf, onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { bindingNeedsRetention } from '../admin/backlog-limit.ts';
+import { limitNeedsRetention } from '../admin/backlog-limit.ts';
 import { checkTopicName } from '../partition-validation.ts';
 import { requestedBindings } from '../requested-bindings.ts';
-import { addRetentionGroup } from './retention-groups.ts';
+import { checkKafkaMembers } from './filter-support.ts';
+import { addRetentionGroup, queueNeedsRetention } from './retention-groups.ts';
 
 /** Each binding stores both IDs. */
 const MAX_BYTES = { group_id: 1_024, request_id: 64 };
@@ -35,11 +36,25 @@ export const alterBindings = defineRequest({
     const { groupId, topic, requestId } = request;
     const bindings = checkRequest(context, request) ?? requestedBindings(request.bindings);
     if (isFailure(bindings)) return { error: failureDetail(bindings) };
+    const change = {
+      operation: request.remove ? 'remove' : 'add',
+      groupId,
+      topic,
+      bindings,
+      requestId,
+    } as const;
+    // A queue creates its topic and sets its limit just before it binds.
+    const barrier = await context.metadata.readBarrier(
+      context.config.get('controller.quorum.request.timeout.ms'),
+    );
+    const rejected = isFailure(barrier) ? barrier : checkKafkaMembers(context, change);
+    if (rejected !== undefined) return errorResponse(rejected);
     const needsRetention =
-      !request.remove && (await bindingNeedsRetention(context, call.caller, groupId, topic));
+      !request.remove &&
+      (queueNeedsRetention(context, call.caller, groupId, topic) ||
+        limitNeedsRetention(context, call.caller, groupId, topic));
     if (isFailure(needsRetention)) return errorResponse(needsRetention);
-    const operation = request.remove ? 'remove' : 'add';
-    const outcome = await context.bindings.alter({ operation, groupId, topic, bindings, requestId }, call);
+    const outcome = await context.bindings.alter(change, call);
     if (isFailure(outcome)) return errorResponse(outcome);
     // Before the binding, the limit would subscribe the group to all records of the topic.
     const error = needsRetention ? await addRetentionGroup(context, call, groupId, topic) : undefined;

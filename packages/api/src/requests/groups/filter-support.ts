@@ -1,7 +1,9 @@
 // Keeps consumers out of a group with bindings or a filter if they would get all records: Kafka's Fetch request does not name the group.
 
+import type { BindingChange } from '@tidemark/coordinators';
 import { failure, type ErrorName, type Failure } from '@tidemark/core';
 import type { BrokerContext } from '../../node-context.ts';
+import { groupIdOf } from './group-requests.ts';
 
 /** `error`: what the clients of the request's protocol understand. */
 export function checkFilterSupport(
@@ -19,4 +21,32 @@ export function checkFilterSupport(
     error,
     `group ${groupId} has bindings or a filter, but this consumer would get all records: use a share consumer, the current Tidemark client, or another group; or remove the filter and add a fanout binding`,
   );
+}
+
+/** NON_EMPTY_GROUP if the change would stop Kafka consumers that are running in the group. Only its coordinator knows them. */
+export function checkKafkaMembers(context: BrokerContext, change: BindingChange): Failure | undefined {
+  const { groupId } = change;
+  if (!beginsFiltering(context, change)) return undefined;
+  const described = context.groups.describe(groupIdOf(groupId));
+  if (!described.ok || described.group.type === 'share') return undefined;
+  const clientIds = new Set(described.group.members.map(({ clientId }) => clientId));
+  for (const { endpoint, groupIds, identity } of context.connections.all()) {
+    if (endpoint.protocol !== 'kafka' || !groupIds.has(groupId) || !clientIds.has(identity.clientId))
+      continue;
+    return failure(
+      'NON_EMPTY_GROUP',
+      `this change would stop the Kafka consumer "${identity.clientId}" at ${endpoint.host} in group ${groupId}, which cannot apply bindings: replace the Kafka consumers with Tidemark's client first, or bind another group`,
+    );
+  }
+  return undefined;
+}
+
+function beginsFiltering(
+  { metadata, replicas }: BrokerContext,
+  { operation, groupId, topic, bindings }: BindingChange,
+): boolean {
+  if (bindings.length === 0 || !replicas.groupSelectors.getsAllNewRecords(groupId)) return false;
+  const isBound = metadata.image.boundTopics(groupId).some(({ name }) => name === topic);
+  const hasFanout = bindings.some(({ type }) => type === 'fanout');
+  return operation === 'add' ? !isBound && !hasFanout : isBound && hasFanout;
 }

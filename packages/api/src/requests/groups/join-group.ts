@@ -38,6 +38,7 @@ export const joinGroup = defineRequest({
       );
       return { error: failureDetail(rejected), memberId: request.memberId, generationId: -1 };
     }
+    call.caller.connection?.addGroup(request.groupId);
     const response = await callGroupCoordinator<'join'>(context, call, {
       type: 'join',
       groupId: groupIdOf(request.groupId),

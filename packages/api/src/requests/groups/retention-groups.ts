@@ -1,7 +1,13 @@
 // The topics that keep the unfinished records of a share group (`share.retention.groups`).
 
-import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import {
+  lacksRetentionGroup,
+  RETENTION_GROUPS_CONFIG,
+  retentionGroupsOf,
+  retentionGroupsProblem,
+} from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
+import { readsOnlyIfBound } from '@tidemark/coordinators';
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import { waitForBrokersToApply } from '@tidemark/quorum';
 import { authorizationErrorMessage, withHint } from '../../access/authorization-messages.ts';
@@ -50,6 +56,27 @@ export function authorizeRetentionGroups(
   if (denied === undefined) return undefined;
   const message = `${RETENTION_GROUPS_CONFIG}: ${authorizationErrorMessage(caller, 'read', 'group', denied)}`;
   return failure('GROUP_AUTHORIZATION_FAILED', withHint(message, authorizer, caller));
+}
+
+/**
+ * Whether a new binding adds its group to the list of the topic, because the group is a queue and the caller may do that. POLICY_VIOLATION if the
+ * list is full: retention would delete the jobs of the queue, and no operator could prevent it.
+ */
+export function queueNeedsRetention(
+  { authorizer, metadata: { image } }: NodeContext,
+  caller: Caller,
+  groupId: string,
+  topicName: string,
+): boolean | Failure {
+  const topic = image.topicByName(topicName);
+  if (topic === undefined || !readsOnlyIfBound(image, groupId, topic)) return false;
+  if (!lacksRetentionGroup(topic.configs.get(RETENTION_GROUPS_CONFIG), groupId)) return false;
+  const problem = retentionGroupsProblem([...groupsOf(topic), groupId]);
+  if (problem === undefined) return authorizer.allows(caller, 'alter-configs', 'topic', topicName);
+  return failure(
+    'POLICY_VIOLATION',
+    `Topic ${topicName} cannot keep the jobs of another queue: with ${groupId}, its ${RETENTION_GROUPS_CONFIG} ${problem.cause}. Delete unused groups, or use another topic.`,
+  );
 }
 
 /** The change is in force on all brokers when this resolves without an error. */
