@@ -31,6 +31,7 @@ describe('reading with bindings', function () {
     admin = new Admin({ brokers });
     await admin.createTopic({ name: topic, partitions: 1 });
     for (const group of ['ordered', 'shared', 'idle']) await admin.bindings.add(group, topic, 'error');
+    await admin.bindings.add('unmatched', topic, 'fatal');
     const producer = new Producer({
       brokers,
       config: { 'compression.type': 'gzip', 'batch.size': 1_000_000 },
@@ -101,6 +102,24 @@ describe('reading with bindings', function () {
     const { results, throttleMs } = await read({ inlineBindings: { bindings: [] } });
     expect(results[0]).to.deep.include({ records: [], nextOffset: 6, filtered: true });
     expect(throttleMs).to.be.above(0);
+  });
+
+  it('counts the records that a share group skips against the quota', async () => {
+    const bob = await broker.as('bob');
+    const reader = { principal: 'User:bob', operation: 'read' } as const;
+    await broker.allow({ ...reader, resourceType: 'topic', resourceName: topic });
+    await broker.allow({ ...reader, resourceType: 'group', resourceName: 'unmatched' });
+    await admin.security.alterQuotas({ user: 'bob' }, { consumer_byte_rate: 200 });
+    const member = { groupId: 'unmatched', memberId: 'm' };
+    await until(async () => {
+      await bob.call(groupService.ShareGroupHeartbeat, { ...member, subscribedTopics: { names: [topic] } });
+      const { throttleMs } = await bob.call(logService.ShareFetch, {
+        ...member,
+        partitions,
+        maxWaitMs: 30_000,
+      });
+      return throttleMs > 0;
+    }, 10_000);
   });
 
   it('fails if a broker ignores the bindings of a consumer', async () => {

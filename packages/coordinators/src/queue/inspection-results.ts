@@ -11,6 +11,8 @@ export interface InspectionRules {
   /** Identifies the rules. */
   readonly inspection: string;
   readonly filter: RecordSelector | undefined;
+  /** Whether `filter` includes bindings. */
+  readonly isBound?: boolean;
   /** Whether records with the same key are delivered one after the other. */
   readonly isOrdered: boolean;
   /** Undefined if records do not expire. */
@@ -51,8 +53,8 @@ export class InspectionResults {
     this.#seenTo = firstOffset;
   }
 
-  /** Adds the current record of the cursor. */
-  add(cursor: RecordCursor): void {
+  /** Adds the current record of the cursor. Returns whether it matches the filter. */
+  add(cursor: RecordCursor): boolean {
     const { filter, isOrdered, expiration, agingMs } = this.#rules;
     const { offset } = cursor;
     if (isOrdered) this.#addKey(offset, cursor.key());
@@ -61,7 +63,10 @@ export class InspectionResults {
     if (filter?.matches(cursor) === false) {
       this.filteredCount += 1;
       this.#see(offset, offset);
-    } else this.deliver(offset, offset);
+      return false;
+    }
+    this.deliver(offset, offset);
+    return true;
   }
 
   /** These records can be delivered. Those between delivered records are skipped. */

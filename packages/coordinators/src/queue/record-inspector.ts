@@ -1,13 +1,13 @@
 // Looks at records before a share group gets them, if the group has a filter, an order or priorities, or if its records expire.
 //
-// Contract: yields to other work after a limited number of records. The records of a batch that cannot be decoded are delivered, so that the
+// Contract: yields to other work after a limited time or number of records. The records of a batch that cannot be decoded are delivered, so that the
 // consumer reports the error.
 
 import { sleep } from '@tidemark/async';
 import { failure, type Clock, type Failure, type ShardTime } from '@tidemark/core';
 import type { SharePartition } from '@tidemark/queue';
 import { RecordCursor, type Codecs } from '@tidemark/record';
-import type { LogRead, ReadBatch } from '@tidemark/replica';
+import type { LogRead, ReadBatch, ScanMeter } from '@tidemark/replica';
 import { InspectionResults, type InspectionRules } from './inspection-results.ts';
 
 export interface RecordInspectorOptions {
@@ -17,6 +17,9 @@ export interface RecordInspectorOptions {
 
 /** Takes about a millisecond. */
 const RECORDS_PER_STEP = 5_000;
+/** Ends a step earlier if the group has many patterns or selectors. */
+const MAX_STEP_MS = 5;
+const RECORDS_PER_CLOCK_READ = 32;
 
 export class RecordInspector {
   readonly #options: RecordInspectorOptions;
@@ -27,11 +30,13 @@ export class RecordInspector {
 
   /**
    * Inspects what was read, from `inspectFrom` of `records` on. Returns the number of records that the filter passed over.
+   * `meter` gets the time, and the batches without a matching record. The others are charged when they are delivered.
    */
   async inspect(
     records: SharePartition,
     rules: InspectionRules,
     { firstOffset: readFrom, endOffset, batches }: LogRead,
+    meter?: ScanMeter,
   ): Promise<number> {
     const begin = records.inspectFrom;
     // If the settings of the group have changed since the read began, earlier records have to be inspected first.
@@ -40,25 +45,29 @@ export class RecordInspector {
     // The log has checked the batches.
     const cursor = new RecordCursor({ codecs, checkCrcs: false });
     const findings = new InspectionResults(rules, begin);
-    let left = RECORDS_PER_STEP;
+    let step = new InspectionStep(clock);
     for (const { part, from, to, firstOffset, lastOffset } of batches) {
       if (lastOffset < begin) continue;
       cursor.load(part.subarray(from, to), begin);
+      let hasMatch = false;
       while (cursor.next()) {
-        findings.add(cursor);
-        if (--left > 0) continue;
+        if (findings.add(cursor)) hasMatch = true;
+        if (step.countRecord()) continue;
+        step.charge(meter);
         const isCurrent = records.inspected(findings.take(cursor.offset + 1), this.#time);
         // A compressed read can have more records than the limits of the partition allow.
         if (!isCurrent || isAtLimit(records)) return findings.filteredCount;
         await sleep(clock, 0);
-        left = RECORDS_PER_STEP;
+        step = new InspectionStep(clock);
       }
+      if (!hasMatch) step.removedBytes += to - from;
       if (cursor.failure !== undefined) {
         findings.deliver(Math.max(begin, firstOffset, cursor.nextOffset), lastOffset);
       }
       // The age of records is needed for each batch.
       if (rules.agingMs !== undefined) records.inspected(findings.take(lastOffset + 1), this.#time);
     }
+    step.charge(meter);
     records.inspected(findings.take(endOffset), this.#time);
     return findings.filteredCount;
   }
@@ -92,6 +101,33 @@ export class RecordInspector {
   get #time(): ShardTime {
     const { clock } = this.#options;
     return { nowMs: clock.monotonicMs(), timestampMs: clock.wallMs() };
+  }
+}
+
+/** The work between two pauses. */
+class InspectionStep {
+  removedBytes = 0;
+  readonly #clock: Clock;
+  readonly #startedMs: number;
+  #recordCount = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#startedMs = clock.monotonicMs();
+  }
+
+  /** Returns whether the step may continue. */
+  countRecord(): boolean {
+    if (++this.#recordCount >= RECORDS_PER_STEP) return false;
+    return this.#recordCount % RECORDS_PER_CLOCK_READ !== 0 || this.#workedMs < MAX_STEP_MS;
+  }
+
+  charge(meter: ScanMeter | undefined): void {
+    meter?.charge(this.#workedMs, this.removedBytes);
+  }
+
+  get #workedMs(): number {
+    return this.#clock.monotonicMs() - this.#startedMs;
   }
 }
 

@@ -94,6 +94,8 @@ export class ShareFetchPath {
       const leftMs = endMs - this.#clock.monotonicMs();
       const canWait = !this.#isClosed && this.#waiting.size < this.#maxWaiting;
       if (isDone || leftMs <= 0 || !canWait || wait.isCancelled) return results;
+      // A filter that matches nothing would read on for the whole wait.
+      if ((request.meter?.waitMs ?? 0) > 0) return results;
       // Otherwise, something has changed during the attempt.
       if (availabilities(partitions) === seen) await this.#woken(partitions, leftMs, wait);
     }

@@ -186,7 +186,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Looks for urgent records. See `SharePartition.urgency`. Infinity if `deliver` would fail, so that the member learns of it. */
   async urgency(member: string, acquireOptions: AcquireOptions): Promise<number> {
     if ((await this.#ready(member, acquireOptions.endsFormerLocks)) !== undefined) return Infinity;
-    await this.#serialize(() => this.#reader.lookAhead(this.#records!, READ_BYTES));
+    await this.#serialize(() => this.#reader.lookAhead(this.#records!, READ_BYTES, acquireOptions.meter));
     return this.#records!.urgency(this.#time) ?? DEFAULT_PRIORITY;
   }
 
@@ -267,13 +267,13 @@ export class SharePartitionLeader implements PartitionWatcher {
     return failed ?? this.#serialize(() => this.#store.seek(seek)).finally(() => this.#changed());
   }
 
-  /** Does what needs no member: loads the state, which writes pending dead letters, and looks for records that expire. */
+  /** Does what needs no member: loads the state, which writes pending dead letters, and looks for records that expire or do not match. */
   async activate(): Promise<void> {
     this.#usedAtMs = this.#options.clock.monotonicMs();
     if (this.#isActivating) return;
     this.#isActivating = true;
     await this.#loaded;
-    while (this.#ended === undefined && (await this.#serialize(() => this.#inspect('findExpiring'))))
+    while (this.#ended === undefined && (await this.#serialize(() => this.#inspect('inspectInBackground'))))
       await this.#sleeper.sleep(1);
     this.#isActivating = false;
   }
@@ -517,7 +517,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /** Returns false if there is nothing to inspect at the moment. */
-  async #inspect(step: 'findExpiring' | 'inspectAgain'): Promise<boolean> {
+  async #inspect(step: 'inspectInBackground' | 'inspectAgain'): Promise<boolean> {
     const records = this.#records!;
     records.settings = this.#settings;
     const before = records.inspectFrom;
@@ -533,7 +533,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const records = this.#records;
     invariant(records !== undefined, 'the state is loaded');
     const endMs = clock.monotonicMs() + READ_MS;
-    await this.#reader.lookAhead(records, acquireOptions.maxBytes);
+    await this.#reader.lookAhead(records, acquireOptions.maxBytes, acquireOptions.meter);
     while (this.#ended === undefined) {
       const firstOffset = records.nextOffset;
       if (firstOffset === undefined || firstOffset >= this.#reader.endOffset) return NOTHING;
@@ -551,7 +551,7 @@ export class SharePartitionLeader implements PartitionWatcher {
         acquireOptions.withMarkers && this.#groupSettings.rules === undefined && !this.#throttle.isLimited,
       );
       const read = { firstOffset, endOffset: outcome.nextOffset, batches, ...acquireOptions };
-      await this.#reader.inspect(records, read);
+      await this.#reader.inspect(records, read, acquireOptions.meter);
       const time = this.#time;
       const acquired = records.acquire(member, this.#throttle.limited(read), time);
       this.#throttle.acquired(acquired);
@@ -568,8 +568,8 @@ export class SharePartitionLeader implements PartitionWatcher {
       if (records.settings.inspection !== undefined) void this.#store.stored();
       // There may be records behind control batches, or behind records that the filter passed over.
       if (records.nextOffset === firstOffset) return NOTHING;
-      if (clock.monotonicMs() >= endMs) {
-        // The request continues if it has time left.
+      if (clock.monotonicMs() >= endMs || (acquireOptions.meter?.waitMs ?? 0) > 0) {
+        // The request continues if it has time and quota left.
         this.availabilities += 1;
         return NOTHING;
       }

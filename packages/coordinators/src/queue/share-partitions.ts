@@ -97,7 +97,13 @@ export class SharePartitions implements LeadershipListener {
   constructor(options: SharePartitionsOptions) {
     const { clock, replicas, maxWaitingFetches, onError } = options;
     this.#options = options;
-    this.retention = new ShareRetention(options);
+    this.retention = new ShareRetention({
+      ...options,
+      skipUnmatched: (partition, groupId) => {
+        if (replicas.routes.stored(partition, groupId) !== undefined)
+          this.activate({ groupId, topicId: partition.topicId, partition: partition.index });
+      },
+    });
     this.#fetches = new ShareFetchPath(clock, replicas, maxWaitingFetches);
     this.#idle = new PeriodicTask(
       clock,

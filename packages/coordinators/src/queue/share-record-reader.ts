@@ -9,6 +9,7 @@ import {
   deliverableBatches,
   type LogRead,
   type ReadBatch,
+  type ScanMeter,
 } from '@tidemark/replica';
 import type { RecordInspector } from './record-inspector.ts';
 import type { ShareGroupSettings } from './share-settings.ts';
@@ -54,11 +55,12 @@ export class ShareRecordReader {
     });
   }
 
-  /** Does nothing for groups that get all records. */
-  async inspect(records: SharePartition, read: LogRead): Promise<void> {
+  /** Does nothing for groups that get all records. Only groups with a filter are charged. */
+  async inspect(records: SharePartition, read: LogRead, meter?: ScanMeter): Promise<void> {
     const { settings, inspector } = this.#options;
     const { rules } = settings();
-    if (rules !== undefined) this.filteredCount += await inspector.inspect(records, rules, read);
+    if (rules !== undefined)
+      this.filteredCount += await inspector.inspect(records, rules, read, rules.filter && meter);
   }
 
   /** See `RecordInspector.check`. */
@@ -68,14 +70,22 @@ export class ShareRecordReader {
   }
 
   /** With priorities, later records may have to be delivered first. */
-  lookAhead(records: SharePartition, maxBytes: number): Promise<void> {
-    return this.#inspectWhile(() => this.#options.settings().rules?.agingMs !== undefined, records, maxBytes);
+  lookAhead(records: SharePartition, maxBytes: number, meter?: ScanMeter): Promise<void> {
+    return this.#inspectWhile(
+      () => this.#options.settings().rules?.agingMs !== undefined,
+      records,
+      maxBytes,
+      meter,
+    );
   }
 
-  /** Records expire only after they were inspected. */
-  findExpiring(records: SharePartition, maxBytes: number): Promise<void> {
-    const isNeeded = (): boolean =>
-      this.#options.settings().rules?.expiration !== undefined && records.canInspectAhead;
+  /** Records expire only after they were inspected. A bound group also moves on to its first matching record, so that retention can continue. */
+  inspectInBackground(records: SharePartition, maxBytes: number): Promise<void> {
+    const isNeeded = (): boolean => {
+      const { rules } = this.#options.settings();
+      if (rules?.isBound === true && records.inspectFrom === records.startOffset) return true;
+      return rules?.expiration !== undefined && records.canInspectAhead;
+    };
     return this.#inspectWhile(isNeeded, records, maxBytes);
   }
 
@@ -89,7 +99,12 @@ export class ShareRecordReader {
     return this.#inspectWhile(() => (records.inspectFrom ?? Infinity) < endOffset, records, maxBytes);
   }
 
-  async #inspectWhile(isNeeded: () => boolean, records: SharePartition, maxBytes: number): Promise<void> {
+  async #inspectWhile(
+    isNeeded: () => boolean,
+    records: SharePartition,
+    maxBytes: number,
+    meter?: ScanMeter,
+  ): Promise<void> {
     const { partition, clock } = this.#options;
     const endMs = clock.monotonicMs() + LOOK_AHEAD_MS;
     while (isNeeded() && clock.monotonicMs() < endMs) {
@@ -98,11 +113,8 @@ export class ShareRecordReader {
       const outcome = await this.read(offset, maxBytes);
       records.logStartMoved(partition.log.logStartOffset);
       if (outcome.failure !== undefined) return;
-      await this.inspect(records, {
-        firstOffset: offset,
-        endOffset: outcome.nextOffset,
-        batches: deliverableBatches(outcome),
-      });
+      const batches = deliverableBatches(outcome);
+      await this.inspect(records, { firstOffset: offset, endOffset: outcome.nextOffset, batches }, meter);
       if (records.inspectFrom === offset) return;
     }
   }

@@ -23,6 +23,8 @@ export interface RetentionHold {
 export interface ShareRetentionOptions {
   readonly clock: Clock;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty'>;
+  /** Called at each check for a group that has started and holds retention back, perhaps with records that it will never get. */
+  readonly skipUnmatched: (partition: Partition, groupId: string) => void;
   /** Called when a group begins to hold retention back, and then every hour. */
   readonly onRetentionHeld?: ((partition: Partition, hold: RetentionHold) => void) | undefined;
 }
@@ -114,7 +116,7 @@ export class ShareRetention implements RetentionHolder {
   }
 
   async #updateHolds(partition: Partition): Promise<void> {
-    const { clock, onRetentionHeld } = this.#options;
+    const { clock, onRetentionHeld, skipUnmatched } = this.#options;
     const { log } = partition;
     const led = this.#stateOf(partition);
     const nowMs = clock.wallMs();
@@ -123,7 +125,9 @@ export class ShareRetention implements RetentionHolder {
     for (const [groupId, error] of expiredBytes === 0 ? [] : await this.#readStartOffsets(partition)) {
       const offset = Math.max(log.logStartOffset, led.startOffsets.get(groupId) ?? 0) as Offset;
       const bytes = expiredBytes - (await log.expiredBytes(nowMs, offset));
-      if (bytes > 0) holds.push({ groupId, offset, bytes, error });
+      if (bytes <= 0) continue;
+      holds.push({ groupId, offset, bytes, error });
+      if ((led.startOffsets.get(groupId) ?? -1) >= 0) skipUnmatched(partition, groupId);
     }
     led.holds = holds;
     if (holds.length === 0 || clock.monotonicMs() - led.loggedAtMs < LOG_INTERVAL_MS) return;

@@ -114,6 +114,7 @@ function withRoute(rules: InspectionRules, route: RecordSelector | undefined): I
   return {
     ...rules,
     inspection: `${rules.inspection}\nbound`,
+    isBound: true,
     filter: intersectSelectors(route, rules.filter),
   };
 }

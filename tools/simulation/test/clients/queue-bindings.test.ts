@@ -193,6 +193,64 @@ describe('a bound queue', () => {
   );
 
   it(
+    'is retained however it is bound, and is rejected if the topic cannot keep its jobs',
+    scenario(async ({ fixture, tidemark, queue, send }) => {
+      await Promise.all([send('a'), queue.add('own')]);
+      const others = Array.from({ length: 999 }, (_, at) => `queue-${at}`);
+      await fixture.configureTopic('events', { 'share.retention.groups': others.join() });
+      await fixture.admin.bindings.add('mails', 'events', 'a');
+      expect(await retentionGroups(fixture)).to.include('mails');
+      expect(await queue.bind('events', 'b')).to.equal(true);
+      const surplus = tidemark.queue('surplus');
+      expect(await failureOf(surplus.bind('events', '#'))).to.match(
+        /POLICY_VIOLATION.*more than 1000 groups/,
+      );
+      expect(await surplus.bindings()).to.deep.equal([]);
+    }),
+  );
+
+  it(
+    'holds retention only for its own jobs while it has no worker',
+    scenario(
+      async ({ fixture, queue, send, work }) => {
+        const logStartOffset = async (): Promise<number> => {
+          await fixture.pause(2_000);
+          const { replicas } = await fixture.admin.describeReplicas(['events']);
+          return Math.max(...replicas.map((replica) => replica.logStartOffset));
+        };
+        await queue.bind('events', 'order.*');
+        const worker = queue.process(() => undefined);
+        await fixture.pause(2_000);
+        await worker.close();
+        await send('user.a', 'user.b');
+        await fixture.configureTopic('events', { 'retention.bytes': '0' });
+        expect(await logStartOffset()).to.equal(2);
+        await send('order.c', 'user.d');
+        await queue.unbind('events', 'order.*');
+        expect(await logStartOffset()).to.equal(2);
+        const done = work();
+        await fixture.until(() => done.includes('events/order.c'));
+        expect(await logStartOffset()).to.equal(4);
+      },
+      { hasCleanup: true },
+    ),
+  );
+
+  it(
+    'uses no rate limit and writes no dead letters for the records of other queues',
+    scenario(async ({ fixture, tidemark, send, work }) => {
+      const queue = tidemark.queue('slow', { rateLimit: { max: 2, per: '1m' } });
+      await queue.bind('events', 'order.*');
+      await fixture.configureGroup('slow', { 'share.record.ttl.ms': '5000' });
+      await send('user.a', 'user.b', 'order.c', 'user.d', 'order.e', 'user.f');
+      const done = work('slow');
+      await fixture.pause(9_000);
+      expect(done).to.deep.equal(['events/order.c', 'events/order.e']);
+      expect(await queue.counts()).to.deep.equal(NONE);
+    }),
+  );
+
+  it(
     'is drained before its first worker',
     scenario(async ({ queue, send }) => {
       await queue.bind('events', '#');
