@@ -93,6 +93,14 @@ const cases: Readonly<Record<string, (group: BoundGroup, fixture: ClientFixture)
     await admin.createTopic({ name: topic, partitions: 1 });
     expect(await admin.bindings.list()).to.deep.equal([]);
   },
+  'a binding covers partitions that are added later': async (g, { admin, main }) => {
+    await g.bind('a', 'b');
+    await g.unbind('b');
+    await admin.createPartitions([{ name: topic, totalCount: 2 }]);
+    const producer = new Producer(main.options);
+    for (const routingKey of ['b', 'a']) await producer.send({ topic, partition: 1, routingKey, value: '' });
+    expect(await g.read()).to.deep.equal(['a@1']);
+  },
   'the first binding leaves a group its backlog': async (g) => {
     expect(await g.read(() => g.send('x'))).to.deep.equal(['x@0']);
     await g.send('y');
@@ -176,6 +184,58 @@ describe('stored bindings', () => {
         '101 selectors, above the limit of 100',
       );
       expect((await admin.bindings.list())[0]!.bindings).to.have.length(99);
+    }),
+  );
+
+  it(
+    'keep their positions when the records and leader epochs there are deleted',
+    scenario('consumer', async (g, fixture) => {
+      await g.bind('a');
+      await g.send('a', 'a');
+      await fixture.restartBrokers();
+      await g.send('a', 'b');
+      await g.unbind('a');
+      await g.bind('b');
+      await g.send('a', 'b');
+      await fixture.admin.deleteRecords([{ topic, partition: 0, beforeOffset: 2 }]);
+      expect(await g.read()).to.deep.equal(['a@2', 'b@5']);
+    }),
+  );
+
+  it(
+    'apply to the records that compaction leaves',
+    scenario(
+      'share',
+      async (g, fixture) => {
+        await fixture.configureTopic(topic, {
+          'cleanup.policy': 'compact',
+          'max.compaction.lag.ms': '100',
+          'segment.ms': '100',
+        });
+        const send = (key: string) => g.producer.send({ topic, key, routingKey: 'a', value: key });
+        await send('before');
+        await g.bind('a');
+        await Promise.all(['replaced', 'kept', 'replaced'].map(send));
+        await g.unbind('a');
+        await send('replaced');
+        await fixture.until(async () => {
+          await send('filler');
+          return (await fixture.values(topic)).join().startsWith('before,kept,replaced,filler');
+        });
+        expect(await g.read()).to.deep.equal(['a@2']);
+      },
+      { hasCleanup: true },
+    ),
+  );
+
+  it(
+    'do not cross the border of a namespace',
+    scenario('share', async (_g, { admin }) => {
+      await admin.namespaces.create('shop', { allowAnonymous: true });
+      await admin.createTopic({ name: 'shop.orders', partitions: 1 });
+      expect(await failureOf(admin.bindings.add(groupId, 'shop.orders', 'a'))).to.contain('border');
+      expect(await failureOf(admin.bindings.add('shop.billing', topic, 'a'))).to.contain('border');
+      expect(await admin.bindings.add('shop.billing', 'shop.orders', 'a')).to.equal(true);
     }),
   );
 
