@@ -222,6 +222,8 @@ describe('a bound queue', () => {
         const worker = queue.process(() => undefined);
         await fixture.pause(2_000);
         await worker.close();
+        // As in other share groups. The search for expired records would pass over them, too.
+        await fixture.configureGroup('mails', { 'share.expiration.enable': 'false' });
         await send('user.a', 'user.b');
         await fixture.configureTopic('events', { 'retention.bytes': '0' });
         expect(await logStartOffset()).to.equal(2);
