@@ -17,10 +17,11 @@ const PROPERTIES = { direct: 'key', topic: 'pattern', headers: 'selector' } as c
 /** Throws INVALID_REQUEST if the binding has another shape. */
 export function toWireBinding(binding: Binding): WireBinding {
   if (typeof binding === 'string') return { type: 'topic', expression: binding };
-  const { type } = binding;
-  const expression: unknown = type === 'fanout' ? '' : Reflect.get(binding, PROPERTIES[type]);
-  if (typeof expression === 'string') return { type, expression };
-  const text = `${JSON.stringify(binding)} is not a binding: use the type direct with key, topic with pattern, headers with selector, or fanout`;
+  // JavaScript callers may pass anything.
+  const type = (binding as Partial<TypedBinding> | null | undefined)?.type;
+  const expression: unknown = type === 'fanout' ? '' : type && Reflect.get(binding, PROPERTIES[type]);
+  if (type !== undefined && typeof expression === 'string') return { type, expression };
+  const text = `${JSON.stringify(binding)} is not a binding: use a pattern such as '#', or the type direct with key, topic with pattern, headers with selector, or fanout`;
   throw new TidemarkError('INVALID_REQUEST', text);
 }
 

@@ -15,13 +15,16 @@ export interface GroupProgress {
   readonly offsets: ReadonlyMap<number, number>;
 }
 
+/** A queue is a group whose jobs the topic with the same name keeps. */
+export const isQueue = (image: MetadataImage, groupId: string): boolean =>
+  retentionGroupsOf(image.topicConfigs(groupId).get(RETENTION_GROUPS_CONFIG)).includes(groupId);
+
 /**
  * A queue reads other topics than its own only through bindings. It can still have offsets in an unbound one: members subscribe by name, and may
  * be assigned a recreated topic before they learn that its bindings are gone.
  */
 export const readsOnlyIfBound = (image: MetadataImage, groupId: string, { name }: TopicImage): boolean =>
-  name !== groupId &&
-  retentionGroupsOf(image.topicConfigs(groupId).get(RETENTION_GROUPS_CONFIG)).includes(groupId);
+  name !== groupId && isQueue(image, groupId);
 
 export async function groupProgress(
   groups: ProgressSource,
