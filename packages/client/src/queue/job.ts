@@ -73,7 +73,16 @@ export class Job<K, V> {
     this.#locked = locked;
     this.#startedMs = context.clock.monotonicMs();
     this.#renewedUntilMs = this.#startedMs + context.maxProcessingMs;
-    this.#renewLater();
+  }
+
+  /** When the lock has to be renewed next, in monotonic ms. @internal */
+  get renewalAtMs(): number {
+    return this.#locked.lockedUntilMs - this.#locked.lockMs / 2;
+  }
+
+  /** Must be called by `renewalAtMs`, unless the job has ended. Idempotent. @internal */
+  scheduleRenewals(): void {
+    if (this.#timer === undefined) this.#renewLater();
   }
 
   /**
@@ -164,19 +173,19 @@ export class Job<K, V> {
     return this.#send(type, { retryDelayMs, reason: text });
   }
 
-  async #send(type: AcknowledgeType, details: FailureDetails): Promise<boolean> {
+  #send(type: AcknowledgeType, details: FailureDetails): Promise<boolean> {
     const { acknowledger, clock, onResult, onLate, onEnd } = this.#context;
     onResult(this, clock.monotonicMs() - this.#startedMs);
-    const error = await acknowledger.send(this.#locked, type, details);
-    onEnd(this);
-    if (error !== undefined) onLate(this, error);
-    return error === undefined;
+    return acknowledger.send(this.#locked, type, details).then((error) => {
+      onEnd(this);
+      if (error !== undefined) onLate(this, error);
+      return error === undefined;
+    });
   }
 
   /** The broker needs some time to store the renewal, so it begins after half of the lock time. */
   #renewLater(): void {
-    const { lockedUntilMs, lockMs } = this.#locked;
-    this.#setTimer(lockedUntilMs - lockMs / 2, () => {
+    this.#setTimer(this.renewalAtMs, () => {
       this.#checkLock();
       if (this.#abortedBy !== undefined) return;
       // A renewal can wait for its response for longer than the lock lasts.

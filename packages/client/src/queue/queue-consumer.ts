@@ -2,7 +2,7 @@
 // acknowledges it.
 import process from 'node:process';
 import { settledUntil, settledWithin } from '@tidemark/async';
-import { TidemarkError } from '@tidemark/core';
+import { DeadlineTimer, TidemarkError } from '@tidemark/core';
 import type { BoundTopicsOutput } from '@tidemark/messages';
 import { deserializersOf } from '../consumer/consumer-record.ts';
 import type { QueueConsumerConfigOptions } from '../generated/client-config.ts';
@@ -84,6 +84,8 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   readonly #onError: (error: unknown, job?: Job<K, V>) => void;
   /** Jobs that the application has not acknowledged yet. */
   readonly #open = new Set<Job<K, V>>();
+  /** Most jobs end before their first renewal, and so never need a timer of their own. */
+  readonly #renewals: DeadlineTimer;
   readonly #replies: ReplySender;
   readonly #calls: ShareCalls;
   readonly #runs = new Set<Promise<void>>();
@@ -103,6 +105,9 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     this.#settings = queueSettings(options.config, options.groupId);
     this.#wiring = createWiring(options);
     this.#onError = options.onError ?? warnOfError;
+    this.#renewals = new DeadlineTimer(this.#wiring.clock, () => {
+      for (const job of this.#open) job.scheduleRenewals();
+    });
     this.#calls = new ShareCalls(this.#wiring);
     this.#replies = new ReplySender(options, new LeaderCalls({ ...this.#wiring, ...this.#settings }));
     const parts = { settings: this.#settings, ...this.#wiring, calls: this.#calls };
@@ -116,8 +121,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
       inProgress: () => this.#open.size,
       prefetch,
       forwardsJobs: options.forwardsJobs ?? false,
-      // One more than there are records, because an attempt to take one also resumes the fetches.
-      onUpdate: () => this.#wake(this.#fetcher.recordCount + 1),
+      onUpdate: () => this.#wake(),
       onError: this.#onError,
     });
     const { maxProcessingMs = MAX_PROCESSING_MS, onLate = warnOfLateness } = options;
@@ -157,7 +161,11 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     const wake = (): void => this.#wake();
     signal?.addEventListener('abort', wake);
     try {
-      yield* this.#jobs(() => signal?.aborted === true);
+      while (this.#closing === undefined && signal?.aborted !== true) {
+        const job = this.#next();
+        if (job === undefined) await this.#changed();
+        else yield job;
+      }
     } finally {
       signal?.removeEventListener('abort', wake);
     }
@@ -174,8 +182,10 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
       handler,
       options,
       onError: this.#onError,
-      jobs: (shouldStop) => this.#jobs(shouldStop),
-      onStop: () => this.#wake(),
+      take: () => this.#next(),
+      changed: () => this.#changed(),
+      isClosing: () => this.#closing !== undefined,
+      wake: () => this.#wake(),
     });
     this.#runs.add(run);
     await run.finally(() => this.#runs.delete(run));
@@ -220,17 +230,6 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     await this.close();
   }
 
-  async *#jobs(shouldStop: () => boolean): AsyncGenerator<Job<K, V>, void, undefined> {
-    while (this.#closing === undefined && !shouldStop()) {
-      this.#join();
-      this.#throwFailure();
-      const job = this.#next();
-      // Resolves when there may be another job, or the iteration may have to end.
-      if (job === undefined) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-      else yield job;
-    }
-  }
-
   async #close(wait: (work: readonly Promise<void>[]) => Promise<void>, leftMs: () => number): Promise<void> {
     const { metadata, connections } = this.#wiring;
     this.#wake();
@@ -238,6 +237,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     await wait([this.#fetcher.close(), ...this.#runs]);
     await this.#acknowledger.idle(leftMs());
     for (const job of this.#open) job.abandon('the consumer was closed before the job had ended');
+    this.#renewals.cancel();
     await this.#acknowledger.leave(this.#fetcher.usedAddresses, leftMs());
     await Promise.all([this.#membership?.close(leftMs()), this.#replies.close(leftMs())]);
     metadata.close();
@@ -309,15 +309,23 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   #next(): Job<K, V> | undefined {
+    this.#join();
+    this.#throwFailure();
     const delivered = this.#fetcher.take();
     if (delivered === undefined) return undefined;
     const job = new Job<K, V>(delivered, this.#jobContext);
     this.#open.add(job);
+    this.#renewals.setAt(job.renewalAtMs);
     return job;
   }
 
-  #wake(count = Infinity): void {
-    for (const wake of this.#waiting.splice(0, count)) wake();
+  /** Resolves when there may be another job, or the iteration may have to end. */
+  #changed(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  #wake(): void {
+    if (this.#waiting.length > 0) for (const wake of this.#waiting.splice(0)) wake();
   }
 }
 

@@ -16,20 +16,26 @@ const runOptions = createPropertyCheck<QueueRunOptions>({ concurrency: true, sig
 export type JobHandler<K, V> = (job: Job<K, V>) => HandlerResult;
 
 export interface JobRun<K, V> {
-  readonly jobs: (shouldStop: () => boolean) => AsyncIterable<Job<K, V>>;
+  /** Undefined if no job is available now. Throws the errors that end the run. */
+  readonly take: () => Job<K, V> | undefined;
+  /** Resolves when there may be another job, or the run may have to end. */
+  readonly changed: () => Promise<void>;
+  readonly isClosing: () => boolean;
   readonly handler: JobHandler<K, V>;
   readonly options: QueueRunOptions;
-  /** Called when `shouldStop` has become true. */
-  readonly onStop: () => void;
+  /** Resolves the promise of `changed`. */
+  readonly wake: () => void;
   readonly onError: (error: unknown, job: Job<K, V>) => void;
 }
 
 /** Settles when all handlers have finished. */
 export async function runJobs<K, V>({
-  jobs,
+  take,
+  changed,
+  isClosing,
   handler,
   options,
-  onStop,
+  wake,
   onError,
 }: JobRun<K, V>): Promise<void> {
   requireKnownProperties('run', runOptions, options);
@@ -39,36 +45,48 @@ export async function runJobs<K, V>({
     throw new TidemarkError('INVALID_REQUEST', text);
   }
   let failure: { readonly error: unknown } | undefined;
-  const shouldStop = (): boolean => failure !== undefined || signal?.aborted === true;
-  const work = async (): Promise<void> => {
+  let running = 0;
+  const shouldStop = (): boolean => failure !== undefined || signal?.aborted === true || isClosing();
+  const next = (): Job<K, V> | undefined => {
     try {
-      for await (const job of jobs(shouldStop)) await handle(job, handler, onError);
+      return shouldStop() ? undefined : take();
     } catch (error) {
       failure ??= { error };
-      onStop();
+      return undefined;
     }
   };
-  signal?.addEventListener('abort', onStop);
-  await Promise.all(Array.from({ length: concurrency }, work));
-  signal?.removeEventListener('abort', onStop);
+  // A loop exists only while it has jobs, so unused concurrency costs nothing.
+  const work = async (first: Job<K, V>): Promise<void> => {
+    try {
+      for (let job: Job<K, V> | undefined = first; job !== undefined; job = next()) {
+        try {
+          await handler(job);
+          // Not awaited, so that the results of several jobs are sent together.
+          if (!job.isAcknowledged && !job.wasInterrupted) void job.accept();
+        } catch (error) {
+          if (!job.isAcknowledged) void job.fail({ reason: errorMessageWithCauses(error) });
+          onError(error, job);
+        }
+      }
+    } catch (error) {
+      failure ??= { error };
+    }
+    running -= 1;
+    wake();
+  };
+  signal?.addEventListener('abort', wake);
+  for (;;) {
+    const job = running < concurrency ? next() : undefined;
+    if (job !== undefined) {
+      running += 1;
+      void work(job);
+    } else if (running === 0 && shouldStop()) break;
+    else await changed();
+  }
+  signal?.removeEventListener('abort', wake);
   if (isFailed(failure)) throw failure.error;
 }
 
 /** A function prevents the compiler from narrowing the value across an `await`. */
 const isFailed = (failure: { readonly error: unknown } | undefined): failure is { readonly error: unknown } =>
   failure !== undefined;
-
-async function handle<K, V>(
-  job: Job<K, V>,
-  handler: JobHandler<K, V>,
-  onError: (error: unknown, job: Job<K, V>) => void,
-): Promise<void> {
-  try {
-    await handler(job);
-    // Not awaited, so that the results of several jobs are sent together.
-    if (!job.isAcknowledged && !job.wasInterrupted) void job.accept();
-  } catch (error) {
-    if (!job.isAcknowledged) void job.fail({ reason: errorMessageWithCauses(error) });
-    onError(error, job);
-  }
-}

@@ -124,8 +124,7 @@ export class ShareFetcher<K, V> {
     if (this.#options.settings.isExact && this.#polls.size < this.#leaderCount) this.#poll();
   }
 
-  /** Number of records that are here, without suspects that wait for a running job. */
-  get recordCount(): number {
+  get #recordCount(): number {
     let records = this.#starts.recordCount;
     for (const { recordCount, start } of this.#deliveries)
       if (!this.#starts.waitsForJob(start)) records += recordCount;
@@ -133,7 +132,7 @@ export class ShareFetcher<K, V> {
   }
 
   #isLow(): boolean {
-    return this.recordCount * 2 <= this.#options.settings.maxRecords;
+    return this.#recordCount * 2 <= this.#options.settings.maxRecords;
   }
 
   /** Fetches no more, and returns all records that were not taken. They do not count as delivered. */
@@ -205,7 +204,7 @@ export class ShareFetcher<K, V> {
     const ahead = Math.ceil((prefetch?.size ?? 0) / leaderCount);
     const mostRecords = isExact ? maxRecords - inProgress() + ahead : Math.ceil(maxRecords / leaderCount);
     const mostBytes = Math.ceil(settings.maxBytes / leaderCount);
-    let records = isExact ? this.recordCount : 0;
+    let records = isExact ? this.#recordCount : 0;
     let bytes = 0;
     for (const delivery of this.#deliveries) {
       if (delivery.brokerId !== id) continue;
@@ -314,7 +313,7 @@ export class ShareFetcher<K, V> {
   #isSurplus({ recordCount }: ShareDelivery<K, V>): boolean {
     const { settings, inProgress, prefetch } = this.#options;
     if (!settings.isExact) return false;
-    const free = settings.maxRecords - inProgress() - this.recordCount;
+    const free = settings.maxRecords - inProgress() - this.#recordCount;
     const ahead = prefetch?.size ?? 0;
     return ahead === 0 ? recordCount > free : free + ahead <= 0;
   }

@@ -114,7 +114,10 @@ export class BindingCoordinator {
     const missing = missingBindings(stored, bindings, requestId);
     if (missing.length === 0) return undefined;
     if (topic.name === groupId && stored === undefined && isQueue(metadata.image, groupId))
-      return failure('INVALID_REQUEST', `a binding to its own topic would make the queue ${groupId} skip added jobs: bind it to another topic`);
+      return failure(
+        'INVALID_REQUEST',
+        `a binding to its own topic would make the queue ${groupId} skip added jobs: bind it to another topic`,
+      );
     // The controller checks one command at a time, and would accept a part.
     const excess = checkBindingLimits(metadata.image, topic, groupId, missing);
     if (excess !== undefined) return excess;

@@ -285,10 +285,15 @@ describe('a bound queue', () => {
     }),
   );
 
-  it('cannot be bound to its own topic as a group, or without a binding', scenario(async ({ queue, fixture }) => {
-      expect(await failureOf(queue.bind('events', undefined as never))).to.include('undefined is not a binding');
+  it(
+    'cannot be bound to its own topic as a group, or without a binding',
+    scenario(async ({ queue, fixture }) => {
+      expect(await failureOf(queue.bind('events', undefined as never))).to.include(
+        'undefined is not a binding',
+      );
       expect(await failureOf(fixture.admin.bindings.add('mails', 'mails', 'a'))).to.include('its own topic');
-  }));
+    }),
+  );
 
   it(
     'rejects its own topics, and any binding at metadata.version 1',
