@@ -43,7 +43,9 @@ describe('a bound queue with ACLs', function () {
     const queue = tidemark.queue('mails');
     expect(await queue.bind('events', '#')).to.equal(true);
     await tidemark.topic('events').send('routed');
-    expect(warnings.join()).to.include('topic alter events --set share.retention.groups=audit,mails');
+    expect(warnings.join()).to.include(
+      'topic alter --namespace shop events --set share.retention.groups=audit,mails',
+    );
 
     await operator.security.createAcls([deny('all')]);
     const done: unknown[] = [];
