@@ -74,7 +74,7 @@ A queue is a topic and the share group with the same name.`,
   );
   setLazyAction(
     host,
-    withClusterOptions(queues.command('drain'))
+    withClusterOptions(queues.command('drain').alias('purge'))
       .description('Remove all waiting and retrying jobs; active and dead jobs stay')
       .option('--delayed', 'also remove delayed jobs')
       .addArgument(queue())

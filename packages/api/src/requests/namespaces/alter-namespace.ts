@@ -85,7 +85,7 @@ async function checkCreation(
   if (open.length > 0) {
     return failure(
       'SECURITY_DISABLED',
-      `the namespace would not be isolated, because clients of ${open.join(', ')} have access without authentication: require SASL or client certificates there, or accept it with --allow-anonymous`,
+      `the namespace would not be isolated, because clients of ${open.join(', ')} have access without authentication: require SASL or client certificates there, or accept it with --allow-anonymous (in a file or a client: allowAnonymous)`,
     );
   }
   if (adopt) return undefined;
