@@ -26,6 +26,7 @@ node_modules/.package-lock.json: package-lock.json .npmrc
 
 build: node_modules/.package-lock.json ## Compile all packages
 	$(TSC) -b --stopBuildOnErrors
+	node tools/build/bundle-console.js
 	@chmod +x packages/cli/dist/main.js
 
 generate: node_modules/.package-lock.json ## Regenerate files from the protos, the package table and the settings
@@ -48,6 +49,7 @@ check-build:
 	$(BIN)/buf lint proto
 	node packages/grpc/generate.js --check
 	$(TSC) -b --stopBuildOnErrors
+	node tools/build/bundle-console.js
 	node packages/config/generate-config-docs.js --check
 	node --import=tsx packages/kafka/test/differential/generate-docs.ts --check
 

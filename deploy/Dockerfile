@@ -16,6 +16,7 @@ COPY --from=manifests /app ./
 RUN --mount=type=cache,target=/root/.npm npm ci
 COPY . .
 RUN node node_modules/typescript-native/bin/tsc -b packages/cli \
+ && node tools/build/bundle-console.js \
  && rm -rf tools node_modules \
  && find packages -type f ! -path '*/dist/*.js' ! -path '*/dist/*.js.map' ! -name package.json -delete \
  && find packages -type d -empty -delete \

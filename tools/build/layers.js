@@ -4,11 +4,12 @@
 //   pure   synchronous; no promises, clock, randomness, I/O, `node:*`
 //   ports  async, but all effects go through the injected Clock, Prng, Disk and Network
 //   edge   the only packages that use `node:*`, gRPC and LevelDB
+//   browser  runs in a browser; imports only types from other packages
 //   dev    never shipped; in `tools/` instead of `packages/`
 
 /**
  * @typedef {object} Layer
- * @property {'pure' | 'ports' | 'edge' | 'dev'} kind
+ * @property {'pure' | 'ports' | 'edge' | 'browser' | 'dev'} kind
  * @property {readonly string[]} imports   packages of this workspace that `src/` may import
  * @property {readonly string[]} libraries npm packages that `src/` may import
  */
@@ -153,6 +154,12 @@ export const layers = {
     imports: ['core', 'config', 'filter', 'controller', 'schedule', 'async', 'grpc', 'client'],
     libraries: ['yaml'],
   },
+  console: {
+    kind: 'edge',
+    imports: ['core', 'config', 'record', 'filter', 'async', 'net', 'client', 'operations'],
+    libraries: ['#pages', 'zod'],
+  },
+  'console-ui': { kind: 'browser', imports: ['console'], libraries: ['preact', 'uplot'] },
   broker: {
     kind: 'edge',
     imports: [
@@ -176,6 +183,7 @@ export const layers = {
       'kafka',
       'client',
       'gateway',
+      'console',
     ],
     libraries: ['@grpc/grpc-js', '@opentelemetry/api', 'jose', 'level', 'pino', 'prom-client'],
   },

@@ -151,7 +151,7 @@ export default {
       },
     },
     {
-      files: ['**/*.ts'],
+      files: ['**/*.{ts,tsx}'],
       rules: {
         ...strictTypeChecked,
         'typescript/switch-exhaustiveness-check': 'error',
@@ -186,7 +186,7 @@ export default {
           'fetch',
         ];
       }
-      return { files: [`**/${folderOf(name)}/src/**/*.ts`], rules };
+      return { files: [`**/${folderOf(name)}/src/**/*.{ts,tsx}`], rules };
     }),
     {
       files: ['**/test/**/*.ts', '**/tools/{build,chaos}/**/*.ts'],

@@ -8,6 +8,15 @@ const check = process.argv.includes('--check');
 const stale = [];
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 
+/** `bundle-console.js` compiles such a package. */
+const BROWSER_OPTIONS = {
+  lib: ['es2023', 'dom'],
+  jsx: 'react-jsx',
+  jsxImportSource: 'preact',
+  module: 'preserve',
+  emitDeclarationOnly: true,
+};
+
 /** @param {string} file @param {unknown} content */
 function put(file, content) {
   const text = JSON.stringify(content, null, 2) + '\n';
@@ -28,6 +37,7 @@ for (const [name, layer] of Object.entries(layers)) {
       outDir: 'dist',
       tsBuildInfoFile: 'dist/.tsbuildinfo',
       ...(usesNode ? { types: ['node'] } : {}),
+      ...(layer.kind === 'browser' ? BROWSER_OPTIONS : {}),
     },
     include: ['src'],
     references: layer.imports.map((target) => ({ path: relative(dir, folderOf(target)) })),

@@ -44,7 +44,7 @@ export type ServingProcess = Pick<
 export class RequestServer {
   readonly context: ServerContext;
   readonly #closing = new AbortController();
-  readonly #security: NodeSecurity;
+  readonly security: NodeSecurity;
   readonly #peerCalls: PeerCalls | undefined;
 
   /** `verifyToken` is undefined if OAUTHBEARER is not enabled. */
@@ -53,7 +53,7 @@ export class RequestServer {
     this.#peerCalls = process.peerCalls;
     this.context = contextOf(node, process, this.#closing.signal);
     node.metadata.serveForwarded(forwardedRequests(this.context));
-    this.#security = new NodeSecurity(this.context, verifyToken);
+    this.security = new NodeSecurity(this.context, verifyToken);
   }
 
   /** Starts to serve clients. */
@@ -61,17 +61,17 @@ export class RequestServer {
     listeners.throttleClients?.((ip) => this.context.quotas.connected(ip));
     const { context } = this;
     const servicesOf = (own: ServerContext, onDenied: OnDenied) => clientServices(own, health, onDenied);
-    this.#security.serve(listeners, context, servicesOf);
-    this.#peerCalls?.serve(this.#security.forwarded(context, servicesOf));
+    this.security.serve(listeners, context, servicesOf);
+    this.#peerCalls?.serve(this.security.forwarded(context, servicesOf));
     if (isBrokerContext(context)) {
-      listeners.serveKafka?.((listener) => this.#security.kafkaService(listener, context));
+      listeners.serveKafka?.((listener) => this.security.kafkaService(listener, context));
     }
   }
 
   /** Ends open streams. Pending unary calls still get their response. */
   close(): void {
     this.#closing.abort();
-    this.#security.close();
+    this.security.close();
   }
 }
 

@@ -14,6 +14,8 @@ export interface ListenerAddresses {
   readonly KAFKA?: string;
   readonly PEER?: string;
   readonly HTTP?: string;
+  /** The web console. */
+  readonly CONSOLE?: string;
 }
 
 export interface ServerOptions {

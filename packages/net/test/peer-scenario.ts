@@ -2,7 +2,7 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import type { Clock, Network, NodeId, Timer, PeerEndpoint } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/net';
-import { PeerListener } from '../../broker/src/network/peer-listener.ts';
+import { SocketListener } from '../../broker/src/listeners/socket-listener.ts';
 import { NodeClock } from '../../broker/src/process/node-clock.ts';
 import { TcpNetwork, type TcpNetworkOptions } from '../src/peer/tcp-network.ts';
 
@@ -84,9 +84,9 @@ export class ThreeNodes {
   readonly nodes: readonly [TcpNetwork, TcpNetwork, TcpNetwork];
   readonly rejected: string[] = [];
   readonly problems: string[] = [];
-  readonly #listeners = new Map<number, PeerListener>();
+  readonly #listeners = new Map<number, SocketListener>();
   /** Includes those of addresses that a node no longer has. */
-  readonly #all: PeerListener[] = [];
+  readonly #all: SocketListener[] = [];
   readonly #endpoints = new Map<number, PeerEndpoint>();
 
   private constructor(options: Partial<TcpNetworkOptions>) {
@@ -122,8 +122,9 @@ export class ThreeNodes {
   }
 
   /** Accepts connections to `node`, on a free port by default. */
-  async listen(node: number, port = 0): Promise<PeerListener> {
-    const listener = new PeerListener({
+  async listen(node: number, port = 0): Promise<SocketListener> {
+    const listener = new SocketListener({
+      alpn: ['h2'],
       limits: { maxConnections: 100, maxConnectionsPerIp: 100, maxDescriptor: Infinity },
       tls: undefined,
       onNotAccepted: () => undefined,

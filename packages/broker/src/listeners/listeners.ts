@@ -29,21 +29,24 @@ import {
 import { StartupError } from '@tidemark/node';
 import type { SecurityMetrics } from '../metrics/security-metrics.ts';
 import { largestPeerMessageBytes } from '../network/peer-limits.ts';
-import { PeerListener } from '../network/peer-listener.ts';
 import { maxClientDescriptor, processLimits } from '../process/file-descriptors.ts';
 import { openListenerTls } from '../security/listener-tls.ts';
 import { RejectionLog } from '../security/rejection-log.ts';
 import type { ReloadingTls } from '../security/reloading-tls.ts';
 import { HttpListener, type HttpListenerOptions } from './http-listener.ts';
+import { SocketListener } from './socket-listener.ts';
 
 const NOT_ACCEPTED = 'a connection could not be accepted; check the limits for open files and memory';
+
+/** A browser opens up to six. */
+const MAX_CONSOLE_CONNECTIONS = 512;
 
 interface Bound {
   readonly listener: Listener;
   readonly port: number;
   readonly grpc: GrpcListener | undefined;
   readonly kafka: KafkaListener | undefined;
-  readonly peer: PeerListener | undefined;
+  readonly sockets: SocketListener | undefined;
   readonly http: HttpListener | undefined;
   readonly tls: ReloadingTls | undefined;
 }
@@ -193,9 +196,12 @@ export class Listeners {
     }
   }
 
-  /** Passes on the connections of other nodes. A node without a PEER listener has none. */
-  servePeers(onConnection: (socket: Socket, peer: PeerConnection) => void): void {
-    for (const { peer } of this.#bound) peer?.serve(onConnection);
+  /** Passes on the connections of other nodes or of browsers, if the node has such a listener. */
+  serveSockets(
+    kind: 'PEER' | 'CONSOLE',
+    onConnection: (socket: Socket, connection: PeerConnection) => void,
+  ): void {
+    for (const { listener, sockets } of this.#bound) if (listener.kind === kind) sockets?.serve(onConnection);
   }
 
   /** Starts to serve the Kafka protocol on every KAFKA listener. */
@@ -214,7 +220,7 @@ export class Listeners {
 
   get connectionCount(): number {
     return this.#bound.reduce(
-      (sum, { grpc, kafka, peer }) => sum + ((grpc ?? kafka ?? peer)?.connectionCount ?? 0),
+      (sum, { grpc, kafka, sockets }) => sum + ((grpc ?? kafka ?? sockets)?.connectionCount ?? 0),
       0,
     );
   }
@@ -248,7 +254,7 @@ export class Listeners {
   async close(graceMs: number): Promise<void> {
     for (const { tls } of this.#bound) tls?.close();
     await Promise.all(
-      this.#bound.map(async ({ grpc, kafka, peer }) => (grpc ?? kafka ?? peer)?.close(graceMs)),
+      this.#bound.map(async ({ grpc, kafka, sockets }) => (grpc ?? kafka ?? sockets)?.close(graceMs)),
     );
     await Promise.all(this.#bound.map(async ({ http }) => http?.close()));
   }
@@ -261,7 +267,7 @@ async function bindOne(
   fetchSessions: FetchSessionCache,
 ): Promise<Bound> {
   const { kind } = listener;
-  const unused = { grpc: undefined, kafka: undefined, peer: undefined, http: undefined, tls: undefined };
+  const unused = { grpc: undefined, kafka: undefined, sockets: undefined, http: undefined, tls: undefined };
   const onNotAccepted = (cause: Error): void =>
     options.log.error({ listener: listener.name, err: cause }, NOT_ACCEPTED);
   if (kind === 'HTTP') {
@@ -279,7 +285,7 @@ async function bindOne(
     tls: tls && tlsOptions(listener, tls, options),
     onNotAccepted,
   });
-  const server = (protocol.grpc ?? protocol.kafka ?? protocol.peer)!;
+  const server = (protocol.grpc ?? protocol.kafka ?? protocol.sockets)!;
   try {
     return {
       ...unused,
@@ -301,9 +307,16 @@ function protocolOf(
   received: ListenerMemoryPools,
   fetchSessions: FetchSessionCache,
   accepting: Pick<ConnectionAcceptorOptions, 'tls' | 'onNotAccepted'>,
-): Partial<Pick<Bound, 'grpc' | 'kafka' | 'peer'>> {
+): Partial<Pick<Bound, 'grpc' | 'kafka' | 'sockets'>> {
   if (kind === 'PEER') {
-    return { peer: new PeerListener({ ...accepting, limits: connectionLimits(config, kind) }) };
+    // For calls between nodes. Connections for messages do not use ALPN.
+    return {
+      sockets: new SocketListener({ ...accepting, alpn: ['h2'], limits: connectionLimits(config, kind) }),
+    };
+  }
+  if (kind === 'CONSOLE') {
+    const limits = { ...connectionLimits(config, 'CLIENT'), maxConnections: MAX_CONSOLE_CONNECTIONS };
+    return { sockets: new SocketListener({ ...accepting, alpn: ['http/1.1'], limits }) };
   }
   const limits = clientLimits(config);
   if (kind === 'KAFKA') {

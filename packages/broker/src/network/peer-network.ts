@@ -57,7 +57,7 @@ export function openPeerNetwork(options: PeerNetworkOptions, peers: PeerDirector
     onRejected: (remoteAddress, reason) => rejections.report({ remoteAddress, reason }),
   });
   const isNode = certificateCheck(config);
-  listeners.servePeers((socket, peer) => {
+  listeners.serveSockets('PEER', (socket, peer) => {
     if (isNode(peer)) {
       network.accept(socket);
       return;

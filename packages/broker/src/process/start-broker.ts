@@ -20,6 +20,7 @@ import {
 import { LevelDbStore } from '../disk/leveldb-store.ts';
 import { logDirSpace, NodeDisk } from '../disk/node-disk.ts';
 import { PUBLIC_SERVICES } from '../grpc/services.ts';
+import { serveConsole } from '../listeners/console-listener.ts';
 import { Listeners } from '../listeners/listeners.ts';
 import { ReadinessMonitor } from '../listeners/readiness-monitor.ts';
 import { Readiness } from '../listeners/readiness.ts';
@@ -185,13 +186,9 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     });
     followConnectionLimits(config, node, listeners);
     server.serve(listeners, health);
-    const serving = new ReadinessMonitor({
-      ...node,
-      clock,
-      config,
-      readiness,
-      lifecycle: node.broker?.lifecycle,
-    });
+    await serveConsole(server, listeners);
+    const lifecycle = node.broker?.lifecycle;
+    const serving = new ReadinessMonitor({ ...node, clock, config, readiness, lifecycle });
     readiness.clear('starting');
     let closed: Promise<void> | undefined;
     const close = async (graceMs: number): Promise<void> => {

@@ -116,18 +116,25 @@ export class NodeSecurity {
 
   /** What a KAFKA listener needs to serve its clients. */
   kafkaService({ name }: Listener, context: ProcessContext & BrokerContext): KafkaService {
-    const { config, clock, log } = this.#parts;
+    const { clock, log } = this.#parts;
     const closed = new RejectionLog(clock, log, 'a Kafka client was disconnected');
-    const protocol = listenerProtocol(config, name);
-    const principals = new CertificatePrincipals(config, name);
     return {
       context: { ...context, listenerName: name, listenerKind: 'KAFKA' },
-      principalOf: ({ certificate }) =>
-        certificate === undefined ? ANONYMOUS : principals.ofSubject(subjectOf(certificate)),
-      sasl: isSasl(protocol) ? this.#saslMechanisms() : undefined,
+      ...this.authenticationOf(name),
       onDenied: this.#deniedLog(),
       onClosed: (remoteAddress, cause) => closed.report({ listener: name, remoteAddress, cause }),
       onFatal: context.onFatal,
+    };
+  }
+
+  /** How a KAFKA or CONSOLE listener identifies its clients. */
+  authenticationOf(listener: string): Pick<KafkaService, 'principalOf' | 'sasl'> {
+    const { config } = this.#parts;
+    const principals = new CertificatePrincipals(config, listener);
+    return {
+      principalOf: ({ certificate }) =>
+        certificate === undefined ? ANONYMOUS : principals.ofSubject(subjectOf(certificate)),
+      sasl: isSasl(listenerProtocol(config, listener)) ? this.#saslMechanisms() : undefined,
     };
   }
 

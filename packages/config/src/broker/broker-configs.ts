@@ -7,6 +7,7 @@ import { boolean, double, int, list, long, oneOf, string, type ConfigValue } fro
 import { aliasSpecs } from '../kafka/alias-configs.ts';
 import { NO_LIMIT } from '../no-limit.ts';
 import { securitySpecs } from '../security/security-configs.ts';
+import { consoleSpecs } from './console-configs.ts';
 import { groupSpecs } from './group-configs.ts';
 import { hostSpecs } from './host-configs.ts';
 import { checkListeners } from './listeners.ts';
@@ -36,9 +37,10 @@ const nodeSpecs = {
     doc: 'The location of this node, such as a rack or an availability zone. Replicas of a partition are spread across racks.',
   }),
   ...hostSpecs,
+  ...consoleSpecs,
   listeners: list(['CLIENT://0.0.0.0:9290', 'PEER://0.0.0.0:9291', 'HTTP://0.0.0.0:9292'], {
     check: listenerCheck,
-    doc: 'The addresses to listen on, as `NAME://host:port`. CLIENT serves Tidemark clients (gRPC), KAFKA clients that use the Kafka protocol, PEER other nodes, and HTTP metrics and health checks. A node in a cluster needs PEER. KAFKA requires the broker role. On a controller that is not a broker, CLIENT serves quorum and admin commands. Name additional client listeners CLIENT_<SUFFIX> or KAFKA_<SUFFIX>. Listeners with other names, such as PLAINTEXT, serve Kafka clients. Use host 127.0.0.1 to accept only local connections, 0.0.0.0 for all interfaces, and port 0 for any free port.',
+    doc: 'The addresses to listen on, as `NAME://host:port`. CLIENT serves Tidemark clients (gRPC), KAFKA clients that use the Kafka protocol, PEER other nodes, HTTP metrics and health checks, and CONSOLE the web console. A node in a cluster needs PEER. KAFKA requires the broker role. On a controller that is not a broker, CLIENT serves quorum and admin commands. Name additional client listeners CLIENT_<SUFFIX> or KAFKA_<SUFFIX>. Listeners with other names, such as PLAINTEXT, serve Kafka clients. Use host 127.0.0.1 to accept only local connections, 0.0.0.0 for all interfaces, and port 0 for any free port.',
   }),
   'advertised.listeners': list([], {
     check: listenerCheck,

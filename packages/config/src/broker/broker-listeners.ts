@@ -39,7 +39,8 @@ function nameFor(name: string, controller: string): string {
   if (name === (controller || 'CONTROLLER')) return 'PEER';
   const kind = listenerKind(name);
   if (kind === 'GRPC') return `CLIENT${name.slice(kind.length)}`;
-  const isOwn = controller === '' ? isListenerKind(kind) : kind === 'KAFKA' || name === 'HTTP';
+  const isOwn =
+    controller === '' ? isListenerKind(kind) : kind === 'KAFKA' || name === 'HTTP' || name === 'CONSOLE';
   return isOwn ? name : `KAFKA_${name}`;
 }
 

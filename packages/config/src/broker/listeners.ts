@@ -1,8 +1,8 @@
 // Parses `listeners` and `advertised.listeners`: `NAME://host:port`, separated by commas. CLIENT listeners serve Tidemark clients (gRPC), KAFKA
-// clients that use the Kafka protocol, PEER other nodes, and HTTP metrics and health checks. Additional client listeners have a suffix, such
+// clients that use the Kafka protocol, PEER other nodes, HTTP metrics and health checks, and CONSOLE the web console. Additional client listeners have a suffix, such
 // as `CLIENT_HOST` or `KAFKA_HOST`. broker-listeners.ts maps the names of a Kafka configuration to these.
 
-const kinds = ['CLIENT', 'KAFKA', 'PEER', 'HTTP'] as const;
+const kinds = ['CLIENT', 'KAFKA', 'PEER', 'HTTP', 'CONSOLE'] as const;
 export type ListenerKind = (typeof kinds)[number];
 
 export const isListenerKind = (text: string): text is ListenerKind =>

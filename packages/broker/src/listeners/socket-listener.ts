@@ -1,4 +1,4 @@
-// The PEER listener: accepts the connections of other nodes. See `ConnectionAcceptor` for its limits and TLS.
+// A listener that passes its connections on, for PEER and CONSOLE. See `ConnectionAcceptor` for its limits and TLS.
 
 import type { Socket } from 'node:net';
 import {
@@ -8,12 +8,11 @@ import {
   type TlsMaterial,
 } from '@tidemark/net';
 
-export class PeerListener {
+export class SocketListener {
   readonly #acceptor: ConnectionAcceptor;
 
-  constructor(options: Omit<ConnectionAcceptorOptions, 'alpn'>) {
-    // For calls between nodes. Connections for messages do not use ALPN.
-    this.#acceptor = new ConnectionAcceptor({ ...options, alpn: ['h2'] });
+  constructor(options: ConnectionAcceptorOptions) {
+    this.#acceptor = new ConnectionAcceptor(options);
   }
 
   get connectionCount(): number {

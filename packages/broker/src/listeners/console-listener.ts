@@ -1,0 +1,49 @@
+// Serves the web console on the CONSOLE listener. A node without that listener never loads its code.
+
+import { TidemarkError } from '@tidemark/core';
+import type { ConsoleAuthentication } from '@tidemark/console';
+import type { SaslMechanisms } from '@tidemark/kafka';
+import type { RequestServer } from '../request-server.ts';
+import type { Listeners } from './listeners.ts';
+
+/** The console closes together with `server`. */
+export async function serveConsole(
+  { context, security }: RequestServer,
+  listeners: Listeners,
+): Promise<void> {
+  const listener = listeners.advertised.find(({ kind }) => kind === 'CONSOLE');
+  if (listener === undefined) return;
+  const { ConsoleServer } = await import('@tidemark/console');
+  const { clock, closing, clusterId, config, gateway, log, metadata, self } = context;
+  const { principalOf, sasl } = security.authenticationOf(listener.name);
+  const server = new ConsoleServer({
+    clock,
+    clusterId,
+    config,
+    log,
+    nodeId: self,
+    advertisedHost: listener.host,
+    authentication: sasl === undefined ? { principalOf } : loginWith(sasl),
+    namespaceOf: (principal) => metadata.image.access.namespaceUsers.get(principal)?.namespace ?? undefined,
+    connect: gateway.connect!,
+  });
+  listeners.serveSockets('CONSOLE', (socket, connection) => server.accept(socket, connection));
+  closing.addEventListener('abort', () => void server.close());
+}
+
+/** The console plays the part of a SASL client, so the limits and delays of all other logins apply. */
+function loginWith(sasl: SaslMechanisms): ConsoleAuthentication {
+  return {
+    methods: [...new Set(sasl.enabled.map((name) => (name === 'OAUTHBEARER' ? 'token' : 'password')))],
+    async login(credentials, host) {
+      const [mechanism, message] =
+        credentials.method === 'token'
+          ? ['OAUTHBEARER', `n,,\x01auth=Bearer ${credentials.token}\x01\x01`]
+          : ['PLAIN', `\0${credentials.user}\0${credentials.password}`];
+      const { login } = await sasl.start(mechanism, host).next(Buffer.from(message));
+      if (login === undefined)
+        throw new TidemarkError('SASL_AUTHENTICATION_FAILED', 'the token is not valid');
+      return login;
+    },
+  };
+}

@@ -1,0 +1,3 @@
+import { Page } from '../../components/layout.tsx';
+
+export const BindingsPage = () => <Page title="Bindings">{null}</Page>;

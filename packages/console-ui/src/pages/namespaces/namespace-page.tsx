@@ -1,0 +1,3 @@
+import { Page } from '../../components/layout.tsx';
+
+export const NamespacePage = () => <Page title="Namespace">{null}</Page>;

@@ -1,0 +1,3 @@
+import { Page } from '../../components/layout.tsx';
+
+export const OverviewPage = () => <Page title="Overview">{null}</Page>;

@@ -1,0 +1,3 @@
+import { Page } from '../../components/layout.tsx';
+
+export const SchedulesPage = () => <Page title="Schedules">{null}</Page>;

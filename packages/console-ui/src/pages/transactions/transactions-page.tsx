@@ -1,0 +1,3 @@
+import { Page } from '../../components/layout.tsx';
+
+export const TransactionsPage = () => <Page title="Transactions">{null}</Page>;

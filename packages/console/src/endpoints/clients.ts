@@ -1,0 +1,53 @@
+// The connections of clients.
+
+import * as z from 'zod';
+import { action, query } from '../endpoint.ts';
+import { errorOutput, nameInput, pageOf, pageOutput, pagingInput } from '../schemas.ts';
+
+const connection = z.object({
+  id: z.string(),
+  brokerId: z.int(),
+  principal: z.string(),
+  clientId: z.string(),
+  protocol: z.string(),
+  host: z.string(),
+  port: z.int(),
+  softwareName: z.string(),
+  softwareVersion: z.string(),
+  connectTimestampMs: z.number(),
+  groupIds: z.array(z.string()),
+  topics: z.array(z.object({ topic: z.string(), writtenBytes: z.number(), readBytes: z.number() })),
+});
+
+export const clientEndpoints = {
+  clients: query({
+    summary: 'Lists the connections of clients to all brokers.',
+    input: z.object(pagingInput),
+    output: z.object({
+      ...pageOutput(connection),
+      unreachable: z.array(z.object({ brokerId: z.int(), error: errorOutput })),
+    }),
+    async handle(paging, { admin, brokerTimeoutMs }) {
+      const { connections, unreachable } = await admin.connections.list({ timeoutMs: brokerTimeoutMs });
+      const page = pageOf(
+        connections,
+        paging,
+        ({ principal, clientId, host, softwareName, groupIds, topics }) =>
+          [principal, clientId, host, softwareName, ...groupIds, ...topics.map(({ topic }) => topic)].join(
+            ' ',
+          ),
+      );
+      return { ...page, unreachable };
+    },
+  }),
+  'clients/close': action({
+    summary: 'Closes a connection. The client may connect again.',
+    input: z.object({ id: nameInput }),
+    output: z.object({}),
+    audit: (input) => input,
+    async handle({ id }, { admin }) {
+      await admin.connections.close(id);
+      return {};
+    },
+  }),
+};

@@ -1,0 +1,37 @@
+// All endpoints, by their path below `api/`.
+
+import type * as z from 'zod';
+import { accessEndpoints } from './access.ts';
+import { bindingEndpoints } from './bindings.ts';
+import { clientEndpoints } from './clients.ts';
+import { clusterEndpoints } from './cluster.ts';
+import { groupEndpoints } from './groups.ts';
+import { queueEndpoints } from './queues.ts';
+import { recordEndpoints } from './records.ts';
+import { scheduleEndpoints } from './schedules.ts';
+import { topicEndpoints } from './topics.ts';
+import { transactionEndpoints } from './transactions.ts';
+
+export const endpoints = {
+  ...accessEndpoints,
+  ...bindingEndpoints,
+  ...clientEndpoints,
+  ...clusterEndpoints,
+  ...groupEndpoints,
+  ...queueEndpoints,
+  ...recordEndpoints,
+  ...scheduleEndpoints,
+  ...topicEndpoints,
+  ...transactionEndpoints,
+};
+
+type Endpoints = typeof endpoints;
+
+/** The requests and responses as a client sees them. */
+export type ConsoleApi = {
+  [Path in keyof Endpoints]: {
+    kind: Endpoints[Path]['kind'];
+    input: z.input<Endpoints[Path]['input']>;
+    output: Endpoints[Path] extends { output: infer Output } ? z.output<Output> : never;
+  };
+};

@@ -1,0 +1,54 @@
+// Keeps other web sites from using the console through the browser of an operator. A console on localhost without a login needs that most.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import { isIP } from 'node:net';
+import { HttpError } from '../errors.ts';
+
+export const SECURITY_HEADERS: ReadonlyMap<string, string> = new Map([
+  [
+    'content-security-policy',
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
+  ],
+  ['cross-origin-resource-policy', 'same-origin'],
+  ['referrer-policy', 'same-origin'],
+  ['x-content-type-options', 'nosniff'],
+  ['cache-control', 'no-store'],
+]);
+
+const parseUrl = (text: string): URL | undefined => (URL.canParse(text) ? new URL(text) : undefined);
+const hostnameOf = (host: string): string =>
+  parseUrl(`http://${host}`)?.hostname.replaceAll(/^\[|\]$/g, '') ?? '';
+
+export class BrowserPolicy {
+  readonly #hostnames: ReadonlySet<string>;
+  readonly #proxies: ReadonlySet<string>;
+
+  /** `proxies`: `console.allowed.hosts`. */
+  constructor(advertisedHost: string, proxies: readonly string[]) {
+    this.#proxies = new Set(proxies.map((host) => host.toLowerCase()));
+    this.#hostnames = new Set(['localhost', advertisedHost.toLowerCase(), ...proxies.map(hostnameOf)]);
+  }
+
+  /** A site can point its own name at any address (DNS rebinding), but it cannot have an address or a listed name as its origin. */
+  checkHost({ host = '' }: IncomingHttpHeaders): void {
+    const name = hostnameOf(host);
+    if (isIP(name) === 0 && !this.#hostnames.has(name))
+      throw new HttpError(
+        403,
+        'HOST_NOT_ALLOWED',
+        `The console does not know the name ${host}. Add it to console.allowed.hosts.`,
+      );
+  }
+
+  /** For the API. Programs other than browsers send neither header. */
+  checkOrigin({ host, origin, 'sec-fetch-site': site = 'none' }: IncomingHttpHeaders): void {
+    const from = origin === undefined ? host : (parseUrl(origin)?.host ?? '');
+    // A proxy may have replaced Host. Pages cannot set Sec-Fetch-Site, but browsers send it only over TLS and to localhost.
+    if (site === 'same-origin' || (site === 'none' && (from === host || this.#proxies.has(from!)))) return;
+    throw new HttpError(
+      403,
+      'ORIGIN_NOT_ALLOWED',
+      `The request comes from another site (${origin ?? site}). If that is a proxy of the console, add it to console.allowed.hosts.`,
+    );
+  }
+}

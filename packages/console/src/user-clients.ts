@@ -1,0 +1,96 @@
+// One admin client for each active user, and the limits on their requests.
+
+import { Admin } from '@tidemark/client';
+import type { Timer } from '@tidemark/core';
+import { RESPONSE_TIMEOUT_MS } from '@tidemark/operations';
+import type { ConsoleOptions, ConsoleUser } from './console-options.ts';
+import type { EndpointContext } from './endpoint.ts';
+import { HttpError } from './errors.ts';
+
+const CLIENT_ID = 'tidemark-console';
+const IDLE_MS = 60_000;
+const MAX_REQUESTS = { total: 64, perUser: 16 };
+/** Above this number, a client is closed as soon as it is idle. */
+const MAX_KEPT_CLIENTS = 64;
+/** A person is waiting. */
+const ADMIN_CONFIG = { 'request.timeout.ms': 5_000, 'default.api.timeout.ms': 10_000 };
+
+interface UserClient {
+  readonly admin: Admin;
+  requests: number;
+  idleTimer?: Timer;
+}
+
+export class UserClients {
+  readonly #options: ConsoleOptions;
+  readonly #clients = new Map<string, UserClient>();
+  #requests = 0;
+  #isClosed = false;
+
+  constructor(options: ConsoleOptions) {
+    this.#options = options;
+  }
+
+  /** Rejects with status 429 if too many requests are running. */
+  async use(
+    user: ConsoleUser,
+    signal: AbortSignal,
+    work: (context: EndpointContext) => Promise<void>,
+  ): Promise<void> {
+    const { clock, config, connect, namespaceOf } = this.#options;
+    const key = `${user.host} ${user.principal}`;
+    const known = this.#clients.get(key);
+    if (this.#isClosed)
+      throw new HttpError(
+        503,
+        'BROKER_NOT_AVAILABLE',
+        'This node is shutting down. Use the console of another one.',
+      );
+    if (this.#requests >= MAX_REQUESTS.total || (known?.requests ?? 0) >= MAX_REQUESTS.perUser)
+      throw new HttpError(
+        429,
+        'THROTTLING_QUOTA_EXCEEDED',
+        `The console runs at most ${MAX_REQUESTS.total} requests at a time, and ${MAX_REQUESTS.perUser} per user. Try again.`,
+      );
+    const connection = connect({ ...user, clientId: CLIENT_ID });
+    const client: UserClient = known ?? {
+      admin: new Admin({ ...connection, config: ADMIN_CONFIG }),
+      requests: 0,
+    };
+    this.#clients.set(key, client);
+    client.idleTimer?.cancel();
+    client.requests += 1;
+    this.#requests += 1;
+    try {
+      await work({
+        admin: client.admin,
+        brokerTimeoutMs: RESPONSE_TIMEOUT_MS,
+        clientOptions: (defaults, required) => ({ ...connection, config: { ...defaults, ...required } }),
+        namespace: namespaceOf(user.principal),
+        clock,
+        config,
+        signal,
+        user,
+      });
+    } finally {
+      this.#requests -= 1;
+      if (--client.requests === 0 && this.#clients.has(key))
+        client.idleTimer = clock.setTimer(
+          this.#clients.size > MAX_KEPT_CLIENTS ? 0 : IDLE_MS,
+          () => void this.#remove(key),
+        );
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#clients.keys()].map((key) => this.#remove(key)));
+  }
+
+  async #remove(key: string): Promise<void> {
+    const { admin, idleTimer } = this.#clients.get(key)!;
+    this.#clients.delete(key);
+    idleTimer?.cancel();
+    await admin.close();
+  }
+}

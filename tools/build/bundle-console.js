@@ -1,0 +1,31 @@
+// Compiles the pages of the console into packages/console/dist/pages.js. As a module, they need no step of their own in the npm package or the image.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { build } from 'esbuild';
+
+const SOURCE = 'packages/console-ui/src';
+
+const { outputFiles } = await build({
+  entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'styles/main.css'].map((file) => `${SOURCE}/${file}`),
+  entryNames: '[name]',
+  loader: { '.html': 'copy', '.svg': 'copy' },
+  outdir: 'pages',
+  write: false,
+  bundle: true,
+  minify: true,
+  format: 'esm',
+  target: 'es2023',
+  // The pages may import only types from the server.
+  external: ['@tidemark/*'],
+  logLevel: 'warning',
+});
+const files = outputFiles.map(({ path, contents }) => [
+  basename(path),
+  gzipSync(contents, { level: 9 }).toString('base64'),
+]);
+mkdirSync('packages/console/dist', { recursive: true });
+writeFileSync(
+  'packages/console/dist/pages.js',
+  `export const pages = ${JSON.stringify(Object.fromEntries(files))};\n`,
+);
