@@ -1,0 +1,1 @@
+export const RecordBrowser = (_props: { topic: string }) => null;

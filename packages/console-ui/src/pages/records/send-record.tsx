@@ -1,0 +1,1 @@
+export const SendRecord = (_props: { topic: string }) => null;
