@@ -47,6 +47,7 @@ export {
   bindGroup,
   bindingsIn,
   formatBinding,
+  isQueueGroup,
   listBindings,
   type BindingSet,
 } from './groups/group-bindings.ts';
@@ -180,6 +181,7 @@ export {
 export { readRecordTrace, type RecordTrace } from './records/record-trace.ts';
 export { type HeaderView, type RecordView } from './records/record-view.ts';
 export { type RecordTransaction } from './records/transaction-outcome.ts';
+export { describeSettings, planSettingChange } from './settings/settings.ts';
 export { planRecordDeletion, type PlannedRecordDeletion } from './topics/record-deletion.ts';
 export { prepareTopicCopy, copyRecords, type RecordCopyOptions } from './topics/topic-copy.ts';
 export { inspectTopic, type PartitionRow, type TopicInspection } from './topics/topic-inspection.ts';

@@ -112,6 +112,8 @@ export interface ConfigItem {
   readonly sensitive: boolean;
   readonly type: string;
   readonly documentation: string;
+  /** With `includeSynonyms`: the value in force and the values that it overrides, in order of precedence. */
+  readonly synonyms?: readonly Pick<ConfigItem, 'name' | 'value' | 'source'>[];
 }
 
 export interface ConfigDescription {
@@ -235,6 +237,8 @@ export interface PartitionProducers extends TopicPartition {
 }
 
 export interface RecordsToDelete extends TopicPartition {
+  /** Protects a topic that was created again under the same name. */
+  readonly topicId?: string | undefined;
   /** First offset to keep. 'end' deletes all records. */
   readonly beforeOffset: number | 'end';
 }

@@ -366,8 +366,9 @@ export class Admin {
   describeConfigs(
     resources: readonly ConfigResourceRef[],
     keys: readonly string[] = [],
+    { includeSynonyms = false }: { readonly includeSynonyms?: boolean } = {},
   ): Promise<readonly ConfigDescription[]> {
-    return describeConfigsOf(this.#any, resources, keys);
+    return describeConfigsOf(this.#any, resources, keys, includeSynonyms);
   }
 
   /**
@@ -475,8 +476,9 @@ export class Admin {
     const ends = await this.listOffsets(
       toEnd.map(({ topic, partition }) => ({ topic, partition, spec: 'end' })),
     );
-    const deletions = targets.map(({ topic, partition, beforeOffset }) => ({
+    const deletions = targets.map(({ topic, topicId = '', partition, beforeOffset }) => ({
       topic,
+      topicId,
       partition,
       beforeOffset:
         beforeOffset === 'end'

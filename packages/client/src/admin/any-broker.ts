@@ -37,6 +37,20 @@ export class AnyBroker {
     return (await this.#call('read', method, request, timeoutMs)).response;
   }
 
+  /** Sends a read once, to this broker only. */
+  async readFromBroker<Request, Response>(
+    brokerId: number,
+    method: CallDefinition<Request, Response>,
+    request: Request,
+  ): Promise<Response> {
+    const { brokers } = await this.read(clusterService.GetMetadata, {});
+    const broker = brokers.find(({ id }) => id === brokerId);
+    if (broker === undefined)
+      throw new TidemarkError('BROKER_ID_NOT_REGISTERED', `the cluster has no broker ${brokerId}`);
+    return (await this.#send('read', hostAndPort(broker.host, broker.port), method, request, Infinity))
+      .response;
+  }
+
   async change<Request, Answer>(method: CallDefinition<Request, Answer>, request: Request): Promise<Answer> {
     return (await this.#call('change', method, request)).response;
   }

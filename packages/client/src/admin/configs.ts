@@ -26,19 +26,40 @@ const RESOURCE_TYPES = {
 
 const wireResource = ({ type, name }: ConfigResourceRef) => ({ type: RESOURCE_TYPES[type], name });
 
+const withOrigin = <Entry extends { readonly source: string }>({ source, ...entry }: Entry) => ({
+  ...entry,
+  source: ORIGINS[source] ?? 'unknown',
+});
+
 export async function describeConfigsOf(
   broker: AnyBroker,
   resources: readonly ConfigResourceRef[],
   keys: readonly string[],
+  includeSynonyms: boolean,
 ): Promise<readonly ConfigDescription[]> {
-  const response = await broker.read(adminService.DescribeConfigs, {
-    resources: resources.map(wireResource),
-    keys: [...keys],
-  });
-  return response.results.map(({ entries, error }, index) => ({
+  const request = { resources: resources.map(wireResource), keys: [...keys], includeSynonyms };
+  const { results } = await broker.read(adminService.DescribeConfigs, request);
+  const failures = new Map<number, TidemarkError>();
+  // Only a broker itself knows its configuration. The others reject the resource.
+  await Promise.all(
+    resources.map(async (resource, at) => {
+      if (resource.type !== 'broker' || errorFromDetail(results[at]!.error)?.error !== 'INVALID_REQUEST')
+        return;
+      const own = { ...request, resources: [wireResource(resource)] };
+      try {
+        results[at] = (
+          await broker.readFromBroker(Number(resource.name), adminService.DescribeConfigs, own)
+        ).results[0]!;
+      } catch (error) {
+        if (!(error instanceof TidemarkError)) throw error;
+        failures.set(at, error);
+      }
+    }),
+  );
+  return results.map(({ entries, error }, index) => ({
     resource: resources[index]!,
-    entries: entries.map((entry) => ({ ...entry, source: ORIGINS[entry.source] ?? 'unknown' })),
-    error: errorFromDetail(error),
+    entries: entries.map((entry) => ({ ...withOrigin(entry), synonyms: entry.synonyms.map(withOrigin) })),
+    error: failures.get(index) ?? errorFromDetail(error),
   }));
 }
 

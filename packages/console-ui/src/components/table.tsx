@@ -5,6 +5,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { formatCount } from '../format.ts';
 import { hrefWith, parameter } from '../router.ts';
+import { TYPING_PAUSE_MS } from '../typing-pause.ts';
 import { Empty } from './feedback.tsx';
 
 export interface Column<Row> {
@@ -105,8 +106,6 @@ export function PagedTable<Row>({
     </>
   );
 }
-
-const TYPING_PAUSE_MS = 200;
 
 /** Edits the parameter `filter`. Keep it outside of `Loaded`, or it loses the focus. */
 export function ListFilter({ label }: { label: string }) {

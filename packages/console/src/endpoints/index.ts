@@ -9,6 +9,7 @@ import { groupEndpoints } from './groups.ts';
 import { queueEndpoints } from './queues.ts';
 import { recordEndpoints } from './records.ts';
 import { scheduleEndpoints } from './schedules.ts';
+import { settingEndpoints } from './settings.ts';
 import { topicEndpoints } from './topics.ts';
 import { transactionEndpoints } from './transactions.ts';
 
@@ -21,6 +22,7 @@ export const endpoints = {
   ...queueEndpoints,
   ...recordEndpoints,
   ...scheduleEndpoints,
+  ...settingEndpoints,
   ...topicEndpoints,
   ...transactionEndpoints,
 };

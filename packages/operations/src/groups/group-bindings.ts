@@ -75,16 +75,19 @@ export async function bindGroup(
   return isChanged;
 }
 
+/** Whether the topic with the name of the group keeps jobs for it. False if its settings cannot be read. */
+export async function isQueueGroup(admin: Admin, group: string): Promise<boolean> {
+  const [own] = await admin.describeConfigs([{ type: 'topic', name: group }], [RETENTION_GROUPS_CONFIG]);
+  return retentionGroupsOf(own!.entries[0]?.value).includes(group);
+}
+
 async function retainForQueue(
   admin: Admin,
   { group, topic }: BindingSet,
 ): Promise<TidemarkError | undefined> {
   const resource = { type: 'topic', name: topic } as const;
-  const [own, bound] = await admin.describeConfigs(
-    [{ type: 'topic', name: group }, resource],
-    [RETENTION_GROUPS_CONFIG],
-  );
-  if (!retentionGroupsOf(own!.entries[0]?.value).includes(group)) return undefined;
+  if (!(await isQueueGroup(admin, group))) return undefined;
+  const [bound] = await admin.describeConfigs([resource], [RETENTION_GROUPS_CONFIG]);
   const value = bound!.entries.find(({ source }) => source === 'dynamic-topic')?.value;
   if (bound!.error !== undefined || !lacksRetentionGroup(value, group)) return bound!.error;
   const [altered] = await admin.alterConfigs([

@@ -1,3 +1,12 @@
-import { Page } from '../../components/layout.tsx';
+// All bindings of the cluster.
 
-export const BindingsPage = () => <Page title="Bindings">{null}</Page>;
+import { Page } from '../../components/layout.tsx';
+import { BindingList } from './binding-list.tsx';
+
+export const BindingsPage = () => (
+  <Page title="Bindings" description="Rules that select which records of a topic a group or queue gets.">
+    <div class="stack">
+      <BindingList />
+    </div>
+  </Page>
+);
