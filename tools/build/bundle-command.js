@@ -39,9 +39,13 @@ await build({
   banner: { js: `for (const name of ${JSON.stringify(builtins)}) process.getBuiltinModule(name);` },
 });
 copyFileSync(new URL('cached-command.js', import.meta.url), `${BUNDLE}/run-command-line.js`);
-const manifest = { type: 'module', imports: { '#batch-thread': './batch-thread.js' } };
+const manifest = {
+  type: 'module',
+  imports: { '#batch-thread': './batch-thread.js', '#proto-thread': './proto-thread.js' },
+};
 writeFileSync(`${BUNDLE}/package.json`, JSON.stringify(manifest));
 writeFileSync(`${BUNDLE}/batch-thread.js`, "import '../../../broker/dist/process/batch-thread-main.js';\n");
+writeFileSync(`${BUNDLE}/proto-thread.js`, "import '../../../console/dist/payloads/proto-thread-main.js';\n");
 
 // Run a server and some commands, so that the cache contains the code that most tests need.
 const { runCommandLine, writeCache } = await import(`../../${BUNDLE}/run-command-line.js`);

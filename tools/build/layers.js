@@ -151,13 +151,13 @@ export const layers = {
   gateway: { kind: 'edge', imports: ['core', 'messages', 'async', 'api', 'client'], libraries: [] },
   operations: {
     kind: 'edge',
-    imports: ['core', 'config', 'filter', 'controller', 'schedule', 'async', 'grpc', 'client'],
+    imports: ['core', 'config', 'record', 'filter', 'controller', 'schedule', 'async', 'grpc', 'client'],
     libraries: ['yaml'],
   },
   console: {
     kind: 'edge',
     imports: ['core', 'config', 'record', 'filter', 'async', 'net', 'client', 'operations'],
-    libraries: ['#pages', 'zod'],
+    libraries: ['#pages', 'protobufjs', 'zod'],
   },
   'console-ui': { kind: 'browser', imports: ['console'], libraries: ['preact', 'uplot'] },
   broker: {

@@ -20,9 +20,16 @@ export const published = {
     source: 'cli',
     description: "A partitioned, replicated log with Kafka's model and disk format: server and command line.",
     keywords: ['log', 'streaming', 'queue', 'kafka', 'raft', 'broker', 'cli'],
-    entries: { main: 'src/main.ts', 'batch-thread-main': '../broker/src/process/batch-thread-main.ts' },
+    entries: {
+      main: 'src/main.ts',
+      'batch-thread-main': '../broker/src/process/batch-thread-main.ts',
+      'proto-thread-main': '../console/src/payloads/proto-thread-main.ts',
+    },
     kind: 'command',
-    imports: { '#batch-thread': './dist/batch-thread-main.js' },
+    imports: {
+      '#batch-thread': './dist/batch-thread-main.js',
+      '#proto-thread': './dist/proto-thread-main.js',
+    },
   },
   '@tidemark/client': {
     source: 'client',

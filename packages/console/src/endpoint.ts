@@ -6,6 +6,7 @@ import type { Clock } from '@tidemark/core';
 import type { OperationContext } from '@tidemark/operations';
 import type * as z from 'zod';
 import type { ConsoleUser } from './console-options.ts';
+import type { SchemaRegistry } from './payloads/schema-registry.ts';
 
 /** `signal` is aborted when the browser stops waiting, and at the time limit of a request. */
 export interface EndpointContext extends OperationContext {
@@ -14,6 +15,7 @@ export interface EndpointContext extends OperationContext {
   readonly namespace: string | undefined;
   readonly config: BrokerConfig;
   readonly clock: Clock;
+  readonly schemaRegistry: SchemaRegistry;
 }
 
 type DeepReadonly<T> = T extends Error | Uint8Array ? T : { readonly [K in keyof T]: DeepReadonly<T[K]> };

@@ -6,6 +6,7 @@ import { RESPONSE_TIMEOUT_MS } from '@tidemark/operations';
 import type { ConsoleOptions, ConsoleUser } from './console-options.ts';
 import type { EndpointContext } from './endpoint.ts';
 import { HttpError } from './errors.ts';
+import { SchemaRegistry } from './payloads/schema-registry.ts';
 
 const CLIENT_ID = 'tidemark-console';
 const IDLE_MS = 60_000;
@@ -24,11 +25,13 @@ interface UserClient {
 export class UserClients {
   readonly #options: ConsoleOptions;
   readonly #clients = new Map<string, UserClient>();
+  readonly #schemaRegistry: SchemaRegistry;
   #requests = 0;
   #isClosed = false;
 
   constructor(options: ConsoleOptions) {
     this.#options = options;
+    this.#schemaRegistry = new SchemaRegistry(options.config, options.clock);
   }
 
   /** Rejects with status 429 if too many requests are running. */
@@ -69,6 +72,7 @@ export class UserClients {
         namespace: namespaceOf(user.principal),
         clock,
         config,
+        schemaRegistry: this.#schemaRegistry,
         signal,
         user,
       });

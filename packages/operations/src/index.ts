@@ -163,6 +163,11 @@ export {
   type GroupProgress,
   type TraceGap,
 } from './records/group-progress.ts';
+export { type ScannedRecord } from './records/partition-scan.ts';
+export { browseRecords, type BrowseCursor, type BrowseOptions } from './records/record-browsing.ts';
+export { deliveryStates, recordDeliveries } from './records/record-delivery.ts';
+export { lookUpRecords } from './records/record-lookup.ts';
+export { isCopiedHeader, sendRecord } from './records/send-record.ts';
 export { readRecord, noRecordError, type StoredRecord } from './records/read-record.ts';
 export {
   resolveReadRanges,

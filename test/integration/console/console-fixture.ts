@@ -2,6 +2,7 @@
 import { Admin } from '@tidemark/client';
 import { LocalCluster, type ServerSettings } from '@tidemark/launcher';
 import { expect } from 'chai';
+import { FakeRegistry } from '../../../packages/console/test/fake-registry.ts';
 import { CLI } from '../start-server.ts';
 import { BROWSER, ConsoleBrowser } from './console-browser.ts';
 
@@ -30,6 +31,7 @@ const SETTINGS: ServerSettings = {
 /** Call this in `describe`. Without a browser, the tests are skipped. */
 export function useConsole(): ConsoleTest {
   let cluster: LocalCluster | undefined;
+  const registry = new FakeRegistry();
   let ui: ConsoleBrowser | undefined;
   const clients: { close(): Promise<unknown> }[] = [];
   const own: ConsoleFixture['own'] = (client) => {
@@ -42,12 +44,12 @@ export function useConsole(): ConsoleTest {
       command: [CLI],
       nodes: 3,
       listeners: ['CLIENT', 'PEER', 'CONSOLE'],
-      settings: SETTINGS,
+      settings: { ...SETTINGS, ...(await registry.start()) },
     });
     ui = await ConsoleBrowser.start(cluster.addresses('CONSOLE')[0]!);
   });
   afterEach(() => Promise.all(clients.splice(0).map((client) => client.close())));
-  after(() => Promise.all([ui?.close(), cluster?.dispose()]));
+  after(() => Promise.all([ui?.close(), cluster?.dispose(), registry.close()]));
   return (title, body) =>
     it(title, async () => {
       const brokers = cluster!.addresses();

@@ -1,6 +1,6 @@
 // Settings of the web console, which runs on the listener CONSOLE.
 
-import { boolean, list } from '../descriptor.ts';
+import { boolean, list, password, string } from '../descriptor.ts';
 
 export const consoleSpecs = {
   'console.read.only': boolean(false, {
@@ -10,5 +10,25 @@ export const consoleSpecs = {
   'console.allowed.hosts': list([], {
     own: true,
     doc: 'The names under which browsers reach the console through a proxy, as `host` or `host:port`. IP addresses, `localhost` and the advertised host of CONSOLE are always accepted. Other names are rejected, because any web site could point its own name at the console.',
+  }),
+  'console.schema.registry.url': string('', {
+    own: true,
+    check: (value) =>
+      value === '' || /^https?:\/\/[^\s@?#]+$/.test(value as string)
+        ? undefined
+        : {
+            cause: 'is not an HTTP or HTTPS URL without credentials',
+            remedy:
+              'Use a URL such as https://registry:8081, and console.schema.registry.username for a login.',
+          },
+    doc: "The URL of a schema registry with Confluent's API, with which the console decodes Avro and Protobuf. A user who can write and read a topic can learn the field names of any schema in it.",
+  }),
+  'console.schema.registry.username': string('', {
+    own: true,
+    doc: 'The user name or API key for basic authentication at the schema registry.',
+  }),
+  'console.schema.registry.password': password('', {
+    own: true,
+    doc: 'The password or API secret for the schema registry.',
   }),
 };

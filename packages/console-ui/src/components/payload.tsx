@@ -49,7 +49,11 @@ export function PayloadView({ label, payload, downloadHref, views, selection }: 
   const all = Object.entries({
     ...(text !== undefined && isJson(text, isCut) && { JSON: () => <PayloadText text={indentJson(text)} /> }),
     Text: () => <PayloadText text={text ?? new TextDecoder().decode(bytes)} />,
-    Hex: () => <PayloadText text={hexDump(bytes)} />,
+    Hex: () => (
+      <pre class="payload-text hex" tabIndex={0}>
+        {hexDump(bytes)}
+      </pre>
+    ),
     ...views,
   });
   const named = (wanted: string | undefined) => all.find(([name]) => name === wanted);

@@ -1,10 +1,14 @@
 // Finds out how far the groups of a topic are with one of its records.
 import type { Admin, GroupListing, ShareRecordInfo, UnreachableBroker } from '@tidemark/client';
-import { TidemarkError } from '@tidemark/core';
-import { deletedTopicCheck, readDeadLetters } from '../dead-letters/dead-letters.ts';
+import { localName, TidemarkError } from '@tidemark/core';
+import { DEAD_LETTER_HEADER_PREFIX, readDeadLetterHeaders } from '@tidemark/record';
+import { deletedTopicCheck } from '../dead-letters/dead-letters.ts';
 import { memberName } from '../groups/group-diagnosis.ts';
 import type { OperationContext } from '../operation-context.ts';
+import { OperationError } from '../operation-error.ts';
 import { formatPartition, type RecordAddress } from '../partitions/partition-names.ts';
+import { browseRecords, type BrowseCursor } from './record-browsing.ts';
+import { searchSelectors } from './record-search.ts';
 
 interface Progress {
   readonly groupId: string;
@@ -61,6 +65,8 @@ export async function groupProgress(
     }
   };
   for (let at = 0; at < listed.groups.length; at += AT_ONCE) {
+    if (context.signal.aborted)
+      throw new OperationError({ type: 'aborted' }, 'interrupted while describing groups');
     const described = await Promise.all(listed.groups.slice(at, at + AT_ONCE).map(describe));
     found.push(...described.filter((each) => each !== undefined));
   }
@@ -152,10 +158,33 @@ async function deadLetterOf(
   if (deadLetterTopic === undefined) return undefined;
   const name = `${topic}:${partition}:${offset}`;
   const isTopicDeleted = await deletedTopicCheck(admin, [name]);
-  let found: ShareGroupProgress['deadLetter'];
-  await readDeadLetters(context, groupId, ({ origin, topicId, reason, copy }) => {
-    if (origin !== name || isTopicDeleted({ origin, topicId })) return;
-    found = { record: `${formatPartition(copy)}:${copy.offset}`, reason };
-  });
-  return found;
+  const origin = Object.entries({ partition, offset }).map(
+    ([field, value]) => [DEAD_LETTER_HEADER_PREFIX + field, String(value)] as const,
+  );
+  const search = {
+    topic: deadLetterTopic,
+    from: { kind: 'end' },
+    direction: 'older',
+    maxRecords: 50,
+    selectors: searchSelectors(undefined, origin, undefined),
+  } as const;
+  const local = (full: string): string => localName(admin.namespaces.current, full) ?? full;
+  for (let cursor: BrowseCursor = []; ;) {
+    const { records, older, unreadable } = await browseRecords(context, {
+      ...search,
+      cursor,
+      keep: ({ headers }) => readDeadLetterHeaders(headers),
+    });
+    const copy = records.find(
+      ({ content }) =>
+        localName(admin.namespaces.current, content.groupId) === groupId &&
+        local(content.topic) === topic &&
+        !isTopicDeleted({ origin: name, topicId: content.topicId }),
+    );
+    if (copy !== undefined)
+      return { record: `${formatPartition(copy)}:${copy.offset}`, reason: copy.content.message };
+    if (unreadable.length > 0) throw unreadable[0]!.error;
+    if (older.offsetCount === 0) return undefined;
+    cursor = older.cursor;
+  }
 }

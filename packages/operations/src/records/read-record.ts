@@ -10,6 +10,9 @@ import type { RecordView } from './record-view.ts';
 
 type BatchHeader = ReturnType<ReturnType<ConsumerBatch<Uint8Array, Uint8Array>['cursor']>['batch']>;
 
+/** Brokers send one batch even if it is larger. */
+const ONE_BATCH = { 'auto.offset.reset': 'none', 'fetch.max.bytes': 1024, 'max.partition.fetch.bytes': 1024 };
+
 export interface StoredRecord {
   readonly record: RecordView;
   /** The header of the record's batch. */
@@ -29,15 +32,13 @@ export async function readRecord(
 ): Promise<StoredRecord | undefined> {
   const { topic, partition, offset } = name;
   const place = { topic, partition };
-  const { partitions } = await context.admin.describeTopic(topic);
+  const { partitions } = await context.admin.describeTopic(topic, { skipTopicCreation: true });
   requirePartitions(
     topic,
     partitions.map((each) => each.partition),
     [partition],
   );
-  const consumer = new Consumer(
-    context.clientOptions({ 'auto.offset.reset': 'none' }, { 'isolation.level': isolationLevel }),
-  );
+  const consumer = new Consumer(context.clientOptions(ONE_BATCH, { 'isolation.level': isolationLevel }));
   try {
     const [[start], [end]] = await Promise.all([
       consumer.beginningOffsets([place]),
@@ -56,16 +57,38 @@ export async function readRecord(
         `${formatPartition(place)}:${offset} does not exist yet: the next offset of ${formatPartition(place)} is ${end!.offset}`,
       );
     }
-    consumer.assign([{ ...place, position: offset }]);
-    const { signal } = context;
-    for await (const batch of consumer.batches({ signal, withEmpty: true })) return recordIn(batch, offset);
-    throw new OperationError(
-      { type: 'aborted' },
-      `interrupted while reading ${formatPartition(place)}:${offset}`,
-    );
+    return await fetchRecord(context, consumer, name);
   } finally {
     await consumer.close();
   }
+}
+
+/** Lets the broker apply the bindings and the filter of a group to an existing record. The consumer neither joins nor commits. */
+export async function isRecordForGroup(
+  context: OperationContext,
+  name: RecordAddress,
+  groupId: string,
+): Promise<boolean> {
+  const required = { 'enable.auto.commit': false, 'isolation.level': 'read_uncommitted' };
+  const consumer = new Consumer({ ...context.clientOptions(ONE_BATCH, required), groupId });
+  try {
+    return (await fetchRecord(context, consumer, name)) !== undefined;
+  } finally {
+    await consumer.close();
+  }
+}
+
+async function fetchRecord(
+  { signal }: OperationContext,
+  consumer: Consumer,
+  { topic, partition, offset }: RecordAddress,
+): Promise<StoredRecord | undefined> {
+  consumer.assign([{ topic, partition, position: offset }]);
+  for await (const batch of consumer.batches({ signal, withEmpty: true })) return recordIn(batch, offset);
+  throw new OperationError(
+    { type: 'aborted' },
+    `interrupted while reading ${formatPartition({ topic, partition })}:${offset}`,
+  );
 }
 
 function recordIn(batch: ConsumerBatch<Uint8Array, Uint8Array>, offset: number): StoredRecord | undefined {

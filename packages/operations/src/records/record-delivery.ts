@@ -1,0 +1,152 @@
+// What has become of a record in each group, in the same terms for all types of groups. It adds what a trace lacks: filters, the errors of
+// attempts, and groups that have never had a member.
+import { SELECTOR_SETTING, TAGS_SETTING } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
+import { undefinedOnError, type OperationContext } from '../operation-context.ts';
+import type { RecordAddress } from '../partitions/partition-names.ts';
+import type { GroupProgress, ShareGroupProgress } from './group-progress.ts';
+import { withinBrokerTimeout } from './partition-bounds.ts';
+import { isRecordForGroup } from './read-record.ts';
+import { keepsJobs } from './record-lookup.ts';
+import type { RecordTrace } from './record-trace.ts';
+
+/** `done` includes records that were written before the group began. `filtered` is based on the filter settings that the group has now. */
+export const deliveryStates = [
+  'not-started',
+  'waiting',
+  'blocked',
+  'held',
+  'retrying',
+  'done',
+  'dead',
+  'filtered',
+] as const;
+type DeliveryState = (typeof deliveryStates)[number];
+
+export interface RecordDelivery {
+  readonly groupId: string;
+  readonly type?: GroupProgress['type'];
+  readonly state: DeliveryState;
+  readonly member?: string;
+  readonly committedOffset?: number | undefined;
+  readonly deliveryCount?: number;
+  /** When the lock expires or the next attempt is due. */
+  readonly untilTimestampMs?: number | undefined;
+  readonly lastError?: string | undefined;
+  /** It is open until it is resent or discarded. */
+  readonly deadLetter?: RecordAddress & { readonly isOpen: boolean | undefined };
+  /** The state may be wrong. */
+  readonly error?: TidemarkError;
+}
+
+const STATES: Readonly<Record<GroupProgress['state'], DeliveryState>> = {
+  unknown: 'not-started',
+  pending: 'waiting',
+  available: 'waiting',
+  blocked: 'blocked',
+  acquired: 'held',
+  waiting: 'retrying',
+  acknowledged: 'done',
+  passed: 'done',
+  archived: 'dead',
+};
+/** Only these can be the result of a filter. */
+const UNDELIVERED: readonly DeliveryState[] = ['not-started', 'waiting', 'done'];
+const AT_ONCE = 4;
+
+/** `select` gets the sorted IDs of all groups, and returns the ones to describe in `rows`. */
+export async function recordDeliveries<Page extends { readonly rows: readonly string[] }>(
+  context: OperationContext,
+  trace: RecordTrace,
+  select: (groupIds: readonly string[]) => Page,
+): Promise<Omit<Page, 'rows'> & { readonly rows: readonly RecordDelivery[] }> {
+  const { admin } = context;
+  const { topic } = trace;
+  const [bindings, isQueue] = await Promise.all([admin.bindings.list({ topic }), keepsJobs(admin, topic)]);
+  const bound = new Set(bindings.map(({ groupId }) => groupId));
+  const started = new Map(trace.groups.map((each) => [each.groupId, each]));
+  const page = select(
+    [...new Set([...started.keys(), ...bound, ...(isQueue === true ? [topic] : [])])].sort(),
+  );
+  const describe = async (groupId: string): Promise<RecordDelivery> => {
+    const progress = started.get(groupId);
+    const delivery: RecordDelivery =
+      progress === undefined ? { groupId, state: 'not-started' } : await deliveryOf(context, progress);
+    if (delivery.deliveryCount && (groupId === topic || bound.has(groupId))) {
+      const job = await undefinedOnError(admin.jobs.get(groupId, { record: trace }));
+      return { ...delivery, lastError: delivery.lastError ?? job?.lastError };
+    }
+    try {
+      // This fails if the group is only missing from the trace because the user must not see it.
+      if (progress === undefined) await requireVisible(context, groupId);
+      const mayBeFiltered =
+        UNDELIVERED.includes(delivery.state) &&
+        (bound.has(groupId) || (await mayHaveFilter(context, groupId)));
+      return mayBeFiltered && !(await isRecordForGroup(context, trace, groupId))
+        ? { ...delivery, state: 'filtered' }
+        : delivery;
+    } catch (error) {
+      if (error instanceof TidemarkError) return { ...delivery, error };
+      throw error;
+    }
+  };
+  const rows: RecordDelivery[] = [];
+  for (let at = 0; at < page.rows.length; at += AT_ONCE)
+    rows.push(...(await Promise.all(page.rows.slice(at, at + AT_ONCE).map(describe))));
+  return { ...page, rows };
+}
+
+async function requireVisible(context: OperationContext, groupId: string): Promise<void> {
+  await withinBrokerTimeout(
+    context,
+    'the coordinator of the group',
+    context.admin.describeGroup(groupId),
+  ).catch((error: unknown) => {
+    if (!(error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND')) throw error;
+  });
+}
+
+async function mayHaveFilter({ admin }: OperationContext, name: string): Promise<boolean> {
+  const [described] = await admin.describeConfigs(
+    [{ type: 'group', name }],
+    [SELECTOR_SETTING, TAGS_SETTING],
+  );
+  return described!.error !== undefined || described!.entries.some(({ value }) => Boolean(value));
+}
+
+async function deliveryOf(context: OperationContext, progress: GroupProgress): Promise<RecordDelivery> {
+  if (progress.type === 'share') return shareDelivery(context, progress);
+  const { state, committedOffset } = progress;
+  return {
+    ...progress,
+    state: STATES[state],
+    committedOffset: committedOffset < 0 ? undefined : committedOffset,
+  };
+}
+
+async function shareDelivery(
+  { admin }: OperationContext,
+  { deadLetter, ...progress }: ShareGroupProgress,
+): Promise<RecordDelivery> {
+  const { groupId, state, deliveryCount } = progress;
+  if (deadLetter === undefined) {
+    return {
+      ...progress,
+      state: state === 'available' && deliveryCount > 0 ? 'retrying' : STATES[state],
+    };
+  }
+  const [topic, partition, offset] = deadLetter.record.split(':');
+  const copy = { topic: topic!, partition: Number(partition), offset: Number(offset) };
+  const open = await undefinedOnError(
+    admin.deadLetters.listOpen(
+      { ...copy, groupId, sourceTopic: '' },
+      { fromOffset: copy.offset, maxCount: 1 },
+    ),
+  );
+  return {
+    ...progress,
+    state: 'dead',
+    lastError: deadLetter.reason,
+    deadLetter: { ...copy, isOpen: open?.offsets.includes(copy.offset) },
+  };
+}

@@ -1,0 +1,121 @@
+// Finds the newest records with a key or job ID, in one topic after the other. Each topic gets a limited time, so that a large one does not
+// delay the others.
+import type { Admin, TopicDescription } from '@tidemark/client';
+import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
+import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
+import type { OperationContext } from '../operation-context.ts';
+import { mergeScans } from './merged-scan.ts';
+import { partitionBounds, withinBrokerTimeout, type PartitionBounds } from './partition-bounds.ts';
+import { PartitionScan, type ScannedRecord, type ScanOptions } from './partition-scan.ts';
+import { searchSelectors } from './record-search.ts';
+
+export interface LookupOptions<Content> extends Pick<ScanOptions<Content>, 'keep'> {
+  readonly keyOrJobId: string;
+  /** Default: all but the internal topics. */
+  readonly topic?: string | undefined;
+  /** The last topic of the previous call. */
+  readonly after?: string | undefined;
+}
+
+export interface TopicLookup<Content> {
+  readonly topic: string;
+  readonly records: readonly ScannedRecord<Content>[];
+  /** Older records were not searched. */
+  readonly isPartial: boolean;
+  /** A job with this ID is not due yet, so it has no record. */
+  readonly hasDelayedJob: boolean;
+  /** Some or all partitions were not searched. */
+  readonly error: TidemarkError | undefined;
+}
+
+const MAX_TOPICS = 200;
+const MAX_RECORDS = 20;
+const BUDGET_MS = 1_000;
+
+/** Searches at least one topic, if any remains. */
+export async function lookUpRecords<Content>(
+  context: OperationContext,
+  options: LookupOptions<Content>,
+): Promise<{ readonly topics: readonly TopicLookup<Content>[]; readonly remainingTopics: number }> {
+  const all = await topicsToSearch(context.admin, options);
+  const next = all.slice(0, MAX_TOPICS);
+  const { bounds, unreadable } = await partitionBounds(context, next);
+  const deadlineMs = performance.now() + BUDGET_MS;
+  const topics: TopicLookup<Content>[] = [];
+  for (const { name } of next) {
+    const found = await lookUpIn(
+      context,
+      name,
+      bounds.filter(({ topic }) => topic === name),
+      options,
+    );
+    topics.push({ ...found, error: found.error ?? unreadable.find(({ topic }) => topic === name)?.error });
+    if (performance.now() >= deadlineMs || topics.flatMap(({ records }) => records).length >= MAX_RECORDS)
+      break;
+  }
+  return { topics, remainingTopics: all.length - topics.length };
+}
+
+async function topicsToSearch(
+  admin: Admin,
+  { topic, after = '' }: LookupOptions<unknown>,
+): Promise<TopicDescription[]> {
+  if (topic !== undefined) return [await admin.describeTopic(topic, { skipTopicCreation: true })];
+  return (await admin.listTopics())
+    .filter(({ name, internal }) => !internal && name > after)
+    .sort((one, other) => (one.name < other.name ? -1 : 1));
+}
+
+async function lookUpIn<Content>(
+  context: OperationContext,
+  topic: string,
+  bounds: readonly PartitionBounds[],
+  { keyOrJobId, keep }: LookupOptions<Content>,
+): Promise<TopicLookup<Content>> {
+  const { admin, signal } = context;
+  const selector = searchSelectors(keyOrJobId, [[JOB_ID_HEADER, keyOrJobId]], undefined).join(' OR ');
+  const options = { direction: 'older', maxRecords: MAX_RECORDS, selectors: [selector], keep } as const;
+  const scans = bounds.map((each) => new PartitionScan(admin, each, each.endOffset, MAX_RECORDS, options));
+  let found: TopicLookup<Content> = {
+    topic,
+    records: [],
+    isPartial: false,
+    hasDelayedJob: false,
+    error: undefined,
+  };
+  try {
+    const { records, unreadable } = await mergeScans(scans, options, { signal, budgetMs: BUDGET_MS });
+    found = {
+      ...found,
+      records,
+      isPartial: scans.some(({ remainingOffsets }) => remainingOffsets > 0),
+      error: unreadable[0]?.error,
+    };
+    // A delayed job has an offset without a record.
+    const hasGaps = scans.some((scan) => scan.searchedRecords < scan.origin - scan.bounds.startOffset);
+    return { ...found, hasDelayedJob: hasGaps && (await isDelayedJob(context, topic, keyOrJobId)) };
+  } catch (error) {
+    if (error instanceof TidemarkError) return { ...found, error };
+    throw error;
+  }
+}
+
+async function isDelayedJob(context: OperationContext, topic: string, id: string): Promise<boolean> {
+  const { admin } = context;
+  if (validateJobId(id) !== undefined || (await keepsJobs(admin, topic)) === false) return false;
+  const job = await withinBrokerTimeout(
+    context,
+    'the search for a delayed job',
+    admin.jobIds.locate(topic, id),
+  );
+  return job?.isDelayed === true;
+}
+
+/** Whether the topic keeps its records for the queue with its name. Undefined if the user must not see its settings. */
+export async function keepsJobs(admin: Admin, name: string): Promise<boolean | undefined> {
+  const [described] = await admin.describeConfigs([{ type: 'topic', name }], [RETENTION_GROUPS_CONFIG]);
+  return described!.error === undefined
+    ? retentionGroupsOf(described!.entries[0]?.value).includes(name)
+    : undefined;
+}
