@@ -19,7 +19,7 @@ export { FetchReaders } from './requests/log/fetch-readers.ts';
 export * as streams from './generated/streams.ts';
 export { forwardedRequests, requestOfRpc } from './request-table.ts';
 export { runRequest, type OnDenied } from './run-request.ts';
-export { TrafficMeter } from './traffic/traffic-meter.ts';
+export { TrafficMeter, type TrafficTotals } from './traffic/traffic-meter.ts';
 export { partitionHealth, type PartitionHealth } from './requests/cluster/partition-health.ts';
 export { checkDuplicates } from './requests/duplicate-limit.ts';
 export { mayRepeatPartition } from './requests/partition-validation.ts';

@@ -9,7 +9,7 @@ import type { Codecs } from '@tidemark/record';
 import type { ReplicaManager } from '@tidemark/replica';
 import type { Authorizer } from './access/authorizer.ts';
 import type { ClientConnections } from './connections/client-connections.ts';
-import type { RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
+import type { ActivityHistory, RequestLogger, LogDirSpace, RequestMetrics, RequestTracing } from './ports.ts';
 import type { ClientQuotas } from './quotas/client-quotas.ts';
 import type { FetchReaders } from './requests/log/fetch-readers.ts';
 import type { TrafficMeter } from './traffic/traffic-meter.ts';
@@ -37,6 +37,8 @@ export interface NodeContext {
   readonly quotas: ClientQuotas;
   /** Measures produce and fetch traffic by partition and client. */
   readonly traffic: TrafficMeter;
+  /** Undefined on a node without the broker role. */
+  readonly activity?: ActivityHistory | undefined;
   readonly connections: ClientConnections;
   /** Undefined if the node has no real disk. Rejects with the file system's error. */
   readonly logDirSpace?: (() => Promise<LogDirSpace>) | undefined;

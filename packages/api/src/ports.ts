@@ -1,5 +1,6 @@
 // The ports through which requests log, measure and trace.
 
+import type { ActivitySample } from '@tidemark/messages';
 import type { ProduceTrace } from '@tidemark/replica';
 
 /** A structured log. */
@@ -50,4 +51,11 @@ export interface LogDirSpace {
   readonly totalBytes: number;
   /** Free space for this user, in bytes. */
   readonly usableBytes: number;
+}
+
+/** The recent throughput, latency and backlog of a broker. `DescribeActivityResponse` explains the fields. */
+export interface ActivityHistory {
+  readonly intervalMs: number;
+  readonly latencyBoundsMs: readonly number[];
+  readonly samples: readonly ActivitySample[];
 }

@@ -20,6 +20,7 @@ import type { HealthRegistry } from '@tidemark/grpc';
 import type { BrokerServices, OpenNode } from '@tidemark/node';
 import type { ProcessContext, ServerContext } from './grpc/grpc-context.ts';
 import { clientServices } from './grpc/services.ts';
+import { recordActivity } from './metrics/broker-activity.ts';
 import type { PeerCalls } from './network/peer-calls.ts';
 import { canonicalAddress } from './security/callers.ts';
 import { authorizerOf, NodeSecurity, type ServiceListeners } from './security/node-security.ts';
@@ -110,7 +111,8 @@ function contextOf(node: ServingNode, process: ServingProcess, closing: AbortSig
   };
   if (broker === undefined) return shared;
   broker.internalProducer.usePolicy({ ...ownerPolicy(shared), storage: broker.namespaces.limiter });
-  return { ...shared, ...broker, codecs, fetchReaders: new FetchReaders(clock) };
+  const activity = recordActivity(shared, broker);
+  return { ...shared, ...broker, activity, codecs, fetchReaders: new FetchReaders(clock) };
 }
 
 function gatewayOf(

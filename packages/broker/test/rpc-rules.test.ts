@@ -228,6 +228,7 @@ const cases: Readonly<Record<string, Case>> = {
     partitions: [{ ...partition, brokerIds: [1] }],
   }),
   'AdminService/ListPartitionReassignments': ofCluster(adminService.ListPartitionReassignments, 'describe'),
+  'AdminService/DescribeActivity': ofCluster(adminService.DescribeActivity, 'describe'),
   'AdminService/DescribeTraffic': ofCluster(adminService.DescribeTraffic, 'describe'),
   'AdminService/ListConnections': ofCluster(adminService.ListConnections, 'describe'),
   'AdminService/CloseConnection': ofCluster(adminService.CloseConnection, 'alter', { id: 'none' }),

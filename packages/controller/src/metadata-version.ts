@@ -58,6 +58,8 @@ export const formatLevels = {
   consumerFilters: 2,
   /** The `host.id` of a broker, in its registration. */
   hostIds: 2,
+  /** The request with which a group coordinator gets the lag of its committed offsets from a leader. */
+  consumerLag: 2,
 } as const;
 
 export type VersionedFormat = keyof typeof formatLevels;

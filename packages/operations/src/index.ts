@@ -6,6 +6,8 @@ export {
   restoreLeaders,
   type BrokerRow,
 } from './cluster/brokers.ts';
+export { clusterActivity } from './cluster/activity.ts';
+export { brokerState, brokerStatuses, nodeAddress } from './cluster/broker-status.ts';
 export { freeDiskPercent, diskOverview, type BrokerDisk, type TopicSize } from './cluster/disk-usage.ts';
 export { healthWithDrained, type HealthWithDrained } from './cluster/health.ts';
 export { quorumOverview, observerToAdd } from './cluster/quorum.ts';

@@ -409,6 +409,13 @@ export class ReplicaManager implements TransactionPartitions {
     return descriptions;
   }
 
+  /** Of all open replicas. */
+  get sizeBytes(): number {
+    let sum = 0;
+    for (const { log } of this.#hosted.all()) sum += log.sizeBytes;
+    return sum;
+  }
+
   /** Local replicas that failed to open, with the reason. */
   unopenedReplicas(topics?: ReadonlySet<string>): readonly LogOpenFailure[] {
     return [...this.#hosted.unopened()].filter(({ topic }) => topics === undefined || topics.has(topic));

@@ -19,7 +19,7 @@ export const grpcCoverage: Coverage = {
     AddOffsetsToTxn AddPartitionsToTxn AddVoter AlterBindings AlterClientQuotas AlterConfigs AlterNamespace AlterScramCredentials
     AlterShareGroupOffsets CancelJobs CancelRecurringRecords CancelScheduledRecords CloseConnection CloseDeadLetters CommitOffsets ConsumeRecords
     ConsumerGroupHeartbeat CountJobs CreateAcls CreatePartitions CreateTopics DeleteAcls DeleteGroups DeleteNamespace
-    DeleteOffsets DeleteRecords DeleteShareGroupOffsets DeleteTopics DescribeAcls DescribeBindings DescribeClientQuotas DescribeClusterHealth
+    DeleteOffsets DeleteRecords DeleteShareGroupOffsets DeleteTopics DescribeAcls DescribeActivity DescribeBindings DescribeClientQuotas DescribeClusterHealth
     DescribeConfigs DescribeGroups DescribeLogDirs DescribeNamespaces DescribeProducers DescribeQuorum DescribeReaders
     DescribeScramCredentials DescribeShareGroupOffsets DescribeTraffic DescribeTransactions ElectLeaders EndTxn ExplainAccess
     Fetch FetchOffsets FetchStream FindCoordinator FindJobs FindTransactionCoordinators GetMetadata Heartbeat InitProducerId

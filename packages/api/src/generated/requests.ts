@@ -5,6 +5,7 @@ export { closeConnection } from '../requests/admin/close-connection.ts';
 export { createPartitions } from '../requests/admin/create-partitions.ts';
 export { createTopics } from '../requests/admin/create-topics.ts';
 export { deleteTopics } from '../requests/admin/delete-topics.ts';
+export { describeActivity } from '../requests/admin/describe-activity.ts';
 export { describeConfigs } from '../requests/admin/describe-configs.ts';
 export { describeLogDirs } from '../requests/admin/describe-log-dirs.ts';
 export { alterReplicaLogDirs } from '../requests/admin/describe-log-dirs.ts';

@@ -22,6 +22,9 @@ export interface ClientTraffic extends TrafficRates {
   readonly clientId: string;
 }
 
+/** Of all clients, since the start of the broker. */
+export type TrafficTotals = Readonly<Record<'bytesIn' | 'bytesOut' | 'recordsIn' | 'recordsOut', number>>;
+
 type Fetched = Pick<FetchOutcome, 'parts' | 'sizeBytes' | 'nextOffset'> & {
   readonly topic?: string | undefined;
   readonly partition: number;
@@ -39,6 +42,7 @@ export class TrafficMeter {
   readonly #sinceMs: number;
   readonly #partitions: TrafficTable<number>;
   readonly #clients: TrafficTable<string>;
+  readonly #totals = { bytesIn: 0, bytesOut: 0, recordsIn: 0, recordsOut: 0 };
 
   constructor(clock: Clock, { partitions = MAX_PARTITIONS, clients = MAX_CLIENTS } = {}) {
     this.#clock = clock;
@@ -59,6 +63,8 @@ export class TrafficMeter {
     ): void => {
       this.#partitions.window(topic, partition, nowMs)?.addOut(bytes, records, nowMs);
       this.#clients.window(principal, clientId, nowMs)?.addOut(bytes, records, nowMs);
+      this.#totals.bytesOut += bytes;
+      this.#totals.recordsOut += records;
       connection?.addRead(topic, bytes);
     };
     return {
@@ -66,6 +72,8 @@ export class TrafficMeter {
         const nowMs = this.#clock.monotonicMs();
         this.#partitions.window(topic, partition, nowMs)?.addIn(bytes, records, nowMs);
         this.#clients.window(principal, clientId, nowMs)?.addIn(bytes, records, nowMs);
+        this.#totals.bytesIn += bytes;
+        this.#totals.recordsIn += records;
         connection?.addWritten(topic, bytes);
       },
       delivered: (topic, partition, bytes, records) =>
@@ -79,6 +87,10 @@ export class TrafficMeter {
         }
       },
     };
+  }
+
+  get totals(): TrafficTotals {
+    return { ...this.#totals };
   }
 
   /** Partitions with traffic in the last minute, in no particular order. */

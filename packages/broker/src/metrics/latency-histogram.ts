@@ -24,6 +24,11 @@ export class LatencyHistogram {
     return this.#count;
   }
 
+  /** Not cumulative. */
+  get buckets(): readonly number[] {
+    return [...this.#buckets];
+  }
+
   /** Returns the samples of the metric family `name`. `label` is empty or a single pair such as `rpc="Fetch"`. */
   rows(name: string, label: string): readonly string[] {
     const labels = label === '' ? '' : `{${label}}`;

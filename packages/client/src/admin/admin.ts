@@ -85,12 +85,14 @@ import {
   type TransactionList,
 } from './transactions.ts';
 import type {
+  ActivityDescription,
+  ActivityOptions,
   LogDirsDescription,
   TrafficByGrouping,
   TrafficDescription,
   TrafficOptions,
 } from './usage-types.ts';
-import { describeLogDirsOf, describeTrafficOf } from './usage.ts';
+import { describeActivityOf, describeLogDirsOf, describeTrafficOf } from './usage.ts';
 
 export interface AdminOptions extends ClientOptions {
   /** Settings by their Kafka names, e.g. `{ 'default.api.timeout.ms': 10_000 }`. */
@@ -410,6 +412,16 @@ export class Admin {
     const { brokers } = await this.describeCluster({ allowStale: true });
     const { timeoutMs = this.#settings.requestTimeoutMs } = options;
     return describeTrafficOf(this.#wiring.connections, brokers, grouping, { ...options, timeoutMs });
+  }
+
+  /**
+   * Returns the throughput, latency and backlog of each broker in the last hour. Brokers record them only if one has a CONSOLE listener. Requires
+   * DESCRIBE on the cluster. Brokers that fail or deny the request are listed in `unreachable`.
+   */
+  async describeActivity(options: ActivityOptions = {}): Promise<ActivityDescription> {
+    const { brokers } = await this.describeCluster({ allowStale: true });
+    const { limit = 0, timeoutMs = this.#settings.requestTimeoutMs } = options;
+    return describeActivityOf(this.#wiring.connections, brokers, { limit, timeoutMs });
   }
 
   /**

@@ -74,3 +74,42 @@ export interface LogDirsDescription {
   /** Brokers that did not respond. Their directories are missing above. */
   readonly unreachable: readonly UnreachableBroker[];
 }
+
+/** One interval on one broker. */
+export interface ActivitySample extends TrafficRates {
+  /** The end of the interval, a multiple of `intervalMs`. */
+  readonly timestampMs: number;
+  /** The number of produce requests for each of `latencyBoundsMs`, and then the number of slower ones. */
+  readonly produceLatencyCounts: readonly number[];
+  /** Of the consumer groups that the broker coordinates, in offsets; -1 if unknown. */
+  readonly consumerLag: number;
+  /** In the partitions that the broker leads; -1 if unknown. */
+  readonly waitingJobs: number;
+}
+
+export interface BrokerActivity {
+  readonly brokerId: number;
+  readonly leaderCount: number;
+  readonly replicaCount: number;
+  /** Size of all replicas on the broker. */
+  readonly sizeBytes: number;
+  /** The time between two samples. 0 if there are none, because no broker has a CONSOLE listener. */
+  readonly intervalMs: number;
+  /** The upper bounds of the latency buckets, in ascending order. */
+  readonly latencyBoundsMs: readonly number[];
+  /** Oldest first. A restart of the broker deletes them. */
+  readonly samples: readonly ActivitySample[];
+}
+
+export interface ActivityOptions {
+  /** Only this many of the newest samples. Default: all, which cover up to one hour. */
+  readonly limit?: number;
+  /** For each broker, in ms. Default: `request.timeout.ms`. */
+  readonly timeoutMs?: number;
+}
+
+export interface ActivityDescription {
+  readonly brokers: readonly BrokerActivity[];
+  /** Brokers that did not respond. Those of an older version have UNSUPPORTED_VERSION. */
+  readonly unreachable: readonly UnreachableBroker[];
+}

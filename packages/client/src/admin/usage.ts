@@ -1,10 +1,14 @@
-// Collects traffic and log directories from all brokers and merges the responses.
-import { adminService, errorFromDetail } from '@tidemark/grpc';
+// Collects traffic, activity and log directories from all brokers and merges the responses.
+import { TidemarkError } from '@tidemark/core';
+import { adminService, errorFromDetail, grpcStatusOf } from '@tidemark/grpc';
 import type { TrafficEntryOutput } from '@tidemark/messages';
 import type { Connections } from '../connection/connections.ts';
 import type { BrokerInfo } from '../metadata/cluster-info.ts';
 import { callAllBrokers } from './call-all-brokers.ts';
 import type {
+  ActivityDescription,
+  ActivityOptions,
+  BrokerActivity,
   LogDirInfo,
   LogDirsDescription,
   TrafficByGrouping,
@@ -91,4 +95,23 @@ export async function describeLogDirsOf(
     for (const { error, ...dir } of logDirs) found.push({ brokerId, ...dir, error: errorFromDetail(error) });
   });
   return { logDirs: found.sort((one, other) => one.brokerId - other.brokerId), unreachable };
+}
+
+export async function describeActivityOf(
+  connections: Connections,
+  brokers: readonly BrokerInfo[],
+  { limit, timeoutMs }: Required<ActivityOptions>,
+): Promise<ActivityDescription> {
+  const found: BrokerActivity[] = [];
+  const unreachable = await callAllBrokers(connections, brokers, async (channel, brokerId) => {
+    const response = await channel
+      .unary(adminService.DescribeActivity, { limit }, { timeoutMs })
+      .catch((cause: unknown) => {
+        if (grpcStatusOf(cause) !== 'UNIMPLEMENTED') throw cause;
+        const message = `broker ${brokerId} runs a version that does not record its activity; upgrade it`;
+        throw new TidemarkError('UNSUPPORTED_VERSION', message, { cause });
+      });
+    found.push({ brokerId, ...response });
+  });
+  return { brokers: found.sort((one, other) => one.brokerId - other.brokerId), unreachable };
 }

@@ -16,3 +16,4 @@ export {
 export type { UninitializedPartition } from './share-initializer.ts';
 export type { ShareStatePort } from './share-state-port.ts';
 export { offsetsTopicSettings } from './offsets-topic.ts';
+export { consumerLag, type ConsumerLag } from './consumer-lag.ts';

@@ -4,3 +4,4 @@ export { readLog } from './job-batches.ts';
 export { JobMetrics, type GroupJobCounts } from './job-metrics.ts';
 export type { ListedJob } from './job-page.ts';
 export { JobQueries, type JobQueriesOptions, type PartitionJobCounts } from './job-queries.ts';
+export { WaitingJobs } from './waiting-jobs.ts';

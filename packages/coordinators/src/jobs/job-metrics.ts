@@ -32,7 +32,7 @@ export interface GroupJobCounts {
   oldestWaitingMs: number;
 }
 
-interface GroupPartition {
+export interface GroupPartition {
   readonly groupId: string;
   readonly address: PartitionAddress;
 }
@@ -81,7 +81,7 @@ export class JobMetrics {
       groups.set(groupId, sum);
       tasks.push(() => count(sum, clock.monotonicMs() + READ_MS));
     };
-    for (const { groupId, address } of this.#queuePartitions()) {
+    for (const { groupId, address } of this.queuePartitions()) {
       plan(groupId, async (sum, deadlineMs) => {
         const jobs = await queries.count(groupId, address, deadlineMs);
         if (isFailure(jobs)) return;
@@ -106,7 +106,7 @@ export class JobMetrics {
   }
 
   /** A queue of `connect()` is known before its first worker, because its topic keeps records for the group with the same name. */
-  *#queuePartitions(): Generator<GroupPartition> {
+  *queuePartitions(): Generator<GroupPartition> {
     const { image, sharePartitions } = this.#options;
     const queues = new Set<string>();
     for (const topic of image().topics()) {

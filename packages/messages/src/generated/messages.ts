@@ -63,6 +63,28 @@ export interface AcquiredRecordsOutput {
   'start': (ShareStartRuleOutput);
 }
 
+export interface ActivitySample {
+  'timestampMs'?: (number);
+  'bytesInPerSecond'?: (number | string);
+  'bytesOutPerSecond'?: (number | string);
+  'recordsInPerSecond'?: (number | string);
+  'recordsOutPerSecond'?: (number | string);
+  'produceLatencyCounts'?: (number)[];
+  'consumerLag'?: (number);
+  'waitingJobs'?: (number);
+}
+
+export interface ActivitySampleOutput {
+  'timestampMs': (number);
+  'bytesInPerSecond': (number);
+  'bytesOutPerSecond': (number);
+  'recordsInPerSecond': (number);
+  'recordsOutPerSecond': (number);
+  'produceLatencyCounts': (number)[];
+  'consumerLag': (number);
+  'waitingJobs': (number);
+}
+
 export interface AddOffsetsToTxnRequest {
   'transactionalId'?: (string);
   'producerId'?: (number);
@@ -1240,6 +1262,32 @@ export interface DescribeAclsResponse {
 export interface DescribeAclsResponseOutput {
   'error': (ErrorDetailOutput | null);
   'acls': (AclOutput)[];
+}
+
+export interface DescribeActivityRequest {
+  'limit'?: (number);
+}
+
+export interface DescribeActivityRequestOutput {
+  'limit': (number);
+}
+
+export interface DescribeActivityResponse {
+  'leaderCount'?: (number);
+  'replicaCount'?: (number);
+  'sizeBytes'?: (number);
+  'intervalMs'?: (number);
+  'latencyBoundsMs'?: (number | string)[];
+  'samples'?: (ActivitySample)[];
+}
+
+export interface DescribeActivityResponseOutput {
+  'leaderCount': (number);
+  'replicaCount': (number);
+  'sizeBytes': (number);
+  'intervalMs': (number);
+  'latencyBoundsMs': (number)[];
+  'samples': (ActivitySampleOutput)[];
 }
 
 export interface DescribeBindingsRequest {

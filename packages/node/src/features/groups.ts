@@ -4,6 +4,8 @@ import type { BrokerConfig } from '@tidemark/config';
 import {
   BindingCoordinator,
   BindingPositions,
+  consumerLag,
+  type ConsumerLag,
   type CoordinatorLimits,
   GroupCoordinator,
   type GroupCoordinatorOptions,
@@ -20,6 +22,7 @@ export interface GroupServices {
   /** The groups that this broker coordinates. */
   readonly groups: GroupCoordinator;
   readonly bindings: BindingCoordinator;
+  readonly consumerLag: ConsumerLag;
   readonly offsetsTopic: InternalTopic;
 }
 
@@ -92,7 +95,7 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
   const offsetsTopic = new InternalTopic(metadata, offsetsTopicSettings(config));
   const bindings = new BindingCoordinator({ ...coordinatorContext(context), metadata, groups, positions });
   return {
-    services: { bindings, groups, offsetsTopic },
+    services: { bindings, groups, offsetsTopic, consumerLag: consumerLag({ ...calls, groups, replicas }) },
     close: async () => {
       await Promise.all([groups.close(), bindings.close()]);
     },

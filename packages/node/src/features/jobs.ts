@@ -1,6 +1,13 @@
 // Jobs, on top of share groups and schedules: job IDs, counts and lists by state, and the resending of dead letters.
 
-import { DeadLetterIndexes, JobIdMemory, JobIds, JobMetrics, JobQueries } from '@tidemark/coordinators';
+import {
+  DeadLetterIndexes,
+  JobIdMemory,
+  JobIds,
+  JobMetrics,
+  JobQueries,
+  WaitingJobs,
+} from '@tidemark/coordinators';
 import { JobAdmission } from '@tidemark/replica';
 import type { Feature, FeatureContext } from './feature.ts';
 import type { ScheduleServices } from './schedules.ts';
@@ -12,6 +19,7 @@ export interface JobServices {
     readonly queries: JobQueries;
     readonly deadLetters: DeadLetterIndexes;
     readonly metrics: JobMetrics;
+    readonly waiting: WaitingJobs;
   };
 }
 
@@ -56,8 +64,9 @@ export function openJobs(
   });
   replicas.followLeaderships(deadLetters);
   const metrics = new JobMetrics({ ...options, queries, deadLetters });
+  const waiting = new WaitingJobs({ clock, replicas, metrics, queries });
   return {
-    services: { jobIds, jobs: { queries, deadLetters, metrics } },
+    services: { jobIds, jobs: { queries, deadLetters, metrics, waiting } },
     close: () => {
       deadLetters.close();
       jobIds.close();

@@ -56,6 +56,7 @@ export const requestKinds = {
   sharePermitReports: 72,
   namespaceUsage: 73,
   namespaceContents: 74,
+  consumerLag: 75,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);

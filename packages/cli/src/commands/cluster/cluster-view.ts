@@ -1,22 +1,12 @@
 // Formats cluster descriptions and health reports as text, within 80 columns where possible. Pure functions.
 import type { ClusterDescription, ClusterHealth, NodeInfo } from '@tidemark/client';
+import { brokerState, nodeAddress } from '@tidemark/operations';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';
 import { CONTROL_CHARACTERS } from '../../output/table.ts';
 import { hangingIndent } from '../../output/wrap.ts';
 
 interface NodeRow extends NodeInfo {
   readonly controller: boolean;
-}
-
-function stateOf({ roles, fenced, inControlledShutdown, drained }: NodeInfo): string {
-  if (!roles.includes('broker')) return '-';
-  if (fenced) return 'fenced';
-  return inControlledShutdown ? 'stopping' : drained ? 'drained' : 'up';
-}
-
-function address({ endpoints }: NodeInfo): string {
-  const shown = endpoints.find(({ name }) => name.startsWith('CLIENT')) ?? endpoints[0];
-  return shown === undefined ? '-' : hostPort(shown);
 }
 
 export function hostPort({ host, port }: { readonly host: string; readonly port: number }): string {
@@ -27,9 +17,9 @@ const nodeColumns: readonly Column<NodeRow>[] = [
   { header: 'node', cell: ({ id, controller }) => `${id}${controller ? '*' : ''}` },
   { header: 'roles', cell: ({ roles }) => (roles.length === 0 ? '-' : roles.join(',')) },
   { header: 'quorum', cell: ({ controller, membership }) => (controller ? 'leader' : membership) },
-  { header: 'state', cell: stateOf },
+  { header: 'state', cell: (node) => (node.roles.includes('broker') ? brokerState(node) : '-') },
   { header: 'rack', cell: ({ rack }) => (rack === '' ? '-' : rack) },
-  { header: 'address', cell: address },
+  { header: 'address', cell: (node) => nodeAddress(node) ?? '-' },
   { header: 'epoch', cell: ({ brokerEpoch }) => (brokerEpoch < 0 ? '-' : brokerEpoch), wide: true },
   {
     header: 'listeners',

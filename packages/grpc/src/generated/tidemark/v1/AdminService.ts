@@ -12,6 +12,8 @@ import type { CreateTopicsRequest as _tidemark_v1_CreateTopicsRequest, CreateTop
 import type { CreateTopicsResponse as _tidemark_v1_CreateTopicsResponse, CreateTopicsResponseOutput as _tidemark_v1_CreateTopicsResponseOutput } from '@tidemark/messages';
 import type { DeleteTopicsRequest as _tidemark_v1_DeleteTopicsRequest, DeleteTopicsRequestOutput as _tidemark_v1_DeleteTopicsRequestOutput } from '@tidemark/messages';
 import type { DeleteTopicsResponse as _tidemark_v1_DeleteTopicsResponse, DeleteTopicsResponseOutput as _tidemark_v1_DeleteTopicsResponseOutput } from '@tidemark/messages';
+import type { DescribeActivityRequest as _tidemark_v1_DescribeActivityRequest, DescribeActivityRequestOutput as _tidemark_v1_DescribeActivityRequestOutput } from '@tidemark/messages';
+import type { DescribeActivityResponse as _tidemark_v1_DescribeActivityResponse, DescribeActivityResponseOutput as _tidemark_v1_DescribeActivityResponseOutput } from '@tidemark/messages';
 import type { DescribeConfigsRequest as _tidemark_v1_DescribeConfigsRequest, DescribeConfigsRequestOutput as _tidemark_v1_DescribeConfigsRequestOutput } from '@tidemark/messages';
 import type { DescribeConfigsResponse as _tidemark_v1_DescribeConfigsResponse, DescribeConfigsResponseOutput as _tidemark_v1_DescribeConfigsResponseOutput } from '@tidemark/messages';
 import type { DescribeLogDirsRequest as _tidemark_v1_DescribeLogDirsRequest, DescribeLogDirsRequestOutput as _tidemark_v1_DescribeLogDirsRequestOutput } from '@tidemark/messages';
@@ -48,6 +50,8 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   
   DeleteTopics: grpc.handleUnaryCall<_tidemark_v1_DeleteTopicsRequestOutput, _tidemark_v1_DeleteTopicsResponse>;
   
+  DescribeActivity: grpc.handleUnaryCall<_tidemark_v1_DescribeActivityRequestOutput, _tidemark_v1_DescribeActivityResponse>;
+  
   DescribeConfigs: grpc.handleUnaryCall<_tidemark_v1_DescribeConfigsRequestOutput, _tidemark_v1_DescribeConfigsResponse>;
   
   DescribeLogDirs: grpc.handleUnaryCall<_tidemark_v1_DescribeLogDirsRequestOutput, _tidemark_v1_DescribeLogDirsResponse>;
@@ -80,6 +84,7 @@ export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   CreatePartitions: MethodDefinition<_tidemark_v1_CreatePartitionsRequest, _tidemark_v1_CreatePartitionsResponse, _tidemark_v1_CreatePartitionsRequestOutput, _tidemark_v1_CreatePartitionsResponseOutput>
   CreateTopics: MethodDefinition<_tidemark_v1_CreateTopicsRequest, _tidemark_v1_CreateTopicsResponse, _tidemark_v1_CreateTopicsRequestOutput, _tidemark_v1_CreateTopicsResponseOutput>
   DeleteTopics: MethodDefinition<_tidemark_v1_DeleteTopicsRequest, _tidemark_v1_DeleteTopicsResponse, _tidemark_v1_DeleteTopicsRequestOutput, _tidemark_v1_DeleteTopicsResponseOutput>
+  DescribeActivity: MethodDefinition<_tidemark_v1_DescribeActivityRequest, _tidemark_v1_DescribeActivityResponse, _tidemark_v1_DescribeActivityRequestOutput, _tidemark_v1_DescribeActivityResponseOutput>
   DescribeConfigs: MethodDefinition<_tidemark_v1_DescribeConfigsRequest, _tidemark_v1_DescribeConfigsResponse, _tidemark_v1_DescribeConfigsRequestOutput, _tidemark_v1_DescribeConfigsResponseOutput>
   DescribeLogDirs: MethodDefinition<_tidemark_v1_DescribeLogDirsRequest, _tidemark_v1_DescribeLogDirsResponse, _tidemark_v1_DescribeLogDirsRequestOutput, _tidemark_v1_DescribeLogDirsResponseOutput>
   DescribeProducers: MethodDefinition<_tidemark_v1_DescribeProducersRequest, _tidemark_v1_DescribeProducersResponse, _tidemark_v1_DescribeProducersRequestOutput, _tidemark_v1_DescribeProducersResponseOutput>

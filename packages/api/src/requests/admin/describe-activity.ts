@@ -1,0 +1,26 @@
+// AdminService.DescribeActivity: returns what this broker holds, and its recent throughput, latency and backlog.
+
+import type { DescribeActivityRequestOutput, DescribeActivityResponse } from '@tidemark/messages';
+import { onCluster } from '../../access/access-rule.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { defineRequest } from '../../request.ts';
+
+export const describeActivity = defineRequest({
+  name: 'DescribeActivity',
+  allow: onCluster('describe'),
+  handle(
+    { activity, metadata, replicas, self }: NodeContext,
+    { limit }: DescribeActivityRequestOutput,
+  ): DescribeActivityResponse {
+    if (activity === undefined || replicas === undefined) return {};
+    const counts = metadata.image.replicaCounts(self);
+    return {
+      leaderCount: counts.leads,
+      replicaCount: counts.replicas,
+      sizeBytes: replicas.sizeBytes,
+      intervalMs: activity.intervalMs,
+      latencyBoundsMs: [...activity.latencyBoundsMs],
+      samples: activity.samples.slice(limit > 0 ? -limit : 0),
+    };
+  },
+});

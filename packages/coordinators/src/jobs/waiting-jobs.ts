@@ -1,0 +1,64 @@
+// The number of waiting jobs in all partitions that this broker leads, at a cost that does not grow with the number of queues.
+//
+// Contract: a call counts at most `MAX_COUNTED` partitions, new ones first and then in turn. The others contribute their previous count.
+
+import { isFailure, type Clock } from '@tidemark/core';
+import type { ReplicaManager } from '@tidemark/replica';
+import type { GroupPartition, JobMetrics } from './job-metrics.ts';
+import type { JobQueries } from './job-queries.ts';
+
+export interface WaitingJobsOptions {
+  readonly clock: Clock;
+  readonly replicas: Pick<ReplicaManager, 'findPartition'>;
+  readonly metrics: Pick<JobMetrics, 'queuePartitions'>;
+  readonly queries: Pick<JobQueries, 'count'>;
+}
+
+const MAX_COUNTED = 64;
+const PARALLEL = 8;
+/** After this time, a call takes the rest of each log for waiting jobs. Later calls continue to read it. */
+const READ_MS = 200;
+
+export class WaitingJobs {
+  readonly #options: WaitingJobsOptions;
+  /** The oldest count comes first. */
+  readonly #counts = new Map<string, number>();
+
+  constructor(options: WaitingJobsOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined until each partition has been counted. Calls must not overlap. */
+  async count(): Promise<number | undefined> {
+    const { clock, queries } = this.#options;
+    const [counts, partitions] = [this.#counts, this.#partitionsWithRecords()];
+    for (const key of counts.keys()) if (!partitions.has(key)) counts.delete(key);
+    const uncounted = [...partitions.keys()].filter((key) => !counts.has(key));
+    const deadlineMs = clock.monotonicMs() + READ_MS;
+    const due = [...uncounted, ...counts.keys()].slice(0, MAX_COUNTED);
+    const work = async (): Promise<void> => {
+      for (let key = due.shift(); key !== undefined; key = due.shift()) {
+        const { groupId, address } = partitions.get(key)!;
+        const jobs = await queries.count(groupId, address, deadlineMs);
+        counts.delete(key);
+        if (isFailure(jobs)) return;
+        counts.set(key, jobs.waiting);
+      }
+    };
+    await Promise.all(Array.from({ length: PARALLEL }, work));
+    return counts.size < partitions.size
+      ? undefined
+      : [...counts.values()].reduce((sum, each) => sum + each, 0);
+  }
+
+  #partitionsWithRecords(): ReadonlyMap<string, GroupPartition> {
+    const { metrics, replicas } = this.#options;
+    const partitions = new Map<string, GroupPartition>();
+    for (const each of metrics.queuePartitions()) {
+      const found = replicas.findPartition(each.address);
+      if (!isFailure(found) && found.highWatermark > found.log.logStartOffset)
+        partitions.set(`${found.topicId} ${found.index} ${each.groupId}`, each);
+    }
+    return partitions;
+  }
+}

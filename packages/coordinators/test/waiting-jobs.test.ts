@@ -1,0 +1,28 @@
+import { expect } from 'chai';
+import type { PartitionIndex } from '@tidemark/core';
+import type { Partition } from '@tidemark/replica';
+import { SimClock } from '@tidemark/simulation';
+import type { PartitionJobCounts } from '../src/jobs/job-queries.ts';
+import { WaitingJobs } from '../src/jobs/waiting-jobs.ts';
+
+describe('WaitingJobs', () => {
+  it('counts 64 partitions at a time in turn, and forgets those that have moved away', async () => {
+    let [groups, waiting] = [100, 1];
+    const address = { topic: 'mails', topicId: undefined, partition: 0 as PartitionIndex };
+    const jobs = new WaitingJobs({
+      clock: new SimClock(),
+      replicas: { findPartition: () => ({ highWatermark: 2, log: { logStartOffset: 0 } }) as unknown as Partition },
+      queries: { count: () => Promise.resolve({ ok: true, waiting } as PartitionJobCounts) },
+      metrics: {
+        *queuePartitions() {
+          for (let at = 0; at < groups; at++) yield { groupId: `sender-${at}`, address };
+        },
+      },
+    });
+    expect([await jobs.count(), await jobs.count()]).to.deep.equal([undefined, 100]);
+    waiting = 2;
+    expect([await jobs.count(), await jobs.count()]).to.deep.equal([164, 200]);
+    groups = 10;
+    expect(await jobs.count()).to.equal(20);
+  });
+});

@@ -1,0 +1,53 @@
+// The state, load and disk of each broker. Unlike `brokerOverview`, it transfers nothing per partition, so it can be repeated often.
+import type { Admin, BrokerActivity, LogDirInfo, NodeInfo } from '@tidemark/client';
+import { hostAndPort } from '@tidemark/config';
+import type { TidemarkError } from '@tidemark/core';
+
+export type BrokerState = 'up' | 'drained' | 'stopping' | 'fenced';
+
+export interface BrokerStatus {
+  readonly id: number;
+  readonly state: BrokerState;
+  readonly address: string | undefined;
+  readonly rack: string;
+  /** With the latest sample. Brokers of an older version have none. */
+  readonly activity: BrokerActivity | undefined;
+  readonly disk: LogDirInfo | undefined;
+  /** Set if the broker has not responded at all. */
+  readonly error: TidemarkError | undefined;
+}
+
+export function brokerState({ fenced, inControlledShutdown, drained }: NodeInfo): BrokerState {
+  if (fenced) return 'fenced';
+  return inControlledShutdown ? 'stopping' : drained ? 'drained' : 'up';
+}
+
+/** `host:port` for clients, or else of any listener. */
+export function nodeAddress({ endpoints }: NodeInfo): string | undefined {
+  const shown = endpoints.find(({ name }) => name.startsWith('CLIENT')) ?? endpoints[0];
+  return shown && hostAndPort(shown.host, shown.port);
+}
+
+/** Works without a quorum. `timeoutMs` applies to each broker. */
+export async function brokerStatuses(admin: Admin, timeoutMs: number): Promise<readonly BrokerStatus[]> {
+  const [{ nodes }, { brokers }, { logDirs, unreachable }] = await Promise.all([
+    admin.describeCluster({ allowStale: true }),
+    admin.describeActivity({ limit: 1, timeoutMs }),
+    admin.describeLogDirs({ timeoutMs }),
+  ]);
+  return nodes
+    .filter(({ roles }) => roles.includes('broker'))
+    .map((node) => {
+      const isOwn = ({ brokerId }: { readonly brokerId: number }): boolean => brokerId === node.id;
+      const activity = brokers.find(isOwn);
+      return {
+        id: node.id,
+        state: brokerState(node),
+        address: nodeAddress(node),
+        rack: node.rack,
+        activity,
+        disk: logDirs.find(isOwn),
+        error: activity === undefined ? unreachable.find(isOwn)?.error : undefined,
+      };
+    });
+}
