@@ -1,0 +1,75 @@
+// A line chart over time. Its legend has the latest values, or those at the time that the pointer or the arrow keys have selected.
+
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { formatTime } from '../../format.ts';
+import { Plot, UNITS, type PlotData } from './plot.ts';
+
+const KEY_STEPS: Readonly<Record<string, number>> = {
+  ArrowLeft: -1,
+  ArrowDown: -1,
+  ArrowRight: 1,
+  ArrowUp: 1,
+  PageDown: -30,
+  PageUp: 30,
+  Home: -Infinity,
+  End: Infinity,
+};
+
+export function Chart({ title, ...data }: PlotData & { title: string }) {
+  const { timestampsMs, isPartial, lines, unit } = data;
+  const element = useRef<HTMLDivElement>(null);
+  const plot = useRef<Plot | undefined>(undefined);
+  const [selected, setSelected] = useState<number | undefined>(undefined);
+  useLayoutEffect(() => {
+    if (plot.current === undefined) plot.current = new Plot(element.current!, data, setSelected);
+    else plot.current.update(data);
+  }, [timestampsMs]);
+  useLayoutEffect(() => () => plot.current?.close(), []);
+
+  const last = timestampsMs.length - 1;
+  const index = Math.min(selected ?? last, last);
+  const time = formatTime(timestampsMs[index]!).slice(-8);
+  const legend = Object.entries(lines).map(([label, values]) => [
+    label,
+    UNITS[unit].format(values[index] ?? undefined),
+  ]);
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const step = KEY_STEPS[event.key];
+    if (step === undefined || event.altKey || event.metaKey) return;
+    event.preventDefault();
+    plot.current!.select(Math.max(0, Math.min(last, index + step)));
+  };
+  return (
+    <figure class="card chart">
+      <figcaption>
+        <h3>
+          {selected === undefined ? (
+            title
+          ) : (
+            <>
+              {title} <span class="muted">{time}</span>
+            </>
+          )}
+        </h3>
+        {legend.map(([label, value]) => (
+          <span key={label} class="legend">
+            {label} <strong>{value}</strong>
+          </span>
+        ))}
+      </figcaption>
+      <div
+        ref={element}
+        class="plot"
+        role="slider"
+        tabIndex={0}
+        aria-label={title}
+        aria-valuemin={0}
+        aria-valuemax={last}
+        aria-valuenow={index}
+        aria-valuetext={`${time}: ${legend.map((each) => each.join(' ')).join(', ')}${isPartial[index] ? ', incomplete' : ''}`}
+        onKeyDown={onKeyDown}
+        onBlur={() => plot.current!.select(undefined)}
+      />
+    </figure>
+  );
+}
