@@ -196,6 +196,7 @@ const cases: Readonly<Record<string, Case>> = {
     topic('describe-configs'),
     TOPIC,
   ),
+  'AdminService/ListTopicNames': on(adminService.ListTopicNames, {}, topic('describe'), 'empty'),
   'AdminService/ListConfiguredGroups': on(
     adminService.ListConfiguredGroups,
     {},
@@ -419,6 +420,7 @@ const elsewhere: Readonly<Record<string, string>> = {
   'GroupService/SeekGroup': 'two questions, below',
   'GroupService/AlterBindings': 'two questions, below',
   'GroupService/DescribeBindings': 'two questions, below',
+  'GroupService/ListTopicGroups': 'two questions, below',
   'GroupService/FetchOffsets': 'two questions, below',
   'GroupService/DeleteOffsets': 'two questions, below',
   'GroupService/RefreshOffsets': 'two questions, below',
@@ -639,6 +641,18 @@ describe('RPC authorization', () => {
       const { results } = await ann.call(groupService.SeekGroup, request);
       expect(results.map(({ error }) => error?.name)).to.deep.equal([undefined, TOPIC]);
       expect((await ann.call(logService.ShareSeek, request)).results[1]!.error?.name).to.equal(TOPIC);
+    });
+
+    it('requires permission for the group and the topic to see that one reads the other', async () => {
+      const topics = ['orders', 'secrets'];
+      const offsets = topics.map((name) => ({ topic: name, partition: 0, offset: 0 }));
+      await secured.admin.call(groupService.CommitOffsets, { groupId: 'reader', generationId: -1, offsets });
+      const visible = async () =>
+        (await ann.call(groupService.ListTopicGroups, { topics })).groups.map((each) => each.topic);
+      await secured.allow(topic('describe', 'orders'));
+      expect(await visible()).to.deep.equal([]);
+      await secured.allow(group('describe', 'reader'));
+      expect(await visible()).to.deep.equal(['orders']);
     });
 
     it('requires permission for the group and the topic to change and see bindings', async () => {

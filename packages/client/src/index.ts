@@ -123,6 +123,8 @@ export type {
   RebalanceInfo,
   ShareGroupOffset,
   ShareGroupStart,
+  TopicGroupInfo,
+  TopicGroupList,
 } from './admin/group-types.ts';
 export type * from './admin/quorum-types.ts';
 export type { FoundRecord, FoundRecords, RecordSearchOptions } from './admin/record-search.ts';

@@ -44,6 +44,7 @@ import { decodeGroupRecord, encodeGroupRecord } from './record-codec.ts';
 import { deletedTopicOffsetRecords, type DeletedTopic } from './recreated-topics.ts';
 import { checkRequest } from './request-check.ts';
 import type { UninitializedShares } from './share/share-group-partitions.ts';
+import { membersByTopic } from './topic-readers.ts';
 
 type RequestOfGroup = Exclude<
   GroupRequest,
@@ -379,6 +380,13 @@ export class GroupShard implements Shard<GroupShardTypes> {
    */
   uninitializedShares(groupId?: GroupId): readonly UninitializedShares[] {
     return this.#serving === 'active' ? this.#consumers.uninitializedShares(groupId) : [];
+  }
+
+  /** See `membersByTopic`. Empty if the group does not exist. */
+  membersByTopic(groupId: GroupId): ReadonlyMap<string, number> {
+    const group =
+      this.#consumers.find(groupId)?.state ?? this.#classic.find(groupId, { nowMs: 0, timestampMs: 0 });
+    return group === undefined ? new Map() : membersByTopic(group, this.#offsets.committed(groupId).keys());
   }
 
   /** The latest epoch of a share group; 0 if there is none. */

@@ -116,6 +116,13 @@ export interface ConfigItem {
   readonly synonyms?: readonly Pick<ConfigItem, 'name' | 'value' | 'source'>[];
 }
 
+export interface ConfigReadOptions {
+  /** Also return the values that each setting overrides. Default: false. */
+  readonly includeSynonyms?: boolean;
+  /** Use the metadata of one node, which may be out of date, without querying the quorum. Default: false. */
+  readonly allowStale?: boolean;
+}
+
 export interface ConfigDescription {
   readonly resource: ConfigResourceRef;
   readonly entries: readonly ConfigItem[];

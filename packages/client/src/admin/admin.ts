@@ -4,7 +4,14 @@
 // Methods for one item throw its error. Methods for many items return an error for each.
 import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
 import { failure, isFailure, type IsolationLevel, TidemarkError } from '@tidemark/core';
-import { adminService, clusterService, errorFromDetail, logService, throwFromDetail } from '@tidemark/grpc';
+import {
+  adminService,
+  clusterService,
+  errorFromDetail,
+  grpcStatusOf,
+  logService,
+  throwFromDetail,
+} from '@tidemark/grpc';
 import type {
   DeleteRecordsResultOutput,
   ShareAcknowledgeResultOutput,
@@ -23,6 +30,7 @@ import type {
   ConfigAlteration,
   ConfigAltered,
   ConfigDescription,
+  ConfigReadOptions,
   ConfigResourceRef,
   CreatedTopic,
   DeletedRecords,
@@ -53,6 +61,7 @@ import type {
   OffsetToCommit,
   ShareGroupOffset,
   ShareGroupStart,
+  TopicGroupList,
 } from './group-types.ts';
 import { GroupCalls } from './groups.ts';
 import { JobIdCalls } from './job-ids.ts';
@@ -268,6 +277,17 @@ export class Admin {
     return this.#topics({ allTopics: true }, options);
   }
 
+  /** The sorted names of all topics that the user may describe, including internal topics. Much cheaper than `listTopics`. */
+  async listTopicNames(): Promise<readonly string[]> {
+    try {
+      return (await this.#any.read(adminService.ListTopicNames, {})).topics;
+    } catch (error) {
+      // The broker has the previous version.
+      if (grpcStatusOf(error) !== 'UNIMPLEMENTED') throw error;
+      return (await this.listTopics()).map(({ name }) => name);
+    }
+  }
+
   /** Returns one description per name, in order. An unknown topic has `error` set. */
   describeTopics(
     names: readonly string[],
@@ -368,9 +388,9 @@ export class Admin {
   describeConfigs(
     resources: readonly ConfigResourceRef[],
     keys: readonly string[] = [],
-    { includeSynonyms = false }: { readonly includeSynonyms?: boolean } = {},
+    options: ConfigReadOptions = {},
   ): Promise<readonly ConfigDescription[]> {
-    return describeConfigsOf(this.#any, resources, keys, includeSynonyms);
+    return describeConfigsOf(this.#any, resources, keys, options);
   }
 
   /**
@@ -574,6 +594,15 @@ export class Admin {
   /** Deletes groups without members, including their offsets. The `error` of a group can be NON_EMPTY_GROUP or GROUP_ID_NOT_FOUND. */
   deleteGroups(groupIds: readonly string[]): Promise<readonly GroupOutcome[]> {
     return this.#groups.delete(groupIds);
+  }
+
+  /** Lists the groups that read these topics, with one request per broker. Brokers that fail within `timeoutMs` are listed in `incomplete`. */
+  async listTopicGroups(
+    topics: readonly string[],
+    { timeoutMs = this.#settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
+  ): Promise<TopicGroupList> {
+    const { brokers } = await this.describeCluster({ allowStale: true });
+    return this.#groups.listByTopic(brokers, topics, timeoutMs);
   }
 
   /** Returns the group's committed offsets, of these partitions or of all partitions. Partitions without a committed offset are left out. */

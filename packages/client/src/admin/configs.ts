@@ -6,6 +6,7 @@ import type {
   ConfigAltered,
   ConfigDescription,
   ConfigOrigin,
+  ConfigReadOptions,
   ConfigResourceRef,
 } from './admin-types.ts';
 import type { AnyBroker } from './any-broker.ts';
@@ -35,9 +36,9 @@ export async function describeConfigsOf(
   broker: AnyBroker,
   resources: readonly ConfigResourceRef[],
   keys: readonly string[],
-  includeSynonyms: boolean,
+  options: ConfigReadOptions,
 ): Promise<readonly ConfigDescription[]> {
-  const request = { resources: resources.map(wireResource), keys: [...keys], includeSynonyms };
+  const request = { resources: resources.map(wireResource), keys: [...keys], ...options };
   const { results } = await broker.read(adminService.DescribeConfigs, request);
   const failures = new Map<number, TidemarkError>();
   // Only a broker itself knows its configuration. The others reject the resource.

@@ -34,6 +34,29 @@ export interface GroupList {
   readonly incomplete: readonly { readonly brokerId: number; readonly error: TidemarkError }[];
 }
 
+/** A group that has subscribed to a topic, has a position in it, or is in its `share.retention.groups`. */
+export interface TopicGroupInfo extends Pick<GroupListing, 'groupId' | 'type' | 'protocolType'> {
+  readonly topic: string;
+  /** The members that have subscribed to the topic. */
+  readonly memberCount: number;
+  /** The group has bindings or a filter. */
+  readonly isFiltered: boolean;
+  /** Without the partitions in which the group has not started. */
+  readonly positions: readonly {
+    readonly partition: number;
+    /** The committed offset, or the start offset of a share group. */
+    readonly offset: number;
+    /** The records from `offset` on that a share group has finished. */
+    readonly finishedCount: number;
+  }[];
+  /** False if they could not be read. `positions` is then empty. */
+  readonly arePositionsKnown: boolean;
+}
+
+export interface TopicGroupList extends Pick<GroupList, 'incomplete'> {
+  readonly groups: readonly TopicGroupInfo[];
+}
+
 export interface GroupMemberInfo {
   readonly memberId: string;
   /** Empty for a dynamic member. */

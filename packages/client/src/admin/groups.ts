@@ -35,6 +35,8 @@ import type {
   RebalanceCauseName,
   ShareGroupOffset,
   ShareGroupStart,
+  TopicGroupInfo,
+  TopicGroupList,
 } from './group-types.ts';
 import { partitionOutcome, type PartitionOutcome } from './partition-outcome.ts';
 
@@ -137,6 +139,24 @@ export class GroupCalls {
     );
     throwFromDetail(response.error);
     return response.offsets.map(committedOffset).filter((each) => each !== undefined);
+  }
+
+  async listByTopic(
+    brokers: readonly BrokerInfo[],
+    topics: readonly string[],
+    timeoutMs: number,
+  ): Promise<TopicGroupList> {
+    const groups = new Map<string, TopicGroupInfo>();
+    const incomplete = await callAllBrokers(this.#wiring.connections, brokers, async (channel) => {
+      const response = await channel.unary(
+        groupService.ListTopicGroups,
+        { topics: [...topics] },
+        { timeoutMs },
+      );
+      for (const group of response.groups) groups.set(`${group.topic} ${group.groupId}`, group);
+      throwFromDetail(response.error);
+    });
+    return { groups: [...groups.values()], incomplete };
   }
 
   async shareOffsets(groupId: string): Promise<readonly ShareGroupOffset[]> {

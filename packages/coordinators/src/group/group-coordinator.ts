@@ -201,6 +201,18 @@ export class GroupCoordinator {
     return isFailure(found) ? found : found.shareOffsets(groupId);
   }
 
+  /** The share states of a group in one topic. Undefined if this broker does not serve the group now. */
+  shareStates(groupId: GroupId, topicId: TopicId): ReturnType<GroupPartition['shareStates']> {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? undefined : found.shareStates(groupId, topicId);
+  }
+
+  /** The topics that a group reads, with the number of subscribed members. Undefined if this broker does not serve the group now. */
+  membersByTopic(groupId: GroupId): ReadonlyMap<string, number> | undefined {
+    const found = this.#coordinator.find(groupId);
+    return isFailure(found) ? undefined : found.membersByTopic(groupId);
+  }
+
   /** Whether a partition never had a record, not even in an open transaction. False if its leader cannot tell. */
   async isPartitionEmpty(partition: Omit<SharePartitionRef, 'groupId'>): Promise<boolean> {
     const end = (await this.#options.shareOffsets?.highWatermark(partition)) ?? START;

@@ -288,6 +288,14 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     return error === undefined ? this.#shares.offsets(groupId) : Promise.resolve(error);
   }
 
+  shareStates(groupId: GroupId, topicId: TopicId): ReturnType<ShareGroups['states']> | undefined {
+    return this.#rejectionReason(groupId) === undefined ? this.#shares.states(groupId, topicId) : undefined;
+  }
+
+  membersByTopic(groupId: GroupId): ReadonlyMap<string, number> | undefined {
+    return this.rejection() === undefined ? this.#shard.membersByTopic(groupId) : undefined;
+  }
+
   resetShares(groupId: GroupId, partitions: readonly ShareReset[]): ReturnType<ShareGroups['reset']> {
     return this.#alone(groupId, () => this.#shares.reset(groupId, partitions));
   }

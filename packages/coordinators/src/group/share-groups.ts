@@ -125,6 +125,21 @@ export class ShareGroups {
     return { ok: true, offsets: [...(await Promise.all(lists.flat())), ...missing] };
   }
 
+  /** The share states of the group in one topic. Unlike `offsets`, it needs no leader of that topic. */
+  states(
+    groupId: GroupId,
+    topicId: TopicId,
+  ): Promise<readonly { readonly partition: number; readonly state: ShareOffsets | Failure }[]> {
+    const { shard, ports } = this.#options;
+    const topic = shard.sharedPartitions(groupId)?.initialized.find((each) => each.topicId === topicId);
+    return Promise.all(
+      (topic?.partitions ?? []).map(async (partition) => ({
+        partition,
+        state: await ports.describe({ groupId, topicId, partition: partition as PartitionIndex }),
+      })),
+    );
+  }
+
   /** Lets the group continue at other offsets. Results are in order. The caller rejects other requests of the group meanwhile. */
   async reset(
     groupId: GroupId,

@@ -2344,6 +2344,18 @@ export interface GroupPartitionsOutput {
   'partitions': (GroupPartitionOutput)[];
 }
 
+export interface GroupPosition {
+  'partition'?: (number);
+  'offset'?: (number);
+  'finishedCount'?: (number);
+}
+
+export interface GroupPositionOutput {
+  'partition': (number);
+  'offset': (number);
+  'finishedCount': (number);
+}
+
 export interface GroupProtocol {
   'name'?: (string);
   'metadata'?: (Uint8Array);
@@ -2938,6 +2950,38 @@ export interface ListScheduledRecordsResponse {
 
 export interface ListScheduledRecordsResponseOutput {
   'results': (ScheduledPartitionOutput)[];
+}
+
+export interface ListTopicGroupsRequest {
+  'topics'?: (string)[];
+}
+
+export interface ListTopicGroupsRequestOutput {
+  'topics': (string)[];
+}
+
+export interface ListTopicGroupsResponse {
+  'error'?: (ErrorDetail | null);
+  'groups'?: (TopicGroup)[];
+}
+
+export interface ListTopicGroupsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'groups': (TopicGroupOutput)[];
+}
+
+export interface ListTopicNamesRequest {
+}
+
+export interface ListTopicNamesRequestOutput {
+}
+
+export interface ListTopicNamesResponse {
+  'topics'?: (string)[];
+}
+
+export interface ListTopicNamesResponseOutput {
+  'topics': (string)[];
 }
 
 export interface ListTransactionsRequest {
@@ -4800,6 +4844,28 @@ export interface SyncGroupResponseOutput {
   'protocolType': (string);
   'protocolName': (string);
   'assignment': (Uint8Array);
+}
+
+export interface TopicGroup {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'type'?: (string);
+  'protocolType'?: (string);
+  'memberCount'?: (number);
+  'isFiltered'?: (boolean);
+  'positions'?: (GroupPosition)[];
+  'arePositionsKnown'?: (boolean);
+}
+
+export interface TopicGroupOutput {
+  'groupId': (string);
+  'topic': (string);
+  'type': (string);
+  'protocolType': (string);
+  'memberCount': (number);
+  'isFiltered': (boolean);
+  'positions': (GroupPositionOutput)[];
+  'arePositionsKnown': (boolean);
 }
 
 export interface TopicMetadata {

@@ -66,7 +66,10 @@ export function partitionHealth(
   const underMinIsr = new Counter();
   const underReplicated = new Counter();
   for (const { name, id, partitions, configs } of topics) {
-    const topic: TopicConfig = configs.size === 0 ? withoutOverrides : topicConfigOf(common, configs);
+    // Parsing the settings of thousands of topics is slow, and they only matter if a replica is out of sync.
+    const isInSync = partitions.every(({ isr, replicas }) => isr.length >= replicas.length);
+    const topic: TopicConfig =
+      isInSync || configs.size === 0 ? withoutOverrides : topicConfigOf(common, configs);
     for (const partition of partitions) {
       const { isr, replicas, leader } = partition;
       const isClosed = closed.size > 0 && closed.has(`${id}-${partition.partition}@${leader}`);

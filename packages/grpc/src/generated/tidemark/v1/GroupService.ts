@@ -34,6 +34,8 @@ import type { LeaveGroupRequest as _tidemark_v1_LeaveGroupRequest, LeaveGroupReq
 import type { LeaveGroupResponse as _tidemark_v1_LeaveGroupResponse, LeaveGroupResponseOutput as _tidemark_v1_LeaveGroupResponseOutput } from '@tidemark/messages';
 import type { ListGroupsRequest as _tidemark_v1_ListGroupsRequest, ListGroupsRequestOutput as _tidemark_v1_ListGroupsRequestOutput } from '@tidemark/messages';
 import type { ListGroupsResponse as _tidemark_v1_ListGroupsResponse, ListGroupsResponseOutput as _tidemark_v1_ListGroupsResponseOutput } from '@tidemark/messages';
+import type { ListTopicGroupsRequest as _tidemark_v1_ListTopicGroupsRequest, ListTopicGroupsRequestOutput as _tidemark_v1_ListTopicGroupsRequestOutput } from '@tidemark/messages';
+import type { ListTopicGroupsResponse as _tidemark_v1_ListTopicGroupsResponse, ListTopicGroupsResponseOutput as _tidemark_v1_ListTopicGroupsResponseOutput } from '@tidemark/messages';
 import type { RefreshOffsetsRequest as _tidemark_v1_RefreshOffsetsRequest, RefreshOffsetsRequestOutput as _tidemark_v1_RefreshOffsetsRequestOutput } from '@tidemark/messages';
 import type { RefreshOffsetsResponse as _tidemark_v1_RefreshOffsetsResponse, RefreshOffsetsResponseOutput as _tidemark_v1_RefreshOffsetsResponseOutput } from '@tidemark/messages';
 import type { SeekGroupRequest as _tidemark_v1_SeekGroupRequest, SeekGroupRequestOutput as _tidemark_v1_SeekGroupRequestOutput } from '@tidemark/messages';
@@ -76,6 +78,8 @@ export interface GroupServiceHandlers extends grpc.UntypedServiceImplementation 
   
   ListGroups: grpc.handleUnaryCall<_tidemark_v1_ListGroupsRequestOutput, _tidemark_v1_ListGroupsResponse>;
   
+  ListTopicGroups: grpc.handleUnaryCall<_tidemark_v1_ListTopicGroupsRequestOutput, _tidemark_v1_ListTopicGroupsResponse>;
+  
   RefreshOffsets: grpc.handleUnaryCall<_tidemark_v1_RefreshOffsetsRequestOutput, _tidemark_v1_RefreshOffsetsResponse>;
   
   SeekGroup: grpc.handleUnaryCall<_tidemark_v1_SeekGroupRequestOutput, _tidemark_v1_SeekGroupResponse>;
@@ -103,6 +107,7 @@ export interface GroupServiceDefinition extends grpc.ServiceDefinition {
   JoinGroup: MethodDefinition<_tidemark_v1_JoinGroupRequest, _tidemark_v1_JoinGroupResponse, _tidemark_v1_JoinGroupRequestOutput, _tidemark_v1_JoinGroupResponseOutput>
   LeaveGroup: MethodDefinition<_tidemark_v1_LeaveGroupRequest, _tidemark_v1_LeaveGroupResponse, _tidemark_v1_LeaveGroupRequestOutput, _tidemark_v1_LeaveGroupResponseOutput>
   ListGroups: MethodDefinition<_tidemark_v1_ListGroupsRequest, _tidemark_v1_ListGroupsResponse, _tidemark_v1_ListGroupsRequestOutput, _tidemark_v1_ListGroupsResponseOutput>
+  ListTopicGroups: MethodDefinition<_tidemark_v1_ListTopicGroupsRequest, _tidemark_v1_ListTopicGroupsResponse, _tidemark_v1_ListTopicGroupsRequestOutput, _tidemark_v1_ListTopicGroupsResponseOutput>
   RefreshOffsets: MethodDefinition<_tidemark_v1_RefreshOffsetsRequest, _tidemark_v1_RefreshOffsetsResponse, _tidemark_v1_RefreshOffsetsRequestOutput, _tidemark_v1_RefreshOffsetsResponseOutput>
   SeekGroup: MethodDefinition<_tidemark_v1_SeekGroupRequest, _tidemark_v1_SeekGroupResponse, _tidemark_v1_SeekGroupRequestOutput, _tidemark_v1_SeekGroupResponseOutput>
   ShareGroupHeartbeat: MethodDefinition<_tidemark_v1_ShareGroupHeartbeatRequest, _tidemark_v1_ShareGroupHeartbeatResponse, _tidemark_v1_ShareGroupHeartbeatRequestOutput, _tidemark_v1_ShareGroupHeartbeatResponseOutput>

@@ -1,0 +1,19 @@
+// AdminService.ListTopicNames. With thousands of topics, it costs a small fraction of GetMetadata.
+
+import type { ListTopicNamesRequestOutput, ListTopicNamesResponse } from '@tidemark/messages';
+import { checkedByHandler } from '../../access/access-rule.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+
+export const listTopicNames = defineRequest({
+  name: 'ListTopicNames',
+  allow: checkedByHandler,
+  handle(
+    { authorizer, metadata }: NodeContext,
+    _request: ListTopicNamesRequestOutput,
+    { caller }: ApiCall,
+  ): ListTopicNamesResponse {
+    const names = Array.from(metadata.image.topics(), ({ name }) => name);
+    return { topics: names.filter((name) => authorizer.allows(caller, 'describe', 'topic', name)).sort() };
+  },
+});
