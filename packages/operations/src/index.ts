@@ -192,4 +192,6 @@ export { describeSettings, planSettingChange } from './settings/settings.ts';
 export { planRecordDeletion, type PlannedRecordDeletion } from './topics/record-deletion.ts';
 export { prepareTopicCopy, copyRecords, type RecordCopyOptions } from './topics/topic-copy.ts';
 export { inspectTopic, type PartitionRow, type TopicInspection } from './topics/topic-inspection.ts';
+export { awaitPartitionCount } from './topics/topic-propagation.ts';
+export { summarizeTopics, type TopicSummary } from './topics/topic-summaries.ts';
 export { topicRow, topicOverview, type ListedTopic } from './topics/topic-overview.ts';

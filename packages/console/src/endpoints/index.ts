@@ -10,6 +10,7 @@ import { queueEndpoints } from './queues.ts';
 import { recordEndpoints } from './records.ts';
 import { scheduleEndpoints } from './schedules.ts';
 import { settingEndpoints } from './settings.ts';
+import { topicChangeEndpoints } from './topic-changes.ts';
 import { topicEndpoints } from './topics.ts';
 import { transactionEndpoints } from './transactions.ts';
 
@@ -23,6 +24,7 @@ export const endpoints = {
   ...recordEndpoints,
   ...scheduleEndpoints,
   ...settingEndpoints,
+  ...topicChangeEndpoints,
   ...topicEndpoints,
   ...transactionEndpoints,
 };

@@ -18,7 +18,7 @@ export interface PartitionRow extends PartitionDescription {
 }
 
 /** Values are -1 if the leader did not respond. */
-function partitionRow(partition: PartitionDescription, leader: ReplicaInfo | undefined): PartitionRow {
+export function partitionRow(partition: PartitionDescription, leader: ReplicaInfo | undefined): PartitionRow {
   return {
     ...partition,
     logStartOffset: leader?.logStartOffset ?? -1,

@@ -3,7 +3,7 @@ import type { Admin, PartitionDescription, TopicDescription, UnreachableBroker }
 import type { TidemarkError } from '@tidemark/core';
 import { topicLags } from '../groups/group-status.ts';
 
-interface TopicRow {
+export interface TopicRow {
   readonly name: string;
   readonly partitionCount: number;
   readonly replicationFactor: number;

@@ -1,0 +1,54 @@
+// The state and backlog of a topic, as the list and the page of a topic show them.
+
+import type { Output } from '../../api.ts';
+import { Badge, ErrorNotice } from '../../components/feedback.tsx';
+import { GroupLink, QueueLink } from '../../components/values.tsx';
+import { formatCount } from '../../format.ts';
+import { href } from '../../router.ts';
+
+export type Topic = Output<'topic'>['topic'];
+export type TopicGroup = Output<'topic/groups'>['rows'][number];
+
+export function TopicHealth({ topic: { leaderless, underReplicated, isComplete } }: { topic: Topic }) {
+  if (leaderless > 0) return <Badge tone="bad">{leaderless} without leader</Badge>;
+  if (underReplicated > 0) return <Badge tone="warning">{underReplicated} under-replicated</Badge>;
+  return isComplete ? <Badge tone="good">healthy</Badge> : <Badge tone="warning">no response</Badge>;
+}
+
+export const TopicTraits = ({
+  topic: { name, internal, isQueue, accessMode = 'read-write' },
+}: {
+  topic: Topic;
+}) => (
+  <>
+    {internal && <Badge>internal</Badge>}
+    {isQueue && (
+      <a class="badge info" href={href('queue', { name })}>
+        queue
+      </a>
+    )}
+    {accessMode !== 'read-write' && <Badge tone="warning">{accessMode}</Badge>}
+  </>
+);
+
+export function formatBacklog({ lag, isUpperBound }: TopicGroup): string {
+  if (lag < 0) return 'unknown';
+  return `${isUpperBound && lag > 0 ? '≤ ' : ''}${formatCount(lag)}`;
+}
+
+export const isUnattended = ({ lag, consumers }: TopicGroup): boolean => lag > 0 && consumers === 0;
+
+export const ReaderLink = ({ group: { groupId, type }, topic }: { group: TopicGroup; topic: string }) =>
+  type === 'share' && groupId === topic ? <QueueLink name={groupId} /> : <GroupLink name={groupId} />;
+
+export const MissingBrokers = ({ unreachable }: Pick<Output<'topic'>, 'unreachable'>) => (
+  <>
+    {unreachable.map(({ brokerId, error }) => (
+      <ErrorNotice
+        key={brokerId}
+        title={`Figures and groups of broker ${brokerId} may be missing`}
+        error={error}
+      />
+    ))}
+  </>
+);

@@ -1,0 +1,105 @@
+// The state, size and backlog of some topics. The number of requests depends only on the number of brokers. DESCRIBE on a topic is enough.
+import type { ReplicaInfo, TopicDescription, TopicGroupInfo, UnreachableBroker } from '@tidemark/client';
+import { ACCESS_MODE_CONFIG } from '@tidemark/config';
+import type { TidemarkError } from '@tidemark/core';
+import type { OperationContext } from '../operation-context.ts';
+import { partitionRow, type PartitionRow } from './topic-inspection.ts';
+import { topicRow, type TopicRow } from './topic-overview.ts';
+
+export interface TopicGroupRow extends Pick<TopicGroupInfo, 'groupId' | 'type'> {
+  /** The members that have subscribed to the topic. */
+  readonly consumers: number;
+  /** -1 if unknown. */
+  readonly lag: number;
+  readonly isUpperBound: boolean;
+}
+
+export interface TopicSummary extends TopicRow {
+  /** The leaders of all partitions have responded. Otherwise, `sizeBytes` and `offsets` are -1. */
+  readonly isComplete: boolean;
+  /** Of the replicas on all brokers that have responded. */
+  readonly sizeBytes: number;
+  /** An upper bound for the number of records. */
+  readonly offsets: number;
+  readonly isQueue: boolean;
+  /** Undefined without the permission to read settings. */
+  readonly accessMode: string | undefined;
+  readonly partitions: readonly (PartitionRow & Pick<ReplicaInfo, 'retentionGroups'>)[];
+  /** Unknown and large lags come first. */
+  readonly groups: readonly TopicGroupRow[];
+  readonly error: TidemarkError | undefined;
+}
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+/** In the order of `names`, which must be distinct. It never creates a topic, and needs no controller quorum. */
+export async function summarizeTopics(
+  { admin, brokerTimeoutMs: timeoutMs }: Pick<OperationContext, 'admin' | 'brokerTimeoutMs'>,
+  names: readonly string[],
+): Promise<{ readonly topics: readonly TopicSummary[]; readonly unreachable: readonly UnreachableBroker[] }> {
+  if (names.length === 0) return { topics: [], unreachable: [] };
+  const [described, { groups, incomplete }, { replicas, unreachable }, configs] = await Promise.all([
+    admin.describeTopics(names, { skipTopicCreation: true }),
+    admin.listTopicGroups(names, { timeoutMs }),
+    admin.describeReplicas(names, { timeoutMs }),
+    admin.describeConfigs(
+      names.map((name) => ({ type: 'topic', name })),
+      [ACCESS_MODE_CONFIG],
+      { allowStale: true },
+    ),
+  ]);
+  const topics = described.map((topic, at): TopicSummary => {
+    const logs = logsOf(
+      topic,
+      replicas.filter(({ topicId, error }) => topicId === topic.topicId && error === undefined),
+    );
+    const rows = groups
+      .filter((group) => group.topic === topic.name)
+      .map((group) => groupRow(group, logs.partitions));
+    return {
+      ...topicRow(topic),
+      ...logs,
+      accessMode: configs[at]!.entries[0]?.value,
+      groups: rows.sort(byLag),
+      error: topic.error,
+    };
+  });
+  const byBroker = new Map([...incomplete, ...unreachable].map((each) => [each.brokerId, each]));
+  return { topics, unreachable: [...byBroker.values()] };
+}
+
+function logsOf(topic: TopicDescription, replicas: readonly ReplicaInfo[]) {
+  const leaders = new Map(replicas.filter(({ isLeader }) => isLeader).map((each) => [each.partition, each]));
+  const partitions = topic.partitions.map((each) => {
+    const leader = leaders.get(each.partition);
+    return { ...partitionRow(each, leader), retentionGroups: leader?.retentionGroups ?? [] };
+  });
+  const isComplete = partitions.every(({ highWatermark }) => highWatermark >= 0);
+  return {
+    partitions,
+    isComplete,
+    sizeBytes: isComplete ? sum(replicas.map(({ sizeBytes }) => sizeBytes)) : -1,
+    offsets: isComplete ? sum(partitions.map((each) => each.highWatermark - each.logStartOffset)) : -1,
+    isQueue: replicas.some(({ retentionGroups }) =>
+      retentionGroups.some(({ groupId }) => groupId === topic.name),
+    ),
+  };
+}
+
+function groupRow(group: TopicGroupInfo, partitions: readonly PartitionRow[]): TopicGroupRow {
+  const { groupId, type, protocolType, memberCount, isFiltered, arePositionsKnown } = group;
+  const positions = new Map(group.positions.map((each) => [each.partition, each]));
+  // Consumers that choose their partitions themselves commit offsets in a group without a protocol.
+  const read = partitions.filter(({ partition }) => protocolType !== '' || positions.has(partition));
+  const lags = read.map(({ partition, logStartOffset, highWatermark }) => {
+    const { offset = 0, finishedCount = 0 } = positions.get(partition) ?? {};
+    return Math.max(0, highWatermark - Math.max(offset + finishedCount, logStartOffset));
+  });
+  const isKnown = arePositionsKnown && read.every(({ highWatermark }) => highWatermark >= 0);
+  return { groupId, type, consumers: memberCount, lag: isKnown ? sum(lags) : -1, isUpperBound: isFiltered };
+}
+
+const byLag = (one: TopicGroupRow, other: TopicGroupRow): number =>
+  Number(other.lag < 0) - Number(one.lag < 0) ||
+  other.lag - one.lag ||
+  (one.groupId < other.groupId ? -1 : 1);
