@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { PartitionIndex } from '@tidemark/core';
+import type { PartitionIndex, TopicName } from '@tidemark/core';
 import type { Partition } from '@tidemark/replica';
 import { SimClock } from '@tidemark/simulation';
 import type { PartitionJobCounts } from '../src/jobs/job-queries.ts';
@@ -8,10 +8,12 @@ import { WaitingJobs } from '../src/jobs/waiting-jobs.ts';
 describe('WaitingJobs', () => {
   it('counts 64 partitions at a time in turn, and forgets those that have moved away', async () => {
     let [groups, waiting] = [100, 1];
-    const address = { topic: 'mails', topicId: undefined, partition: 0 as PartitionIndex };
+    const address = { topic: 'mails' as TopicName, topicId: undefined, partition: 0 as PartitionIndex };
     const jobs = new WaitingJobs({
       clock: new SimClock(),
-      replicas: { findPartition: () => ({ highWatermark: 2, log: { logStartOffset: 0 } }) as unknown as Partition },
+      replicas: {
+        findPartition: () => ({ highWatermark: 2, log: { logStartOffset: 0 } }) as unknown as Partition,
+      },
       queries: { count: () => Promise.resolve({ ok: true, waiting } as PartitionJobCounts) },
       metrics: {
         *queuePartitions() {
