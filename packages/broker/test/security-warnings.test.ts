@@ -24,6 +24,21 @@ describe('warnings about insecure listeners', () => {
     );
   });
 
+  it('list a console without a login or without TLS', () => {
+    const mapped = (map: string): string =>
+      warnings({
+        listeners: 'CLIENT://:0,PEER://:0,CONSOLE://:0',
+        'ssl.keystore.location': '/k',
+        'listener.security.protocol.map': map,
+      });
+    expect(mapped('CLIENT:SASL_SSL,CONSOLE:PLAINTEXT')).to.match(
+      /CONSOLE has no login.*\nCONSOLE does not use TLS/,
+    );
+    expect(mapped('CONSOLE:SASL_PLAINTEXT')).to.match(/^PEER does not use TLS.*\nCONSOLE does not use TLS/);
+    expect(mapped('CLIENT:SASL_SSL,CONSOLE:SASL_SSL')).to.not.contain('CONSOLE');
+    expect(mapped('CONSOLE:PLAINTEXT')).to.equal('');
+  });
+
   it('list tokens for other services', () => {
     const settings = {
       'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',

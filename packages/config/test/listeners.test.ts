@@ -63,7 +63,9 @@ describe('listeners', () => {
 
   it('are rejected with an example if they are invalid', () => {
     expect(errorOf('listeners=9290')).to.contain('for example CLIENT://0.0.0.0:9290');
-    expect(errorOf('listeners=CLEINT://0.0.0.0:9092')).to.contain('are called CLIENT, KAFKA, PEER and HTTP');
+    expect(errorOf('listeners=CLEINT://0.0.0.0:9092')).to.contain(
+      'are called CLIENT, KAFKA, PEER, HTTP and CONSOLE',
+    );
     expect(errorOf('listeners=CLIENT://0.0.0.0:70000')).to.contain('port 70000 is out of range');
     expect(errorOf('listeners=CLIENT://:1,CLIENT://:2')).to.contain('lists CLIENT twice');
     expect(errorOf('listeners=CLIENT://:1,PEER_B://:2')).to.contain('PEER cannot have a suffix');

@@ -76,3 +76,39 @@ describe('listener security', () => {
     expect(resolved.ok ? '' : describeProblems(resolved.problems)).to.contain('Set security.protocol to SSL');
   });
 });
+
+describe('the listener of the console', () => {
+  const LISTENERS = 'listeners=CLIENT://:9290,PEER://:9291,CONSOLE://:9293';
+  const secured = (map: string, more = ''): string =>
+    errorOf([LISTENERS, `listener.security.protocol.map=${map}`, ...PEER.slice(1), more].join('\n'));
+
+  it('needs PEER and the broker role', () => {
+    expect(errorOf(LISTENERS)).to.equal('');
+    expect(errorOf('listeners=CLIENT://:9290,CONSOLE://:9293')).to.contain('Add PEER://127.0.0.1:9291');
+    expect(errorOf(`${LISTENERS}\nprocess.roles=controller`)).to.contain('Move CONSOLE to a broker');
+  });
+
+  it('does not fall back to PLAINTEXT beside a secured client listener', () => {
+    for (const protocol of ['SSL', 'SASL_PLAINTEXT', 'SASL_SSL'])
+      expect(secured(`CLIENT:${protocol}`)).to.contain(`for CONSOLE, but CLIENT uses ${protocol}`);
+    expect(errorOf('listeners=SASL_PLAINTEXT://:9092,PEER://:9291,CONSOLE://:9293')).to.contain(
+      'Add CONSOLE:SASL_SSL',
+    );
+    expect(secured('CLIENT:SASL_SSL,CONSOLE:PLAINTEXT')).to.equal('');
+  });
+
+  it('does not take TLS for a login', () => {
+    const map = 'CLIENT:SASL_SSL,CONSOLE:SSL';
+    expect(secured(map)).to.contain('CONSOLE:SSL has no login');
+    expect(secured(map, 'ssl.client.auth=requested')).to.contain('CONSOLE:SSL has no login');
+    expect(secured(map, 'ssl.client.auth=required')).to.equal('');
+    expect(secured(map, 'listener.name.console.ssl.client.auth=none')).to.equal('');
+    expect(secured('CLIENT:SSL,CONSOLE:SSL')).to.equal('');
+  });
+
+  it('rejects allowed hosts that could never match', () => {
+    for (const host of ['https://ops.example.com', '*', 'ops.example.com/tidemark'])
+      expect(errorOf(`console.allowed.hosts=${host}`)).to.contain('is not a host');
+    expect(errorOf('console.allowed.hosts=ops.example.com,ops:8443,[::1]:8080')).to.equal('');
+  });
+});

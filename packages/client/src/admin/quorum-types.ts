@@ -11,7 +11,7 @@ export interface AdminReadOptions {
 export type NodeRole = 'broker' | 'controller';
 
 export interface EndpointInfo {
-  /** Listener name: CLIENT, PEER, HTTP or CLIENT_<SUFFIX>. */
+  /** Listener name: CLIENT, KAFKA, PEER, HTTP, CONSOLE or CLIENT_<SUFFIX>. */
   readonly name: string;
   readonly host: string;
   readonly port: number;

@@ -40,14 +40,14 @@ const nodeSpecs = {
   ...consoleSpecs,
   listeners: list(['CLIENT://0.0.0.0:9290', 'PEER://0.0.0.0:9291', 'HTTP://0.0.0.0:9292'], {
     check: listenerCheck,
-    doc: 'The addresses to listen on, as `NAME://host:port`. CLIENT serves Tidemark clients (gRPC), KAFKA clients that use the Kafka protocol, PEER other nodes, HTTP metrics and health checks, and CONSOLE the web console. A node in a cluster needs PEER. KAFKA requires the broker role. On a controller that is not a broker, CLIENT serves quorum and admin commands. Name additional client listeners CLIENT_<SUFFIX> or KAFKA_<SUFFIX>. Listeners with other names, such as PLAINTEXT, serve Kafka clients. Use host 127.0.0.1 to accept only local connections, 0.0.0.0 for all interfaces, and port 0 for any free port.',
+    doc: 'The addresses to listen on, as `NAME://host:port`. CLIENT serves Tidemark clients (gRPC), KAFKA clients that use the Kafka protocol, PEER other nodes, HTTP metrics and health checks, and CONSOLE the web console. A node in a cluster or with a console needs PEER. KAFKA and CONSOLE require the broker role. On a controller that is not a broker, CLIENT serves quorum and admin commands. Name additional client listeners CLIENT_<SUFFIX> or KAFKA_<SUFFIX>. Listeners with other names, such as PLAINTEXT, serve Kafka clients. Use host 127.0.0.1 to accept only local connections, 0.0.0.0 for all interfaces, and port 0 for any free port.',
   }),
   'advertised.listeners': list([], {
     check: listenerCheck,
     doc: 'The addresses that clients and other nodes use to connect, by listener name. Set them if the addresses in `listeners` are not reachable from outside, for example in a container. By default, the address in `listeners` is advertised, or the host name of the machine if the listener is bound to all interfaces. Port 0 stands for the actual port.',
   }),
   'controller.listener.names': list([], {
-    doc: 'For configurations of Kafka: the name of the listener that serves as PEER. If it is set, all other names except HTTP, GRPC and GRPC_<SUFFIX> serve Kafka clients, even CLIENT. See docs/guides/migrating-from-kafka.md.',
+    doc: 'For configurations of Kafka: the name of the listener that serves as PEER. If it is set, all other names except HTTP, CONSOLE, GRPC and GRPC_<SUFFIX> serve Kafka clients, even CLIENT. See docs/guides/migrating-from-kafka.md.',
   }),
   'inter.broker.listener.name': string('', {
     doc: 'For configurations of Kafka: a broker without a controller listener opens PEER on the host of this listener. Brokers always replicate on PEER. If this listener is secured, PEER must use TLS.',

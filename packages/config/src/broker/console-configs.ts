@@ -1,6 +1,17 @@
 // Settings of the web console, which runs on the listener CONSOLE.
 
-import { boolean, list, password, string } from '../descriptor.ts';
+import { boolean, list, password, string, type ConfigValue } from '../descriptor.ts';
+
+function checkHosts(value: ConfigValue) {
+  const invalid = (value as readonly string[]).find(
+    (host) => !/^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i.test(host),
+  );
+  if (invalid === undefined) return undefined;
+  return {
+    cause: `${JSON.stringify(invalid)} is not a host`,
+    remedy: 'Use host or host:port without a scheme, path or wildcard, for example ops.example.com.',
+  };
+}
 
 export const consoleSpecs = {
   'console.read.only': boolean(false, {
@@ -8,6 +19,7 @@ export const consoleSpecs = {
     doc: 'If true, the console changes nothing, whatever the permissions of its user are.',
   }),
   'console.allowed.hosts': list([], {
+    check: checkHosts,
     own: true,
     doc: 'The names under which browsers reach the console through a proxy, as `host` or `host:port`. IP addresses, `localhost` and the advertised host of CONSOLE are always accepted. Other names are rejected, because any web site could point its own name at the console.',
   }),

@@ -25,7 +25,8 @@ export function checkListenerNames(config: BrokerConfig): readonly ConfigProblem
       return [config.problem('listeners', cause, `Remove it and keep ${controllers[0]!}.`)];
     }
     if (name === kind || kind === 'CLIENT' || kind === 'KAFKA') return [];
-    const remedy = 'Only client listeners can have a suffix: there is one PEER and one HTTP listener.';
+    const remedy =
+      'Only client listeners can have a suffix: a node has at most one each of PEER, HTTP and CONSOLE.';
     return [config.problem('listeners', `${kind} cannot have a suffix`, remedy)];
   });
   const isBroker = config.get('process.roles').includes('broker');

@@ -104,6 +104,12 @@ export function checkRoleListeners(config: BrokerConfig): readonly ConfigProblem
     const cause = 'a node without the broker role cannot serve Kafka clients';
     problems.push(config.problem('listeners', cause, 'Remove KAFKA, or add broker to process.roles.'));
   }
+  if (!isBroker && kinds.includes('CONSOLE')) {
+    const cause = 'a node without the broker role cannot serve the console';
+    problems.push(
+      config.problem('listeners', cause, 'Move CONSOLE to a broker. It also shows the controllers.'),
+    );
+  }
   if (kinds.includes('PEER')) return problems;
   const cause = hasOtherNodes(config)
     ? 'the other controllers cannot reach a node without a PEER listener'
@@ -113,6 +119,11 @@ export function checkRoleListeners(config: BrokerConfig): readonly ConfigProblem
   if (cause !== undefined) {
     problems.push(
       config.problem('listeners', cause, `Add ${controllerListenerName(config) || 'PEER'}://0.0.0.0:9291.`),
+    );
+  } else if (kinds.includes('CONSOLE')) {
+    const remedy = `Add ${controllerListenerName(config) || 'PEER'}://127.0.0.1:9291.`;
+    problems.push(
+      config.problem('listeners', 'the console cannot reach its broker without a PEER listener', remedy),
     );
   }
   return problems;

@@ -23,7 +23,7 @@ export const listenerSpecs = {
 export const securitySpecs = {
   'listener.security.protocol.map': list([], {
     check: (value: ConfigValue) => checkProtocolMap(value as readonly string[]),
-    doc: 'The security protocol of each listener, as `NAME:PROTOCOL`: PLAINTEXT, SSL (TLS), SASL_PLAINTEXT or SASL_SSL. Tidemark’s own listeners use PLAINTEXT if they are not listed. A listener that is named after a protocol uses that one, and all others must be listed. Clients authenticate with a password on SASL listeners. Nodes authenticate with certificates, so PEER must be PLAINTEXT or SSL.',
+    doc: 'The security protocol of each listener, as `NAME:PROTOCOL`: PLAINTEXT, SSL (TLS), SASL_PLAINTEXT or SASL_SSL. Tidemark’s own listeners use PLAINTEXT if they are not listed, but CONSOLE must be listed if a client listener is secured. A listener that is named after a protocol uses that one, and all others must be listed. Clients authenticate with a password on SASL listeners. Nodes authenticate with certificates, so PEER must be PLAINTEXT or SSL.',
   }),
   'security.inter.broker.protocol': oneOf(securityProtocols, 'PLAINTEXT', {
     doc: 'For configurations of Kafka: the protocol between brokers, if inter.broker.listener.name is empty. Brokers always replicate on PEER. Any value but PLAINTEXT requires TLS there.',

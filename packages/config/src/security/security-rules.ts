@@ -44,12 +44,22 @@ export function listenerProtocol(config: BrokerConfig, listener: string): Securi
   return parseProtocolMap(config.get(MAP)).get(name) ?? (isSecurityProtocol(name) ? name : 'PLAINTEXT');
 }
 
+/** Whether every client of the listener needs a password, a token or a certificate. */
+export function requiresAuthentication(config: BrokerConfig, listener: string): boolean {
+  const protocol = listenerProtocol(config, listener);
+  return (
+    isSasl(protocol) ||
+    (isTls(protocol) && listenerConfig(config, listener, 'ssl.client.auth') === 'required')
+  );
+}
+
 export function checkSecuritySettings(config: BrokerConfig): readonly ConfigProblem[] {
   const listeners = brokerListeners(config);
   return [
     ...mapProblems(config, listeners),
     ...listeners.flatMap((each) => listenerProblems(config, each)),
     ...unmappedProblems(config, listeners),
+    ...consoleProblems(config, listeners),
     ...interBrokerProblems(config),
     ...oauthbearerProblems(config),
   ];
@@ -111,9 +121,31 @@ function unmappedProblems(config: BrokerConfig, listeners: readonly Listener[]):
   return listeners.flatMap(({ alias, kind }) => {
     if (alias === undefined || map.has(alias) || isSecurityProtocol(alias)) return [];
     if (kind !== 'KAFKA' && !isSecured) return [];
-    const remedy = `Add ${alias}:PLAINTEXT, or another protocol. Tidemark's own listeners are called CLIENT, KAFKA, PEER and HTTP.`;
+    const remedy = `Add ${alias}:PLAINTEXT, or another protocol. Tidemark's own listeners are called CLIENT, KAFKA, PEER, HTTP and CONSOLE.`;
     return [config.problem(MAP, `has no security protocol for the listener ${alias}`, remedy)];
   });
+}
+
+/** The console can do what clients can, so a default must not make it less secure than their listeners. */
+function consoleProblems(config: BrokerConfig, listeners: readonly Listener[]): ConfigProblem[] {
+  if (!listeners.some(({ kind }) => kind === 'CONSOLE')) return [];
+  const clients = listeners.filter(({ kind }) => kind === 'CLIENT' || kind === 'KAFKA');
+  const secured = clients.find(({ name }) => listenerProtocol(config, name) !== 'PLAINTEXT');
+  const protocol = parseProtocolMap(config.get(MAP)).get('CONSOLE');
+  if (secured !== undefined && protocol === undefined) {
+    const cause = `has no security protocol for CONSOLE, but ${configuredListenerName(secured)} uses ${listenerProtocol(config, secured.name)}`;
+    const remedy =
+      'Add CONSOLE:SASL_SSL for a login over TLS, or another protocol (docs/operations/console.md).';
+    return [config.problem(MAP, cause, remedy)];
+  }
+  const guarded = clients.find(({ name }) => requiresAuthentication(config, name));
+  const key = prefixed('CONSOLE', 'ssl.client.auth');
+  const isOpenByDefault =
+    protocol === 'SSL' && !requiresAuthentication(config, 'CONSOLE') && config.settingOf(key) === undefined;
+  if (guarded === undefined || !isOpenByDefault) return [];
+  const cause = `CONSOLE:SSL has no login, but ${configuredListenerName(guarded)} requires authentication`;
+  const remedy = `Use CONSOLE:SASL_SSL, or set ${key} to required (certificates) or none (anonymous users).`;
+  return [config.problem(MAP, cause, remedy)];
 }
 
 /** Brokers replicate on PEER, which must not be less secure than the listener that Kafka would use for that. */

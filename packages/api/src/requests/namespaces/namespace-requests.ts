@@ -1,5 +1,5 @@
 // What the requests about namespaces have in common.
-import { brokerListeners, isSasl, isTls, listenerConfig, listenerProtocol } from '@tidemark/config';
+import { brokerListeners, requiresAuthentication } from '@tidemark/config';
 import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { failure } from '@tidemark/core';
 import { ANONYMOUS_CALLER } from '../../access/caller.ts';
@@ -18,13 +18,7 @@ export function anonymousListeners({ authorizer, config }: NodeContext, namespac
     authorizer.allows(ANONYMOUS_CALLER, 'describe', 'topic', `${namespace}.`) ||
     authorizer.allows(ANONYMOUS_CALLER, 'alter', 'cluster', CLUSTER_RESOURCE);
   if (!hasAccess) return [];
-  const authenticates = (name: string): boolean => {
-    const protocol = listenerProtocol(config, name);
-    return (
-      isSasl(protocol) || (isTls(protocol) && listenerConfig(config, name, 'ssl.client.auth') === 'required')
-    );
-  };
   return brokerListeners(config)
-    .filter(({ kind, name }) => (kind === 'CLIENT' || kind === 'KAFKA') && !authenticates(name))
+    .filter(({ kind, name }) => kind !== 'PEER' && kind !== 'HTTP' && !requiresAuthentication(config, name))
     .map(({ name }) => name);
 }
