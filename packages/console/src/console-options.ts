@@ -33,7 +33,7 @@ export interface ConsoleOptions {
   readonly clusterId: string;
   readonly config: BrokerConfig;
   readonly clock: Clock;
-  readonly log: Readonly<Record<'warn' | 'error', (fields: object, message: string) => void>>;
+  readonly log: Readonly<Record<'info' | 'warn' | 'error', (fields: object, message: string) => void>>;
   readonly advertisedHost: string;
   readonly authentication: ConsoleAuthentication;
   readonly namespaceOf: (principal: string) => string | undefined;

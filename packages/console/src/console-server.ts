@@ -7,6 +7,8 @@ import type { Socket } from 'node:net';
 import { finished } from 'node:stream/promises';
 import { VERSION } from '@tidemark/core';
 import { normalizeIpAddress, type PeerConnection } from '@tidemark/net';
+import { audited } from './audit-log.ts';
+import { ConcurrencyLimit } from './concurrency-limit.ts';
 import type { ConsoleOptions } from './console-options.ts';
 import { methodOf, type Endpoint, type EndpointContext } from './endpoint.ts';
 import { endpoints } from './endpoints/index.ts';
@@ -21,6 +23,8 @@ import { UserClients } from './user-clients.ts';
 
 const API = '/api/';
 const MAX_LOGIN_BYTES = 32 * 1024;
+/** Passwords are hashed in the threads that also write to the disk. */
+const MAX_LOGINS = { total: 16, perCaller: 4, workName: 'logins', callerName: 'address' };
 const MAX_BODY_BYTES = 2 * 1024 * 1024;
 const REQUEST_TIMEOUT_MS = 30_000;
 
@@ -38,6 +42,7 @@ export class ConsoleServer {
   readonly #policy: BrowserPolicy;
   readonly #sessions: Sessions;
   readonly #clients: UserClients;
+  readonly #logins = new ConcurrencyLimit(MAX_LOGINS);
   #document: object | undefined;
 
   constructor(options: ConsoleOptions) {
@@ -94,7 +99,7 @@ export class ConsoleServer {
     if (path === 'session')
       return sendJson(response, 200, this.#describe(await this.#changeSession(request, response)));
     const principal = this.#principalOf(request);
-    if (principal === undefined) throw new HttpError(401, 'LOGIN_REQUIRED', 'Log in first.');
+    if (principal === undefined) throw LOGIN_REQUIRED;
     if (path === 'openapi.json')
       return sendJson(
         response,
@@ -125,7 +130,6 @@ export class ConsoleServer {
     );
   }
 
-  /** The log has the attempt before it has any effect, at a level that production servers keep. */
   async #act(
     action: string,
     endpoint: Endpoint & { kind: 'action' },
@@ -140,20 +144,15 @@ export class ConsoleServer {
         'This console changes nothing (console.read.only). Use the command line.',
       );
     const input = await readBody(request, endpoint.input, MAX_BODY_BYTES);
-    const fields = { ...context.user, action, target: endpoint.audit(input) };
-    log.warn(fields, 'a user of the console requests a change');
-    try {
-      return endpoint.output.parse(await endpoint.handle(input, context));
-    } catch (error) {
-      if (isExpectedError(error))
-        log.warn({ ...fields, error: toApiError(error).code }, 'a change from the console has failed');
-      throw error;
-    }
+    // The session may have ended while the body arrived.
+    if (this.#principalOf(request) !== context.user.principal) throw LOGIN_REQUIRED;
+    const change = { ...context.user, action, target: endpoint.audit(input) };
+    return endpoint.output.parse(await audited(log, change, () => endpoint.handle(input, context)));
   }
 
   /** Returns the principal after the request. */
   async #changeSession(request: IncomingMessage, response: ServerResponse): Promise<string | undefined> {
-    const { authentication } = this.#options;
+    const { authentication, log } = this.#options;
     if (request.method === 'DELETE') response.setHeader('set-cookie', this.#sessions.end(request));
     if (request.method !== 'POST') return this.#principalOf(request);
     const credentials = await readBody(request, credentialsSchema, MAX_LOGIN_BYTES);
@@ -163,7 +162,9 @@ export class ConsoleServer {
         'UNSUPPORTED_SASL_MECHANISM',
         `This console has no login with a ${credentials.method}.`,
       );
-    const login = await authentication.login(credentials, this.#hostOf(request));
+    const host = this.#hostOf(request);
+    const login = await this.#logins.run(host, () => authentication.login(credentials, host));
+    log.info({ audit: true, principal: login.principal, host }, 'a user has logged in to the console');
     response.setHeader('set-cookie', this.#sessions.begin(request, login));
     return login.principal;
   }
@@ -193,7 +194,11 @@ export class ConsoleServer {
   #signalOf(response: ServerResponse): AbortSignal {
     const controller = new AbortController();
     const abort = (): void => controller.abort(TIMED_OUT);
-    const timer = this.#options.clock.setTimer(REQUEST_TIMEOUT_MS, abort);
+    const timer = this.#options.clock.setTimer(REQUEST_TIMEOUT_MS, () => {
+      abort();
+      // Not every call to the cluster can be aborted.
+      this.#fail(response, TIMED_OUT);
+    });
     response.once('close', () => {
       timer.cancel();
       abort();
@@ -209,6 +214,7 @@ export class ConsoleServer {
   }
 }
 
+const LOGIN_REQUIRED = new HttpError(401, 'LOGIN_REQUIRED', 'Log in first.');
 const TIMED_OUT = new HttpError(
   504,
   'REQUEST_TIMED_OUT',

@@ -1,8 +1,10 @@
 // One admin client for each active user, and the limits on their requests.
 
 import { Admin } from '@tidemark/client';
+import { ANONYMOUS } from '@tidemark/config';
 import type { Timer } from '@tidemark/core';
 import { RESPONSE_TIMEOUT_MS } from '@tidemark/operations';
+import { ConcurrencyLimit } from './concurrency-limit.ts';
 import type { ConsoleOptions, ConsoleUser } from './console-options.ts';
 import type { EndpointContext } from './endpoint.ts';
 import { HttpError } from './errors.ts';
@@ -10,7 +12,7 @@ import { SchemaRegistry } from './payloads/schema-registry.ts';
 
 const CLIENT_ID = 'tidemark-console';
 const IDLE_MS = 60_000;
-const MAX_REQUESTS = { total: 64, perUser: 16 };
+const MAX_REQUESTS = { total: 64, perCaller: 16, workName: 'requests', callerName: 'user' };
 /** Above this number, a client is closed as soon as it is idle. */
 const MAX_KEPT_CLIENTS = 64;
 /** A person is waiting. */
@@ -26,7 +28,7 @@ export class UserClients {
   readonly #options: ConsoleOptions;
   readonly #clients = new Map<string, UserClient>();
   readonly #schemaRegistry: SchemaRegistry;
-  #requests = 0;
+  readonly #limit = new ConcurrencyLimit(MAX_REQUESTS);
   #isClosed = false;
 
   constructor(options: ConsoleOptions) {
@@ -35,7 +37,16 @@ export class UserClients {
   }
 
   /** Rejects with status 429 if too many requests are running. */
-  async use(
+  use(
+    user: ConsoleUser,
+    signal: AbortSignal,
+    work: (context: EndpointContext) => Promise<void>,
+  ): Promise<void> {
+    const caller = user.principal === ANONYMOUS ? user.host : user.principal;
+    return this.#limit.run(caller, () => this.#withClient(user, signal, work));
+  }
+
+  async #withClient(
     user: ConsoleUser,
     signal: AbortSignal,
     work: (context: EndpointContext) => Promise<void>,
@@ -49,12 +60,6 @@ export class UserClients {
         'BROKER_NOT_AVAILABLE',
         'This node is shutting down. Use the console of another one.',
       );
-    if (this.#requests >= MAX_REQUESTS.total || (known?.requests ?? 0) >= MAX_REQUESTS.perUser)
-      throw new HttpError(
-        429,
-        'THROTTLING_QUOTA_EXCEEDED',
-        `The console runs at most ${MAX_REQUESTS.total} requests at a time, and ${MAX_REQUESTS.perUser} per user. Try again.`,
-      );
     const connection = connect({ ...user, clientId: CLIENT_ID });
     const client: UserClient = known ?? {
       admin: new Admin({ ...connection, config: ADMIN_CONFIG }),
@@ -63,7 +68,6 @@ export class UserClients {
     this.#clients.set(key, client);
     client.idleTimer?.cancel();
     client.requests += 1;
-    this.#requests += 1;
     try {
       await work({
         admin: client.admin,
@@ -77,7 +81,6 @@ export class UserClients {
         user,
       });
     } finally {
-      this.#requests -= 1;
       if (--client.requests === 0 && this.#clients.has(key))
         client.idleTimer = clock.setTimer(
           this.#clients.size > MAX_KEPT_CLIENTS ? 0 : IDLE_MS,

@@ -1,6 +1,6 @@
 // Serves the web console on the CONSOLE listener. A node without that listener never loads its code.
 
-import { TidemarkError } from '@tidemark/core';
+import { hostAndPort, isTls, listenerProtocol } from '@tidemark/config';
 import type { ConsoleAuthentication } from '@tidemark/console';
 import type { SaslMechanisms } from '@tidemark/kafka';
 import type { RequestServer } from '../request-server.ts';
@@ -29,6 +29,8 @@ export async function serveConsole(
   });
   listeners.serveSockets('CONSOLE', (socket, connection) => server.accept(socket, connection));
   closing.addEventListener('abort', () => void server.close());
+  const scheme = isTls(listenerProtocol(config, listener.name)) ? 'https' : 'http';
+  log.info(`the console is at ${scheme}://${hostAndPort(listener.host, listener.port)}/`);
 }
 
 /** The console plays the part of a SASL client, so the limits and delays of all other logins apply. */
@@ -40,10 +42,10 @@ function loginWith(sasl: SaslMechanisms): ConsoleAuthentication {
         credentials.method === 'token'
           ? ['OAUTHBEARER', `n,,\x01auth=Bearer ${credentials.token}\x01\x01`]
           : ['PLAIN', `\0${credentials.user}\0${credentials.password}`];
-      const { login } = await sasl.start(mechanism, host).next(Buffer.from(message));
-      if (login === undefined)
-        throw new TidemarkError('SASL_AUTHENTICATION_FAILED', 'the token is not valid');
-      return login;
+      const exchange = sasl.start(mechanism, host);
+      const { login } = await exchange.next(Buffer.from(message));
+      // For an invalid token, the error follows an acknowledgement (RFC 7628).
+      return login ?? (await exchange.next(Buffer.from('\x01'))).login!;
     },
   };
 }

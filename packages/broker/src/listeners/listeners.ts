@@ -39,7 +39,7 @@ import { SocketListener } from './socket-listener.ts';
 const NOT_ACCEPTED = 'a connection could not be accepted; check the limits for open files and memory';
 
 /** A browser opens up to six. */
-const MAX_CONSOLE_CONNECTIONS = 512;
+const MAX_CONSOLE_CONNECTIONS = { total: 512, perIp: 128 };
 
 interface Bound {
   readonly listener: Listener;
@@ -315,7 +315,11 @@ function protocolOf(
     };
   }
   if (kind === 'CONSOLE') {
-    const limits = { ...connectionLimits(config, 'CLIENT'), maxConnections: MAX_CONSOLE_CONNECTIONS };
+    const limits = {
+      ...connectionLimits(config, 'CLIENT'),
+      maxConnections: MAX_CONSOLE_CONNECTIONS.total,
+      maxConnectionsPerIp: Math.min(MAX_CONSOLE_CONNECTIONS.perIp, config.get('max.connections.per.ip')),
+    };
     return { sockets: new SocketListener({ ...accepting, alpn: ['http/1.1'], limits }) };
   }
   const limits = clientLimits(config);

@@ -1,5 +1,5 @@
 // The process log: JSON lines on stderr, which keeps stdout free for results. Repeated lines are limited (`log-rate-limiter.ts`), except for
-// fatal errors and for the levels debug and trace.
+// fatal errors, the levels debug and trace, and lines with the field `audit`.
 
 import { destination, pino, type DestinationStream, type Logger } from 'pino';
 import { LogRateLimiter, type LogRateLimits } from './log-rate-limiter.ts';
@@ -26,7 +26,9 @@ export function createLogger(
       hooks: {
         logMethod(args, method, number) {
           const message = args.find((each): each is string => typeof each === 'string');
-          const isLimited = message !== undefined && number >= LIMITED_FROM && number < UNLIMITED_FROM;
+          const isAudit = (args[0] as { readonly audit?: boolean } | undefined)?.audit === true;
+          const isLimited =
+            !isAudit && message !== undefined && number >= LIMITED_FROM && number < UNLIMITED_FROM;
           const write = (...line: Parameters<typeof method>): void => {
             method.apply(this, line);
           };

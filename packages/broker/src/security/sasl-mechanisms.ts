@@ -1,8 +1,14 @@
-// The SASL mechanisms of KAFKA listeners. PLAIN uses the same credentials as SCRAM: the broker runs the client's part of a SCRAM exchange
+// The SASL mechanisms of KAFKA and CONSOLE listeners. PLAIN uses the same credentials as SCRAM: the broker runs the client's part of a SCRAM exchange
 // with the password that it received. The same limits and delays therefore apply. OAUTHBEARER verifies a JWT.
 
 import { userPrincipal, type BrokerConfig } from '@tidemark/config';
-import { isScramMechanism, TidemarkError, type ErrorName, type ScramMechanism } from '@tidemark/core';
+import {
+  isScramMechanism,
+  scramMechanisms,
+  TidemarkError,
+  type ErrorName,
+  type ScramMechanism,
+} from '@tidemark/core';
 import type { SaslExchange, SaslLogin, SaslMechanisms } from '@tidemark/kafka';
 import { ScramClient } from '@tidemark/net';
 import type { JwtAuthenticator } from './jwt-authenticator.ts';
@@ -28,6 +34,9 @@ const INVALID_TOKEN = Buffer.from('{"status":"invalid_token"}');
 
 export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
   const { config, logins, tokens, mechanismsOf } = options;
+  const enabled = config.get('sasl.enabled.mechanisms');
+  // The console checks passwords even if PLAIN is disabled. It must not accept one that no client could use.
+  const usable = scramMechanisms.filter((each) => enabled.includes('PLAIN') || enabled.includes(each));
   const loginOf = (session: TokenSession): SaslLogin => ({
     principal: session.principal,
     lifetimeMs: logins.sessions.lifetimeMs(session),
@@ -62,7 +71,7 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
       if (authorizationId !== '' && authorizationId !== user) {
         throw errorOf(await logins.reject(host, user, 'a PLAIN message asks to act as another user'));
       }
-      const mechanism = mechanismsOf(user)[0] ?? 'SCRAM-SHA-256';
+      const mechanism = mechanismsOf(user).find((each) => usable.includes(each)) ?? usable[0]!;
       const client = new ScramClient(mechanism, user, password);
       const { exchangeId, serverFirst } = accepted(await logins.start(mechanism, client.first, host));
       const final = await client.final(serverFirst);
@@ -89,7 +98,7 @@ export function saslMechanisms(options: SaslMechanismsOptions): SaslMechanisms {
   };
 
   return {
-    enabled: config.get('sasl.enabled.mechanisms'),
+    enabled,
     maxReceiveBytes: config.get('sasl.server.max.receive.size'),
     start(mechanism, host) {
       if (isScramMechanism(mechanism)) return scram(mechanism, host);

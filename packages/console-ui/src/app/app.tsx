@@ -10,6 +10,7 @@ import { Shell } from './shell.tsx';
 
 export function App() {
   const [session, setSession] = useState<Query<SessionInfo>>({});
+  const [hasEnded, setEnded] = useState(false);
   const load = (method: 'GET' | 'DELETE'): void =>
     void request<SessionInfo>(method, 'session').then(
       (data) => setSession({ data }),
@@ -17,13 +18,20 @@ export function App() {
     );
   useEffect(() => {
     load('GET');
-    apiEvents.addEventListener('logout', () => load('GET'));
+    apiEvents.addEventListener('logout', () => {
+      setEnded(true);
+      load('GET');
+    });
   }, []);
+  const onLogin = (data: SessionInfo): void => {
+    setEnded(false);
+    setSession({ data });
+  };
   return (
     <Loaded query={session}>
       {({ user, loginMethods }) =>
         user === undefined ? (
-          <Login methods={loginMethods} onLogin={(data) => setSession({ data })} />
+          <Login methods={loginMethods} hasEnded={hasEnded} onLogin={onLogin} />
         ) : (
           <UserContext.Provider value={user}>
             <Shell onLogout={loginMethods.length > 0 ? () => load('DELETE') : undefined} />

@@ -13,9 +13,12 @@ const METHODS = [
 
 export function Login({
   methods,
+  hasEnded,
   onLogin,
 }: {
   methods: SessionInfo['loginMethods'];
+  /** The previous session has ended without a logout. */
+  hasEnded: boolean;
   onLogin: (session: SessionInfo) => void;
 }) {
   const [method, setMethod] = useState(methods[0]);
@@ -44,6 +47,14 @@ export function Login({
         ) : (
           <>
             <p class="muted">Log in as a user of this cluster. You will have its permissions.</p>
+            {hasEnded && (
+              <Notice tone="info" title="Your session has ended">
+                <p>
+                  If this happens right after each login, allow cookies, and make sure that a load balancer
+                  sends all your requests to the same broker.
+                </p>
+              </Notice>
+            )}
             {methods.length > 1 && (
               <SelectField label="Method" value={method} onChange={setMethod} options={METHODS} />
             )}
@@ -55,7 +66,7 @@ export function Login({
               type="password"
               value={secret}
               onChange={setSecret}
-              autocomplete="current-password"
+              autocomplete={method === 'token' ? 'off' : 'current-password'}
               required
             />
             {error && <ErrorNotice error={error} title="The login has failed" />}

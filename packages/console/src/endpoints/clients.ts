@@ -29,6 +29,8 @@ export const clientEndpoints = {
     }),
     async handle(paging, { admin, brokerTimeoutMs }) {
       const { connections, unreachable } = await admin.connections.list({ timeoutMs: brokerTimeoutMs });
+      const denied = unreachable.find(({ error }) => error.error === 'CLUSTER_AUTHORIZATION_FAILED');
+      if (denied !== undefined && connections.length === 0) throw denied.error;
       const page = pageOf(
         connections,
         paging,

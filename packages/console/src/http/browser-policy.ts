@@ -19,13 +19,19 @@ const parseUrl = (text: string): URL | undefined => (URL.canParse(text) ? new UR
 const hostnameOf = (host: string): string =>
   parseUrl(`http://${host}`)?.hostname.replaceAll(/^\[|\]$/g, '') ?? '';
 
+/** Compares URLs, because a default port may be given or left out. */
+function isOriginOf(hosts: readonly string[], origin: string): boolean {
+  const url = parseUrl(origin);
+  return url !== undefined && hosts.some((host) => parseUrl(`${url.protocol}//${host}`)?.host === url.host);
+}
+
 export class BrowserPolicy {
   readonly #hostnames: ReadonlySet<string>;
-  readonly #proxies: ReadonlySet<string>;
+  readonly #proxies: readonly string[];
 
   /** `proxies`: `console.allowed.hosts`. */
   constructor(advertisedHost: string, proxies: readonly string[]) {
-    this.#proxies = new Set(proxies.map((host) => host.toLowerCase()));
+    this.#proxies = proxies;
     this.#hostnames = new Set(['localhost', advertisedHost.toLowerCase(), ...proxies.map(hostnameOf)]);
   }
 
@@ -41,14 +47,17 @@ export class BrowserPolicy {
   }
 
   /** For the API. Programs other than browsers send neither header. */
-  checkOrigin({ host, origin, 'sec-fetch-site': site = 'none' }: IncomingHttpHeaders): void {
-    const from = origin === undefined ? host : (parseUrl(origin)?.host ?? '');
+  checkOrigin({ host = '', origin, 'sec-fetch-site': site = 'none' }: IncomingHttpHeaders): void {
     // A proxy may have replaced Host. Pages cannot set Sec-Fetch-Site, but browsers send it only over TLS and to localhost.
-    if (site === 'same-origin' || (site === 'none' && (from === host || this.#proxies.has(from!)))) return;
+    if (
+      site === 'same-origin' ||
+      (site === 'none' && (origin === undefined || isOriginOf([host, ...this.#proxies], origin)))
+    )
+      return;
     throw new HttpError(
       403,
       'ORIGIN_NOT_ALLOWED',
-      `The request comes from another site (${origin ?? site}). If that is a proxy of the console, add it to console.allowed.hosts.`,
+      `The request comes from another site (${origin ?? site}). If that is a proxy of the console, add its host:port to console.allowed.hosts.`,
     );
   }
 }

@@ -54,7 +54,7 @@ export class Sessions {
     const prefix = `${this.cookieName}=`;
     return digestOf(
       cookie
-        .split('; ')
+        .split(/; */)
         .find((each) => each.startsWith(prefix))
         ?.slice(prefix.length) ?? '',
     );
