@@ -57,8 +57,8 @@ ENV NODE_ENV=production \
 # Large buffers go back to the system when they are freed. See docs/operations/memory.md.
 ENV MALLOC_MMAP_THRESHOLD_=2097152 \
     MALLOC_TRIM_THRESHOLD_=33554432
-# 9290: clients, 9291: other nodes, 9292: metrics and health, 9092: Kafka clients, if `listeners` has KAFKA
-EXPOSE 9290 9291 9292 9092
+# 9290: clients, 9291: other nodes, 9292: metrics and health. If `listeners` has CONSOLE and KAFKA, 9293: the console, 9092: Kafka clients
+EXPOSE 9290 9291 9292 9293 9092
 STOPSIGNAL SIGTERM
 # Healthy means that the next node may be stopped: this one serves, has its vote, and its replicas are in sync. After the loss of a disk that
 # takes as long as copying the data, so the start period is long. It ends with the first success. `docker inspect` shows the response.

@@ -1,17 +1,18 @@
 // Compiles the pages of the console into packages/console/dist/pages.js. As a module, they need no step of their own in the npm package or the image.
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 
 const SOURCE = 'packages/console-ui/src';
 
-const { outputFiles } = await build({
+const { metafile, outputFiles } = await build({
   entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'styles/main.css'].map((file) => `${SOURCE}/${file}`),
   entryNames: '[name]',
   loader: { '.html': 'copy', '.svg': 'copy' },
   outdir: 'pages',
   write: false,
+  metafile: true,
   bundle: true,
   minify: true,
   format: 'esm',
@@ -20,12 +21,21 @@ const { outputFiles } = await build({
   external: ['@tidemark/*'],
   logLevel: 'warning',
 });
-const files = outputFiles.map(({ path, contents }) => [
+const libraries = Object.keys(metafile.inputs).flatMap(
+  (path) => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? [],
+);
+const licenses = [...new Set(libraries)]
+  .map(
+    (folder) => `The console contains ${basename(folder)}:\n\n${readFileSync(`${folder}/LICENSE`, 'utf8')}`,
+  )
+  .join('\n\n');
+const files = [...outputFiles, { path: 'licenses.txt', contents: licenses }].map(({ path, contents }) => [
   basename(path),
   gzipSync(contents, { level: 9 }).toString('base64'),
 ]);
 mkdirSync('packages/console/dist', { recursive: true });
 writeFileSync(
   'packages/console/dist/pages.js',
-  `export const pages = ${JSON.stringify(Object.fromEntries(files))};\n`,
+  // Bundlers keep such a comment, so the licenses stay readable in every copy.
+  `/*! ${licenses} */\nexport const pages = ${JSON.stringify(Object.fromEntries(files))};\n`,
 );

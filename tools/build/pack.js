@@ -1,6 +1,6 @@
 // Writes the published packages to dist/*.tgz. Workspace packages are bundled, other dependencies are not. Libraries are CommonJS modules
 // with an ES module that re-exports them, so that `import` and `require` share one copy of every class. This also supports tools that
-// cannot `require` an ES module, such as Jest. Run `tsc -b` first, because the type declarations are taken from the build.
+// cannot `require` an ES module, such as Jest. Run `make build` first, because the type declarations and the console's pages are taken from the build.
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -49,7 +49,9 @@ async function bundle({ source, entries, kind }, folder) {
 
 function keepDependencies({ onResolve }) {
   onResolve({ filter: /^[^.]/ }, ({ path, kind }) =>
-    kind === 'entry-point' || path.startsWith('@tidemark/') ? undefined : { path, external: true },
+    kind === 'entry-point' || path === '#pages' || path.startsWith('@tidemark/')
+      ? undefined
+      : { path, external: true },
   );
 }
 

@@ -44,21 +44,23 @@ export class Project {
   httpPorts;
   /** Addresses for Kafka clients on this machine. */
   kafkaBrokers;
+  consoleUrls;
 
   /** @param {{ readonly file: string, readonly name: string, readonly image: string }} options */
   static async make({ file, name, image }) {
-    const ports = await freePorts(12);
+    const ports = await freePorts(16);
     const project = new Project();
     project.#name = name;
     project.#file = `${root}deploy/${file}`;
     project.#environment = { ...process.env, TIDEMARK_IMAGE: image, TIDEMARK_CLUSTER: name };
-    const variables = ['TIDEMARK_PORT', 'TIDEMARK_HTTP_PORT', 'TIDEMARK_KAFKA_PORT'];
+    const variables = ['TIDEMARK_PORT', 'TIDEMARK_HTTP_PORT', 'TIDEMARK_KAFKA_PORT', 'TIDEMARK_CONSOLE_PORT'];
     for (const [at, port] of ports.entries()) {
       project.#environment[`${variables[Math.floor(at / 4)]}_${(at % 4) + 1}`] = `${port}`;
     }
     project.brokers = ports.slice(0, 3).map((port) => `127.0.0.1:${port}`);
     project.httpPorts = ports.slice(4, 7);
     project.kafkaBrokers = ports.slice(8, 11).map((port) => `127.0.0.1:${port}`);
+    project.consoleUrls = ports.slice(12, 15).map((port) => `http://127.0.0.1:${port}/`);
     return project;
   }
 

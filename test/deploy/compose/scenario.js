@@ -46,6 +46,20 @@ async function kafkaFromContainer(project, topic, services, signal) {
   return `through ${brokers[0]}`;
 }
 
+/** Each broker must log the URL at which the host reaches its console. */
+async function consoleFromHost(project, signal) {
+  const { stdout: log } = await project.compose(['logs'], { signal });
+  const expected = { '': 'main.js', 'licenses.txt': 'preact', 'api/clients': '"unreachable":[]' };
+  for (const url of project.consoleUrls) {
+    if (!log.includes(url)) throw new Error(`no node has logged ${url}`);
+    for (const [path, part] of Object.entries(expected)) {
+      const text = await (await fetch(url + path, { signal })).text();
+      if (!text.includes(part)) throw new Error(`${url}${path} lacks ${part}: ${text}`);
+    }
+  }
+  return project.consoleUrls.join(', ');
+}
+
 /** Waits until all nodes are healthy and all replicas are in sync. */
 async function allWell(project, signal, services = NODES) {
   for (const service of services) {
@@ -104,6 +118,7 @@ async function threeNodes(project, stop) {
     const { stdout: version } = await project.inside('node1', ['--version'], { signal });
     return `uid 1000, read-only, tidemark ${version.trim()}`;
   });
+  await step('the console', 60_000, stop, (signal) => consoleFromHost(project, signal));
   await step('create a topic from the host', 30_000, stop, async (signal) => {
     await project.outside(['topic', 'create', TOPIC, '-p', `${PARTITIONS}`, '-r', '3'], { signal });
     await project.outside(['topic', 'create', 'letters', '-p', '3', '-r', '3'], { signal });
@@ -213,6 +228,7 @@ async function rolesApart(project, stop) {
   await step('up: three controllers and three brokers', 240_000, stop, async (signal) => {
     await project.compose(['up', '-d', '--wait', '--no-build'], { signal });
   });
+  await step('the console', 60_000, stop, (signal) => consoleFromHost(project, signal));
   await step('Kafka clients on the host and in a container', 60_000, stop, async (signal) => {
     await project.outside(['topic', 'create', 'kafka', '-p', '6', '-r', '3'], { signal });
     const outside = await kafkaFromHost(project, 'kafka', signal);

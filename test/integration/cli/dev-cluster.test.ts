@@ -13,7 +13,7 @@ interface DevCluster {
   readonly nodes: readonly {
     readonly id: number;
     readonly pid: number;
-    readonly addresses: { readonly CLIENT: string; readonly HTTP: string };
+    readonly addresses: { readonly CLIENT: string; readonly HTTP: string; readonly CONSOLE: string };
   }[];
   readonly data: string;
 }
@@ -60,6 +60,11 @@ describe('tidemark dev --brokers 3', function () {
   after(async () => {
     dev.process.kill('SIGKILL');
     await rm(folder, { recursive: true, force: true });
+  });
+
+  it('serves the console on every node', async () => {
+    for (const { addresses } of cluster.nodes)
+      expect((await fetch(`http://${addresses.CONSOLE}/api/clients`)).status).to.equal(200);
   });
 
   it('restarts a killed node, and `cluster health -w` shows both changes', async () => {

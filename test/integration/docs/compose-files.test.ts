@@ -18,12 +18,12 @@ for (const name of ['docker-compose.yml', 'docker-compose.separate.yml']) {
     });
 
     it('are the ports that the nodes advertise to clients on the host', () => {
-      const advertised = [...text.matchAll(/_HOST:\/\/127\.0\.0\.1:(\$\{\w+:-\d+\})/g)].map(
+      const advertised = [...text.matchAll(/(?:_HOST|CONSOLE):\/\/127\.0\.0\.1:(\$\{\w+:-\d+\})/g)].map(
         ([, port]) => port,
       );
       const forClients = published
         .map(([, port]) => port!)
-        .filter((port) => /TIDEMARK_(KAFKA_)?PORT/.test(port));
+        .filter((port) => /TIDEMARK_(KAFKA_|CONSOLE_)?PORT/.test(port));
       expect(advertised.sort()).to.deep.equal(forClients.sort());
     });
   });

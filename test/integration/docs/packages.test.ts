@@ -77,7 +77,10 @@ describe('published packages', function () {
     cleanUp.unshift(() => project.dispose());
     server = new ServerProcess(join(project.folder, 'server'), {
       command: [join(project.folder, 'node_modules/tidemark/dist/main.js')],
-      settings: { 'group.initial.rebalance.delay.ms': '0' },
+      settings: {
+        listeners: 'CLIENT://127.0.0.1:0,PEER://127.0.0.1:0,HTTP://127.0.0.1:0,CONSOLE://127.0.0.1:0',
+        'group.initial.rebalance.delay.ms': '0',
+      },
     });
     cleanUp.unshift(() => server.dispose());
     await server.start();
@@ -148,6 +151,15 @@ export const start: () => Promise<TestCluster> = () => startCluster({ brokers: 3
       expect(output).to.equal('there and back\n');
     });
   }
+
+  it('contain the console and the licenses of its libraries', async () => {
+    const get = async (path: string) => (await fetch(`http://${server.listeners.CONSOLE!}/${path}`)).text();
+    expect(await get('')).to.contain('main.js');
+    expect(await get('main.js')).to.contain('Log in');
+    expect(await get('api/clients')).to.contain('"unreachable":[]');
+    expect(await get('licenses.txt')).to.match(/contains preact:[^]+Copyright/);
+    await project.run('grep', ['-rq', 'The console contains preact', 'node_modules/tidemark/dist']);
+  });
 
   it('share all classes between `import` and `require`', async () => {
     const code = `

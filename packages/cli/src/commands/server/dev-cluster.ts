@@ -46,6 +46,17 @@ export async function devKafkaPorts(
   return Promise.all(wanted.map(async (each, at) => ((await isFreePort(each)) ? each : any[at]!)));
 }
 
+/** The port after that of HTTP, or undefined for any free one. No program depends on it, so a port in use is no reason to fail. */
+export async function devConsolePort(
+  clientPort: number,
+  kafkaPorts: readonly number[],
+): Promise<number | undefined> {
+  const port = clientPort + 3;
+  const isUsable =
+    clientPort !== 0 && port <= 65_535 && !kafkaPorts.includes(port) && (await isFreePort(port));
+  return isUsable ? port : undefined;
+}
+
 export interface DevClusterOptions {
   readonly brokers: number;
   readonly port: number;
@@ -100,24 +111,34 @@ function keep({ io }: CommandContext, node: LocalNode, stopped: Promise<'aborted
   });
 }
 
-function createCluster({ brokers, port, kafkaPorts, data }: DevClusterOptions): Promise<LocalCluster> {
+async function createCluster({ brokers, port, kafkaPorts, data }: DevClusterOptions): Promise<LocalCluster> {
   // Uses up to three voters, and always an odd number. More voters would only slow down commits.
   const voterCount = Math.min(3, brokers % 2 === 0 ? brokers - 1 : brokers);
-  const nodes = kafkaPorts.map((KAFKA, at): NodeSpec => {
-    const first = port + PORTS_APART * at;
+  const nodes = kafkaPorts.map(async (KAFKA, at): Promise<NodeSpec> => {
+    const first = port === 0 ? 0 : port + PORTS_APART * at;
+    const CONSOLE = await devConsolePort(first, kafkaPorts);
     return {
       id: at + 1,
       roles: at < voterCount ? 'broker,controller' : 'broker',
-      ports: port === 0 ? { KAFKA } : { CLIENT: first, PEER: first + 1, HTTP: first + 2, KAFKA },
+      ports:
+        port === 0
+          ? { KAFKA }
+          : {
+              CLIENT: first,
+              PEER: first + 1,
+              HTTP: first + 2,
+              KAFKA,
+              ...(CONSOLE !== undefined && { CONSOLE }),
+            },
       directory: '.',
       settings: { 'log.dirs': join(data, `n${at + 1}`) },
     };
   });
   return LocalCluster.create({
     command: [...process.execArgv, process.argv[1]!],
-    nodes,
+    nodes: await Promise.all(nodes),
     directory: data,
-    listeners: ['CLIENT', 'PEER', 'HTTP', 'KAFKA'],
+    listeners: ['CLIENT', 'PEER', 'HTTP', 'KAFKA', 'CONSOLE'],
     settings: { 'cluster.id': 'dev', 'logging.level': 'error', ...DEV_SETTINGS },
     environment: process.env,
     stderr: 'inherit',
@@ -134,13 +155,13 @@ function toJson(nodes: readonly LocalNode[], { data }: DevClusterOptions): objec
 
 function greeting(nodes: readonly LocalNode[], { data, isKept }: DevClusterOptions): string {
   const rows = nodes.map(({ id, pid, listeners }) => {
-    const { CLIENT, KAFKA = '-', HTTP = '-' } = listeners;
-    return `  ${String(id).padStart(4)}  ${CLIENT.padEnd(16)}  ${KAFKA.padEnd(16)}  http://${`${HTTP}/metrics`.padEnd(24)}  ${pid}`;
+    const { CLIENT, KAFKA = '-', HTTP = '-', CONSOLE = '-' } = listeners;
+    return `  ${String(id).padStart(4)}  ${CLIENT.padEnd(16)}  ${KAFKA.padEnd(16)}  http://${`${CONSOLE}/`.padEnd(16)}  http://${`${HTTP}/metrics`.padEnd(24)}  ${pid}`;
   });
   const brokers = nodes.map(({ address }) => address).join(',');
   return `Tidemark runs with ${nodes.length} nodes.
 
-  NODE  CLIENTS           KAFKA             METRICS                          PID
+  NODE  CLIENTS           KAFKA             CONSOLE                  METRICS                          PID
 ${rows.join('\n')}
 
   data  ${data}${isKept ? '' : '  (removed at the end; keep it with --dir)'}

@@ -8,7 +8,7 @@ import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, usageFailure } from '../../exit.ts';
 import { parseCount } from '../../output/quantity.ts';
-import { DEV_SETTINGS, devKafkaPorts, KAFKA_PORT, runDevCluster } from './dev-cluster.ts';
+import { DEV_SETTINGS, devConsolePort, devKafkaPorts, KAFKA_PORT, runDevCluster } from './dev-cluster.ts';
 
 interface DevOptions {
   readonly brokers: string;
@@ -21,15 +21,15 @@ interface DevOptions {
 const MAX_NODES = 9;
 
 /** The PEER and HTTP listeners use the next two ports, as in the default settings. */
-function devListeners(port: number, kafkaPort: number): string {
+function devListeners(port: number, kafkaPort: number, consolePort = 0): string {
   const above = (distance: number): number => (port === 0 ? 0 : port + distance);
-  return `CLIENT://127.0.0.1:${port},KAFKA://127.0.0.1:${kafkaPort},PEER://127.0.0.1:${above(1)},HTTP://127.0.0.1:${above(2)}`;
+  return `CLIENT://127.0.0.1:${port},KAFKA://127.0.0.1:${kafkaPort},PEER://127.0.0.1:${above(1)},HTTP://127.0.0.1:${above(2)},CONSOLE://127.0.0.1:${consolePort}`;
 }
 
 type Addresses = Readonly<Record<string, string>>;
 
 function greeting(
-  { CLIENT: address = '', KAFKA: kafka, HTTP: http }: Addresses,
+  { CLIENT: address = '', KAFKA: kafka, HTTP: http, CONSOLE: web }: Addresses,
   data: string,
   kept: boolean,
   isMoved: boolean,
@@ -37,6 +37,7 @@ function greeting(
   const flag = address === '127.0.0.1:9290' ? '' : ` --brokers ${address}`;
   return `Tidemark is running.
 
+  console   http://${web}/
   clients   ${address}
   kafka     ${kafka}${isMoved ? `  (port ${KAFKA_PORT} is in use)` : ''}
   metrics   ${http === undefined ? '-' : `http://${http}/metrics`}
@@ -77,7 +78,7 @@ export async function runDev(
   }
   const resolved = resolveConfig(brokerConfigs, {
     flags: {
-      listeners: devListeners(port, kafka),
+      listeners: devListeners(port, kafka, await devConsolePort(port, [kafka])),
       'log.dirs': data,
       'logging.level': 'warn',
       ...DEV_SETTINGS,
