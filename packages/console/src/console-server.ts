@@ -2,6 +2,7 @@
 //
 // Contract: an endpoint runs only for a known user, a trusted host and origin, and valid input. An error in a request never ends the process.
 
+import { setMaxListeners } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { finished } from 'node:stream/promises';
@@ -193,6 +194,7 @@ export class ConsoleServer {
 
   #signalOf(response: ServerResponse): AbortSignal {
     const controller = new AbortController();
+    setMaxListeners(0, controller.signal);
     const abort = (): void => controller.abort(TIMED_OUT);
     const timer = this.#options.clock.setTimer(REQUEST_TIMEOUT_MS, () => {
       abort();

@@ -4,6 +4,7 @@
 //
 // All calls to a node share one HTTP/2 connection, whatever the number of clients.
 
+import { setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import type { Caller } from '@tidemark/api';
@@ -101,6 +102,7 @@ class SharedConnection implements Connection {
     this.address = channel.address;
     this.#channel = channel;
     this.#headers = headers;
+    setMaxListeners(0, this.#closing.signal);
   }
 
   unary<Request, Response>(
