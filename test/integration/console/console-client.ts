@@ -8,6 +8,7 @@ import {
 } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { text as readText } from 'node:stream/consumers';
+import { expect } from 'chai';
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -68,4 +69,14 @@ export class ConsoleClient {
     this.cookie = response.headers['set-cookie']?.[0]?.split(';')[0] ?? this.cookie;
     return { status: response.statusCode!, headers: response.headers, text: await readText(response) };
   }
+}
+
+export async function expectResponse(
+  response: Promise<ConsoleResponse>,
+  status: number,
+  part = '',
+): Promise<void> {
+  const { status: actual, text } = await response;
+  expect(actual, text).to.equal(status);
+  expect(text).to.contain(part);
 }

@@ -7,6 +7,7 @@ export const SAMPLE_NAME = 'payroll';
 /** Values that a schema does not tell, by `FIELD` or `PATH FIELD`. */
 const VALUES: Readonly<Record<string, unknown>> = {
   filter: '',
+  setting: 'retention.ms',
   password: 'classified',
   principal: 'User:mallory',
 };

@@ -8,17 +8,12 @@ import { until } from '../../eventually.ts';
 import { Authority } from '../certificates.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 import { BROWSER, ConsoleBrowser } from './console-browser.ts';
-import { ConsoleClient, type ConsoleResponse } from './console-client.ts';
+import { ConsoleClient, expectResponse } from './console-client.ts';
+import { testPermissions } from './permissions.ts';
 import { sampleRequests } from './sample-requests.ts';
 
-const LISTENERS = 'CLIENT://127.0.0.1:0,PEER://127.0.0.1:0,CONSOLE://127.0.0.1:0';
+const LISTENERS = 'CLIENT://127.0.0.1:0,PEER://127.0.0.1:0,HTTP://127.0.0.1:0,CONSOLE://127.0.0.1:0';
 const PASSWORD = 'classified: P@$$ #ü,=&+%20';
-
-async function expectResponse(response: Promise<ConsoleResponse>, status: number, part = ''): Promise<void> {
-  const { status: actual, text } = await response;
-  expect(actual, text).to.equal(status);
-  expect(text).to.contain(part);
-}
 
 describe('the security of the console', () => {
   let folder: string;
@@ -247,6 +242,8 @@ describe('the security of the console', () => {
       for (const { method, path, body } of await sampleRequests(root))
         await expectResponse(visitor().send(method, path, body), 401, 'LOGIN_REQUIRED');
     });
+
+    describe('and few permissions', () => testPermissions({ server: () => server, cli, newUser }));
   });
 
   describe('with certificates, in read-only mode', () => {
