@@ -48,7 +48,9 @@ function samplesOf(schema: Schema, path: string, field = ''): readonly unknown[]
   switch (schema.type ?? 'null') {
     case 'string':
       return [
-        [SAMPLE_NAME, '0', btoa('classified')].find((text) => new RegExp(schema.pattern ?? '').test(text)),
+        [SAMPLE_NAME, '0', 'retention.ms=1', btoa('classified')].find((text) =>
+          new RegExp(schema.pattern ?? '').test(text),
+        ),
       ];
     case 'integer':
     case 'number':
