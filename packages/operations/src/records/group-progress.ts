@@ -1,6 +1,7 @@
 // Finds out how far the groups of a topic are with one of its records.
 import type { Admin, GroupListing, ShareRecordInfo, UnreachableBroker } from '@tidemark/client';
 import { localName, TidemarkError } from '@tidemark/core';
+import { grpcStatusOf } from '@tidemark/grpc';
 import { DEAD_LETTER_HEADER_PREFIX, readDeadLetterHeaders } from '@tidemark/record';
 import { deletedTopicCheck } from '../dead-letters/dead-letters.ts';
 import { memberName } from '../groups/group-diagnosis.ts';
@@ -50,17 +51,21 @@ export async function groupProgress(
   onGap: (gap: TraceGap) => void,
 ): Promise<readonly GroupProgress[]> {
   const { admin } = context;
-  const listed = await admin.listGroups([], { timeoutMs: context.brokerTimeoutMs });
+  const listed = await possibleReaders(context, record.topic);
   for (const each of listed.incomplete) onGap({ type: 'groups', broker: each });
   const found: GroupProgress[] = [];
-  const describe = async ({ groupId, type }: GroupListing): Promise<GroupProgress | undefined> => {
+  const describe = async ({
+    groupId,
+    type,
+  }: Pick<GroupListing, 'groupId' | 'type'>): Promise<GroupProgress | undefined> => {
     try {
       return await (type === 'share'
         ? shareProgress(context, groupId, record)
         : consumerProgress(admin, groupId, record));
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      onGap({ type: 'group', groupId, error });
+      // A queue is listed before its first worker creates its group.
+      if (error.error !== 'GROUP_ID_NOT_FOUND') onGap({ type: 'group', groupId, error });
       return undefined;
     }
   };
@@ -70,7 +75,15 @@ export async function groupProgress(
     const described = await Promise.all(listed.groups.slice(at, at + AT_ONCE).map(describe));
     found.push(...described.filter((each) => each !== undefined));
   }
-  return found;
+  return found.sort((one, other) => (one.groupId < other.groupId ? -1 : 1));
+}
+
+/** Brokers of the previous version can only list all groups. */
+async function possibleReaders({ admin, brokerTimeoutMs: timeoutMs }: OperationContext, topic: string) {
+  const listed = await admin.listTopicGroups([topic], { timeoutMs });
+  return listed.incomplete.some(({ error }) => grpcStatusOf(error) === 'UNIMPLEMENTED')
+    ? admin.listGroups([], { timeoutMs })
+    : listed;
 }
 
 async function consumerProgress(

@@ -1,8 +1,8 @@
 // Finds the newest records with a key or job ID, in one topic after the other. Each topic gets a limited time, so that a large one does not
 // delay the others.
-import type { Admin, TopicDescription } from '@tidemark/client';
+import type { Admin } from '@tidemark/client';
 import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
-import { TidemarkError } from '@tidemark/core';
+import { isInternalTopic, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
 import type { OperationContext } from '../operation-context.ts';
 import { mergeScans } from './merged-scan.ts';
@@ -39,18 +39,22 @@ export async function lookUpRecords<Content>(
   options: LookupOptions<Content>,
 ): Promise<{ readonly topics: readonly TopicLookup<Content>[]; readonly remainingTopics: number }> {
   const all = await topicsToSearch(context.admin, options);
-  const next = all.slice(0, MAX_TOPICS);
+  const next = await context.admin.describeTopics(all.slice(0, MAX_TOPICS), { skipTopicCreation: true });
+  if (options.topic !== undefined && next[0]!.error !== undefined) throw next[0]!.error;
   const { bounds, unreadable } = await partitionBounds(context, next);
   const deadlineMs = performance.now() + BUDGET_MS;
   const topics: TopicLookup<Content>[] = [];
-  for (const { name } of next) {
+  for (const { name, error } of next) {
     const found = await lookUpIn(
       context,
       name,
       bounds.filter(({ topic }) => topic === name),
       options,
     );
-    topics.push({ ...found, error: found.error ?? unreadable.find(({ topic }) => topic === name)?.error });
+    topics.push({
+      ...found,
+      error: error ?? found.error ?? unreadable.find(({ topic }) => topic === name)?.error,
+    });
     if (performance.now() >= deadlineMs || topics.flatMap(({ records }) => records).length >= MAX_RECORDS)
       break;
   }
@@ -60,11 +64,9 @@ export async function lookUpRecords<Content>(
 async function topicsToSearch(
   admin: Admin,
   { topic, after = '' }: LookupOptions<unknown>,
-): Promise<TopicDescription[]> {
-  if (topic !== undefined) return [await admin.describeTopic(topic, { skipTopicCreation: true })];
-  return (await admin.listTopics())
-    .filter(({ name, internal }) => !internal && name > after)
-    .sort((one, other) => (one.name < other.name ? -1 : 1));
+): Promise<readonly string[]> {
+  if (topic !== undefined) return [topic];
+  return (await admin.listTopicNames()).filter((name) => !isInternalTopic(name) && name > after).sort();
 }
 
 async function lookUpIn<Content>(
