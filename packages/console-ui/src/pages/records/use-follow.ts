@@ -12,7 +12,9 @@ export interface RecordList extends Output<'records'> {
   readonly isTrimmed?: boolean | undefined;
 }
 
-const POLL_MS = 2_000;
+const PAUSE_MS = { min: 2_000, max: 10_000 };
+/** The share of the time that polls should take. */
+const MAX_LOAD = 0.02;
 const MAX_ROWS = 100;
 
 /** Returns the error of the last poll. */
@@ -21,27 +23,29 @@ export function useFollow(
   { data, replace }: Scan<RecordList>,
   isFollowing: boolean,
 ): ApiError | undefined {
-  const [failure, setFailure] = useState<{ error?: ApiError }>({});
+  const [lastPoll, setLastPoll] = useState<{ tookMs: number; error?: ApiError }>({ tookMs: 0 });
   useEffect(() => {
     if (!isFollowing) return undefined;
     const controller = new AbortController();
     const { signal } = controller;
-    // Each outcome sets a new `failure`, which schedules the next poll.
+    // Each outcome sets a new `lastPoll`, which schedules the next poll.
     const poll = async (): Promise<void> => {
+      const startedMs = performance.now();
       try {
         if (!document.hidden) replace(await withNewRecords(input, data, signal));
-        setFailure({});
+        setLastPoll({ tookMs: performance.now() - startedMs });
       } catch (thrown) {
-        if (!signal.aborted) setFailure({ error: errorOf(thrown) });
+        if (!signal.aborted) setLastPoll({ tookMs: performance.now() - startedMs, error: errorOf(thrown) });
       }
     };
-    const timer = setTimeout(() => void poll(), POLL_MS);
+    const pauseMs = Math.min(Math.max(lastPoll.tookMs / MAX_LOAD, PAUSE_MS.min), PAUSE_MS.max);
+    const timer = setTimeout(() => void poll(), pauseMs);
     return () => {
       clearTimeout(timer);
       controller.abort();
     };
-  }, [isFollowing, data, failure]);
-  return isFollowing ? failure.error : undefined;
+  }, [isFollowing, data, lastPoll]);
+  return isFollowing ? lastPoll.error : undefined;
 }
 
 async function withNewRecords(

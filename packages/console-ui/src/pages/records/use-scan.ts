@@ -19,8 +19,6 @@ export interface Scan<Result> extends Query<Result> {
 }
 
 const MAX_RUN_MS = 30_000;
-/** Leaves the brokers time for other work. */
-const PAUSE_MS = 200;
 
 /** Starts when the component appears. Give the component another `key` for another search. */
 export function useScan<Result>(step: ScanStep<Result>): Scan<Result> {
@@ -35,13 +33,15 @@ export function useScan<Result>(step: ScanStep<Result>): Scan<Result> {
     setState(({ data }) => ({ data, isRunning: true }));
     try {
       for (let before = start; ;) {
+        const startedMs = performance.now();
         const { data, continues } = await step(before, signal);
         signal.throwIfAborted();
         const isRunning = continues && performance.now() < deadlineMs;
         setState({ data, isRunning });
         if (!isRunning) return;
         before = data;
-        await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+        // Leaves the brokers half of the time for other work.
+        await new Promise((resolve) => setTimeout(resolve, performance.now() - startedMs));
       }
     } catch (thrown) {
       if (!signal.aborted) setState(({ data }) => ({ data, error: errorOf(thrown), isRunning: false }));
