@@ -112,6 +112,12 @@ const cases: Readonly<Record<string, Case>> = {
     topic('describe'),
     TOPIC,
   ),
+  'LogService/CountRecords': on(
+    logService.CountRecords,
+    { partitions: [partition] },
+    topic('describe'),
+    TOPIC,
+  ),
   'LogService/SearchRecords': on(
     logService.SearchRecords,
     { ...partition, fromOffset: 0, endOffset: 0 },

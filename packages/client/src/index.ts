@@ -131,7 +131,8 @@ export type { FoundRecord, FoundRecords, RecordSearchOptions } from './admin/rec
 export type { JobCounts, JobLocation, JobRecord, JobState, JobWorker, StoredJob } from './admin/job-types.ts';
 export { readDeadLetterHeaders, type DeadLetterHeaders } from '@tidemark/record';
 export { jobStates } from './admin/job-types.ts';
-export type { JobReference, ListJobsOptions, QueueStatus } from './admin/jobs.ts';
+export type { JobReference, ListJobsOptions, PartitionJobCounts, QueueStatus } from './admin/jobs.ts';
+export type { RecordCount, RecordsToCount } from './admin/record-counts.ts';
 export type { ClosedDeadLetters, DeadLetterPartition, ListDeadLettersOptions } from './admin/dead-letters.ts';
 export type { RecordReference, ShareRecordInfo, ShareRecordState } from './admin/share-records.ts';
 export type {

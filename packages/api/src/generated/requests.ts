@@ -51,6 +51,7 @@ export { countJobs } from '../requests/jobs/count-jobs.ts';
 export { findJobs } from '../requests/jobs/find-jobs.ts';
 export { listDeadLetters } from '../requests/jobs/list-dead-letters.ts';
 export { listJobs } from '../requests/jobs/list-jobs.ts';
+export { countRecords } from '../requests/log/count-records.ts';
 export { deleteRecords } from '../requests/log/delete-records.ts';
 export { describeReaders } from '../requests/log/describe-readers.ts';
 export { fetch } from '../requests/log/fetch.ts';

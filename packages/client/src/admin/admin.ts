@@ -82,6 +82,7 @@ import type {
   VoterReference,
 } from './quorum-types.ts';
 import { QuorumCalls } from './quorum.ts';
+import { countRecordsOf, type RecordCount, type RecordsToCount } from './record-counts.ts';
 import { searchRecordsOf, type FoundRecords, type RecordSearchOptions } from './record-search.ts';
 import { describeReplicasOf } from './replica-descriptions.ts';
 import { ScheduleCalls } from './schedules.ts';
@@ -493,6 +494,14 @@ export class Admin {
     return lookUpOffsets(this.#calls, targets, this.#settings.apiTimeoutMs, isolationLevel);
   }
 
+  /**
+   * Counts the committed records from an offset to the end of each partition. Name each partition once. Rejects with
+   * UNKNOWN_TOPIC_OR_PARTITION if one does not exist.
+   */
+  countRecords(targets: readonly RecordsToCount[]): Promise<readonly RecordCount[]> {
+    return countRecordsOf(this.#calls, targets, this.#settings.apiTimeoutMs);
+  }
+
   /** Searches a part of a partition on its leader, for a limited time. Throws INVALID_REQUEST for an invalid selector. */
   searchRecords(options: RecordSearchOptions): Promise<FoundRecords> {
     return searchRecordsOf(this.#calls, options, this.#settings.apiTimeoutMs);
@@ -621,6 +630,11 @@ export class Admin {
     starts: readonly ShareGroupStart[],
   ): Promise<readonly PartitionOutcome[]> {
     return this.#groups.alterShareOffsets(groupId, starts);
+  }
+
+  /** Deletes the progress of a share group in a topic. Rejects with NON_EMPTY_GROUP while it has members. */
+  deleteShareGroupOffsets(groupId: string, topic: string): Promise<void> {
+    return this.#groups.deleteShareOffsets(groupId, topic);
   }
 
   /** Returns the state of a record in a share group. Throws RESOURCE_NOT_FOUND if the group does not consume the partition. */

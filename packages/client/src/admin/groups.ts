@@ -237,6 +237,13 @@ export class GroupCalls {
     return response.results.map(partitionOutcome);
   }
 
+  async deleteShareOffsets(groupId: string, topic: string): Promise<void> {
+    const response = await this.#coordinated(groupId, (calls, options) =>
+      calls.call(groupService.DeleteShareGroupOffsets, () => ({ groupId, topics: [{ topic }] }), options),
+    );
+    for (const { error } of [response, ...response.results]) throwFromDetail(error);
+  }
+
   async alterBindings(change: AlterBindingsRequest & { readonly groupId: string }): Promise<boolean> {
     const request = { ...change, requestId: newMemberId(this.#wiring.random) };
     const response = await this.#coordinated(change.groupId, (calls, options) =>

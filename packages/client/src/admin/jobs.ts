@@ -21,6 +21,13 @@ export interface QueueStatus {
   readonly oldestWaitingAgeMs: number | undefined;
 }
 
+/** `dead` counts only the jobs whose dead letters are paused. */
+export interface PartitionJobCounts extends Readonly<Record<JobState, number>> {
+  /** `waiting` may be too high. */
+  readonly isUpperBound: boolean;
+  readonly oldestWaitingTimestampMs?: number | undefined;
+}
+
 /** A job, or only where it is. */
 export interface JobReference {
   readonly record: Omit<JobLocation, 'topicId'> & { readonly topicId?: string | undefined };
@@ -82,7 +89,7 @@ export class JobCalls {
       Promise.all(deadLetters.map((each) => this.#admin.deadLetters.listOpen(each, { maxCount: 0 })));
     let before = await countDead();
     for (let attempt = 1; ; attempt++) {
-      const found = await Promise.all(partitions.map((each) => this.#count(queue, each)));
+      const found = await Promise.all(partitions.map((each) => this.countIn(queue, each)));
       // Other brokers count the dead letters. A job that dies or is resent meanwhile could be counted twice, or not at all.
       const after = await countDead();
       const isStable = after.every(({ endOffset }, at) => endOffset === before[at]!.endOffset);
@@ -111,17 +118,26 @@ export class JobCalls {
    * Lists jobs by partition and offset. The list also ends after about 32 MiB, so only an empty one shows that there are no more. Rejects with
    * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with INVALID_REQUEST for an invalid `state` or `after`.
    */
-  async list(
-    queue: string,
-    state: JobState,
-    { limit = 100, after }: ListJobsOptions = {},
-  ): Promise<StoredJob[]> {
+  async list(queue: string, state: JobState, options: ListJobsOptions = {}): Promise<StoredJob[]> {
     requireJobState(state);
     // The queue itself has dead jobs while their dead letters are paused.
     const partitions = [
       ...(state === 'dead' ? await this.deadLetterPartitions(queue) : []),
       ...(await (state === 'delayed' ? this.#partitions(queue) : this.#jobPartitions(queue))),
     ];
+    return this.listIn(queue, state, partitions, options);
+  }
+
+  /**
+   * Like `list`, for any share group and only in these partitions. The list ends at most about 1 MiB after `maxBytes`. Rejects with
+   * INVALID_REQUEST if `after` is in another partition.
+   */
+  async listIn(
+    queue: string,
+    state: JobState,
+    partitions: readonly (DeadLetterPartition | TopicPartition)[],
+    { limit = 100, after, maxBytes = MAX_LIST_BYTES }: ListJobsOptions & { readonly maxBytes?: number } = {},
+  ): Promise<StoredJob[]> {
     const last = after && locationOf(after, 'after');
     const first = last
       ? partitions.findIndex(({ topic, partition }) => topic === last.topic && partition === last.partition)
@@ -132,7 +148,7 @@ export class JobCalls {
     let sizeBytes = 0;
     for (const [at, partition] of partitions.slice(first).entries()) {
       let offset: number | undefined = last && at === 0 ? last.offset + 1 : 0;
-      while (offset !== undefined && jobs.length < limit && sizeBytes < MAX_LIST_BYTES) {
+      while (offset !== undefined && jobs.length < limit && sizeBytes < maxBytes) {
         const page = await this.#page(
           queue,
           state,
@@ -210,7 +226,8 @@ export class JobCalls {
     throw new TidemarkError(rejection.error, text, { cause: rejection });
   }
 
-  async #count(groupId: string, { topic, partition }: TopicPartition) {
+  /** Counts the jobs of any share group in one partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does not exist. */
+  async countIn(groupId: string, { topic, partition }: TopicPartition): Promise<PartitionJobCounts> {
     const request = { groupId, topic, partition };
     const counts = await this.#calls.callOne(
       request,

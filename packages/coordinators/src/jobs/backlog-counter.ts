@@ -102,7 +102,7 @@ export class BacklogCounter {
   }
 }
 
-function recordsIn(
+export function recordsIn(
   { batches }: JobBatches,
   { first, end, filter }: { readonly first: number; readonly end: number } & Pick<BacklogRange, 'filter'>,
   codecs: Codecs,

@@ -6,12 +6,13 @@
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { JobStates } from '@tidemark/queue';
 import type { Codecs } from '@tidemark/record';
-import type { Partition, ReplicaManager, PartitionAddress } from '@tidemark/replica';
+import { CpuThrottle, type Partition, type ReplicaManager, type PartitionAddress } from '@tidemark/replica';
 import type { SharePartitions } from '../queue/index.ts';
 import type { ScheduleCallResponse, ScheduleClient } from '../schedule/index.ts';
 import { BacklogCounter } from './backlog-counter.ts';
 import { checkLeaderCaughtUp } from './job-batches.ts';
 import { readJobPage, type JobPage, type JobRange, type JobView } from './job-page.ts';
+import { countCommittedRecords, type RecordCount } from './record-count.ts';
 
 export interface JobQueriesOptions {
   readonly clock: Clock;
@@ -42,6 +43,8 @@ interface View extends JobView {
   readonly owner: object;
 }
 
+/** How much `countRecords` reads. */
+const COUNT_BYTES = { total: 4 * 1024 * 1024, perPartition: 256 * 1024 };
 const LIST_MS = 2_000;
 const SCHEDULES_TIMEOUT_MS = 5_000;
 
@@ -88,6 +91,28 @@ export class JobQueries {
       isUpperBound: backlog.isUpperBound || !view.isInspected || subtracted < cancelledCount,
       oldestWaitingMs: first?.jobs.map(({ record }) => record.timestampMs).find((ms) => ms >= 0),
     };
+  }
+
+  /** For consumer groups, whose positions only the caller knows. */
+  async countRecords(
+    ranges: readonly { readonly address: PartitionAddress; readonly fromOffset: number }[],
+  ): Promise<{ readonly counts: (RecordCount | Failure)[]; readonly workedMs: number }> {
+    const { clock, codecs, replicas } = this.#options;
+    const pace = new CpuThrottle(clock);
+    const counts: (RecordCount | Failure)[] = [];
+    let leftBytes = COUNT_BYTES.total;
+    for (const [at, { address, fromOffset }] of ranges.entries()) {
+      pace.begin();
+      const maxBytes = Math.min(COUNT_BYTES.perPartition, Math.ceil(leftBytes / (ranges.length - at)));
+      const partition = replicas.findPartition(address);
+      const count = isFailure(partition)
+        ? partition
+        : await countCommittedRecords(partition, fromOffset, maxBytes, codecs);
+      if (!isFailure(count)) leftBytes -= count.readBytes;
+      counts.push(count);
+      await pace.keep();
+    }
+    return { counts, workedMs: pace.workedMs };
   }
 
   async list(

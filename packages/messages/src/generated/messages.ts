@@ -958,6 +958,66 @@ export interface CountJobsResponseOutput {
   '_oldestWaitingTimestampMs'?: "oldestWaitingTimestampMs";
 }
 
+export interface CountRecordsPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'fromOffset'?: (number);
+}
+
+export interface CountRecordsPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'fromOffset': (number);
+}
+
+export interface CountRecordsRequest {
+  'partitions'?: (CountRecordsPartition)[];
+}
+
+export interface CountRecordsRequestOutput {
+  'partitions': (CountRecordsPartitionOutput)[];
+}
+
+export interface CountRecordsResponse {
+  'results'?: (CountRecordsResult)[];
+}
+
+export interface CountRecordsResponseOutput {
+  'results': (CountRecordsResultOutput)[];
+}
+
+export interface CountRecordsResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'count'?: (number);
+  'isUpperBound'?: (boolean);
+  'firstOffset'?: (number);
+  'firstTimestampMs'?: (number);
+  'lastStableOffset'?: (number);
+  'highWatermark'?: (number);
+  '_firstOffset'?: "firstOffset";
+  '_firstTimestampMs'?: "firstTimestampMs";
+}
+
+export interface CountRecordsResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'count': (number);
+  'isUpperBound': (boolean);
+  'firstOffset'?: (number);
+  'firstTimestampMs'?: (number);
+  'lastStableOffset': (number);
+  'highWatermark': (number);
+  '_firstOffset'?: "firstOffset";
+  '_firstTimestampMs'?: "firstTimestampMs";
+}
+
 export interface CreateAclResult {
   'error'?: (ErrorDetail | null);
 }

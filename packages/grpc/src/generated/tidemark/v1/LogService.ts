@@ -8,6 +8,8 @@ import type { CloseDeadLettersRequest as _tidemark_v1_CloseDeadLettersRequest, C
 import type { CloseDeadLettersResponse as _tidemark_v1_CloseDeadLettersResponse, CloseDeadLettersResponseOutput as _tidemark_v1_CloseDeadLettersResponseOutput } from '@tidemark/messages';
 import type { CountJobsRequest as _tidemark_v1_CountJobsRequest, CountJobsRequestOutput as _tidemark_v1_CountJobsRequestOutput } from '@tidemark/messages';
 import type { CountJobsResponse as _tidemark_v1_CountJobsResponse, CountJobsResponseOutput as _tidemark_v1_CountJobsResponseOutput } from '@tidemark/messages';
+import type { CountRecordsRequest as _tidemark_v1_CountRecordsRequest, CountRecordsRequestOutput as _tidemark_v1_CountRecordsRequestOutput } from '@tidemark/messages';
+import type { CountRecordsResponse as _tidemark_v1_CountRecordsResponse, CountRecordsResponseOutput as _tidemark_v1_CountRecordsResponseOutput } from '@tidemark/messages';
 import type { DeleteRecordsRequest as _tidemark_v1_DeleteRecordsRequest, DeleteRecordsRequestOutput as _tidemark_v1_DeleteRecordsRequestOutput } from '@tidemark/messages';
 import type { DeleteRecordsResponse as _tidemark_v1_DeleteRecordsResponse, DeleteRecordsResponseOutput as _tidemark_v1_DeleteRecordsResponseOutput } from '@tidemark/messages';
 import type { DescribeReadersRequest as _tidemark_v1_DescribeReadersRequest, DescribeReadersRequestOutput as _tidemark_v1_DescribeReadersRequestOutput } from '@tidemark/messages';
@@ -54,6 +56,8 @@ export interface LogServiceHandlers extends grpc.UntypedServiceImplementation {
   
   CountJobs: grpc.handleUnaryCall<_tidemark_v1_CountJobsRequestOutput, _tidemark_v1_CountJobsResponse>;
   
+  CountRecords: grpc.handleUnaryCall<_tidemark_v1_CountRecordsRequestOutput, _tidemark_v1_CountRecordsResponse>;
+  
   DeleteRecords: grpc.handleUnaryCall<_tidemark_v1_DeleteRecordsRequestOutput, _tidemark_v1_DeleteRecordsResponse>;
   
   DescribeReaders: grpc.handleUnaryCall<_tidemark_v1_DescribeReadersRequestOutput, _tidemark_v1_DescribeReadersResponse>;
@@ -98,6 +102,7 @@ export interface LogServiceDefinition extends grpc.ServiceDefinition {
   CancelJobs: MethodDefinition<_tidemark_v1_CancelJobsRequest, _tidemark_v1_CancelJobsResponse, _tidemark_v1_CancelJobsRequestOutput, _tidemark_v1_CancelJobsResponseOutput>
   CloseDeadLetters: MethodDefinition<_tidemark_v1_CloseDeadLettersRequest, _tidemark_v1_CloseDeadLettersResponse, _tidemark_v1_CloseDeadLettersRequestOutput, _tidemark_v1_CloseDeadLettersResponseOutput>
   CountJobs: MethodDefinition<_tidemark_v1_CountJobsRequest, _tidemark_v1_CountJobsResponse, _tidemark_v1_CountJobsRequestOutput, _tidemark_v1_CountJobsResponseOutput>
+  CountRecords: MethodDefinition<_tidemark_v1_CountRecordsRequest, _tidemark_v1_CountRecordsResponse, _tidemark_v1_CountRecordsRequestOutput, _tidemark_v1_CountRecordsResponseOutput>
   DeleteRecords: MethodDefinition<_tidemark_v1_DeleteRecordsRequest, _tidemark_v1_DeleteRecordsResponse, _tidemark_v1_DeleteRecordsRequestOutput, _tidemark_v1_DeleteRecordsResponseOutput>
   DescribeReaders: MethodDefinition<_tidemark_v1_DescribeReadersRequest, _tidemark_v1_DescribeReadersResponse, _tidemark_v1_DescribeReadersRequestOutput, _tidemark_v1_DescribeReadersResponseOutput>
   Fetch: MethodDefinition<_tidemark_v1_FetchRequest, _tidemark_v1_FetchResponse, _tidemark_v1_FetchRequestOutput, _tidemark_v1_FetchResponseOutput>
