@@ -205,6 +205,7 @@ describe('completion', () => {
       'seek',
       'skip',
       'clone',
+      'delete-offsets',
       'configs',
       'alter',
       'bind',

@@ -21,10 +21,17 @@ export {
   type DeadLetterRow,
 } from './dead-letters/dead-letter-list.ts';
 export { type DeadLetter, type IsTopicDeleted } from './dead-letters/dead-letters.ts';
+export { inspectBacklog } from './backlog/backlog.ts';
+export { BACKLOG_CAUSE_TYPES, type Backlog, type BacklogCause } from './backlog/backlog-types.ts';
+export { groupScope } from './backlog/group-scope.ts';
+export { listGroupJobs } from './backlog/job-list.ts';
+export { closeDeadLetters, offsetsByPartition } from './dead-letters/close-dead-letters.ts';
 export { type PausedDeadLetters } from './dead-letters/paused-dead-letters.ts';
 export { resendRecords, type ResendOptions } from './dead-letters/resend.ts';
 export { type GroupChange, type GroupRates } from './groups/group-changes.ts';
-export { memberName, diagnoseGroup, type GroupDiagnosis } from './groups/group-diagnosis.ts';
+export { deleteTopicOffsets } from './groups/offset-deletion.ts';
+export { skipGroupRecord } from './groups/record-skip.ts';
+export { memberName, rebalanceText, diagnoseGroup, type GroupDiagnosis } from './groups/group-diagnosis.ts';
 export {
   fetchGroupStatus,
   groupRows,
@@ -134,6 +141,8 @@ export { closeDeadJobs } from './queues/dead-jobs.ts';
 export {
   queueOverview,
   inspectQueue,
+  queueNames,
+  setGroupPaused,
   setQueuePaused,
   requireBindableQueue,
   requireQueue,

@@ -1,12 +1,14 @@
 // Declares `tidemark dlq ...`.
-import { Argument, type Command } from 'commander';
+import { Argument, Option, type Command } from 'commander';
 import { countArgument, setLazyAction, withClusterOptions, type ProgramHost } from './command.ts';
 
 const load = () => import('../commands/dlq/dlq.ts');
 const loadResend = () => import('../commands/dlq/resend.ts');
 
 export function declareDlqCommands(host: ProgramHost, program: Command): void {
-  const letters = program.command('dlq').description('Inspect and resend the dead letters of share groups');
+  const letters = program
+    .command('dlq')
+    .description('Inspect, resend and discard the dead letters of share groups');
 
   setLazyAction(
     host,
@@ -39,7 +41,8 @@ A group keeps dead letters if it has a topic for them:
     withClusterOptions(letters.command('resend'))
       .description('Deliver records again that a share group has given up; other groups do not get them')
       .addArgument(new Argument('<group>', 'ID of a share group'))
-      .addArgument(new Argument('<record...>', 'TOPIC:PARTITION:OFFSET of the original records, as listed'))
+      .addArgument(new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of the original records, as listed'))
+      .addOption(new Option('--all', 'all open dead letters').conflicts('force'))
       .option(
         '--force',
         'also resend records without an open dead letter, even if the group has accepted them',
@@ -51,5 +54,15 @@ The attempts are counted anew. The dead letters stay in their topic, but are not
 of this group, none is sent. Records that are no longer in their topic, have expired or do not match the filter of the group cannot be resent.`,
       ),
     async () => (await loadResend()).resendDeadLetters,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(letters.command('discard'))
+      .description('Close dead letters without resending their records')
+      .addArgument(new Argument('<group>', 'ID of a share group'))
+      .addArgument(new Argument('[record...]', 'TOPIC:PARTITION:OFFSET of the original records, as listed'))
+      .option('--all', 'all open dead letters')
+      .option('-y, --yes', 'skip the confirmation of --all'),
+    async () => (await loadResend()).discardDeadLetters,
   );
 }

@@ -65,7 +65,7 @@ subscribed topics count, including those without a member. With bindings or a fi
   setLazyAction(
     host,
     withClusterOptions(groups.command('explain'))
-      .description('Explain the last rebalances, missing members and assignments, and suggest fixes')
+      .description('Explain the backlog, the last rebalances and the assignments, and suggest fixes')
       .addArgument(group()),
     async () => (await load()).explainGroupCommand,
   );
@@ -150,5 +150,14 @@ Examples:
       .addArgument(group())
       .addArgument(new Argument('<new-group>', 'ID of the new group')),
     async () => (await loadSeek()).cloneGroup,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(groups.command('delete-offsets'))
+      .description('Delete the offsets of a topic that a group no longer reads')
+      .addArgument(group())
+      .addArgument(new Argument('<topic>', 'name of the topic'))
+      .option('-y, --yes', 'skip the confirmation'),
+    async () => (await load()).deleteOffsets,
   );
 }

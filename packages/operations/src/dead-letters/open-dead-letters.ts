@@ -9,23 +9,31 @@ export async function openDeadLetterCheck(
   groupId: string,
   letters: readonly RecordAddress[],
 ): Promise<((letter: RecordAddress) => boolean) | undefined> {
-  const open = new Set<string>();
-  /** By partition: the offset before which all open ones are known. */
-  const listedTo = new Map<string, number>();
   try {
-    for (const letter of letters.toSorted((one, other) => one.offset - other.offset)) {
-      const { topic, partition, offset: fromOffset } = letter;
-      if (fromOffset < (listedTo.get(formatPartition(letter)) ?? 0)) continue;
-      const { offsets } = await admin.deadLetters.listOpen(
-        { groupId, topic, partition, sourceTopic: '' },
-        { fromOffset },
-      );
-      for (const offset of offsets) open.add(`${formatPartition(letter)}:${offset}`);
-      listedTo.set(formatPartition(letter), (offsets.at(-1) ?? Infinity) + 1);
-    }
+    return await fetchOpenDeadLetters(admin, groupId, letters);
   } catch (error) {
     if (error instanceof TidemarkError && !error.retriable) return undefined;
     throw error;
+  }
+}
+
+export async function fetchOpenDeadLetters(
+  admin: Admin,
+  groupId: string,
+  letters: readonly RecordAddress[],
+): Promise<(letter: RecordAddress) => boolean> {
+  const open = new Set<string>();
+  /** By partition: the offset before which all open ones are known. */
+  const listedTo = new Map<string, number>();
+  for (const letter of letters.toSorted((one, other) => one.offset - other.offset)) {
+    const { topic, partition, offset: fromOffset } = letter;
+    if (fromOffset < (listedTo.get(formatPartition(letter)) ?? 0)) continue;
+    const { offsets } = await admin.deadLetters.listOpen(
+      { groupId, topic, partition, sourceTopic: '' },
+      { fromOffset },
+    );
+    for (const offset of offsets) open.add(`${formatPartition(letter)}:${offset}`);
+    listedTo.set(formatPartition(letter), (offsets.at(-1) ?? Infinity) + 1);
   }
   return (letter) => open.has(`${formatPartition(letter)}:${letter.offset}`);
 }

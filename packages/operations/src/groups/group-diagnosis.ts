@@ -118,7 +118,7 @@ function meaningOf(group: GroupStatus, awaited: readonly string[]): string {
   }
 }
 
-function rebalanceText(
+export function rebalanceText(
   { cause, memberIds, detail }: RebalanceInfo,
   names: ReadonlyMap<string, string>,
 ): string {

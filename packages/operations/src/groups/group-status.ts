@@ -132,7 +132,7 @@ async function partitionsByTopic(admin: Admin, topics: ReadonlySet<string>): Pro
  * Topics of which the group reads all partitions, because its members have subscribed to them. Consumers that choose their partitions
  * themselves commit offsets in a group without a protocol.
  */
-function sharedTopics({ group, committed }: GroupReading): readonly string[] {
+export function sharedTopics({ group, committed }: GroupReading): readonly string[] {
   if (group.protocolType !== 'consumer') return [];
   const subscribed = group.members.flatMap(({ topics, partitions }) => [
     ...(topics ?? []),

@@ -95,7 +95,7 @@ export async function planGroupClone(admin: Admin, source: string, target: strin
 
 export async function applyOffsetReset(
   admin: Admin,
-  { groupId, isShare, hasMembers, forwardOnly, wanted }: OffsetReset,
+  { groupId, isShare, hasMembers, forwardOnly, wanted }: Omit<OffsetReset, 'rows'>,
 ): Promise<readonly PartitionOutcome[]> {
   if (hasMembers) {
     const targets = wanted.map(({ topic, partition, offset }) => ({ topic, partition, to: offset }));

@@ -1,6 +1,7 @@
 // Lists, describes, pauses and resumes queues.
 import type { Admin, JobCounts, JobWorker, UnreachableBroker } from '@tidemark/client';
 import {
+  DEAD_LETTER_TOPIC_CONFIG,
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
@@ -8,6 +9,7 @@ import {
   retentionGroupsOf,
 } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
+import type { ShareControls } from '../backlog/backlog-types.ts';
 import { listBindings, type BindingSet } from '../groups/group-bindings.ts';
 import { invalidInputError, OperationError } from '../operation-error.ts';
 import { queueLimit, type QueueLimit } from './backlog-limit.ts';
@@ -33,8 +35,15 @@ export async function queueOverview(
 }
 
 /** Before its first worker, a queue has no group, but its topic keeps records for it. */
-async function queueNames(admin: Admin, onUnreachable: OnUnreachable): Promise<readonly string[]> {
-  const [{ groups, incomplete }, topics] = await Promise.all([admin.listGroups(), admin.listTopics()]);
+export async function queueNames(
+  admin: Admin,
+  onUnreachable: OnUnreachable,
+  options: { readonly timeoutMs?: number } = {},
+): Promise<readonly string[]> {
+  const [{ groups, incomplete }, topics] = await Promise.all([
+    admin.listGroups([], options),
+    admin.listTopics(),
+  ]);
   for (const broker of incomplete) onUnreachable(broker);
   if (topics.length === 0) return [];
   const shareGroups = new Set(groups.filter(({ type }) => type === 'share').map(({ groupId }) => groupId));
@@ -83,25 +92,43 @@ export async function requireBindableQueue(admin: Admin, name: string, topic: st
 export async function setQueuePaused(admin: Admin, name: string, isPaused: boolean): Promise<void> {
   // The settings of a group can be changed before it exists, so a misspelled name would succeed.
   await requireQueue(admin, name);
+  await setGroupPaused(admin, name, isPaused);
+}
+
+/** For any share group. It need not exist. */
+export async function setGroupPaused(admin: Admin, name: string, isPaused: boolean): Promise<void> {
   const changes = { [PAUSED_CONFIG]: isPaused ? 'true' : null };
   const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
   if (altered?.error !== undefined) throw altered.error;
 }
 
-async function controlsOf(admin: Admin, name: string): Promise<Pick<QueueRow, 'isPaused' | 'rateLimit'>> {
+export async function shareControls(admin: Admin, name: string): Promise<ShareControls> {
   const [described] = await admin.describeConfigs([{ type: 'group', name }]);
   if (described!.error !== undefined) throw described!.error;
   const values = new Map(described!.entries.map((entry) => [entry.name, entry.value]));
   const max = Number(values.get(RATE_LIMIT_MAX_CONFIG));
   const perMs = Number(values.get(RATE_LIMIT_WINDOW_CONFIG));
   const isLimited = max > 0 && Number.isSafeInteger(max);
-  return { isPaused: values.get(PAUSED_CONFIG) === 'true', rateLimit: isLimited ? { max, perMs } : null };
+  return {
+    isPaused: values.get(PAUSED_CONFIG) === 'true',
+    rateLimit: isLimited ? { max, perMs } : null,
+    isOrderedByKey: values.get('share.order') === 'key',
+    isReadCommitted: values.get('share.isolation.level') === 'read_committed',
+    deadLetterTopic: values.get(DEAD_LETTER_TOPIC_CONFIG) || undefined,
+  };
 }
 
 async function rowOf(admin: Admin, name: string): Promise<QueueRow> {
   const { counts, oldestWaitingAgeMs = null } = await admin.jobs.status(name);
-  const controls = await controlsOf(admin, name);
-  return { name, ...counts, isUpperBound: counts.isUpperBound ?? false, oldestWaitingAgeMs, ...controls };
+  const { isPaused, rateLimit } = await shareControls(admin, name);
+  return {
+    name,
+    ...counts,
+    isUpperBound: counts.isUpperBound ?? false,
+    oldestWaitingAgeMs,
+    isPaused,
+    rateLimit,
+  };
 }
 
 async function workersOf(admin: Admin, name: string): Promise<readonly JobWorker[]> {

@@ -71,7 +71,7 @@ async function boundsOf(
 
 /** Rejects with REQUEST_TIMED_OUT. The request continues until the timeout of its client. */
 export function withinBrokerTimeout<T>(
-  { brokerTimeoutMs }: OperationContext,
+  { brokerTimeoutMs }: Pick<OperationContext, 'brokerTimeoutMs'>,
   responder: string,
   response: Promise<T>,
 ): Promise<T> {

@@ -7,6 +7,7 @@ import {
   formatPartition,
   planGroupClone,
   planOffsetReset,
+  skipGroupRecord,
   type OffsetReset,
 } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
@@ -100,7 +101,7 @@ export async function skipRecord(
 ): Promise<undefined> {
   const record = parseRecordAddress(name!);
   if (yes !== true) await confirm(context, `Skip ${name!} in group ${groupId!}? It gets no dead letter.`);
-  await withAdmin(context.cluster, (admin) => admin.groups.skip(groupId!, record));
+  await withAdmin(context.cluster, (admin) => skipGroupRecord(admin, groupId!, record));
   context.io.stderr.write(`${groupId!} will not receive ${name!} any more\n`);
   return undefined;
 }

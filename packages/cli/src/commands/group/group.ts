@@ -1,10 +1,17 @@
 // Implements `tidemark group ...`: shows groups with their lag and rebalances, and deletes groups.
-import { groupOverview, fetchGroupStatus, lagPrecision, inspectGroup } from '@tidemark/operations';
+import {
+  deleteTopicOffsets,
+  groupOverview,
+  fetchGroupStatus,
+  lagPrecision,
+  inspectGroup,
+} from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes } from '../../exit.ts';
 import { renderDocument, renderList } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
+import { causeSection, fetchCauses } from './backlog-view.ts';
 import {
   explainGroup,
   groupExplanationView,
@@ -87,12 +94,14 @@ export async function explainGroupCommand(
   context: CommandContext,
   [groupId]: readonly string[],
 ): Promise<undefined> {
-  const group = await withAdmin(context.cluster, (admin) => fetchGroupStatus(admin, groupId!));
-  const explanation = explainGroup(group, context.cluster.namespace);
+  const explanation = await withAdmin(context.cluster, async (admin) => ({
+    ...explainGroup(await fetchGroupStatus(admin, groupId!), context.cluster.namespace),
+    causes: await fetchCauses(context, admin, groupId!),
+  }));
   await writeWithBackpressure(
     context.io.stdout,
     renderDocument(context.output ?? 'table', explanation, () =>
-      groupExplanationView(explanation, Date.now()),
+      groupExplanationView(explanation, Date.now()).toSpliced(1, 0, causeSection(explanation.causes)),
     ),
   );
   return undefined;
@@ -122,4 +131,15 @@ export async function deleteGroups(
   const hint = isMissing ? 'tidemark group list' : `tidemark group describe ${failed[0]!.groupId}`;
   context.io.stderr.write(`${failed.length} of ${outcomes.length} were not deleted; see \`${hint}\`\n`);
   return isMissing ? exitCodes.notFound : exitCodes.failure;
+}
+
+export async function deleteOffsets(
+  context: CommandContext,
+  [groupId, topic]: readonly string[],
+  { yes }: { readonly yes?: boolean },
+): Promise<undefined> {
+  if (yes !== true) await confirm(context, `Delete the offsets of ${topic!} in group ${groupId!}?`);
+  await withAdmin(context.cluster, (admin) => deleteTopicOffsets(admin, groupId!, topic!));
+  context.io.stderr.write(`deleted the offsets of ${topic!} in group ${groupId!}\n`);
+  return undefined;
 }

@@ -13,6 +13,7 @@ import { formatMs } from '../../output/quantity.ts';
 import { renderDocument, renderFields, renderList, renderTable, type Column } from '../../output/report.ts';
 import { confirm } from '../confirmation.ts';
 import { formatQueueLimit } from './limit.ts';
+import { causeSection, fetchCauses } from '../group/backlog-view.ts';
 import { bindingSection } from '../group/binding-view.ts';
 
 const countText = (row: QueueRow, state: JobState): string =>
@@ -53,7 +54,10 @@ export async function listQueues(context: CommandContext): Promise<undefined> {
 }
 
 export async function describeQueue(context: CommandContext, [name]: readonly string[]): Promise<undefined> {
-  const queue = await withAdmin(context.cluster, (admin) => inspectQueue(admin, name!));
+  const queue = await withAdmin(context.cluster, async (admin) => ({
+    ...(await inspectQueue(admin, name!)),
+    causes: await fetchCauses(context, admin, name!),
+  }));
   const sections = (wide: boolean): readonly string[] => [
     renderFields([
       ['queue', queue.name],
@@ -68,6 +72,7 @@ export async function describeQueue(context: CommandContext, [name]: readonly st
       ['dead-letter topic', queue.deadLetterTopic ?? '-'],
       ['workers', queue.workers.length],
     ]),
+    causeSection(queue.causes),
     queue.workers.length === 0 ? '' : renderTable(queue.workers, workerColumns, { wide }),
     bindingSection(queue.bindings, wide),
   ];

@@ -1,0 +1,94 @@
+// Finds out what kind of group a name stands for, and which partitions it reads.
+import type { Admin, GroupInfo } from '@tidemark/client';
+import { isTopicName, TidemarkError } from '@tidemark/core';
+import { isQueueGroup } from '../groups/group-bindings.ts';
+import { sharedTopics } from '../groups/group-status.ts';
+import { findGroup } from '../groups/offset-reset.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
+import type { GroupKind, GroupPartition } from './backlog-types.ts';
+
+export interface GroupScope {
+  readonly groupId: string;
+  readonly kind: GroupKind;
+  readonly group: GroupInfo | undefined;
+  readonly partitions: readonly GroupPartition[];
+}
+
+/** Rejects with GROUP_ID_NOT_FOUND unless the group exists, is a queue or has bindings. */
+export async function groupScope(admin: Admin, groupId: string): Promise<GroupScope> {
+  const group = await findGroup(admin, groupId);
+  if (group !== undefined && group.type !== 'share')
+    return { groupId, group, kind: 'consumer', partitions: await consumedPartitions(admin, group) };
+  const bindings =
+    group === undefined || group.isFiltered === true ? await admin.bindings.list({ groupId }) : [];
+  const own = await ownPartitions(admin, groupId);
+  if (own.length > 0 && (await readsOwnTopic(admin, groupId, group))) {
+    const subscribed = group?.members.flatMap(({ partitions }) => partitions) ?? [];
+    const others = [...bindings, ...subscribed]
+      .map(({ topic }) => topic)
+      .filter((topic) => topic !== groupId);
+    return { groupId, group, kind: 'queue', partitions: [...own, ...(await partitionsOf(admin, others))] };
+  }
+  if (group !== undefined) {
+    const offsets = await admin.shareGroupOffsets(groupId);
+    const read = new Set(offsets.map(formatPartition));
+    const all = await partitionsOf(
+      admin,
+      offsets.map(({ topic }) => topic),
+    );
+    return {
+      groupId,
+      group,
+      kind: 'share',
+      partitions: all.filter((each) => read.has(formatPartition(each))),
+    };
+  }
+  if (bindings.length > 0) return { groupId, group, kind: 'consumer', partitions: [] };
+  throw new TidemarkError('GROUP_ID_NOT_FOUND', `no group or queue has the name ${groupId}`);
+}
+
+/** An unrelated topic can have the name of a share group, and must not get its resent jobs. */
+async function readsOwnTopic(admin: Admin, groupId: string, group: GroupInfo | undefined): Promise<boolean> {
+  const isOwn = ({ topic }: { readonly topic: string }): boolean => topic === groupId;
+  if (group?.members.some(({ partitions }) => partitions.some(isOwn)) === true) return true;
+  if (await isQueueGroup(admin, groupId)) return true;
+  return group !== undefined && (await admin.shareGroupOffsets(groupId)).some(isOwn);
+}
+
+/** The user of a share group need not have access to a topic with its name. */
+async function ownPartitions(admin: Admin, groupId: string): Promise<readonly GroupPartition[]> {
+  try {
+    return isTopicName(groupId) ? await partitionsOf(admin, [groupId]) : [];
+  } catch (error) {
+    if (error instanceof TidemarkError && error.error === 'TOPIC_AUTHORIZATION_FAILED') return [];
+    throw error;
+  }
+}
+
+async function consumedPartitions(admin: Admin, group: GroupInfo): Promise<readonly GroupPartition[]> {
+  const reading = { group, committed: await admin.groupOffsets(group.groupId) };
+  const offsets = new Map(reading.committed.map((each) => [formatPartition(each), each.offset]));
+  const shared = new Set(sharedTopics(reading));
+  const all = await partitionsOf(admin, [...shared, ...reading.committed.map(({ topic }) => topic)]);
+  return all
+    .map((each) => ({ ...each, committedOffset: offsets.get(formatPartition(each)) }))
+    .filter(({ topic, committedOffset }) => shared.has(topic) || committedOffset !== undefined);
+}
+
+/** Ordered by topic. Leaves out deleted topics. */
+export async function partitionsOf(
+  admin: Admin,
+  topics: readonly string[],
+): Promise<readonly GroupPartition[]> {
+  if (topics.length === 0) return [];
+  const described = await admin.describeTopics([...new Set(topics)].sort(), { skipTopicCreation: true });
+  return described.flatMap(({ name: topic, partitions, error }) => {
+    if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
+    return partitions.map(({ partition, leaderId }) => ({ topic, partition, leaderId }));
+  });
+}
+
+export async function deadLetterPartitions(admin: Admin, groupId: string, topic: string | undefined) {
+  const partitions = await partitionsOf(admin, topic === undefined || topic === groupId ? [] : [topic]);
+  return partitions.map((each) => ({ ...each, groupId, sourceTopic: '' }));
+}
