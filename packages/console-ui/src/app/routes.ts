@@ -9,7 +9,6 @@ import { GroupsPage } from '../pages/groups/groups-page.tsx';
 import { NamespacePage } from '../pages/namespaces/namespace-page.tsx';
 import { NamespacesPage } from '../pages/namespaces/namespaces-page.tsx';
 import { OverviewPage } from '../pages/overview/overview-page.tsx';
-import { QueuePage } from '../pages/queues/queue-page.tsx';
 import { QueuesPage } from '../pages/queues/queues-page.tsx';
 import { FindPage } from '../pages/records/find-page.tsx';
 import { RecordPage } from '../pages/records/record-page.tsx';
@@ -41,7 +40,7 @@ export const menu: readonly MenuItem[] = [
   {
     title: 'Queues',
     icon: 'M4 7v10M9 7v10M13 12h8m-3-3 3 3-3 3',
-    pages: { queues: QueuesPage, queue: QueuePage },
+    pages: { queues: QueuesPage, queue: GroupPage },
   },
   {
     title: 'Groups',

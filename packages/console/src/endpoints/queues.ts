@@ -1,1 +1,137 @@
-export const queueEndpoints = {};
+// Queues, and the jobs and dead letters of all share groups.
+
+import { jobStates, type UnreachableBroker } from '@tidemark/client';
+import {
+  closeDeadJobs,
+  closeDeadLetters,
+  groupScope,
+  listGroupJobs,
+  queueNames,
+  requireQueue,
+  setGroupPaused,
+} from '@tidemark/operations';
+import * as z from 'zod';
+import { action, query } from '../endpoint.ts';
+import { HttpError } from '../errors.ts';
+import { cutPayload, LIST_BYTES, payloadSchema } from '../payloads/payload.ts';
+import { nameInput, pageOf } from '../schemas.ts';
+import {
+  addressInput,
+  addressOutput,
+  backlogListInput,
+  backlogListOutput,
+  backlogRows,
+} from './backlog-rows.ts';
+
+const job = z.object({
+  id: z.string().optional(),
+  record: addressOutput.extend({ topicId: z.string() }),
+  origin: addressOutput.optional().describe('The original record of a dead letter.'),
+  key: payloadSchema,
+  value: payloadSchema,
+  attempts: z.number(),
+  worker: z
+    .object({ memberId: z.string(), clientId: z.string().optional(), host: z.string().optional() })
+    .optional(),
+  lastError: z.string().optional(),
+  ageMs: z.number(),
+  dueMs: z.number().optional(),
+});
+
+const closeInput = { name: nameInput, action: z.enum(['resend', 'discard']) };
+
+export const queueEndpoints = {
+  queues: query({
+    summary: 'Lists the queues with their jobs in each state, and why they are behind.',
+    input: backlogListInput,
+    output: backlogListOutput,
+    async handle(paging, context) {
+      const unreachable: UnreachableBroker[] = [];
+      const names = await queueNames(context.admin, (broker) => unreachable.push(broker), {
+        timeoutMs: context.brokerTimeoutMs,
+      });
+      const page = pageOf(names, paging, String);
+      return { ...page, rows: await backlogRows(context, page.rows), unreachable };
+    },
+  }),
+  'group/jobs': query({
+    summary:
+      'Lists the jobs of a queue or share group in one state, optionally after the job at a topic, partition and offset.',
+    input: addressInput.partial().extend({ name: nameInput, state: z.enum(jobStates) }),
+    output: z.object({ jobs: z.array(job), hasMore: z.boolean(), offlinePartitions: z.int() }),
+    async handle({ name, state, topic, partition = 0, offset = -1 }, context) {
+      const page = await listGroupJobs(
+        context,
+        name,
+        state,
+        topic === undefined ? undefined : { topic, partition, offset },
+      );
+      const jobs = page.jobs.map((each) => ({
+        ...each,
+        key: cutPayload(each.record.key, LIST_BYTES),
+        value: cutPayload(each.record.value, LIST_BYTES),
+        lastError: each.lastError?.slice(0, LIST_BYTES),
+        dueMs: each.dueAt?.getTime(),
+      }));
+      return { ...page, jobs };
+    },
+  }),
+  'group/pause': action({
+    summary: 'Pauses or resumes a queue or share group.',
+    input: z.object({ name: nameInput, isPaused: z.boolean() }),
+    output: z.object({}),
+    audit: (input) => input,
+    async handle({ name, isPaused }, { admin }) {
+      if ((await groupScope(admin, name)).kind === 'consumer')
+        throw new HttpError(
+          400,
+          'INVALID_REQUEST',
+          `${name} is a consumer group. To pause it, stop its consumers.`,
+        );
+      await setGroupPaused(admin, name, isPaused);
+      return {};
+    },
+  }),
+  'queue/drain': action({
+    summary: 'Removes the waiting and retrying jobs of a queue, and optionally the delayed ones.',
+    input: z.object({ name: nameInput, delayed: z.boolean() }),
+    output: z.object({}),
+    audit: (input) => input,
+    async handle({ name, delayed }, { admin }) {
+      await requireQueue(admin, name);
+      await admin.groups.drainQueue(name, { delayed });
+      return {};
+    },
+  }),
+  'queue/close-dead-jobs': action({
+    summary:
+      'Resends or discards all dead jobs of a queue, or the one with this record in the dead-letter topic.',
+    input: z.object({
+      ...closeInput,
+      record: z.union([z.literal('all'), addressInput.extend({ topicId: z.string().max(64).optional() })]),
+    }),
+    output: z.object({ count: z.int() }),
+    audit: (input) => input,
+    handle: ({ name, action: verb, record }, { admin }) =>
+      closeDeadJobs(admin, name, verb, record === 'all' ? record : { locations: [record], ids: [] }),
+  }),
+  'group/close-dead-letters': action({
+    summary:
+      'Resends or discards all dead letters of a share group, or that of this original record. Other groups do not get them.',
+    input: z.object({ ...closeInput, record: z.union([z.literal('all'), addressInput]) }),
+    output: z.object({ count: z.int() }),
+    audit: (input) => input,
+    async handle({ name, action: verb, record }, context) {
+      const errors: Error[] = [];
+      const count = await closeDeadLetters(context, name, verb, record === 'all' ? record : [record], {
+        onStillOpen: (_, error) => errors.push(error),
+      });
+      if (errors.length === 0) return { count };
+      throw new HttpError(
+        409,
+        'DEAD_LETTERS_STILL_OPEN',
+        `The records were resent, but are still listed as dead. Do not resend them again. ${errors[0]!.message}`,
+      );
+    },
+  }),
+};

@@ -16,8 +16,8 @@ interface Header {
 const MAX_PIPED_LENGTH = 1_000;
 const FILE_NAME = 'record.json';
 
-export const SendRecord = ({ topic }: { topic: string }) => (
-  <Action label="Send a record" variant="primary">
+export const SendRecord = ({ topic, label = 'Send a record' }: { topic: string; label?: string }) => (
+  <Action label={label} variant="primary">
     <SendForm initialTopic={topic} initial={{ key: null, value: '', headers: [], omittedHeaders: [] }} />
   </Action>
 );

@@ -1,0 +1,74 @@
+// Why a group or queue is behind, with the next step for each cause.
+
+import type { ComponentChildren } from 'preact';
+import { ErrorNotice, Notice } from '../../components/feedback.tsx';
+import { Copyable, recordHref } from '../../components/values.tsx';
+import { currentRoute, href, type Parameters } from '../../router.ts';
+import { PauseOrResume, RemoveRateLimit } from '../queues/queue-actions.tsx';
+import { toneOf, type Cause, type Group } from './backlog.tsx';
+import { DeleteOffsets, Skip } from './group-actions.tsx';
+
+export function Causes({ group }: { group: Group }) {
+  const { causes, gap, kind, groupId } = group;
+  if (causes.length === 0 && !gap) return null;
+  return (
+    <section class="stack" aria-label="Why it is behind">
+      {causes.map((cause) => (
+        <Notice key={cause.type} tone={toneOf(cause)} title={cause.title} actions={nextStep(group, cause)}>
+          <p>{cause.detail}</p>
+          {cause.type === 'no-members' && kind === 'queue' && (
+            <Copyable text={`await tidemark.queue('${groupId}').process(handleJob);`} />
+          )}
+        </Notice>
+      ))}
+      {gap && <ErrorNotice title="The figures are incomplete" error={gap} />}
+    </section>
+  );
+}
+
+const link = (text: string, target: string) => (
+  <a class="button" href={target}>
+    {text}
+  </a>
+);
+
+function nextStep(group: Group, { type, record, topic, transactionalId }: Cause): ComponentChildren {
+  const view = (text: string, parameters: Parameters) =>
+    link(text, href(currentRoute().page, { name: group.groupId, ...parameters }));
+  switch (type) {
+    case 'no-leader':
+      return link('Show cluster health', href('overview'));
+    case 'paused':
+      return <PauseOrResume group={group} variant="primary" />;
+    case 'no-members':
+      return link('Show connected clients', href('clients'));
+    case 'rebalance':
+      return view('Show members', { tab: 'members' });
+    case 'unread-topic':
+      return <DeleteOffsets group={group} topic={topic!} />;
+    case 'open-transaction':
+      return link('Show the transaction', href('transactions', { filter: transactionalId }));
+    case 'paused-dead-letters':
+      return view('Change the dead-letter topic', { tab: 'settings', filter: 'deadletter' });
+    case 'retries':
+      return view('Show retrying jobs', { state: 'retrying' });
+    case 'rate-limit':
+      return (
+        <>
+          {view('Change the limit', { tab: 'settings', filter: 'share.rate.limit' })}
+          <RemoveRateLimit group={group} />
+        </>
+      );
+    case 'busy':
+      return view('Show active jobs', { state: 'active' });
+    case 'failing-key':
+    case 'slow':
+      if (record === undefined) return view('Show workers', { tab: 'members' });
+      return (
+        <>
+          {link(group.jobs ? 'Show the job' : 'Show the record', recordHref(record))}
+          <Skip group={group} record={record} />
+        </>
+      );
+  }
+}

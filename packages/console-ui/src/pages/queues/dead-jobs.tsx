@@ -1,0 +1,79 @@
+// Resends or discards one dead job, or all.
+
+import { post, type Output } from '../../api.ts';
+import { Action, ActionForm } from '../../components/action.tsx';
+import { Facts } from '../../components/layout.tsx';
+import { PayloadLine } from '../../components/payload.tsx';
+import { counted, formatCount } from '../../format.ts';
+import { formatAddress, type Group } from '../groups/backlog.tsx';
+
+export type Job = Output<'group/jobs'>['jobs'][number];
+
+interface Selection {
+  group: Group;
+  job: Job | 'all';
+}
+
+const WORDS = { resend: ['Resend', 'Resent'], discard: ['Discard', 'Discarded'] } as const;
+
+export const DeadJobActions = (selection: Selection) => (
+  <>
+    <Close action="resend" {...selection} />
+    <Close action="discard" {...selection} />
+  </>
+);
+
+function effectOf(action: keyof typeof WORDS, { kind, groupId }: Group): string {
+  if (action === 'discard')
+    return 'A discarded job leaves this list and does not run again. This cannot be undone.';
+  return kind === 'queue'
+    ? `A resent job is added to the queue again, with new attempts. Other groups get it only if they read the topic ${groupId}.`
+    : `A resent job gets new attempts in ${groupId}. Other groups do not get it again.`;
+}
+
+function Close({ action, group, job }: Selection & { action: keyof typeof WORDS }) {
+  const [name, isQueue, isAll] = [group.groupId, group.kind === 'queue', job === 'all'];
+  const [verb, done] = WORDS[action];
+  const label = isAll ? `${verb} all` : verb;
+  // A queue resends the dead letter, and a share group the original record.
+  const record = job === 'all' ? job : isQueue ? job.record : job.origin!;
+  const run = async (): Promise<string> => {
+    const { count } = await post(isQueue ? 'queue/close-dead-jobs' : 'group/close-dead-letters', {
+      name,
+      action,
+      record,
+    });
+    return count === 0
+      ? 'Nothing was changed: no open dead letter was found.'
+      : `${done} ${counted(count, 'job')}.`;
+  };
+  return (
+    <Action
+      label={label}
+      title={`${verb} ${isAll ? 'all dead jobs' : 'this job'}?`}
+      {...(!isAll && { variant: 'small' })}
+    >
+      <ActionForm
+        submit={label}
+        isDestructive={action === 'discard'}
+        confirmName={isAll && action === 'discard' ? name : undefined}
+        command={[
+          isQueue ? 'queue' : 'dlq',
+          action,
+          name,
+          record === 'all' ? '--all' : formatAddress(record),
+        ]}
+        run={run}
+      >
+        <Facts
+          items={
+            job === 'all'
+              ? { 'Dead jobs': `${formatCount(group.jobs?.dead)}, and any that fail before you confirm` }
+              : { ID: job.id, Payload: <PayloadLine payload={job.value} />, 'Last error': job.lastError }
+          }
+        />
+        <p>{effectOf(action, group)}</p>
+      </ActionForm>
+    </Action>
+  );
+}

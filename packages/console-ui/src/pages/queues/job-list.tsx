@@ -1,0 +1,119 @@
+// The jobs of a queue or share group in one state. Listing them locks nothing and counts as no attempt.
+
+import { useState } from 'preact/hooks';
+import { useQuery, type Input, type Output } from '../../api.ts';
+import { Empty, Loaded, Notice } from '../../components/feedback.tsx';
+import { Table } from '../../components/table.tsx';
+import { counted, formatCount } from '../../format.ts';
+import { hrefWith, parameter } from '../../router.ts';
+import { formatAddress, Lag, type Group } from '../groups/backlog.tsx';
+import { DeadJobActions } from './dead-jobs.tsx';
+import { jobColumns } from './job-columns.tsx';
+
+type State = Input<'group/jobs'>['state'];
+
+const STATES: Readonly<Record<State, { title: string; meaning: string }>> = {
+  waiting: { title: 'Waiting', meaning: 'New jobs wait here for a worker.' },
+  active: { title: 'Active', meaning: 'Jobs are active while a worker has them.' },
+  retrying: { title: 'Retrying', meaning: 'Failed jobs wait here for their next attempt.' },
+  delayed: { title: 'Delayed', meaning: 'Jobs with a delay wait here until they are due.' },
+  dead: {
+    title: 'Dead',
+    meaning: 'After their last attempt, failed jobs stay here until you resend or discard them.',
+  },
+};
+const BY_URGENCY: readonly State[] = ['retrying', 'waiting', 'dead', 'active', 'delayed'];
+const NO_DEAD_LETTERS =
+  'This group keeps no failed jobs. To keep them, set errors.deadletterqueue.topic.name.';
+
+export function JobList({ group }: { group: Group }) {
+  const counts = group.jobs!;
+  const states = (Object.keys(STATES) as State[]).filter(
+    (each) => each !== 'delayed' || group.kind === 'queue',
+  );
+  const [initial] = useState(BY_URGENCY.find((each) => counts[each]) ?? 'waiting');
+  const state = states.find((each) => each === parameter('state')) ?? initial;
+  const [topic, partition = 0, offset] = parameter('after')?.split(':') ?? [];
+  const list = useQuery('group/jobs', {
+    name: group.groupId,
+    state,
+    topic,
+    partition: Number(partition),
+    offset,
+  });
+  return (
+    <>
+      <div class="heading">
+        <nav class="row job-states" aria-label="States of jobs">
+          {states.map((each) => (
+            <a
+              key={each}
+              class="button"
+              href={hrefWith({ state: each, after: undefined })}
+              aria-current={each === state ? 'true' : undefined}
+            >
+              {STATES[each].title}{' '}
+              <strong>
+                {each === 'waiting' ? <Lag count={counts.waiting} of={group} /> : formatCount(counts[each])}
+              </strong>
+            </a>
+          ))}
+        </nav>
+        {state === 'dead' && list.data?.jobs.some(({ origin }) => origin) && (
+          <div class="row">
+            <DeadJobActions group={group} job="all" />
+          </div>
+        )}
+      </div>
+      <Loaded query={list}>{(page) => <JobPage group={group} state={state} page={page} />}</Loaded>
+    </>
+  );
+}
+
+function JobPage({
+  group,
+  state,
+  page: { jobs, hasMore, offlinePartitions },
+}: {
+  group: Group;
+  state: State;
+  page: Output<'group/jobs'>;
+}) {
+  const isFirst = parameter('after') === undefined;
+  const keepsNone = state === 'dead' && group.kind === 'share' && !group.controls?.deadLetterTopic;
+  return (
+    <>
+      {offlinePartitions > 0 && (
+        <Notice
+          tone="warning"
+          title={`The jobs of ${counted(offlinePartitions, 'partition')} without a leader are missing`}
+        />
+      )}
+      <Table
+        label={`${STATES[state].title} jobs`}
+        rows={jobs}
+        columns={jobColumns(group, state)}
+        keyOf={({ record }) => formatAddress(record)}
+        empty={
+          offlinePartitions === 0 && (
+            <Empty title={`No ${isFirst ? '' : 'more '}${state} jobs`}>
+              <p>{keepsNone ? NO_DEAD_LETTERS : STATES[state].meaning}</p>
+            </Empty>
+          )
+        }
+      />
+      <div class="row end">
+        {!isFirst && (
+          <a class="button" href={hrefWith({ after: undefined })}>
+            First page
+          </a>
+        )}
+        {hasMore && (
+          <a class="button" href={hrefWith({ state, after: formatAddress(jobs.at(-1)!.record) })}>
+            Next
+          </a>
+        )}
+      </div>
+    </>
+  );
+}
