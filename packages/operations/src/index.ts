@@ -25,6 +25,7 @@ export { inspectBacklog } from './backlog/backlog.ts';
 export { BACKLOG_CAUSE_TYPES, type Backlog, type BacklogCause } from './backlog/backlog-types.ts';
 export { groupScope } from './backlog/group-scope.ts';
 export { listGroupJobs } from './backlog/job-list.ts';
+export { largestBacklogs } from './backlog/largest-backlogs.ts';
 export { closeDeadLetters, offsetsByPartition } from './dead-letters/close-dead-letters.ts';
 export { type PausedDeadLetters } from './dead-letters/paused-dead-letters.ts';
 export { resendRecords, type ResendOptions } from './dead-letters/resend.ts';

@@ -4,6 +4,7 @@ import {
   formatPartition,
   formatPartitions,
   inspectBacklog,
+  largestBacklogs,
   memberName,
   rebalanceText,
   type Backlog,
@@ -14,12 +15,16 @@ import { errorOutput, int64Output, nameInput, pageOf, pageOutput, pagingInput } 
 import {
   backlogListInput,
   backlogListOutput,
+  backlogRow,
   backlogRows,
   backlogSummary,
   summaryOf,
+  unreachableBrokers,
 } from './backlog-rows.ts';
 import { groupOffsetEndpoints } from './group-offsets.ts';
 
+/** Some candidates turn out to have only transaction markers or filtered records. */
+const BEHIND = { candidates: 12, shown: 5 };
 const MAX_TOPICS = 200;
 const MAX_TEXT_LENGTH = 500;
 
@@ -84,6 +89,18 @@ export const groupEndpoints = {
         String,
       );
       return { ...page, rows: await backlogRows(context, page.rows), unreachable: incomplete };
+    },
+  }),
+  'groups/behind': query({
+    summary: 'Lists the few groups and queues with the largest backlog.',
+    input: z.object({}),
+    output: z.object({ rows: z.array(backlogRow), unreachable: unreachableBrokers }),
+    async handle(_, context) {
+      const { groupIds, unreachable } = await largestBacklogs(context, BEHIND.candidates);
+      const rows = (await backlogRows(context, groupIds))
+        .filter(({ backlog }) => backlog?.lag !== 0 || backlog.causes.length > 0 || backlog.gap !== undefined)
+        .sort((one, other) => (other.backlog?.lag ?? 0) - (one.backlog?.lag ?? 0));
+      return { rows: rows.slice(0, BEHIND.shown), unreachable };
     },
   }),
   group: query({

@@ -40,21 +40,24 @@ export async function queueNames(
   onUnreachable: OnUnreachable,
   options: { readonly timeoutMs?: number } = {},
 ): Promise<readonly string[]> {
-  const [{ groups, incomplete }, topics] = await Promise.all([
-    admin.listGroups([], options),
-    admin.listTopics(),
-  ]);
-  for (const broker of incomplete) onUnreachable(broker);
+  const topics = await admin.listTopicNames();
   if (topics.length === 0) return [];
-  const shareGroups = new Set(groups.filter(({ type }) => type === 'share').map(({ groupId }) => groupId));
-  const resources = topics.map(({ name }) => ({ type: 'topic', name }) as const);
-  return (await admin.describeConfigs(resources, [RETENTION_GROUPS_CONFIG]))
-    .filter(
-      ({ resource: { name }, entries }) =>
-        shareGroups.has(name) || retentionGroupsOf(entries[0]?.value).includes(name),
-    )
-    .map(({ resource }) => resource.name)
-    .sort();
+  const { groups, incomplete } = await admin.listTopicGroups(topics, options);
+  const names = new Set(
+    groups
+      .filter(({ groupId, topic, type }) => type === 'share' && groupId === topic)
+      .map(({ topic }) => topic),
+  );
+  for (const broker of incomplete) onUnreachable(broker);
+  if (incomplete.length > 0) {
+    // Slower, but needs no coordinator.
+    const resources = topics.map((name) => ({ type: 'topic', name }) as const);
+    for (const { resource, entries } of await admin.describeConfigs(resources, [RETENTION_GROUPS_CONFIG], {
+      allowStale: true,
+    }))
+      if (retentionGroupsOf(entries[0]?.value).includes(resource.name)) names.add(resource.name);
+  }
+  return [...names].sort();
 }
 
 export async function inspectQueue(

@@ -86,7 +86,10 @@ function logsOf(topic: TopicDescription, replicas: readonly ReplicaInfo[]) {
   };
 }
 
-function groupRow(group: TopicGroupInfo, partitions: readonly PartitionRow[]): TopicGroupRow {
+export function groupRow(
+  group: TopicGroupInfo,
+  partitions: readonly Pick<PartitionRow, 'highWatermark' | 'logStartOffset' | 'partition'>[],
+): TopicGroupRow {
   const { groupId, type, protocolType, memberCount, isFiltered, arePositionsKnown } = group;
   const positions = new Map(group.positions.map((each) => [each.partition, each]));
   // Consumers that choose their partitions themselves commit offsets in a group without a protocol.

@@ -121,8 +121,10 @@ export function testGroups(test: ConsoleTest): void {
     expect((await admin.jobs.countIn(name, { topic, partition: 0 })).waiting).to.equal(3);
     expect((await admin.listOffsets([{ topic, partition: 0, spec: 'end' }]))[0]!.offset).to.equal(4);
 
-    await ui.open('groups');
-    await ui.see('No workers', ui.row(name));
+    // More than the groups of other tests have.
+    await Promise.all(Array.from({ length: 2_000 }, () => producer.send({ topic, value: 'Bern' })));
+    await ui.open('overview');
+    await ui.see('No workers', ui.row(/label-printers.*2,003/));
     await runTidemark(fixture, `tidemark group delete-offsets ${name} ${topic} --yes`);
     expect(await admin.shareGroupOffsets(name)).to.deep.equal([]);
   });

@@ -51,12 +51,12 @@ function Status({ backlog: { causes, gap, lag, jobs } }: { backlog: Summary }) {
   return (
     <div class="row">
       {causes.map((cause) => (
-        <span key={cause.type} title={cause.detail}>
+        <span key={cause.type} class="row" title={cause.detail}>
           <Badge tone={toneOf(cause)}>{cause.title}</Badge>
         </span>
       ))}
       {gap && (
-        <span title={gap.message}>
+        <span class="row" title={gap.message}>
           <Badge tone="warning">Incomplete figures</Badge>
         </span>
       )}

@@ -1,6 +1,7 @@
 // Why a group or queue is behind, with the next step for each cause.
 
 import type { ComponentChildren } from 'preact';
+import { useRef } from 'preact/hooks';
 import { ErrorNotice, Notice } from '../../components/feedback.tsx';
 import { Copyable, recordHref } from '../../components/values.tsx';
 import { currentRoute, href, type Parameters } from '../../router.ts';
@@ -9,15 +10,21 @@ import { toneOf, type Cause, type Group } from './backlog.tsx';
 import { DeleteOffsets, Skip } from './group-actions.tsx';
 
 export function Causes({ group }: { group: Group }) {
-  const { causes, gap, kind, groupId } = group;
+  const { gap, kind, groupId } = group;
+  const [section, shown] = [useRef<HTMLElement>(null), useRef(group.causes)];
+  // A failing key is no cause while its job is tried again. That must not close the dialog that skips the job.
+  const isSkipping =
+    shown.current.some(({ record }) => record) && section.current?.querySelector('dialog[open]');
+  if (!isSkipping) shown.current = group.causes;
+  const causes = shown.current;
   if (causes.length === 0 && !gap) return null;
   return (
-    <section class="stack" aria-label="Why it is behind">
+    <section ref={section} class="stack" aria-label="Why it is behind">
       {causes.map((cause) => (
         <Notice key={cause.type} tone={toneOf(cause)} title={cause.title} actions={nextStep(group, cause)}>
           <p>{cause.detail}</p>
           {cause.type === 'no-members' && kind === 'queue' && (
-            <Copyable text={`await tidemark.queue('${groupId}').process(handleJob);`} />
+            <Copyable text={`tidemark.queue('${groupId}').process(handleJob);`} />
           )}
         </Notice>
       ))}

@@ -34,7 +34,7 @@ export function GroupPage() {
       badges={data && <Badge>{KIND_NAMES[data.kind]}</Badge>}
       actions={data && <Actions group={data} />}
     >
-      <Loaded query={query}>{(group) => <Details group={group} />}</Loaded>
+      <Loaded query={query}>{(group) => <Details key={name} group={group} />}</Loaded>
     </Page>
   );
 }

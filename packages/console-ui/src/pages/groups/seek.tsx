@@ -44,7 +44,7 @@ function commandOf({ name, to, value, topic, partition }: Target) {
     start: to,
     end: to,
     offset: value ?? 'OFFSET',
-    timestamp: `@${to === 'timestamp' && value ? new Date(Number(value)).toISOString() : 'TIME'}`,
+    timestamp: `@${to === 'timestamp' && value ? new Date(Number(value)).toISOString().replace('.000', '') : 'TIME'}`,
   }[to];
   const selector =
     topic === undefined ? [] : ['--topic', partition === undefined ? topic : `${topic}:${partition}`];
@@ -101,7 +101,7 @@ function SeekForm({ group: { groupId: name, topics, memberCount, jobs } }: { gro
         <TextField
           label="Partition"
           type="number"
-          placeholder="All"
+          placeholder={topic ? 'All' : 'Select a topic first'}
           disabled={topic === ''}
           value={topic && partition}
           onChange={setPartition}

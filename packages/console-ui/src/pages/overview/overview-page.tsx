@@ -4,6 +4,7 @@ import { useQuery } from '../../api.ts';
 import { Loaded } from '../../components/feedback.tsx';
 import { Page } from '../../components/layout.tsx';
 import { useUser } from '../../session.ts';
+import { BehindList } from '../groups/behind-list.tsx';
 import { Activity } from './activity.tsx';
 import { Brokers } from './brokers.tsx';
 import { FirstSteps } from './first-steps.tsx';
@@ -24,7 +25,16 @@ export function OverviewPage() {
       description={namespace === undefined ? `Cluster ${clusterId}` : `Namespace ${namespace}`}
     >
       <Loaded query={permission.error ? { data: { isDenied: false } } : permission}>
-        {({ isDenied }) => (isDenied ? <StartLinks /> : <ClusterOverview />)}
+        {({ isDenied }) =>
+          isDenied ? (
+            <>
+              <StartLinks />
+              <BehindList />
+            </>
+          ) : (
+            <ClusterOverview />
+          )
+        }
       </Loaded>
     </Page>
   );
@@ -41,6 +51,7 @@ function ClusterOverview() {
       ) : (
         <>
           <Loaded query={cluster}>{(data) => <KeyFigures cluster={data} activity={activity.data} />}</Loaded>
+          <BehindList />
           <Activity query={activity} />
         </>
       )}

@@ -1,0 +1,25 @@
+// Selects the groups and queues that are worth a diagnosis. The number of requests depends only on the number of brokers.
+import type { ReplicaInfo, UnreachableBroker } from '@tidemark/client';
+import { groupRow } from '../topics/topic-summaries.ts';
+import type { ReadContext } from './partial-reads.ts';
+
+/** Ranks by the difference of offsets, so the true lag can be lower. Groups with an unknown lag follow those with a known one. */
+export async function largestBacklogs(
+  { admin, brokerTimeoutMs: timeoutMs }: ReadContext,
+  limit: number,
+): Promise<{ readonly groupIds: readonly string[]; readonly unreachable: readonly UnreachableBroker[] }> {
+  const { groups, incomplete } = await admin.listTopicGroups(await admin.listTopicNames(), { timeoutMs });
+  if (groups.length === 0) return { groupIds: [], unreachable: incomplete };
+  const leaders = new Map(groups.map(({ topic }): [string, ReplicaInfo[]] => [topic, []]));
+  const { replicas } = await admin.describeReplicas([...leaders.keys()], { timeoutMs });
+  for (const replica of replicas) if (replica.isLeader) leaders.get(replica.topic)?.push(replica);
+  const lags = new Map<string, number>();
+  for (const group of groups) {
+    const led = leaders.get(group.topic)!;
+    const { groupId, lag } = groupRow(group, led);
+    const lacksLeader = led.length < Math.max(1, group.positions.length);
+    if (lag !== 0 || lacksLeader) lags.set(groupId, (lags.get(groupId) ?? 0) + Math.max(0, lag));
+  }
+  const ranked = [...lags.keys()].sort().sort((one, other) => lags.get(other)! - lags.get(one)!);
+  return { groupIds: ranked.slice(0, limit), unreachable: incomplete };
+}
