@@ -30,10 +30,18 @@ export const isExpectedError = (error: unknown): error is ExpectedError =>
 
 export function toApiError(error: ExpectedError): ApiError {
   if (error instanceof HttpError) return { code: error.code, message: error.message };
-  if (error instanceof TidemarkError) return { code: error.error, message: error.detail };
+  if (error instanceof TidemarkError) return { code: error.error, message: messageOf(error) };
   const { problem, message } = error;
   const suggestion = problem.type === 'invalid-input' ? problem.suggestion : undefined;
   return { code: problem.type.toUpperCase().replaceAll('-', '_'), message, suggestion };
+}
+
+/** gRPC's text for a failed connection has its internal state, and repeats the address. */
+function messageOf({ detail }: TidemarkError): string {
+  const [, address, cause] = /^(\S+): No connection established\b.*?\b(E[A-Z]{4,})\b/.exec(detail) ?? [];
+  return address === undefined
+    ? detail
+    : `The node at ${address} is unreachable (${cause}). Check that it is running.`;
 }
 
 export function statusOf(error: ExpectedError): number {
