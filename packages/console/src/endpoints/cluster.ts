@@ -136,14 +136,15 @@ export const clusterEndpoints = {
       nodeId: z.int().describe('The node that has responded.'),
       leaderId: z.int(),
       term: z.int(),
+      timeoutMs: z.number().describe('A node without contact for this time counts as unresponsive.'),
       commitOffset: int64Output,
       voters: z.array(quorumReplica),
       observers: z.array(quorumReplica),
       stale: errorOutput.optional().describe('Why this is not the view of the leader.'),
     }),
-    async handle(_input, { admin, brokerTimeoutMs }) {
+    async handle(_input, { admin, brokerTimeoutMs, config }) {
       const { quorum, stale } = await quorumOverview(admin, brokerTimeoutMs);
-      return { ...quorum, stale };
+      return { ...quorum, stale, timeoutMs: config.get('controller.quorum.fetch.timeout.ms') };
     },
   }),
 };

@@ -8,13 +8,17 @@ import { Chart } from './chart.tsx';
 
 type History = Output<'cluster/activity'>;
 
+const HOUR_MS = 3_600_000;
+
 export function Activity({ query }: { query: Query<History> }) {
   const { timestampsMs = [], intervalMs = 0 } = query.data ?? {};
   const spanMs = timestampsMs.length * intervalMs;
   return (
     <Section
       title="Activity"
-      actions={spanMs > 0 && <span class="muted">Last {formatDuration(spanMs)}</span>}
+      actions={
+        spanMs > 0 && <span class="muted">Last {spanMs < HOUR_MS ? formatDuration(spanMs) : 'hour'}</span>
+      }
     >
       <Loaded query={query}>
         {(history) => (spanMs > 0 ? <Charts {...history} /> : <NoSamples {...history} />)}

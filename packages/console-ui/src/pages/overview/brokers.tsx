@@ -41,8 +41,9 @@ const columns: readonly Column<Broker>[] = [
   { title: 'Disk', cell: ({ disk }) => (disk ? <Disk {...disk} /> : UNKNOWN) },
 ];
 
-export function Brokers() {
-  const brokers = useQuery('cluster/brokers', {});
+export function Brokers({ hasFenced }: { hasFenced: boolean }) {
+  // Sizes take a pass over all replicas. A change of the interval reloads the table at once.
+  const brokers = useQuery('cluster/brokers', {}, hasFenced ? 5_000 : 15_000);
   return (
     <Section title="Brokers">
       <Loaded query={brokers}>

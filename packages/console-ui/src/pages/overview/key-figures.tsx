@@ -4,16 +4,15 @@ import type { Output } from '../../api.ts';
 import { Stats } from '../../components/layout.tsx';
 import { formatCount } from '../../format.ts';
 import { href } from '../../router.ts';
+import { formatAmount } from './plot.ts';
 
 type Cluster = Output<'cluster'>;
 type Activity = Output<'cluster/activity'>;
 
 export function KeyFigures({ cluster, activity }: { cluster: Cluster; activity: Activity | undefined }) {
   const { brokerCount, fencedBrokerCount: fenced, partitionCount } = cluster;
-  const latest = (name: keyof Activity['series']): string => {
-    const value = activity?.series[name].at(-1) ?? -1;
-    return formatCount(value < 10 ? value : Math.round(value));
-  };
+  const latest = (name: keyof Activity['series']): string =>
+    formatAmount(activity?.series[name].at(-1) ?? undefined);
   return (
     <Stats
       items={[

@@ -55,7 +55,7 @@ function ClusterOverview() {
           <Activity query={activity} />
         </>
       )}
-      <Brokers />
+      <Brokers hasFenced={(cluster.data?.fencedBrokerCount ?? 0) > 0} />
       <Quorum />
     </>
   );

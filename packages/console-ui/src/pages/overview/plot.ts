@@ -9,8 +9,11 @@ const DECIMAL_STEPS = Array.from({ length: 16 }, (_, power) =>
 ).flat();
 const BINARY_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
+/** Only small rates need a fraction. */
+export const formatAmount = (value = -1): string => formatCount(value < 10 ? value : Math.round(value));
+
 export const UNITS = {
-  count: { format: formatCount, tick: (value: number) => compact.format(value), steps: DECIMAL_STEPS },
+  count: { format: formatAmount, tick: (value: number) => compact.format(value), steps: DECIMAL_STEPS },
   bytes: { format: formatBytes, tick: formatBytes, steps: BINARY_STEPS },
   ms: { format: formatDuration, tick: formatDuration, steps: DECIMAL_STEPS },
 };
@@ -93,8 +96,9 @@ export class Plot {
     return [
       {
         ...common,
-        size: 22,
-        space: 70,
+        size: 24,
+        gap: 9,
+        space: 72,
         grid: { show: false },
         values: (_plot, times, _axis, _space, stepMs) =>
           times.map((ms) => formatTime(ms).slice(-8, stepMs < MINUTE_MS ? undefined : -3)),

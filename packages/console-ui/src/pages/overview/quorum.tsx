@@ -9,8 +9,15 @@ import { formatCount, formatDuration, UNKNOWN } from '../../format.ts';
 type Description = Output<'cluster/quorum'>;
 type Member = Description['voters'][number] & { readonly role: 'leader' | 'voter' | 'observer' };
 
-const columns: readonly Column<Member>[] = [
-  { title: 'Node', cell: ({ nodeId }) => <strong>Node {nodeId}</strong> },
+const columnsOf = ({ timeoutMs }: Description): readonly Column<Member>[] => [
+  {
+    title: 'Node',
+    cell: ({ nodeId, lastContactMs }) => (
+      <>
+        <strong>Node {nodeId}</strong> {lastContactMs > timeoutMs && <Badge tone="bad">no response</Badge>}
+      </>
+    ),
+  },
   { title: 'Role', cell: ({ role }) => <Badge tone={role === 'leader' ? 'info' : 'neutral'}>{role}</Badge> },
   { title: 'Offsets behind', kind: 'number', cell: ({ lag }) => formatCount(lag) },
   {
@@ -46,7 +53,7 @@ export function Quorum() {
           <Table
             label="Controller quorum"
             rows={membersOf(description)}
-            columns={columns}
+            columns={columnsOf(description)}
             keyOf={({ nodeId, directoryId }) => `${nodeId} ${directoryId}`}
             empty={<Empty title="The voters are not known yet" />}
           />
