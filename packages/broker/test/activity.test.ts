@@ -58,7 +58,7 @@ describe('the activity of a broker', () => {
       const batches = batchOf(['tea']);
       await broker.createTopic('orders', 2);
       await broker.produce({ topic: 'orders', partition: 0, batches });
-      expect(await broker.call(adminService.DescribeActivity, {})).to.deep.include({
+      expect(await broker.call(adminService.DescribeActivity, { includeSize: true })).to.deep.include({
         intervalMs: 0,
         samples: [],
         leaderCount: 2,

@@ -6,8 +6,8 @@ import type { PartitionJobCounts } from '../src/jobs/job-queries.ts';
 import { WaitingJobs } from '../src/jobs/waiting-jobs.ts';
 
 describe('WaitingJobs', () => {
-  it('counts 64 partitions at a time in turn, and forgets those that have moved away', async () => {
-    let [groups, waiting] = [100, 1];
+  it('counts 32 partitions at a time in turn, and forgets those that have moved away', async () => {
+    let [groups, waiting] = [50, 1];
     const address = { topic: 'mails' as TopicName, topicId: undefined, partition: 0 as PartitionIndex };
     const jobs = new WaitingJobs({
       clock: new SimClock(),
@@ -21,9 +21,9 @@ describe('WaitingJobs', () => {
         },
       },
     });
-    expect([await jobs.count(), await jobs.count()]).to.deep.equal([undefined, 100]);
+    expect([await jobs.count(), await jobs.count()]).to.deep.equal([undefined, 50]);
     waiting = 2;
-    expect([await jobs.count(), await jobs.count()]).to.deep.equal([164, 200]);
+    expect([await jobs.count(), await jobs.count()]).to.deep.equal([82, 100]);
     groups = 10;
     expect(await jobs.count()).to.equal(20);
   });

@@ -441,8 +441,8 @@ export class Admin {
    */
   async describeActivity(options: ActivityOptions = {}): Promise<ActivityDescription> {
     const { brokers } = await this.describeCluster({ allowStale: true });
-    const { limit = 0, timeoutMs = this.#settings.requestTimeoutMs } = options;
-    return describeActivityOf(this.#wiring.connections, brokers, { limit, timeoutMs });
+    const { limit = 0, includeSize = false, timeoutMs = this.#settings.requestTimeoutMs } = options;
+    return describeActivityOf(this.#wiring.connections, brokers, { limit, includeSize, timeoutMs });
   }
 
   /**

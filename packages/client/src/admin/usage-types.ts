@@ -91,7 +91,7 @@ export interface BrokerActivity {
   readonly brokerId: number;
   readonly leaderCount: number;
   readonly replicaCount: number;
-  /** Size of all replicas on the broker. */
+  /** Size of all replicas on the broker; -1 without `includeSize`. */
   readonly sizeBytes: number;
   /** The time between two samples. 0 if there are none, because no broker has a CONSOLE listener. */
   readonly intervalMs: number;
@@ -102,6 +102,8 @@ export interface BrokerActivity {
 }
 
 export interface ActivityOptions {
+  /** Also return `sizeBytes`, which takes each broker a pass over its segments. */
+  readonly includeSize?: boolean;
   /** Only this many of the newest samples. Default: all, which cover up to one hour. */
   readonly limit?: number;
   /** For each broker, in ms. Default: `request.timeout.ms`. */

@@ -100,12 +100,12 @@ export async function describeLogDirsOf(
 export async function describeActivityOf(
   connections: Connections,
   brokers: readonly BrokerInfo[],
-  { limit, timeoutMs }: Required<ActivityOptions>,
+  { timeoutMs, ...request }: Required<ActivityOptions>,
 ): Promise<ActivityDescription> {
   const found: BrokerActivity[] = [];
   const unreachable = await callAllBrokers(connections, brokers, async (channel, brokerId) => {
     const response = await channel
-      .unary(adminService.DescribeActivity, { limit }, { timeoutMs })
+      .unary(adminService.DescribeActivity, request, { timeoutMs })
       .catch((cause: unknown) => {
         if (grpcStatusOf(cause) !== 'UNIMPLEMENTED') throw cause;
         const message = `broker ${brokerId} runs a version that does not record its activity; upgrade it`;

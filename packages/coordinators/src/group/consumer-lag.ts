@@ -9,7 +9,7 @@ import { brokerCalls, CpuThrottle, leaderOf, type CallContext, type ReplicaManag
 import type { GroupCoordinator } from './group-coordinator.ts';
 
 export interface ConsumerLagOptions extends CallContext {
-  readonly groups: Pick<GroupCoordinator, 'groupIds' | 'fetchOffsets'>;
+  readonly groups: Pick<GroupCoordinator, 'listEach' | 'fetchOffsets'>;
   readonly replicas: Pick<ReplicaManager, 'findPartition'>;
 }
 
@@ -19,6 +19,8 @@ export type ConsumerLag = () => Promise<number | undefined>;
 const TIMEOUT_MS = 2_000;
 /** Limits the work, and the size of a request. */
 const MAX_OFFSETS = 50_000;
+/** The average work of a call. With more offsets, the next calls repeat the result, unless the metadata changes: groups may have moved. */
+const OFFSETS_PER_CALL = 2_000;
 
 const amount = integer<number>(Number.MAX_SAFE_INTEGER);
 const positionCodec = struct({ topicId: uuid<TopicId>(), partition: amount, offset: amount });
@@ -33,8 +35,11 @@ export function consumerLag(options: ConsumerLagOptions): ConsumerLag {
     response: () => lagCodec,
     handle: (positions) => Promise.resolve(localLag(options, positions)),
   });
+  let latest = { lag: 0, metadataOffset: -1, repeats: 0 };
   return async () => {
-    if (!options.image().allows('consumerLag')) return undefined;
+    const image = options.image();
+    if (!image.allows('consumerLag')) return undefined;
+    if (image.offset === latest.metadataOffset && latest.repeats-- > 0) return latest.lag;
     const byLeader = await committedPositions(options);
     if (byLeader === undefined) return undefined;
     const responses = await Promise.all(
@@ -45,6 +50,8 @@ export function consumerLag(options: ConsumerLagOptions): ConsumerLag {
       if (isFailure(response)) return undefined;
       sum += response.lag;
     }
+    const count = [...byLeader.values()].reduce((total, { length }) => total + length, 0);
+    latest = { lag: sum, metadataOffset: image.offset, repeats: Math.floor(count / OFFSETS_PER_CALL) };
     return sum;
   };
 }
@@ -56,13 +63,12 @@ async function committedPositions({
 }: ConsumerLagOptions): Promise<ReadonlyMap<BrokerId, readonly Position[]> | undefined> {
   const byLeader = new Map<BrokerId, Position[]>();
   const pace = new CpuThrottle(clock);
-  let count = 0;
+  const all = [...groups.listEach()].flat().filter(({ offsetCount }) => offsetCount > 0);
+  if (all.reduce((sum, { offsetCount }) => sum + offsetCount, 0) > MAX_OFFSETS) return undefined;
   pace.begin();
-  for (const groupId of groups.groupIds()) {
+  for (const { groupId } of all) {
     const fetched = groups.fetchOffsets(groupId, undefined);
     if (!fetched.ok) return undefined;
-    count += fetched.offsets.length;
-    if (count > MAX_OFFSETS) return undefined;
     for (const { topic: name, partition, committed } of fetched.offsets) {
       const topic = image().topicByName(name);
       // Negative offsets stand for the start or the end of the partition.

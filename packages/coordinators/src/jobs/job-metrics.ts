@@ -110,7 +110,8 @@ export class JobMetrics {
     const { image, sharePartitions } = this.#options;
     const queues = new Set<string>();
     for (const topic of image().topics()) {
-      if (!retentionGroupsOf(topic.configs.get(RETENTION_GROUPS_CONFIG)).includes(topic.name)) continue;
+      const groups = topic.configs.get(RETENTION_GROUPS_CONFIG);
+      if (groups === undefined || !retentionGroupsOf(groups).includes(topic.name)) continue;
       queues.add(topic.name);
       yield* this.#led(topic.name, topic);
     }

@@ -1,4 +1,4 @@
-// The number of waiting jobs in all partitions that this broker leads, at a cost that does not grow with the number of queues.
+// The number of waiting jobs in all partitions that this broker leads, with a fixed limit on requests and log reads.
 //
 // Contract: a call counts at most `MAX_COUNTED` partitions, new ones first and then in turn. The others contribute their previous count.
 
@@ -14,7 +14,7 @@ export interface WaitingJobsOptions {
   readonly queries: Pick<JobQueries, 'count'>;
 }
 
-const MAX_COUNTED = 64;
+const MAX_COUNTED = 32;
 const PARALLEL = 8;
 /** After this time, a call takes the rest of each log for waiting jobs. Later calls continue to read it. */
 const READ_MS = 200;
@@ -41,6 +41,7 @@ export class WaitingJobs {
         const { groupId, address } = partitions.get(key)!;
         const jobs = await queries.count(groupId, address, deadlineMs);
         counts.delete(key);
+        // The sum is unknown now, and each further count could wait for the same timeout.
         if (isFailure(jobs)) return;
         counts.set(key, jobs.waiting);
       }

@@ -1326,10 +1326,12 @@ export interface DescribeAclsResponseOutput {
 
 export interface DescribeActivityRequest {
   'limit'?: (number);
+  'includeSize'?: (boolean);
 }
 
 export interface DescribeActivityRequestOutput {
   'limit': (number);
+  'includeSize': (boolean);
 }
 
 export interface DescribeActivityResponse {

@@ -32,7 +32,7 @@ export function nodeAddress({ endpoints }: NodeInfo): string | undefined {
 export async function brokerStatuses(admin: Admin, timeoutMs: number): Promise<readonly BrokerStatus[]> {
   const [{ nodes }, { brokers }, { logDirs, unreachable }] = await Promise.all([
     admin.describeCluster({ allowStale: true }),
-    admin.describeActivity({ limit: 1, timeoutMs }),
+    admin.describeActivity({ limit: 1, includeSize: true, timeoutMs }),
     admin.describeLogDirs({ timeoutMs }),
   ]);
   return nodes

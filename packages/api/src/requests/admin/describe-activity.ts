@@ -10,14 +10,14 @@ export const describeActivity = defineRequest({
   allow: onCluster('describe'),
   handle(
     { activity, metadata, replicas, self }: NodeContext,
-    { limit }: DescribeActivityRequestOutput,
+    { limit, includeSize }: DescribeActivityRequestOutput,
   ): DescribeActivityResponse {
     if (activity === undefined || replicas === undefined) return {};
     const counts = metadata.image.replicaCounts(self);
     return {
       leaderCount: counts.leads,
       replicaCount: counts.replicas,
-      sizeBytes: replicas.sizeBytes,
+      sizeBytes: includeSize ? replicas.sizeBytes : -1,
       intervalMs: activity.intervalMs,
       latencyBoundsMs: [...activity.latencyBoundsMs],
       samples: activity.samples.slice(limit > 0 ? -limit : 0),
