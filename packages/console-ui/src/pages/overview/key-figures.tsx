@@ -29,7 +29,7 @@ export function KeyFigures({ cluster, activity }: { cluster: Cluster; activity: 
           value: latest('consumerLag'),
           note: (
             <>
-              in all <a href={href('groups')}>groups</a>
+              offsets in all <a href={href('groups')}>groups</a>
             </>
           ),
         },
