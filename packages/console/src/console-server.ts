@@ -54,6 +54,7 @@ export class ConsoleServer {
     this.#clients = new UserClients(options);
     const limits = {
       headersTimeout: 10_000,
+      connectionsCheckingInterval: 5_000,
       requestTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: 65_000,
       maxHeaderSize: 64 * 1024,
@@ -199,7 +200,9 @@ export class ConsoleServer {
     const timer = this.#options.clock.setTimer(REQUEST_TIMEOUT_MS, () => {
       abort();
       // Not every call to the cluster can be aborted.
-      this.#fail(response, TIMED_OUT);
+      if (response.req.complete) this.#fail(response, TIMED_OUT);
+      // After a response, Node would no longer tell the reader of the body that the connection has closed.
+      else response.destroy();
     });
     response.once('close', () => {
       timer.cancel();

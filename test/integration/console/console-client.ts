@@ -49,7 +49,7 @@ export class ConsoleClient {
   async beginPost(path: string, body: object): Promise<() => Promise<ConsoleResponse>> {
     const request = this.#request('POST', path, { expect: '100-continue' });
     const response = this.#responseTo(request);
-    await once(request, 'continue');
+    await Promise.race([once(request, 'continue'), response]);
     return () => {
       request.end(JSON.stringify(body));
       return response;

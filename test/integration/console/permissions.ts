@@ -80,6 +80,9 @@ export function testPermissions({ server, cli, newUser }: SecuredConsole): void 
       'clients',
       'records',
       'bindings',
+      'topics',
+      'groups',
+      'queues',
     ]);
   });
 
