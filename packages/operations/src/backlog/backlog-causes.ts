@@ -80,10 +80,11 @@ const openTransaction: Rule = ({ transactions, partitions }, nowMs) => {
   return { type: 'open-transaction', title: 'Open transaction', detail, transactionalId };
 };
 
-const pausedDeadLetters: Rule = ({ pausedDeadLetters: [first] = [] }) =>
+const pausedDeadLetters: Rule = ({ pausedDeadLetters: [first] = [], controls }) =>
   first && {
     type: 'paused-dead-letters',
     title: 'Dead letters paused',
+    topic: controls?.deadLetterTopic,
     detail: `Failed jobs stay in ${formatPartition(first)} until their dead letters can be written: ${first.message}`,
   };
 

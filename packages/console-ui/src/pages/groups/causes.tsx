@@ -56,7 +56,12 @@ function nextStep(group: Group, { type, record, topic, transactionalId }: Cause)
     case 'open-transaction':
       return link('Show the transaction', href('transactions', { filter: transactionalId }));
     case 'paused-dead-letters':
-      return view('Change the dead-letter topic', { tab: 'settings', filter: 'deadletter' });
+      return (
+        <>
+          {topic && link('Configure the topic', href('topic', { name: topic, tab: 'settings' }))}
+          {view('Use another topic', { tab: 'settings', filter: 'deadletter' })}
+        </>
+      );
     case 'retries':
       return view('Show retrying jobs', { state: 'retrying' });
     case 'rate-limit':
