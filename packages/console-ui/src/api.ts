@@ -77,11 +77,14 @@ export interface Query<Data> {
   readonly error?: ApiError | undefined;
 }
 
-/** Repeats a query while the tab is visible, and after each action. `refreshMs` can be Infinity. Without `input`, it waits. */
+/**
+ * Repeats a query while the tab is visible, and after each action. `refreshMs` can be Infinity, or a function that is the same in each
+ * render. Without `input`, it waits.
+ */
 export function useQuery<Path extends PathOf<'query'>>(
   path: Path,
   input: Input<Path> | undefined,
-  refreshMs = REFRESH_MS,
+  refreshMs: number | ((data: Output<Path> | undefined) => number) = REFRESH_MS,
 ): Query<Output<Path>> {
   const url = input && urlOf(path, input);
   const [state, setState] = useState<Query<Output<Path>> & { readonly url?: string }>({});
@@ -103,16 +106,17 @@ export function useQuery<Path extends PathOf<'query'>>(
       );
       if (signal.aborted) return;
       setState((before) => ({ url, data: before.url === url ? before.data : undefined, ...outcome }));
+      const pauseMs =
+        typeof refreshMs === 'number' ? refreshMs : refreshMs('data' in outcome ? outcome.data : undefined);
       // A busy cluster gets fewer queries.
-      if (refreshMs < Infinity)
-        timer = setTimeout(refresh, Math.max(refreshMs, performance.now() - startedMs));
+      if (pauseMs < Infinity) timer = setTimeout(refresh, Math.max(pauseMs, performance.now() - startedMs));
     };
     const refresh = (): void => {
       if (!document.hidden) void load();
     };
     void load();
     apiEvents.addEventListener('changed', refresh);
-    if (refreshMs < Infinity) document.addEventListener('visibilitychange', refresh);
+    if (refreshMs !== Infinity) document.addEventListener('visibilitychange', refresh);
     return () => {
       stop();
       apiEvents.removeEventListener('changed', refresh);

@@ -106,7 +106,15 @@ export async function setGroupPaused(admin: Admin, name: string, isPaused: boole
 }
 
 export async function shareControls(admin: Admin, name: string): Promise<ShareControls> {
-  const [described] = await admin.describeConfigs([{ type: 'group', name }]);
+  const keys = [
+    PAUSED_CONFIG,
+    RATE_LIMIT_MAX_CONFIG,
+    RATE_LIMIT_WINDOW_CONFIG,
+    DEAD_LETTER_TOPIC_CONFIG,
+    'share.order',
+    'share.isolation.level',
+  ];
+  const [described] = await admin.describeConfigs([{ type: 'group', name }], keys);
   if (described!.error !== undefined) throw described!.error;
   const values = new Map(described!.entries.map((entry) => [entry.name, entry.value]));
   const max = Number(values.get(RATE_LIMIT_MAX_CONFIG));

@@ -13,8 +13,10 @@ export type Address = NonNullable<Cause['record']>;
 export type BacklogRow = Output<'groups'>['rows'][number];
 type Summary = NonNullable<BacklogRow['backlog']>;
 
-/** Each row takes several requests. */
-export const LIST_REFRESH_MS = 15_000;
+/** A row costs a broker about 15 ms, which this keeps at 1 % of a core. */
+const refreshMsOf = (list: Output<'groups'> | undefined): number =>
+  Math.max(5_000, 1_500 * (list?.rows.length ?? 0));
+
 export const KIND_NAMES = { consumer: 'Consumer group', share: 'Share group', queue: 'Queue' };
 
 export const formatAddress = ({ topic, partition, offset }: Address): string =>
@@ -101,7 +103,7 @@ export function BacklogList({
   columns: readonly Column<BacklogRow>[];
   empty: ComponentChildren;
 }) {
-  const list = useQuery(path, paging(), LIST_REFRESH_MS);
+  const list = useQuery(path, paging(), refreshMsOf);
   return (
     <Loaded query={list}>
       {(data) => (
