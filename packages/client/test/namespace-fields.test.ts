@@ -7,7 +7,7 @@ import { fieldRenamer } from '../src/namespace/name-fields.ts';
 const OTHER_FIELDS = new Set(
   `
   ConfigChange.name ConfigEntry.name ConfigSynonym.name ErrorDetail.name FeatureLevel.name GroupProtocol.name
-  ListRecurringRecordsRequest.name NamespaceDefault.name NamespaceDefault.value NewRecurringRecord.name NodeEndpoint.name
+  ListRecurringRecordsRequest.name ListSchedulesRequest.filter NamespaceDefault.name NamespaceDefault.value NewRecurringRecord.name NodeEndpoint.name
   QuotaValue.name RecurringRecord.name RecurringRecordId.name aclsReason addUsers anonymousListeners clientHost clientId clusterId
   command cron damage detail directoryId documentation exchangeId expectedAbsent expression goneReaderIds groupInstanceId host hostId id ip
   key keys lastError leader leaderDirectoryId listenerName lockedUsers mechanism member memberId memberIds message metadata namespace operation

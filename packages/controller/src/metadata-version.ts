@@ -42,6 +42,8 @@ export const formatLevels = {
   expectedAbsentConfigs: 2,
   /** The owners of scheduled and recurring records, in control records and in `__schedules`. */
   scheduleOwners: 2,
+  /** The last delivery of recurring records: its time in `__schedules`, and the request for it. */
+  lastRuns: 2,
   /** Settings that pause a share group, limit its rate, allow one attempt or hold retention, and the requests and records that enforce them. */
   shareControls: 2,
   /** The settings `share.backlog.*`, the requests between brokers that enforce them, and the dead-letter reason `overflow`. */

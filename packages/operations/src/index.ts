@@ -198,6 +198,7 @@ export {
 export { readRecordTrace, type RecordTrace } from './records/record-trace.ts';
 export { type HeaderView, type RecordView } from './records/record-view.ts';
 export { type RecordTransaction } from './records/transaction-outcome.ts';
+export { requireRecurring, rescheduleRecurring, runRecurring } from './schedules/recurring-records.ts';
 export { describeSettings, planSettingChange } from './settings/settings.ts';
 export { planRecordDeletion, type PlannedRecordDeletion } from './topics/record-deletion.ts';
 export { prepareTopicCopy, copyRecords, type RecordCopyOptions } from './topics/topic-copy.ts';

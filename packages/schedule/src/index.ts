@@ -25,3 +25,4 @@ export {
   type Forwarding,
   type RequestedRecord,
 } from './staged-records.ts';
+export { firstDue, type WaitingView } from './first-due.ts';

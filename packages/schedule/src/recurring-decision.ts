@@ -55,7 +55,12 @@ export function putRecurring(
     payload,
     owner,
   } as const;
-  return { records: [record], response: { ok: true, dueMs } };
+  // The last run is written again. After compaction, its earlier record would come before any record with this name, and be ignored.
+  const lastRun = { type: 'occurrence', destination, name, dueMs, lastMs: known?.lastMs } as const;
+  return {
+    records: lastRun.lastMs === undefined ? [record] : [record, lastRun],
+    response: { ok: true, dueMs },
+  };
 }
 
 /** Returns POLICY_VIOLATION if the request would give its owner more than `limit` recurring records in this shard. */
@@ -95,13 +100,22 @@ export function endOccurrence(
   state: DestinationState,
   name: string,
   timestampMs: TimestampMs,
+  storesLastRun: boolean,
 ): readonly ScheduleRecord[] {
   const { destination, recurring } = state;
   const { expression, timeZone, dueMs } = recurring.get(name)!;
   const next = CronSchedule.parse(expression, timeZone, Math.max(timestampMs, dueMs));
   // The expression was valid before, so it has no further times.
   if (!next.ok) return recurringTombstones(state, name);
-  return [{ type: 'occurrence', destination, name, dueMs: next.dueMs }];
+  return [
+    {
+      type: 'occurrence',
+      destination,
+      name,
+      dueMs: next.dueMs,
+      lastMs: storesLastRun ? timestampMs : undefined,
+    },
+  ];
 }
 
 export const recurringTombstones = (

@@ -12,6 +12,8 @@ export interface RecurringRecord {
   readonly timeZone: string;
   /** The next time. */
   readonly dueMs: TimestampMs;
+  /** When its last delivery ended. Undefined if none is stored. */
+  readonly lastMs?: TimestampMs | undefined;
   /** Offset in `__schedules`. */
   readonly storedAt: number;
   /** Size of key, value and headers. */

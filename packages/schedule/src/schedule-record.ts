@@ -79,8 +79,12 @@ export type ScheduleRecord =
   | ({ readonly type: 'recurring' } & OfRecurring & RecurringContents)
   /** A tombstone. */
   | ({ readonly type: 'recurringRemoved' } & OfRecurring)
-  /** The next time of a recurring record. Undefined for a tombstone. */
-  | ({ readonly type: 'occurrence'; readonly dueMs: TimestampMs | undefined } & OfRecurring);
+  /** The next time of a recurring record. Undefined for a tombstone. `lastMs`: when its last delivery ended; format `lastRuns`. */
+  | ({
+      readonly type: 'occurrence';
+      readonly dueMs: TimestampMs | undefined;
+      readonly lastMs?: TimestampMs | undefined;
+    } & OfRecurring);
 
 const MAX_INT32 = 2 ** 31 - 1;
 const keyTypes = { producer: 0, progress: 1, record: 2, recurring: 3, occurrence: 4 } as const;
@@ -117,6 +121,7 @@ const recurringCodec = struct<RecurringContents>({
   owner: trailingOptional(ownerCodec),
 });
 const timestampCodec = integer<TimestampMs>(Number.MAX_SAFE_INTEGER);
+const occurrenceCodec = struct({ dueMs: timestampCodec, lastMs: trailingOptional(timestampCodec) });
 const waitingCodec = struct<WaitingContents>({
   source: sourceCodec,
   dueMs: integer<TimestampMs>(Number.MAX_SAFE_INTEGER),
@@ -157,7 +162,8 @@ function encodeWithoutOrigin(record: ScheduleRecord): EncodedRecord {
       return { key: encode(keyTypes.recurring, recurringKey, record), value: null };
     case 'occurrence': {
       const key = encode(keyTypes.occurrence, recurringKey, record);
-      return { key, value: record.dueMs === undefined ? null : encode(0, timestampCodec, record.dueMs) };
+      const { dueMs, lastMs } = record;
+      return { key, value: dueMs === undefined ? null : encode(0, occurrenceCodec, { dueMs, lastMs }) };
     }
   }
 }
@@ -202,7 +208,11 @@ function decode(type: number, keys: FieldReader, values?: FieldReader): Schedule
     }
     case keyTypes.occurrence: {
       const key = recurringKey.read(keys);
-      return { type: 'occurrence', ...key, dueMs: values && timestampCodec.read(values) };
+      return {
+        type: 'occurrence',
+        ...key,
+        ...(values ? occurrenceCodec.read(values) : { dueMs: undefined }),
+      };
     }
     case keyTypes.producer:
       if (values === undefined) throw new MalformedRecord('has no value');

@@ -16,6 +16,7 @@ import {
   type ShardTime,
 } from '@tidemark/core';
 import { deliveringCount, sequenceAfter, type DestinationState, type Destination } from './destination.ts';
+import type { WaitingView } from './first-due.ts';
 import type { RecurringRecord } from './recurring-records.ts';
 import {
   beginDelivery,
@@ -42,6 +43,12 @@ export interface ScheduledDelivery extends DeliveryId {
   readonly destination: Destination;
   readonly producerId: ProducerId;
   readonly records: readonly WaitingRecord[];
+}
+
+export interface DestinationContents {
+  readonly destination: TopicIdPartition;
+  readonly waiting: WaitingView;
+  readonly recurring: readonly RecurringRecord[];
 }
 
 export interface ScheduleEvents {
@@ -179,6 +186,13 @@ export class ScheduleShard implements Shard<ScheduleShardTypes> {
   /** The partitions that have waiting records, or had some. */
   get destinations(): readonly Destination[] {
     return Array.from(this.#state.destinations, ({ destination }) => destination);
+  }
+
+  /** The partitions that have waiting or recurring records. Valid until the next change. */
+  get contents(): readonly DestinationContents[] {
+    return this.#withoutOrigin
+      .filter(({ waiting, recurring }) => waiting.size + recurring.size > 0)
+      .map(({ destination, waiting, recurring }) => ({ destination, waiting, recurring: recurring.list() }));
   }
 
   /** The waiting record with this offset. May be a few milliseconds ahead of the committed state, like `list`. */

@@ -120,8 +120,8 @@ function apply(state: DestinationState, record: OfDestination, storedAt: number)
     }
     case 'occurrence': {
       const known = state.recurring.get(record.name);
-      const { dueMs = known?.dueMs ?? 0 } = record;
-      return setRecurring(state, record.name, known && { ...known, dueMs });
+      const { dueMs = known?.dueMs ?? 0, lastMs } = record;
+      return setRecurring(state, record.name, known && { ...known, dueMs, lastMs });
     }
     case 'recurringRemoved':
       return setRecurring(state, record.name, undefined);

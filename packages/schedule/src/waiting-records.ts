@@ -113,6 +113,11 @@ export class WaitingRecords {
     return due;
   }
 
+  /** In the order of their delivery. Do not change the records while iterating. */
+  *inDueOrder(): Generator<WaitingRecord, undefined> {
+    for (const slot of this.#heap.inOrder()) if (this.#sizes[slot] !== 0) yield this.#at(slot);
+  }
+
   /** In the order of their offsets. Do not change the records while iterating. */
   *list(fromOffset = 0): IterableIterator<WaitingRecord> {
     if (this.#unsorted.size > 0) this.#rebuild();

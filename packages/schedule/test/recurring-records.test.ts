@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { orders, record, Schedules } from './schedules.ts';
+import { orders, record, Schedules, START_MS } from './schedules.ts';
 
 // The tests begin at 22:13:20 UTC.
 
@@ -40,6 +40,28 @@ describe('recurring records', () => {
     after.deliver();
     after.pass(10_000);
     expect(deliveredAt(after)).to.deep.equal(['report 10', 'report 20']);
+  });
+
+  it('keep their last run through a change, compaction and failover, until they are cancelled', () => {
+    const before = new Schedules();
+    before.repeat('report', '0/10 * * * * ?');
+    before.pass(25_000);
+    before.repeat('report', '@daily');
+    before.compact();
+    const after = before.failedOver();
+    expect(after.shard.listRecurring(orders)).to.deep.equal(before.shard.listRecurring(orders));
+    expect(after.shard.listRecurring(orders)[0]!.lastMs).to.equal(START_MS + 20_000);
+    after.send({ type: 'cancelRecurring', destination: orders, name: 'report' });
+    after.repeat('report', '@daily');
+    expect(after.shard.listRecurring(orders)[0]!.lastMs).to.equal(undefined);
+  });
+
+  it('store no last run before the cluster allows the format', () => {
+    const schedules = new Schedules();
+    schedules.formats = { storesLastRun: false };
+    schedules.repeat('report', '0/10 * * * * ?');
+    schedules.pass(25_000);
+    expect(schedules.failedOver().shard.listRecurring(orders)[0]!.lastMs).to.equal(undefined);
   });
 
   it('can be replaced and cancelled', () => {

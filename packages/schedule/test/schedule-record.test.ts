@@ -60,7 +60,7 @@ const records: readonly ScheduleRecord[] = [
     owner: { principal: 'User:ann', host: '10.0.0.1', clientId: 'reports', hadPassword: true },
   },
   { type: 'recurringRemoved', destination, name: 'report' },
-  { type: 'occurrence', destination, name: 'report', dueMs: 1_700_000_000_000 },
+  { type: 'occurrence', destination, name: 'report', dueMs: 1_700_000_000_000, lastMs: 1_600_000_000_000 },
   { type: 'occurrence', destination, name: 'report', dueMs: undefined },
 ];
 

@@ -35,7 +35,7 @@ export const grpcCoverage: Coverage = {
     ShareGroupHeartbeat: 'topicId',
   },
   filtered: names(`
-    DescribeReplicas ListConfiguredGroups ListGroups ListTopicGroups ListTopicNames ListTransactions PollPreparedTransactions`),
+    DescribeReplicas ListConfiguredGroups ListGroups ListTopicGroups ListTopicNames ListSchedules ListTransactions PollPreparedTransactions`),
   public: names(`
     Check DescribeCluster FinishAuthentication ServerReflectionInfo StartAuthentication Watch`),
 };

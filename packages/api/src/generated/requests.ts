@@ -72,6 +72,7 @@ export { cancelRecurringRecords } from '../requests/schedule/cancel-recurring-re
 export { cancelScheduledRecords } from '../requests/schedule/cancel-scheduled-records.ts';
 export { listRecurringRecords } from '../requests/schedule/list-recurring-records.ts';
 export { listScheduledRecords } from '../requests/schedule/list-scheduled-records.ts';
+export { listSchedules } from '../requests/schedule/list-schedules.ts';
 export { putRecurringRecords } from '../requests/schedule/put-recurring-records.ts';
 export { rescheduleRecords } from '../requests/schedule/reschedule-records.ts';
 export { alterClientQuotas } from '../requests/security/alter-client-quotas.ts';

@@ -29,9 +29,14 @@ export function declareScheduleCommands(host: ProgramHost, program: Command): vo
   setLazyAction(
     host,
     withClusterOptions(schedules.command('list').alias('ls'))
-      .description('List the waiting and recurring records of a topic')
-      .addArgument(new Argument('<topic>', 'TOPIC or TOPIC:PARTITION'))
-      .option('-n, --num <count>', 'at most this many per partition', countArgument('--num', 1), 100)
+      .description('List the waiting and recurring records')
+      .addArgument(new Argument('[topic]', 'TOPIC or TOPIC:PARTITION (default: all topics)'))
+      .option(
+        '-n, --num <count>',
+        'at most this many waiting records; with a topic, per partition',
+        countArgument('--num', 1),
+        100,
+      )
       .addHelpText(
         'after',
         `
@@ -54,6 +59,7 @@ Producers schedule records with a header, or with the command line:
     withClusterOptions(schedules.command('cancel'))
       .description('Prevent the delivery of records')
       .addArgument(record('<record...>'))
+      .option('--recurring', 'read a number as the name of a recurring record, not as an offset')
       .addOption(topicId()),
     async () => (await load()).cancelScheduled,
   );
@@ -67,6 +73,10 @@ Producers schedule records with a header, or with the command line:
       .option('--delay <duration>', 'from now, such as 90s or 2h', durationArgument('--delay')),
     async () => (await load()).moveScheduled,
   );
+  declareRecurringCommands(host, schedules);
+}
+
+function declareRecurringCommands(host: ProgramHost, schedules: Command): void {
   setLazyAction(
     host,
     withClusterOptions(schedules.command('repeat'))
@@ -87,5 +97,21 @@ Sunday is 0 or 7. Six or seven fields are read as in Quartz: the second comes fi
 After an outage, the record is delivered once for all missed times.`,
       ),
     async () => (await load()).createRecurringRecord,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(schedules.command('change'))
+      .description('Change the times of a recurring record, and keep its content')
+      .argument('<record>', 'TOPIC:PARTITION:NAME')
+      .requiredOption('--cron <expression>', 'as for `schedule repeat`')
+      .option('--time-zone <zone>', 'such as Europe/Berlin (default: unchanged)'),
+    async () => (await load()).changeRecurringRecord,
+  );
+  setLazyAction(
+    host,
+    withClusterOptions(schedules.command('run'))
+      .description('Write a recurring record now, in addition to its regular times')
+      .argument('<record>', 'TOPIC:PARTITION:NAME'),
+    async () => (await load()).runRecurringRecord,
   );
 }

@@ -48,6 +48,7 @@ import type {
 } from './admin-types.ts';
 import { AnyBroker } from './any-broker.ts';
 import { BindingCalls } from './bindings.ts';
+import { callAllBrokers } from './call-all-brokers.ts';
 import { ConnectionCalls } from './client-connections.ts';
 import { alterConfigsOf, describeConfigsOf, listConfiguredGroupsOf } from './configs.ts';
 import { DeadLetterCalls } from './dead-letters.ts';
@@ -165,9 +166,14 @@ export class Admin {
     this.#transactions = new TransactionCalls(this.#wiring, this.#settings);
     this.security = new SecurityCalls(this.#any);
     this.namespaces = new NamespaceCalls(this.#any, options.namespace);
-    this.schedules = new ScheduleCalls(this.#calls, this.#settings);
     const { apiTimeoutMs } = this.#settings;
     const brokers = async () => (await this.describeCluster({ allowStale: true })).brokers;
+    this.schedules = new ScheduleCalls(
+      this.#calls,
+      this.#settings,
+      async (send) => callAllBrokers(this.#wiring.connections, await brokers(), send),
+      options.namespace,
+    );
     this.connections = new ConnectionCalls(
       this.#wiring.connections,
       brokers,

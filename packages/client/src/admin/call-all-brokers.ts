@@ -6,6 +6,11 @@ import type { Connections } from '../connection/connections.ts';
 import type { BrokerInfo } from '../metadata/cluster-info.ts';
 import type { UnreachableBroker } from './admin-types.ts';
 
+/** `callAllBrokers` with the current brokers. */
+export type AllBrokersCall = (
+  send: Parameters<typeof callAllBrokers>[2],
+) => Promise<readonly UnreachableBroker[]>;
+
 const CONCURRENCY = 8;
 
 /** Returns the brokers that failed to respond. `send` must set a deadline. A TidemarkError from `send` counts as no response. */

@@ -1,13 +1,22 @@
-// Implements `Admin.schedules`: records that are delivered later. The leader of each partition responds.
+// Implements `Admin.schedules`: records that are delivered later. The leader of each partition responds, except to `listAll`.
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
-import { scheduleService } from '@tidemark/grpc';
-import type { ScheduleChangeOutput, ScheduleContent, ScheduleContentOutput } from '@tidemark/messages';
+import { scheduleService, throwFromDetail } from '@tidemark/grpc';
+import type {
+  ListSchedulesResponseOutput,
+  RecurringRecordOutput,
+  WaitingRecordOutput,
+  ScheduleChangeOutput,
+  ScheduleContent,
+  ScheduleContentOutput,
+} from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import { recordHeaders, type HeadersInput } from '../producer/producer-record.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
+import type { UnreachableBroker } from './admin-types.ts';
+import type { AllBrokersCall } from './call-all-brokers.ts';
 
 /** A record that waits for its delivery. */
 export interface ScheduledRecord extends TopicPartition {
@@ -73,6 +82,8 @@ export interface RecurringRecord extends TopicPartition {
   readonly timeZone: string;
   /** In milliseconds since the Unix epoch. */
   readonly nextAtMs: number;
+  /** When it was last delivered, in milliseconds since the Unix epoch. Undefined before its first delivery at `metadata.version` 2. */
+  readonly lastAtMs: number | undefined;
   /** The principal that has put the record. Undefined if it was stored below `metadata.version` 2. */
   readonly owner: string | undefined;
   /** Why the record is not delivered, as `ERROR_NAME: message`. Undefined unless it is paused. It continues when the reason is gone. */
@@ -81,6 +92,32 @@ export interface RecurringRecord extends TopicPartition {
   readonly content?: ScheduledContent;
 }
 
+export interface ListAllSchedulesOptions {
+  /** Only records whose topic or name contains this text, in any case. */
+  readonly filter?: string;
+  /** Up to 1000, which is the default. */
+  readonly maxRecurring?: number;
+  /** Up to 1000, which is the default. */
+  readonly maxWaiting?: number;
+  /** For each broker. Default: `request.timeout.ms`. */
+  readonly timeoutMs?: number;
+}
+
+export interface ScheduleList {
+  /** Paused records first, then by topic, partition and name. */
+  readonly recurring: readonly RecurringRecord[];
+  /** The next delivery comes first. */
+  readonly waiting: readonly ScheduledRecord[];
+  /** Includes the matching records beyond `maxRecurring`. */
+  readonly recurringCount: number;
+  /** Includes the matching records beyond `maxWaiting`. */
+  readonly waitingCount: number;
+  /** Brokers that failed to respond or reported an error. Their records may be missing. */
+  readonly incomplete: readonly UnreachableBroker[];
+}
+
+/** By each broker. A longer merged list could have gaps. */
+const MAX_LISTED = 1_000;
 /** Each can have 1,000 recurring records. */
 const PARTITIONS_PER_CALL = 32;
 const ID_FIELDS = ['topic', 'partition', 'offset'] as const;
@@ -96,10 +133,53 @@ const ID_FIELDS = ['topic', 'partition', 'offset'] as const;
 export class ScheduleCalls {
   readonly #calls: LeaderCalls;
   readonly #settings: AdminSettings;
+  readonly #callAll: AllBrokersCall;
+  readonly #namespace: string;
 
-  constructor(calls: LeaderCalls, settings: AdminSettings) {
+  constructor(calls: LeaderCalls, settings: AdminSettings, callAll: AllBrokersCall, namespace = '') {
     this.#calls = calls;
     this.#settings = settings;
+    this.#callAll = callAll;
+    this.#namespace = namespace;
+  }
+
+  /** Lists the records of all topics that the client may read, with one request to each broker. A record that was just produced can be missing. */
+  async listAll({
+    filter = '',
+    maxRecurring = MAX_LISTED,
+    maxWaiting = MAX_LISTED,
+    timeoutMs = this.#settings.requestTimeoutMs,
+  }: ListAllSchedulesOptions = {}): Promise<ScheduleList> {
+    const request = {
+      filter,
+      namespace: this.#namespace,
+      maxRecurring: Math.min(maxRecurring, MAX_LISTED),
+      maxWaiting: Math.min(maxWaiting, MAX_LISTED),
+    };
+    const responses: ListSchedulesResponseOutput[] = [];
+    const incomplete = await this.#callAll(async (channel) => {
+      const response = await channel.unary(scheduleService.ListSchedules, request, { timeoutMs });
+      responses.push(response);
+      throwFromDetail(response.error);
+    });
+    // One broker has all records of a partition, and a stable sort keeps their order.
+    return {
+      recurring: responses
+        .flatMap(({ recurring }) => recurring.map((each) => recurringOf(each, each.record!)))
+        .sort(
+          (one, other) =>
+            Number(one.pauseReason === undefined) - Number(other.pauseReason === undefined) ||
+            byPartition(one, other),
+        )
+        .slice(0, request.maxRecurring),
+      waiting: responses
+        .flatMap(({ waiting }) => waiting.map((each) => waitingOf(each, each.record!)))
+        .sort((one, other) => one.deliverAtMs - other.deliverAtMs || byPartition(one, other))
+        .slice(0, request.maxWaiting),
+      recurringCount: responses.reduce((sum, { recurringCount }) => sum + recurringCount, 0),
+      waitingCount: responses.reduce((sum, { waitingCount }) => sum + waitingCount, 0),
+      incomplete,
+    };
   }
 
   /** Lists the waiting records of a partition in the order of their offsets. There are none if `topicId` is that of a deleted topic. */
@@ -119,16 +199,7 @@ export class ScheduleCalls {
         ),
       this.#settings.apiTimeoutMs,
     );
-    return response!.records.map(({ offset, deliverAtMs, sizeBytes, owner, content }) => ({
-      topic,
-      partition,
-      offset,
-      deliverAtMs,
-      sizeBytes,
-      topicId: response!.topicId,
-      owner: owner || undefined,
-      ...(content === null ? {} : { content: contentOf(content) }),
-    }));
+    return response!.records.map((record) => waitingOf(response!, record));
   }
 
   /**
@@ -213,16 +284,7 @@ export class ScheduleCalls {
         channel.unary(scheduleService.ListRecurringRecords, { partitions: [...led], name }, { timeoutMs }),
       this.#settings.apiTimeoutMs,
     );
-    return results.flatMap(({ topic, partition, records }) =>
-      records.map(({ owner, pauseReason, content, ...schedule }) => ({
-        topic,
-        partition,
-        ...schedule,
-        owner: owner || undefined,
-        pauseReason: pauseReason || undefined,
-        ...(content === null ? {} : { content: contentOf(content) }),
-      })),
-    );
+    return results.flatMap((result) => result.records.map((record) => recurringOf(result, record)));
   }
 
   async #change<Outcome extends string>(
@@ -240,6 +302,36 @@ function withFields<T extends object>(given: T, fields: readonly (keyof T & stri
   const text = `the argument is ${inspect(given)}; pass an object with { ${fields.join(', ')} }, such as the receipt of send()`;
   throw new TidemarkError('INVALID_REQUEST', text);
 }
+
+const byPartition = (one: TopicPartition, other: TopicPartition): number =>
+  one.topic === other.topic ? one.partition - other.partition : one.topic < other.topic ? -1 : 1;
+
+const waitingOf = (
+  { topic, partition, topicId }: TopicPartition & { readonly topicId: string },
+  { offset, deliverAtMs, sizeBytes, owner, content }: WaitingRecordOutput,
+): ScheduledRecord => ({
+  topic,
+  partition,
+  offset,
+  deliverAtMs,
+  sizeBytes,
+  topicId,
+  owner: owner || undefined,
+  ...(content === null ? {} : { content: contentOf(content) }),
+});
+
+const recurringOf = (
+  { topic, partition }: TopicPartition,
+  { lastAtMs, owner, pauseReason, content, ...schedule }: RecurringRecordOutput,
+): RecurringRecord => ({
+  topic,
+  partition,
+  ...schedule,
+  lastAtMs: lastAtMs || undefined,
+  owner: owner || undefined,
+  pauseReason: pauseReason || undefined,
+  ...(content === null ? {} : { content: contentOf(content) }),
+});
 
 const contentOf = ({ key, value, headers }: ScheduleContentOutput): ScheduledContent => ({
   key: key ?? null,

@@ -33,6 +33,8 @@ import type { RecurringAdmission } from './recurring-admission.ts';
 
 export interface CoordinatedSchedulesOptions {
   readonly settings: ScheduleSettings;
+  /** Whether the format `lastRuns` is allowed. */
+  readonly storesLastRun: () => boolean;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
   readonly producer: Pick<
     InternalProducer,
@@ -178,7 +180,10 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
     });
     // `forget` removes the records of a deleted topic.
     if (outcome === undefined || outcome === 'gone') return;
-    await this.#submitWithRetry({ type: outcome, ...id });
+    const storesLastRun = this.#parts.storesLastRun();
+    await this.#submitWithRetry(
+      outcome === 'delivered' ? { type: outcome, ...id, storesLastRun } : { type: outcome, ...id },
+    );
   }
 
   /** Repeats the request until the shard has carried it out, or another coordinator takes over. */

@@ -30,12 +30,13 @@ import { Coordinator, type CoordinatorStatus } from '../coordinator/coordinator.
 import { DeletedTopicCleaner } from '../coordinator/deleted-topic-cleaner.ts';
 import { CoordinatedSchedules, type CoordinatedSchedulesOptions } from './coordinated-schedules.ts';
 import { RecurringAdmission, type RecurringAdmissionOptions } from './recurring-admission.ts';
+import { listSchedules, type ScheduleListing, type ScheduleSelection } from './schedule-listing.ts';
 import type { ScheduleCallResponse, ScheduleCallRequest, ScheduleCall } from './schedule-messages.ts';
 
 export interface ScheduleCoordinatorOptions
   extends
     CoordinatorOptions,
-    Omit<CoordinatedSchedulesOptions, 'admission' | 'budget'>,
+    Omit<CoordinatedSchedulesOptions, 'admission' | 'budget' | 'storesLastRun'>,
     Pick<RecurringAdmissionOptions, 'onPaused'> {
   readonly self: BrokerId;
   /** The metadata image that the local partitions have applied. */
@@ -66,12 +67,13 @@ export class ScheduleCoordinator {
   constructor(options: ScheduleCoordinatorOptions) {
     this.#options = options;
     const admission = new RecurringAdmission(options);
+    const storesLastRun = (): boolean => options.image().allows('lastRuns');
     this.#coordinator = new Coordinator({
       ...options,
       topic: SCHEDULES_TOPIC,
       keyName: 'the schedules of',
       open: (partition) =>
-        new CoordinatedSchedules(partition, { ...options, admission, budget: this.#budget }),
+        new CoordinatedSchedules(partition, { ...options, admission, storesLastRun, budget: this.#budget }),
     });
   }
 
@@ -103,6 +105,21 @@ export class ScheduleCoordinator {
   find(destination: TopicIdPartition, offset: Offset): WaitingRecord | undefined {
     const found = this.#coordinator.find(scheduleKey(destination));
     return isFailure(found) ? undefined : found.shard?.find(destination, offset);
+  }
+
+  /** The records that this broker coordinates. `missing` says why records may be absent from the lists of all brokers. */
+  list(selection: ScheduleSelection): ScheduleListing & { readonly missing: Failure | undefined } {
+    const image = this.#options.image();
+    const unserved = (image.topicByName(SCHEDULES_TOPIC)?.partitions ?? []).findIndex(
+      ({ leader }, index) =>
+        leader === -1 ||
+        (leader === this.#options.self && this.#coordinator.served(index)?.shard === undefined),
+    );
+    const message = `${SCHEDULES_TOPIC}-${unserved} has no leader or is not loaded yet: try again, or check the health of the cluster`;
+    return {
+      ...listSchedules(this.#coordinator.partitions, image, selection),
+      missing: unserved < 0 ? undefined : failure('COORDINATOR_NOT_AVAILABLE', message),
+    };
   }
 
   /** Number of records that wait in the partitions of this broker. */
@@ -230,6 +247,10 @@ const responses: {
     const payload = name === undefined ? undefined : records[0] && (await served.payloadOf(records[0]));
     return isFailure(payload) ? payload : { records, owners, pauseReasons, payload };
   },
+  lastRuns: ({ shard }, { destination }) =>
+    Promise.resolve({
+      records: shard!.listRecurring(destination).map(({ name, lastMs }) => ({ name, lastMs })),
+    }),
   repeat: async (served, request) => {
     const { destination, name, payload } = request;
     const known = served.shard?.listRecurring(destination).find((each) => each.name === name);

@@ -122,6 +122,11 @@ const codecs = {
       payload: trailingOptional(byteString),
     }),
   },
+  /** When the recurring records were last delivered. Only with the format `lastRuns`. */
+  lastRuns: {
+    request: struct({ destination }),
+    response: struct({ records: listOf(struct({ name: text, lastMs: optional(timestamp) })) }),
+  },
   repeat: {
     request: struct({
       destination,
@@ -176,6 +181,7 @@ const calls: readonly ScheduleCall[] = [
   'listJobs',
   'areWaiting',
   'forward',
+  'lastRuns',
 ];
 
 /** A request with its type. */

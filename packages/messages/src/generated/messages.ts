@@ -3014,6 +3014,36 @@ export interface ListScheduledRecordsResponseOutput {
   'results': (ScheduledPartitionOutput)[];
 }
 
+export interface ListSchedulesRequest {
+  'filter'?: (string);
+  'namespace'?: (string);
+  'maxRecurring'?: (number);
+  'maxWaiting'?: (number);
+}
+
+export interface ListSchedulesRequestOutput {
+  'filter': (string);
+  'namespace': (string);
+  'maxRecurring': (number);
+  'maxWaiting': (number);
+}
+
+export interface ListSchedulesResponse {
+  'error'?: (ErrorDetail | null);
+  'recurring'?: (ListedRecurringRecord)[];
+  'waiting'?: (ListedWaitingRecord)[];
+  'recurringCount'?: (number);
+  'waitingCount'?: (number);
+}
+
+export interface ListSchedulesResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'recurring': (ListedRecurringRecordOutput)[];
+  'waiting': (ListedWaitingRecordOutput)[];
+  'recurringCount': (number);
+  'waitingCount': (number);
+}
+
 export interface ListTopicGroupsRequest {
   'topics'?: (string)[];
 }
@@ -3102,6 +3132,18 @@ export interface ListedJobOutput {
   '_remainingMs'?: "remainingMs";
 }
 
+export interface ListedRecurringRecord {
+  'topic'?: (string);
+  'partition'?: (number);
+  'record'?: (RecurringRecord | null);
+}
+
+export interface ListedRecurringRecordOutput {
+  'topic': (string);
+  'partition': (number);
+  'record': (RecurringRecordOutput | null);
+}
+
 export interface ListedTransaction {
   'transactionalId'?: (string);
   'producerId'?: (number);
@@ -3120,6 +3162,20 @@ export interface ListedTransactionOutput {
   'startTimestampMs'?: (number);
   '_preparedTimestampMs'?: "preparedTimestampMs";
   '_startTimestampMs'?: "startTimestampMs";
+}
+
+export interface ListedWaitingRecord {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'record'?: (WaitingRecord | null);
+}
+
+export interface ListedWaitingRecordOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'record': (WaitingRecordOutput | null);
 }
 
 export interface LogDirDescription {
@@ -3981,6 +4037,7 @@ export interface RecurringRecord {
   'owner'?: (string);
   'pauseReason'?: (string);
   'content'?: (ScheduleContent | null);
+  'lastAtMs'?: (number);
 }
 
 export interface RecurringRecordOutput {
@@ -3991,6 +4048,7 @@ export interface RecurringRecordOutput {
   'owner': (string);
   'pauseReason': (string);
   'content': (ScheduleContentOutput | null);
+  'lastAtMs': (number);
 }
 
 export interface RecurringRecordId {

@@ -1,7 +1,7 @@
 // Implements `tidemark schedule ...`.
-import type { Admin, RecurringRecord, ScheduledRecord, TopicPartition } from '@tidemark/client';
-import { formatPartition, selectPartitions } from '@tidemark/operations';
-import { withAdmin } from '../../cluster-access.ts';
+import type { Admin, RecurringRecord, ScheduledRecord, ScheduleList, TopicPartition } from '@tidemark/client';
+import { formatPartition, rescheduleRecurring, runRecurring, selectPartitions } from '@tidemark/operations';
+import { withAdmin, withOperations } from '../../cluster-access.ts';
 import {
   parseKeyValue,
   terminalSize,
@@ -21,11 +21,18 @@ interface Row {
   readonly record: string;
   readonly topicId?: string;
   readonly nextAtMs: number;
+  readonly lastAtMs?: number | undefined;
   readonly cron?: string;
   readonly timeZone?: string;
   readonly sizeBytes?: number;
   readonly owner: string | undefined;
   readonly pauseReason?: string | undefined;
+}
+
+interface Listing extends Partial<Pick<ScheduleList, 'incomplete'>> {
+  readonly rows: Row[];
+  /** Says which records were left out. */
+  readonly note: string | undefined;
 }
 
 /** Selects a waiting record by its offset, or a recurring one by its name. */
@@ -58,26 +65,25 @@ const columns: readonly Column<Row>[] = [
     align: 'right',
   },
   { header: 'owner', cell: ({ owner }) => owner ?? '-', optional: true },
+  {
+    header: 'last',
+    cell: ({ lastAtMs }) => (lastAtMs === undefined ? '-' : isoTime(lastAtMs)),
+    optional: true,
+  },
 ];
 
 export async function listSchedules(
   context: CommandContext,
   [topic]: readonly string[],
   { num }: { readonly num: number },
-): Promise<undefined> {
-  const rows: Row[] = [];
-  const isCut = await withAdmin(context.cluster, async (admin) => {
-    let mostWaiting = 0;
-    for (const partition of await selectPartitions(admin, [parseTopicSelector(topic!)], [])) {
-      const [waiting, recurring] = await Promise.all([
-        admin.schedules.list(partition, { maxCount: num }),
-        admin.schedules.listRecurring(partition),
-      ]);
-      mostWaiting = Math.max(mostWaiting, waiting.length);
-      rows.push(...recurring.map(recurringRow), ...waiting.map(waitingRow));
-    }
-    return mostWaiting === num;
-  });
+): Promise<number | undefined> {
+  const {
+    rows,
+    note,
+    incomplete = [],
+  } = await withAdmin(context.cluster, (admin) =>
+    topic === undefined ? listAll(admin, num) : listTopic(admin, topic, num),
+  );
   rows.sort((one, other) => one.nextAtMs - other.nextAtMs);
   const { width: terminalWidth } = terminalSize(context.io);
   await writeWithBackpressure(
@@ -89,8 +95,33 @@ export async function listSchedules(
     const line = `${record} is paused: ${pauseReason}`.replace(CONTROL_CHARACTERS, ' ');
     context.io.stderr.write(`${line}\n`);
   }
-  if (isCut) context.io.stderr.write(`the first ${num} of each partition; more with -n\n`);
-  return undefined;
+  if (note !== undefined) context.io.stderr.write(`${note}\n`);
+  for (const { brokerId, error } of incomplete)
+    context.io.stderr.write(`schedules of broker ${brokerId} may be missing: ${error.message}\n`);
+  return incomplete.length === 0 ? undefined : exitCodes.unhealthy;
+}
+
+async function listTopic(admin: Admin, topic: string, num: number): Promise<Listing> {
+  const rows: Row[] = [];
+  let isCut = false;
+  for (const partition of await selectPartitions(admin, [parseTopicSelector(topic)], [])) {
+    const [waiting, recurring] = await Promise.all([
+      admin.schedules.list(partition, { maxCount: num }),
+      admin.schedules.listRecurring(partition),
+    ]);
+    isCut ||= waiting.length === num;
+    rows.push(...recurring.map(recurringRow), ...waiting.map(waitingRow));
+  }
+  return { rows, note: isCut ? `the first ${num} of each partition; more with -n` : undefined };
+}
+
+async function listAll(admin: Admin, num: number): Promise<Listing> {
+  const all = await admin.schedules.listAll({ maxWaiting: num });
+  const rows = [...all.recurring.map(recurringRow), ...all.waiting.map(waitingRow)];
+  const total = all.recurringCount + all.waitingCount;
+  const note =
+    rows.length < total ? `${rows.length} of ${total} records; more with -n or a topic` : undefined;
+  return { rows, note, incomplete: all.incomplete };
 }
 
 const waitingRow = (record: ScheduledRecord): Row => ({
@@ -106,12 +137,14 @@ const recurringRow = ({
   cron,
   timeZone,
   nextAtMs,
+  lastAtMs,
   owner,
   pauseReason,
   ...partition
 }: RecurringRecord): Row => ({
   record: `${formatPartition(partition)}:${name}`,
   nextAtMs,
+  lastAtMs,
   cron,
   timeZone,
   owner,
@@ -155,9 +188,9 @@ export async function showScheduled(
 export async function cancelScheduled(
   context: CommandContext,
   texts: readonly string[],
-  { topicId }: TopicIdOption,
+  { topicId, recurring = false }: TopicIdOption & { readonly recurring?: boolean },
 ): Promise<number | undefined> {
-  const records = texts.map(parseSelected);
+  const records = texts.map(parseSelected).map((each) => (recurring ? { ...each, offset: undefined } : each));
   if (topicId !== undefined && records.some(({ offset }) => offset === undefined)) {
     throw usageFailure(
       '--topic-id applies only to records with an offset',
@@ -251,6 +284,27 @@ export async function createRecurringRecord(
   );
   context.io.stderr.write(`${text} will be delivered next at ${isoTime(nextAtMs)}\n`);
   return undefined;
+}
+
+export async function changeRecurringRecord(
+  context: CommandContext,
+  [text]: readonly string[],
+  { cron, timeZone }: { readonly cron: string; readonly timeZone?: string },
+): Promise<undefined> {
+  const record = parseSelected(text!);
+  const nextAtMs = await withAdmin(context.cluster, (admin) =>
+    rescheduleRecurring(admin, record, cron, timeZone),
+  );
+  context.io.stderr.write(`${text} will be delivered next at ${isoTime(nextAtMs)}\n`);
+}
+
+export async function runRecurringRecord(
+  context: CommandContext,
+  [text]: readonly string[],
+): Promise<undefined> {
+  const record = parseSelected(text!);
+  const offset = await withOperations(context, (operation) => runRecurring(operation, record));
+  context.io.stderr.write(`wrote ${text} at offset ${offset}\n`);
 }
 
 function parseSelected(text: string): Selected {

@@ -10,6 +10,8 @@ import type { ListRecurringRecordsRequest as _tidemark_v1_ListRecurringRecordsRe
 import type { ListRecurringRecordsResponse as _tidemark_v1_ListRecurringRecordsResponse, ListRecurringRecordsResponseOutput as _tidemark_v1_ListRecurringRecordsResponseOutput } from '@tidemark/messages';
 import type { ListScheduledRecordsRequest as _tidemark_v1_ListScheduledRecordsRequest, ListScheduledRecordsRequestOutput as _tidemark_v1_ListScheduledRecordsRequestOutput } from '@tidemark/messages';
 import type { ListScheduledRecordsResponse as _tidemark_v1_ListScheduledRecordsResponse, ListScheduledRecordsResponseOutput as _tidemark_v1_ListScheduledRecordsResponseOutput } from '@tidemark/messages';
+import type { ListSchedulesRequest as _tidemark_v1_ListSchedulesRequest, ListSchedulesRequestOutput as _tidemark_v1_ListSchedulesRequestOutput } from '@tidemark/messages';
+import type { ListSchedulesResponse as _tidemark_v1_ListSchedulesResponse, ListSchedulesResponseOutput as _tidemark_v1_ListSchedulesResponseOutput } from '@tidemark/messages';
 import type { PutRecurringRecordsRequest as _tidemark_v1_PutRecurringRecordsRequest, PutRecurringRecordsRequestOutput as _tidemark_v1_PutRecurringRecordsRequestOutput } from '@tidemark/messages';
 import type { PutRecurringRecordsResponse as _tidemark_v1_PutRecurringRecordsResponse, PutRecurringRecordsResponseOutput as _tidemark_v1_PutRecurringRecordsResponseOutput } from '@tidemark/messages';
 import type { RescheduleRecordsRequest as _tidemark_v1_RescheduleRecordsRequest, RescheduleRecordsRequestOutput as _tidemark_v1_RescheduleRecordsRequestOutput } from '@tidemark/messages';
@@ -24,6 +26,8 @@ export interface ScheduleServiceHandlers extends grpc.UntypedServiceImplementati
   
   ListScheduledRecords: grpc.handleUnaryCall<_tidemark_v1_ListScheduledRecordsRequestOutput, _tidemark_v1_ListScheduledRecordsResponse>;
   
+  ListSchedules: grpc.handleUnaryCall<_tidemark_v1_ListSchedulesRequestOutput, _tidemark_v1_ListSchedulesResponse>;
+  
   PutRecurringRecords: grpc.handleUnaryCall<_tidemark_v1_PutRecurringRecordsRequestOutput, _tidemark_v1_PutRecurringRecordsResponse>;
   
   RescheduleRecords: grpc.handleUnaryCall<_tidemark_v1_RescheduleRecordsRequestOutput, _tidemark_v1_RescheduleRecordsResponse>;
@@ -35,6 +39,7 @@ export interface ScheduleServiceDefinition extends grpc.ServiceDefinition {
   CancelScheduledRecords: MethodDefinition<_tidemark_v1_CancelScheduledRecordsRequest, _tidemark_v1_CancelScheduledRecordsResponse, _tidemark_v1_CancelScheduledRecordsRequestOutput, _tidemark_v1_CancelScheduledRecordsResponseOutput>
   ListRecurringRecords: MethodDefinition<_tidemark_v1_ListRecurringRecordsRequest, _tidemark_v1_ListRecurringRecordsResponse, _tidemark_v1_ListRecurringRecordsRequestOutput, _tidemark_v1_ListRecurringRecordsResponseOutput>
   ListScheduledRecords: MethodDefinition<_tidemark_v1_ListScheduledRecordsRequest, _tidemark_v1_ListScheduledRecordsResponse, _tidemark_v1_ListScheduledRecordsRequestOutput, _tidemark_v1_ListScheduledRecordsResponseOutput>
+  ListSchedules: MethodDefinition<_tidemark_v1_ListSchedulesRequest, _tidemark_v1_ListSchedulesResponse, _tidemark_v1_ListSchedulesRequestOutput, _tidemark_v1_ListSchedulesResponseOutput>
   PutRecurringRecords: MethodDefinition<_tidemark_v1_PutRecurringRecordsRequest, _tidemark_v1_PutRecurringRecordsResponse, _tidemark_v1_PutRecurringRecordsRequestOutput, _tidemark_v1_PutRecurringRecordsResponseOutput>
   RescheduleRecords: MethodDefinition<_tidemark_v1_RescheduleRecordsRequest, _tidemark_v1_RescheduleRecordsResponse, _tidemark_v1_RescheduleRecordsRequestOutput, _tidemark_v1_RescheduleRecordsResponseOutput>
 }
