@@ -149,12 +149,9 @@ describe('RPC authorization', () => {
     /** Earlier cases delete the topic with its schedules. */
     async function addSchedule(): Promise<void> {
       await secured.broker.createTopic('orders');
-      await until(async () => {
-        const records = [{ topic: 'orders', name: 'audit', cron: '@yearly' }];
-        await secured.admin.call(scheduleService.PutRecurringRecords, { records });
-        const { error, recurringCount } = await secured.admin.call(scheduleService.ListSchedules, {});
-        return error === null && recurringCount > 0;
-      });
+      const records = [{ topic: 'orders', name: 'audit', cron: '@yearly' }];
+      await secured.admin.call(scheduleService.PutRecurringRecords, { records });
+      await until(async () => (await secured.admin.call(scheduleService.ListSchedules, {})).error === null);
     }
 
     for (const [name, each] of Object.entries(cases)) {

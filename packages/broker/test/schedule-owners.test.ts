@@ -102,6 +102,19 @@ describe('scheduled records on a broker with users', function () {
       expect(await errors()).to.deep.equal([undefined, undefined]);
     });
 
+    it('are counted in the list of all topics only for users who may read them', async () => {
+      await cancel(ann, await schedule(ann));
+      await put(ann, 'report');
+      await secured.allow({ ...acl('eve', 'read'), permission: 'deny' });
+      const counts = async (caller: TestCaller, namespace = '') => {
+        const list = await caller.call(scheduleService.ListSchedules, { namespace });
+        return [list.recurringCount, list.waitingCount];
+      };
+      expect(await counts(bob)).to.not.include(0);
+      expect(await counts(bob, 'shop')).to.deep.equal([0, 0]);
+      expect(await counts(await secured.as('eve'))).to.deep.equal([0, 0]);
+    });
+
     it('do not recur if Produce would reject them', async () => {
       expect(await put(ann, 'large', 10_000)).to.equal('MESSAGE_TOO_LARGE');
     });

@@ -136,6 +136,7 @@ export type { RecordCount, RecordsToCount } from './admin/record-counts.ts';
 export type { ClosedDeadLetters, DeadLetterPartition, ListDeadLettersOptions } from './admin/dead-letters.ts';
 export type { RecordReference, ShareRecordInfo, ShareRecordState } from './admin/share-records.ts';
 export type {
+  ExpectedTransaction,
   TransactionFilter,
   TransactionInfo,
   TransactionList,

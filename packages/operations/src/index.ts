@@ -180,6 +180,7 @@ export { browseRecords, type BrowseCursor, type BrowseOptions } from './records/
 export { deliveryStates, recordDeliveries } from './records/record-delivery.ts';
 export { lookUpRecords } from './records/record-lookup.ts';
 export { isCopiedHeader, sendRecord } from './records/send-record.ts';
+export { withinBrokerTimeout } from './records/partition-bounds.ts';
 export { readRecord, noRecordError, type StoredRecord } from './records/read-record.ts';
 export {
   resolveReadRanges,
@@ -199,6 +200,9 @@ export { readRecordTrace, type RecordTrace } from './records/record-trace.ts';
 export { type HeaderView, type RecordView } from './records/record-view.ts';
 export { type RecordTransaction } from './records/transaction-outcome.ts';
 export { requireRecurring, rescheduleRecurring, runRecurring } from './schedules/recurring-records.ts';
+export { formatAccessReason } from './security/access-reason.ts';
+export { namespaceContents, type NamespaceContents } from './security/namespace-contents.ts';
+export { generatePasswords, type GeneratedPassword } from './security/passwords.ts';
 export { describeSettings, planSettingChange } from './settings/settings.ts';
 export { planRecordDeletion, type PlannedRecordDeletion } from './topics/record-deletion.ts';
 export { prepareTopicCopy, copyRecords, type RecordCopyOptions } from './topics/topic-copy.ts';
@@ -206,3 +210,4 @@ export { inspectTopic, type PartitionRow, type TopicInspection } from './topics/
 export { awaitPartitionCount } from './topics/topic-propagation.ts';
 export { summarizeTopics, type TopicSummary } from './topics/topic-summaries.ts';
 export { topicRow, topicOverview, type ListedTopic } from './topics/topic-overview.ts';
+export { measureBlockedOffsets } from './transactions/blocked-offsets.ts';

@@ -4,6 +4,7 @@ import { testAccess } from './pages/access.ts';
 import { testBindings } from './pages/bindings.ts';
 import { testClients } from './pages/clients.ts';
 import { testGroups } from './pages/groups.ts';
+import { testNamespaces } from './pages/namespaces.ts';
 import { testOverview } from './pages/overview.ts';
 import { testQueues } from './pages/queues.ts';
 import { testRecords } from './pages/records.ts';
@@ -22,5 +23,6 @@ describe('the console', () => {
   describe('schedules', () => testSchedules(test));
   describe('transactions', () => testTransactions(test));
   describe('access', () => testAccess(test));
+  describe('namespaces', () => testNamespaces(test));
   describe('overview', () => testOverview(test));
 });

@@ -10,6 +10,10 @@ const VALUES: Readonly<Record<string, unknown>> = {
   setting: 'retention.ms',
   password: 'classified',
   principal: 'User:mallory',
+  operation: 'read',
+  resourceType: 'topic',
+  patternType: 'literal',
+  permission: 'allow',
 };
 
 interface Schema {

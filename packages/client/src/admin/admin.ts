@@ -91,9 +91,11 @@ import { SecurityCalls } from './security.ts';
 import { describeShareRecordOf, type RecordReference, type ShareRecordInfo } from './share-records.ts';
 import {
   TransactionCalls,
+  type ExpectedTransaction,
   type TransactionFilter,
   type TransactionInfo,
   type TransactionList,
+  type TransactionListing,
 } from './transactions.ts';
 import type {
   ActivityDescription,
@@ -590,20 +592,30 @@ export class Admin {
     return this.#transactions.describe(transactionalId);
   }
 
+  /** Describes results of `listTransactions`, in order, with one request to each coordinator and no retries. `timeoutMs` applies to each. */
+  async describeListedTransactions(
+    listed: readonly TransactionListing[],
+    { timeoutMs = this.#settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
+  ): Promise<readonly (TransactionInfo | TidemarkError)[]> {
+    const { brokers } = await this.describeCluster({ allowStale: true });
+    return this.#transactions.describeListed(brokers, listed, timeoutMs);
+  }
+
   /**
    * Aborts the open transaction of a transactional ID and fences its producer, which then has to be restarted. If the transaction is
-   * prepared, its producer can continue. Throws TRANSACTIONAL_ID_NOT_FOUND, or INVALID_TXN_STATE if no transaction is open.
+   * prepared, its producer can continue. Throws TRANSACTIONAL_ID_NOT_FOUND, or INVALID_TXN_STATE if no transaction is open or it is
+   * not the `expected` one.
    */
-  abortTransaction(transactionalId: string): Promise<void> {
-    return this.#transactions.abort(transactionalId);
+  abortTransaction(transactionalId: string, expected?: ExpectedTransaction): Promise<void> {
+    return this.#transactions.abort(transactionalId, expected);
   }
 
   /**
    * Commits a prepared transaction whose application cannot do it any more. First make sure that the application has committed its part.
-   * Throws INVALID_TXN_STATE if the transaction is not prepared.
+   * Throws INVALID_TXN_STATE if the transaction is not prepared, or not the `expected` one.
    */
-  commitTransaction(transactionalId: string): Promise<void> {
-    return this.#transactions.commit(transactionalId);
+  commitTransaction(transactionalId: string, expected?: ExpectedTransaction): Promise<void> {
+    return this.#transactions.commit(transactionalId, expected);
   }
 
   /** Deletes groups without members, including their offsets. The `error` of a group can be NON_EMPTY_GROUP or GROUP_ID_NOT_FOUND. */

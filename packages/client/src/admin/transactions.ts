@@ -1,7 +1,7 @@
 // Implements Admin's methods for transactions. Requests go to the coordinator of the transactional ID, except for the list, which is
 // collected from all brokers.
 import { TidemarkError } from '@tidemark/core';
-import { logService, throwFromDetail, transactionService } from '@tidemark/grpc';
+import { errorFromDetail, logService, throwFromDetail, transactionService } from '@tidemark/grpc';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import type { BrokerInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import type { AdminSettings } from '../settings/admin-settings.ts';
@@ -54,6 +54,9 @@ export interface TransactionInfo extends TransactionListing {
   /** Partitions of the open transaction. */
   readonly partitions: readonly TopicPartition[];
 }
+
+/** Tells a transaction from later ones of the same transactional ID. */
+export type ExpectedTransaction = Pick<TransactionInfo, 'producerEpoch' | 'startTimestampMs' | 'state'>;
 
 export class TransactionCalls {
   readonly #wiring: Wiring;
@@ -112,8 +115,35 @@ export class TransactionCalls {
     };
   }
 
-  async abort(transactionalId: string): Promise<void> {
-    const { state, timeoutMs, producerId, producerEpoch } = await this.describe(transactionalId);
+  async describeListed(
+    brokers: readonly BrokerInfo[],
+    listed: readonly TransactionListing[],
+    timeoutMs: number,
+  ): Promise<readonly (TransactionInfo | TidemarkError)[]> {
+    const found = new Map<string, TransactionInfo | TidemarkError>();
+    const failed = await callAllBrokers(this.#wiring.connections, brokers, async (channel, coordinatorId) => {
+      const transactionalIds = listed
+        .filter((each) => each.coordinatorId === coordinatorId)
+        .map(({ transactionalId }) => transactionalId);
+      if (transactionalIds.length === 0) return;
+      const response = await channel.unary(
+        transactionService.DescribeTransactions,
+        { transactionalIds },
+        { timeoutMs },
+      );
+      for (const { error, ...info } of response.transactions)
+        found.set(info.transactionalId, errorFromDetail(error) ?? { ...info, coordinatorId });
+    });
+    return listed.map(
+      ({ transactionalId, coordinatorId }) =>
+        found.get(transactionalId) ??
+        failed.find(({ brokerId }) => brokerId === coordinatorId)?.error ??
+        new TidemarkError('COORDINATOR_NOT_AVAILABLE', `broker ${coordinatorId} has left the cluster`),
+    );
+  }
+
+  async abort(transactionalId: string, expected?: ExpectedTransaction): Promise<void> {
+    const { state, timeoutMs, producerId, producerEpoch } = await this.#current(transactionalId, expected);
     if (state !== 'Ongoing' && state !== 'Prepared') {
       const outcome = /Commit$/.test(state) ? 'committed' : /Abort$/.test(state) ? 'aborted' : undefined;
       const last = outcome === undefined ? '' : `. Its last transaction was ${outcome}`;
@@ -136,8 +166,8 @@ export class TransactionCalls {
     throwFromDetail(response.error);
   }
 
-  async commit(transactionalId: string): Promise<void> {
-    const { state, producerId, producerEpoch } = await this.describe(transactionalId);
+  async commit(transactionalId: string, expected?: ExpectedTransaction): Promise<void> {
+    const { state, producerId, producerEpoch } = await this.#current(transactionalId, expected);
     if (state !== 'Prepared') {
       const text = `the transaction of ${transactionalId} is in state ${state}. Only prepared transactions can be committed without their producer, because records may be missing in others`;
       throw new TidemarkError('INVALID_TXN_STATE', text);
@@ -146,6 +176,17 @@ export class TransactionCalls {
     const calls = this.#callsFor(transactionalId);
     const error = await endTransaction(calls, prepared, true, this.#untilDeadline);
     if (error !== undefined) throw error;
+  }
+
+  async #current(
+    transactionalId: string,
+    expected: ExpectedTransaction | undefined,
+  ): Promise<TransactionInfo> {
+    const info = await this.describe(transactionalId);
+    const fields = ['producerEpoch', 'startTimestampMs', 'state'] as const;
+    if (expected === undefined || fields.every((field) => info[field] === expected[field])) return info;
+    const text = `the transaction of ${transactionalId} has changed or ended in the meantime, and was left as it is: check the current one (state ${info.state})`;
+    throw new TidemarkError('INVALID_TXN_STATE', text);
   }
 
   get #untilDeadline(): { readonly deadlineMs: number } {

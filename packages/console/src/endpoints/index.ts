@@ -1,7 +1,10 @@
 // All endpoints, by their path below `api/`.
 
 import type * as z from 'zod';
-import { accessEndpoints } from './access.ts';
+import { aclEndpoints } from './acls.ts';
+import { namespaceEndpoints } from './namespaces.ts';
+import { quotaEndpoints } from './quotas.ts';
+import { userEndpoints } from './users.ts';
 import { bindingEndpoints } from './bindings.ts';
 import { clientEndpoints } from './clients.ts';
 import { clusterEndpoints } from './cluster.ts';
@@ -15,18 +18,21 @@ import { topicEndpoints } from './topics.ts';
 import { transactionEndpoints } from './transactions.ts';
 
 export const endpoints = {
-  ...accessEndpoints,
+  ...aclEndpoints,
   ...bindingEndpoints,
   ...clientEndpoints,
   ...clusterEndpoints,
   ...groupEndpoints,
+  ...namespaceEndpoints,
   ...queueEndpoints,
+  ...quotaEndpoints,
   ...recordEndpoints,
   ...scheduleEndpoints,
   ...settingEndpoints,
   ...topicChangeEndpoints,
   ...topicEndpoints,
   ...transactionEndpoints,
+  ...userEndpoints,
 };
 
 type Endpoints = typeof endpoints;

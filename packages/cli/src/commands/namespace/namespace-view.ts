@@ -1,15 +1,10 @@
 // Formats namespaces for people.
 import type { NamespaceDescription } from '@tidemark/client';
+import type { NamespaceContents } from '@tidemark/operations';
 import { formatBytes } from '../../output/quantity.ts';
 import { type Column, renderFields } from '../../output/report.ts';
 
-export interface NamespaceReport extends NamespaceDescription {
-  readonly topics: readonly string[];
-  readonly groups: readonly string[];
-  readonly transactionalIds: readonly string[];
-  /** False if a broker has not listed its groups or transactional IDs. */
-  readonly complete: boolean;
-}
+export type NamespaceReport = NamespaceDescription & NamespaceContents;
 
 const MAX_SHOWN = 20;
 

@@ -1,6 +1,6 @@
 // Implements `tidemark namespace ...` and `tidemark user unlock`.
-import { randomBytes } from 'node:crypto';
 import type { Admin, NamespaceSettings } from '@tidemark/client';
+import { generatePasswords, namespaceContents, type GeneratedPassword } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { type CommandContext, parseKeyValue, writeWithBackpressure } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';
@@ -77,19 +77,14 @@ export async function alterNamespace(
 /** Gives a password to each of the users that has none, and prints the result. */
 async function completeChange(
   { io, output = 'table' }: CommandContext,
-  { security }: Admin,
+  admin: Admin,
   namespace: string,
   verb: string,
   users: readonly string[],
 ): Promise<void> {
-  const passwords: { user: string; password: string }[] = [];
+  const passwords: GeneratedPassword[] = [];
   try {
-    for (const user of users) {
-      if ((await security.describeCredentials([user])).length > 0) continue;
-      const credential = { user, password: randomBytes(20).toString('hex') };
-      await security.upsertCredential(credential);
-      passwords.push(credential);
-    }
+    await generatePasswords(admin, users, (each) => passwords.push(each));
   } finally {
     // The passwords that were stored before an error cannot be shown later.
     const lines = passwords.map(({ user, password }) => `password of ${user} (SCRAM-SHA-256): ${password}\n`);
@@ -113,19 +108,7 @@ export async function listNamespaces({ cluster, io, output = 'table' }: CommandC
 function reportOf({ cluster }: CommandContext, namespace: string): Promise<NamespaceReport> {
   return withAdmin({ ...cluster, namespace }, async (admin) => {
     const description = await admin.namespaces.describe(namespace);
-    const [topics, groups, configured, transactions] = await Promise.all([
-      admin.listTopics(),
-      admin.listGroups(),
-      admin.listConfiguredGroups(),
-      admin.listTransactions(),
-    ]);
-    return {
-      ...description,
-      topics: topics.map(({ name }) => name),
-      groups: [...new Set([...groups.groups.map(({ groupId }) => groupId), ...configured])].sort(),
-      transactionalIds: transactions.transactions.map(({ transactionalId }) => transactionalId),
-      complete: groups.incomplete.length + transactions.incomplete.length === 0,
-    };
+    return { ...description, ...(await namespaceContents(admin, namespace)) };
   });
 }
 

@@ -1,6 +1,6 @@
 // Implements `tidemark acl ...`: manages ACLs.
-import type { AccessAnswer, AclEntry } from '@tidemark/client';
-import { formatAcl, checkAcl } from '@tidemark/operations';
+import type { AclEntry } from '@tidemark/client';
+import { formatAccessReason, formatAcl, checkAcl } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { exitCodes, usageFailure } from '../../exit.ts';
@@ -125,26 +125,6 @@ export async function removeAcls(
   await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', removed, columns));
 }
 
-const REASONS: Readonly<Record<string, string>> = {
-  'no-authorizer': 'everything is allowed, because no authorizer is configured',
-  'super-user': 'the principal is in super.users',
-  'allowed-by-acl': 'this ACL allows it',
-  'denied-by-acl': 'this ACL denies it',
-  'no-acl-allows': 'ACLs exist for the resource, and none allows it',
-  'own-namespace': "the resource is in the user's namespace",
-  'outside-namespace': "the resource is outside of the user's namespace",
-  'locked-user': 'the user was removed from its namespace; see `tidemark user unlock`',
-  'no-acl-found': 'no ACL exists for the resource (allow.everyone.if.no.acl.found decides)',
-  'internal-topic': 'the records of an internal topic need an ACL with its exact name',
-};
-
-const reasonOf = ({ reason, aclsWouldAllow, aclsReason }: AccessAnswer): string => {
-  const text = REASONS[reason] ?? reason;
-  if (aclsReason === undefined) return text;
-  const verb = aclsWouldAllow === true ? 'allow' : 'deny';
-  return `${text}; the ACLs would ${verb} it: ${REASONS[aclsReason] ?? aclsReason}`;
-};
-
 interface TestOptions extends BindingOptions {
   readonly principal: string;
   readonly operation: readonly string[];
@@ -175,7 +155,7 @@ export async function testAccess(
     renderList(context.output ?? 'table', rows, [
       { header: 'operation', cell: ({ operation }) => operation },
       { header: 'result', cell: ({ allowed }) => (allowed ? 'allowed' : 'DENIED') },
-      { header: 'reason', cell: reasonOf },
+      { header: 'reason', cell: formatAccessReason },
       { header: 'acl', cell: ({ acl }) => (acl === undefined ? '-' : formatAcl(acl)) },
     ]),
   );
