@@ -220,7 +220,7 @@ export const layers = {
     libraries: ['@grpc/grpc-js'],
   },
   harness: { kind: 'dev', imports: [], libraries: ['commander'] },
-  bench: { kind: 'dev', imports: ['client', 'cli', 'launcher', 'harness'], libraries: [] },
+  bench: { kind: 'dev', imports: ['client', 'cli', 'launcher', 'harness'], libraries: ['playwright-core'] },
 };
 
 /** The folder of a package, from the root of the repository. */

@@ -15,6 +15,7 @@ await runProgram({
     schedules: () => import('./schedules/scenario.ts'),
     scaling: () => import('./scaling/scenario.ts'),
     transactions: () => import('./transactions/scenario.ts'),
+    console: () => import('./console/scenario.ts'),
     groups: () => import('./groups/scenario.ts'),
   },
 });

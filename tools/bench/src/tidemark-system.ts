@@ -8,9 +8,9 @@ import { run } from './child.ts';
 import type { MeasuredSystem } from './system.ts';
 
 const IN_SYNC_MS = 120_000;
-const CLI = cliOf(fileURLToPath(new URL('../../..', import.meta.url)));
+export const CLI = cliOf(fileURLToPath(new URL('../../..', import.meta.url)));
 /** The servers share the session and the environment of this process, like the systems that they are compared with. */
-const PROCESS_OPTIONS = { isDetached: false, environment: process.env, timeoutMs: 30_000 };
+export const PROCESS_OPTIONS = { isDetached: false, environment: process.env, timeoutMs: 30_000 };
 
 interface BenchOutput {
   readonly recordsPerSecond: number;
