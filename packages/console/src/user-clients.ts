@@ -62,7 +62,8 @@ export class UserClients {
       );
     const connection = connect({ ...user, clientId: CLIENT_ID });
     const client: UserClient = known ?? {
-      admin: new Admin({ ...connection, config: ADMIN_CONFIG }),
+      // The client refreshes the topics that it has used, which must not bring back a deleted one.
+      admin: new Admin({ ...connection, config: ADMIN_CONFIG, skipTopicCreation: true }),
       requests: 0,
     };
     this.#clients.set(key, client);

@@ -30,7 +30,7 @@ export interface ClientOptions extends MisplacedSettings {
   readonly channel?: ChannelOptions | undefined;
   /** Replaces gRPC, together with `channel` and the `security.protocol` settings. Used by simulations. */
   readonly transport?: Transport | undefined;
-  /** Metadata refreshes create no topics, even with `auto.create.topics.enable`. @internal */
+  /** Metadata refreshes create no topics, even with `auto.create.topics.enable`. Default: false. */
   readonly skipTopicCreation?: boolean | undefined;
 }
 
