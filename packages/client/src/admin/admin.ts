@@ -4,14 +4,7 @@
 // Methods for one item throw its error. Methods for many items return an error for each.
 import { fixedBackoff, retry, Sleeper } from '@tidemark/async';
 import { failure, isFailure, type IsolationLevel, TidemarkError } from '@tidemark/core';
-import {
-  adminService,
-  clusterService,
-  errorFromDetail,
-  grpcStatusOf,
-  logService,
-  throwFromDetail,
-} from '@tidemark/grpc';
+import { adminService, clusterService, errorFromDetail, logService, throwFromDetail } from '@tidemark/grpc';
 import type {
   DeleteRecordsResultOutput,
   ShareAcknowledgeResultOutput,
@@ -89,6 +82,7 @@ import { describeReplicasOf } from './replica-descriptions.ts';
 import { ScheduleCalls } from './schedules.ts';
 import { SecurityCalls } from './security.ts';
 import { describeShareRecordOf, type RecordReference, type ShareRecordInfo } from './share-records.ts';
+import { listTopicNamesOf } from './topic-names.ts';
 import {
   TransactionCalls,
   type ExpectedTransaction,
@@ -286,15 +280,12 @@ export class Admin {
     return this.#topics({ allTopics: true }, options);
   }
 
-  /** The sorted names of all topics that the user may describe, including internal topics. Much cheaper than `listTopics`. */
-  async listTopicNames(): Promise<readonly string[]> {
-    try {
-      return (await this.#any.read(adminService.ListTopicNames, {})).topics;
-    } catch (error) {
-      // The broker has the previous version.
-      if (grpcStatusOf(error) !== 'UNIMPLEMENTED') throw error;
-      return (await this.listTopics()).map(({ name }) => name);
-    }
+  /**
+   * The sorted names of all topics that the user may describe, including internal topics. Much cheaper than `listTopics`. `queuesOnly` selects
+   * the topics that have their own name in `share.retention.groups`.
+   */
+  listTopicNames({ queuesOnly = false }: { readonly queuesOnly?: boolean } = {}): Promise<readonly string[]> {
+    return listTopicNamesOf(this.#any, queuesOnly);
   }
 
   /** Returns one description per name, in order. An unknown topic has `error` set. */

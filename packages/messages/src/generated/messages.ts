@@ -3063,9 +3063,11 @@ export interface ListTopicGroupsResponseOutput {
 }
 
 export interface ListTopicNamesRequest {
+  'queuesOnly'?: (boolean);
 }
 
 export interface ListTopicNamesRequestOutput {
+  'queuesOnly': (boolean);
 }
 
 export interface ListTopicNamesResponse {

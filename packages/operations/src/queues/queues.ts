@@ -5,8 +5,6 @@ import {
   PAUSED_CONFIG,
   RATE_LIMIT_MAX_CONFIG,
   RATE_LIMIT_WINDOW_CONFIG,
-  RETENTION_GROUPS_CONFIG,
-  retentionGroupsOf,
 } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import type { ShareControls } from '../backlog/backlog-types.ts';
@@ -40,23 +38,17 @@ export async function queueNames(
   onUnreachable: OnUnreachable,
   options: { readonly timeoutMs?: number } = {},
 ): Promise<readonly string[]> {
-  const topics = await admin.listTopicNames();
-  if (topics.length === 0) return [];
-  const { groups, incomplete } = await admin.listTopicGroups(topics, options);
-  const names = new Set(
-    groups
-      .filter(({ groupId, topic, type }) => type === 'share' && groupId === topic)
-      .map(({ topic }) => topic),
-  );
+  const [{ groups, incomplete }, retaining] = await Promise.all([
+    admin.listGroups([], options),
+    admin.listTopicNames({ queuesOnly: true }),
+  ]);
   for (const broker of incomplete) onUnreachable(broker);
-  if (incomplete.length > 0) {
-    // Slower, but needs no coordinator.
-    const resources = topics.map((name) => ({ type: 'topic', name }) as const);
-    for (const { resource, entries } of await admin.describeConfigs(resources, [RETENTION_GROUPS_CONFIG], {
-      allowStale: true,
-    }))
-      if (retentionGroupsOf(entries[0]?.value).includes(resource.name)) names.add(resource.name);
-  }
+  const names = new Set(retaining);
+  const others = groups.filter(({ type, groupId }) => type === 'share' && !names.has(groupId));
+  if (others.length === 0) return retaining;
+  const topics = others.map(({ groupId }) => groupId);
+  for (const { groupId, topic } of (await admin.listTopicGroups(topics, options)).groups)
+    if (groupId === topic) names.add(topic);
   return [...names].sort();
 }
 

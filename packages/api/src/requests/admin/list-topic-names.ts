@@ -1,19 +1,28 @@
 // AdminService.ListTopicNames. With thousands of topics, it costs a small fraction of GetMetadata.
 
+import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import type { TopicImage } from '@tidemark/controller';
 import type { ListTopicNamesRequestOutput, ListTopicNamesResponse } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
+
+/** DescribeReplicas also shows this setting with DESCRIBE alone. */
+const isQueue = ({ name, configs }: TopicImage): boolean =>
+  configs.has(RETENTION_GROUPS_CONFIG) &&
+  retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG)).includes(name);
 
 export const listTopicNames = defineRequest({
   name: 'ListTopicNames',
   allow: checkedByHandler,
   handle(
     { authorizer, metadata }: NodeContext,
-    _request: ListTopicNamesRequestOutput,
+    { queuesOnly }: ListTopicNamesRequestOutput,
     { caller }: ApiCall,
   ): ListTopicNamesResponse {
-    const names = Array.from(metadata.image.topics(), ({ name }) => name);
+    const names = [...metadata.image.topics()]
+      .filter((topic) => !queuesOnly || isQueue(topic))
+      .map(({ name }) => name);
     return { topics: names.filter((name) => authorizer.allows(caller, 'describe', 'topic', name)).sort() };
   },
 });
