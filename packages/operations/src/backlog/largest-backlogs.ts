@@ -1,6 +1,6 @@
 // Selects the groups and queues that are worth a diagnosis. The number of requests depends only on the number of brokers.
 import type { ReplicaInfo, UnreachableBroker } from '@tidemark/client';
-import { groupRow } from '../topics/topic-summaries.ts';
+import { offsetLag } from '../topics/topic-lags.ts';
 import type { ReadContext } from './partial-reads.ts';
 
 /** Ranks by the difference of offsets, so the true lag can be lower. Groups with an unknown lag follow those with a known one. */
@@ -16,7 +16,7 @@ export async function largestBacklogs(
   const lags = new Map<string, number>();
   for (const group of groups) {
     const led = leaders.get(group.topic)!;
-    const { groupId, lag } = groupRow(group, led);
+    const [{ groupId }, lag] = [group, offsetLag(group, led)];
     const lacksLeader = led.length < Math.max(1, group.positions.length);
     if (lag !== 0 || lacksLeader) lags.set(groupId, (lags.get(groupId) ?? 0) + Math.max(0, lag));
   }

@@ -1,18 +1,11 @@
-// The state, size and backlog of some topics. The number of requests depends only on the number of brokers. DESCRIBE on a topic is enough.
-import type { ReplicaInfo, TopicDescription, TopicGroupInfo, UnreachableBroker } from '@tidemark/client';
+// The state, size and backlog of some topics. The number of requests does not grow with topics or groups. DESCRIBE on a topic is enough.
+import type { ReplicaInfo, TopicDescription, UnreachableBroker } from '@tidemark/client';
 import { ACCESS_MODE_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { partitionRow, type PartitionRow } from './topic-inspection.ts';
+import { topicGroupRows, type TopicGroupRow } from './topic-lags.ts';
 import { topicRow, type TopicRow } from './topic-overview.ts';
-
-export interface TopicGroupRow extends Pick<TopicGroupInfo, 'groupId' | 'type'> {
-  /** The members that have subscribed to the topic. */
-  readonly consumers: number;
-  /** -1 if unknown. */
-  readonly lag: number;
-  readonly isUpperBound: boolean;
-}
 
 export interface TopicSummary extends TopicRow {
   /** The leaders of all partitions have responded. Otherwise, `sizeBytes` and `offsets` are -1. */
@@ -34,10 +27,11 @@ const sum = (values: readonly number[]): number => values.reduce((total, value) 
 
 /** In the order of `names`, which must be distinct. It never creates a topic, and needs no controller quorum. */
 export async function summarizeTopics(
-  { admin, brokerTimeoutMs: timeoutMs }: Pick<OperationContext, 'admin' | 'brokerTimeoutMs'>,
+  context: Pick<OperationContext, 'admin' | 'brokerTimeoutMs'>,
   names: readonly string[],
 ): Promise<{ readonly topics: readonly TopicSummary[]; readonly unreachable: readonly UnreachableBroker[] }> {
   if (names.length === 0) return { topics: [], unreachable: [] };
+  const { admin, brokerTimeoutMs: timeoutMs } = context;
   const [described, { groups, incomplete }, { replicas, unreachable }, configs] = await Promise.all([
     admin.describeTopics(names, { skipTopicCreation: true }),
     admin.listTopicGroups(names, { timeoutMs }),
@@ -48,22 +42,24 @@ export async function summarizeTopics(
       { allowStale: true },
     ),
   ]);
-  const topics = described.map((topic, at): TopicSummary => {
-    const logs = logsOf(
+  const measured = described.map((topic) => ({
+    ...topicRow(topic),
+    ...logsOf(
       topic,
       replicas.filter(({ topicId, error }) => topicId === topic.topicId && error === undefined),
-    );
-    const rows = groups
-      .filter((group) => group.topic === topic.name)
-      .map((group) => groupRow(group, logs.partitions));
-    return {
-      ...topicRow(topic),
-      ...logs,
-      accessMode: configs[at]!.entries[0]?.value,
-      groups: rows.sort(byLag),
-      error: topic.error,
-    };
-  });
+    ),
+    error: topic.error,
+  }));
+  const rows = await topicGroupRows(
+    context,
+    groups,
+    new Map(measured.map(({ name, partitions }) => [name, partitions])),
+  );
+  const topics = measured.map((each, at): TopicSummary => ({
+    ...each,
+    accessMode: configs[at]!.entries[0]?.value,
+    groups: rows.filter(({ topic }) => topic === each.name),
+  }));
   const byBroker = new Map([...incomplete, ...unreachable].map((each) => [each.brokerId, each]));
   return { topics, unreachable: [...byBroker.values()] };
 }
@@ -85,24 +81,3 @@ function logsOf(topic: TopicDescription, replicas: readonly ReplicaInfo[]) {
     ),
   };
 }
-
-export function groupRow(
-  group: TopicGroupInfo,
-  partitions: readonly Pick<PartitionRow, 'highWatermark' | 'logStartOffset' | 'partition'>[],
-): TopicGroupRow {
-  const { groupId, type, protocolType, memberCount, isFiltered, arePositionsKnown } = group;
-  const positions = new Map(group.positions.map((each) => [each.partition, each]));
-  // Consumers that choose their partitions themselves commit offsets in a group without a protocol.
-  const read = partitions.filter(({ partition }) => protocolType !== '' || positions.has(partition));
-  const lags = read.map(({ partition, logStartOffset, highWatermark }) => {
-    const { offset = 0, finishedCount = 0 } = positions.get(partition) ?? {};
-    return Math.max(0, highWatermark - Math.max(offset + finishedCount, logStartOffset));
-  });
-  const isKnown = arePositionsKnown && read.every(({ highWatermark }) => highWatermark >= 0);
-  return { groupId, type, consumers: memberCount, lag: isKnown ? sum(lags) : -1, isUpperBound: isFiltered };
-}
-
-const byLag = (one: TopicGroupRow, other: TopicGroupRow): number =>
-  Number(other.lag < 0) - Number(one.lag < 0) ||
-  other.lag - one.lag ||
-  (one.groupId < other.groupId ? -1 : 1);

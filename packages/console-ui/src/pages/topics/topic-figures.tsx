@@ -33,7 +33,7 @@ export const TopicTraits = ({
 
 export function formatBacklog({ lag, isUpperBound }: TopicGroup): string {
   if (lag < 0) return 'unknown';
-  return `${isUpperBound && lag > 0 ? '≤ ' : ''}${formatCount(lag)}`;
+  return `${isUpperBound ? '≤ ' : ''}${formatCount(lag)}`;
 }
 
 export const isUnattended = ({ lag, consumers }: TopicGroup): boolean => lag > 0 && consumers === 0;

@@ -1,0 +1,111 @@
+// The lag of groups on topics. A difference of offsets includes transaction markers and compacted records, so an idle group would seem to be behind.
+// The leaders therefore count short ranges. The cost of that is limited, and the remaining lags are upper bounds.
+import type { RecordCount, RecordsToCount, TopicGroupInfo } from '@tidemark/client';
+import { undefinedOnError, type OperationContext } from '../operation-context.ts';
+import { formatPartition } from '../partitions/partition-names.ts';
+import { withinBrokerTimeout } from '../records/partition-bounds.ts';
+import type { PartitionRow } from './topic-inspection.ts';
+
+export interface TopicGroupRow extends Pick<TopicGroupInfo, 'groupId' | 'topic' | 'type'> {
+  /** The members that have subscribed to the topic. */
+  readonly consumers: number;
+  /** -1 if unknown. */
+  readonly lag: number;
+  readonly isUpperBound: boolean;
+}
+
+/** What a group has not finished in one partition. */
+interface UnreadRange extends RecordsToCount {
+  readonly offsets: number;
+  /** A share group has finished some records in it, which a count would include. */
+  readonly hasGaps: boolean;
+}
+
+type PartitionOffsets = Pick<PartitionRow, 'highWatermark' | 'logStartOffset' | 'partition'>;
+
+const MAX_COUNTED = { offsets: 1_000, ranges: 200, rangesPerPartition: 4 };
+
+const keyOf = (range: RecordsToCount): string => `${formatPartition(range)}@${range.fromOffset}`;
+
+/** Unknown and large lags come first. */
+export async function topicGroupRows(
+  context: Pick<OperationContext, 'admin' | 'brokerTimeoutMs'>,
+  groups: readonly TopicGroupInfo[],
+  partitionsByTopic: ReadonlyMap<string, readonly PartitionRow[]>,
+): Promise<readonly TopicGroupRow[]> {
+  const unread = groups.map((group) => unreadRanges(group, partitionsByTopic.get(group.topic) ?? []));
+  const counts = new Map<string, RecordCount>();
+  await Promise.all(
+    countRequests(unread.flatMap((ranges) => ranges ?? [])).map(async (ranges) => {
+      const counted = await undefinedOnError(
+        withinBrokerTimeout(context, 'a leader', context.admin.countRecords(ranges)),
+      );
+      for (const [at, count] of counted?.entries() ?? []) counts.set(keyOf(ranges[at]!), count);
+    }),
+  );
+  const rows = groups.map(({ groupId, topic, type, memberCount, isFiltered }, at): TopicGroupRow => {
+    const parts = unread[at]?.map(
+      (range) =>
+        (range.hasGaps ? undefined : counts.get(keyOf(range))) ?? {
+          count: range.offsets,
+          isUpperBound: true,
+        },
+    );
+    const lag = parts?.reduce((sum, { count }) => sum + count, 0) ?? -1;
+    const isUpperBound = lag > 0 && (isFiltered || parts!.some((part) => part.isUpperBound));
+    return { groupId, topic, type, consumers: memberCount, lag, isUpperBound };
+  });
+  return rows.sort(
+    (one, other) =>
+      Number(other.lag < 0) - Number(one.lag < 0) ||
+      other.lag - one.lag ||
+      (one.groupId < other.groupId ? -1 : 1),
+  );
+}
+
+/** An upper bound that needs no request. -1 if unknown. */
+export const offsetLag = (group: TopicGroupInfo, partitions: readonly PartitionOffsets[]): number =>
+  unreadRanges(group, partitions)?.reduce((sum, { offsets }) => sum + offsets, 0) ?? -1;
+
+/** Undefined if a position or a high watermark is unknown. */
+function unreadRanges(
+  group: TopicGroupInfo,
+  partitions: readonly PartitionOffsets[],
+): readonly UnreadRange[] | undefined {
+  const positions = new Map(group.positions.map((each) => [each.partition, each]));
+  // Consumers that choose their partitions themselves commit offsets in a group without a protocol.
+  const read = partitions.filter(({ partition }) => group.protocolType !== '' || positions.has(partition));
+  if (!group.arePositionsKnown || read.some(({ highWatermark }) => highWatermark < 0)) return undefined;
+  return read.flatMap(({ partition, logStartOffset, highWatermark }) => {
+    const { offset = 0, finishedCount = 0 } = positions.get(partition) ?? {};
+    const offsets = highWatermark - Math.max(offset + finishedCount, logStartOffset);
+    return offsets > 0
+      ? [
+          {
+            topic: group.topic,
+            partition,
+            fromOffset: Math.max(0, offset),
+            offsets,
+            hasGaps: finishedCount > 0,
+          },
+        ]
+      : [];
+  });
+}
+
+/** Selects the shortest ranges. A request can name each partition only once. */
+function countRequests(ranges: readonly UnreadRange[]): readonly (readonly RecordsToCount[])[] {
+  const short = ranges
+    .filter(({ offsets, hasGaps }) => !hasGaps && offsets <= MAX_COUNTED.offsets)
+    .sort((one, other) => one.offsets - other.offsets);
+  const distinct = [...new Map(short.map((range) => [keyOf(range), range])).values()];
+  const requests = Array.from(
+    { length: MAX_COUNTED.rangesPerPartition },
+    () => new Map<string, RecordsToCount>(),
+  );
+  for (const range of distinct.slice(0, MAX_COUNTED.ranges)) {
+    const name = formatPartition(range);
+    requests.find((request) => !request.has(name))?.set(name, range);
+  }
+  return requests.filter(({ size }) => size > 0).map((request) => [...request.values()]);
+}
