@@ -24,7 +24,7 @@ const OPTIONS = {
   groups: option.positive('groups, of which one in 20 is a queue').default(1_000),
   brokers: option.positive('number of brokers').default(3),
   replicas: option.positive('replication factor of the topics').default(1),
-  seconds: option.positive('duration of each CPU measurement').default(15),
+  seconds: option.positive('minimum duration of each CPU measurement').default(15),
 };
 type Options = OptionValues<typeof OPTIONS>;
 
@@ -38,8 +38,6 @@ const WATCHED_PAGES = ['overview', 'topics', 'queues', 'groups'];
 const REPEATED_VISITS = 3;
 const READY_TIMEOUT_MS = 120_000;
 const SETTLE_MS = 10_000;
-/** Half of the time between two refreshes of a page, so that none of them falls on the edge of a measurement. */
-const HALF_REFRESH_MS = 2_500;
 
 async function run(options: Options, { defer, folder }: RunContext): Promise<void> {
   requirePrograms('chromium');
@@ -58,8 +56,8 @@ async function run(options: Options, { defer, folder }: RunContext): Promise<voi
     return started;
   };
   const cpuRows: string[][] = [];
-  const measure = async (state: string, cluster: LocalCluster): Promise<void> => {
-    const percents = (await cpuPercents(cluster, options.seconds)).map((each) => fixed(each, 1));
+  const measure = async (state: string, cluster: LocalCluster, tab?: Page): Promise<void> => {
+    const percents = (await cpuPercents(cluster, options.seconds, tab)).map((each) => fixed(each, 1));
     progress(`${state}: ${percents.join(', ')} %`);
     cpuRows.push([state, ...percents]);
   };
@@ -76,8 +74,7 @@ async function run(options: Options, { defer, folder }: RunContext): Promise<voi
   print(await pageTable(tab));
   for (const name of WATCHED_PAGES) {
     await visit(tab, name);
-    await delay(HALF_REFRESH_MS);
-    await measure(`${name} open`, enabled);
+    await measure(`${name} open`, enabled, tab);
   }
   await tab.close();
   await measure('unused', enabled);
@@ -112,11 +109,14 @@ async function settle(cluster: LocalCluster): Promise<void> {
   await delay(SETTLE_MS);
 }
 
-async function cpuPercents({ nodes }: LocalCluster, seconds: number): Promise<readonly number[]> {
+/** With a `tab` that has just loaded, it ends after a refresh, so that it covers whole periods. */
+async function cpuPercents({ nodes }: LocalCluster, seconds: number, tab?: Page): Promise<readonly number[]> {
   const used = () => nodes.map(({ pid }) => processUsage(pid).cpuSeconds);
-  const before = used();
+  const [before, startMs] = [used(), performance.now()];
   await delay(seconds * 1_000);
-  return used().map((after, at) => (100 * (after - before[at]!)) / seconds);
+  await tab?.waitForEvent('requestfinished', { timeout: READY_TIMEOUT_MS });
+  const elapsedSeconds = (performance.now() - startMs) / 1_000;
+  return used().map((after, at) => (100 * (after - before[at]!)) / elapsedSeconds);
 }
 
 async function pageTable(tab: Page): Promise<string> {
