@@ -35,10 +35,10 @@ describe('the topic list, for a user who may only describe', () => {
       await admin.alterGroupOffsets(`billing-${topic}`, [{ topic, partition: 0, offset: 1 }]);
     }
     await admin.alterGroupOffsets('audit', [{ topic: 'orders-0', partition: 0, offset: 0 }]);
-    await run(
-      'acl add --allow User:ANONYMOUS --operation describe --topic orders-0 --group billing-orders-0',
-    );
-    await run('acl add --allow User:admin --operation all --topic salaries --group audit');
+    await run('acl add --allow User:ANONYMOUS --operation describe --topic orders-0');
+    await run('acl add --allow User:ANONYMOUS --operation describe --group billing-orders-0');
+    await run('acl add --allow User:admin --operation all --topic salaries');
+    await run('acl add --allow User:admin --operation all --group audit');
     await run('acl add --allow User:admin --operation all --cluster');
   });
   after(() => Promise.all([admin.close(), server.dispose()]));

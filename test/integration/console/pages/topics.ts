@@ -76,7 +76,8 @@ export function testTopics(test: ConsoleTest): void {
     ]);
     await ui.click('Partitions');
     await ui.see('40', ui.row('Broker'));
-    await ui.audit('topic-partitions');
+    await ui.page.emulateMedia({ colorScheme: 'dark' });
+    await ui.audit('topic-partitions').finally(() => ui.page.emulateMedia({ colorScheme: 'light' }));
     await ui.click('Delete');
     await ui.see('freight-customs', ui.dialog);
     await ui.audit('delete-topic');
