@@ -94,8 +94,9 @@ bench: build ## Compare streams with Kafka and queues with BullMQ, or run one be
 
 DEMO_failover = examples/demo/demo.js
 DEMO_postgresql = examples/postgresql/demo.js
-demo: build ## Send a file through a cluster and kill a leader halfway, or NAME=postgresql
-	node $(or $(DEMO_$(or $(NAME),failover)),$(error NAME must be failover or postgresql))
+DEMO_console = examples/console/demo.js
+demo: build ## Send a file through a cluster and kill a leader halfway, or NAME=console or postgresql
+	node $(or $(DEMO_$(or $(NAME),failover)),$(error NAME must be failover, console or postgresql))
 
 pack: build ## Write the npm packages to dist/*.tgz
 	rm -rf dist
