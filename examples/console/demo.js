@@ -11,7 +11,9 @@ const cluster = await LocalCluster.start({
   settings: { 'cluster.id': 'demo', 'logging.level': 'warn' },
 });
 const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
-process.stdout.write(`Open http://${cluster.addresses('CONSOLE')[0]}/ and find out why the payouts are stuck. Ctrl-C ends the demo.\n`);
+process.stdout.write(
+  `Open http://${cluster.addresses('CONSOLE')[0]}/ and find out why the payouts are stuck. Ctrl-C ends the demo.\n`,
+);
 await Promise.race([runShop(cluster.addresses()), interrupted]).finally(() => cluster.dispose());
 // The clients would wait for the brokers.
 process.exit(0);

@@ -22,12 +22,18 @@ export async function runShop(brokers) {
   for (let second = 0, id = 1_000; ; second++) {
     const count = Math.round(12 + 6 * Math.sin(second / 40) + 4 * Math.random());
     const sent = Array.from({ length: count }, () => {
-      const order = { id: ++id, item: ITEMS[id % 5], total: 5 + ((id * 7) % 90), email: `customer-${id % 400}@example.com` };
+      const order = {
+        id: ++id,
+        item: ITEMS[id % 5],
+        total: 5 + ((id * 7) % 90),
+        email: `customer-${id % 400}@example.com`,
+      };
       const routingKey = `${REGIONS[id % 3]}.${id % 11 === 0 ? 'refunded' : 'paid'}`;
       return [orders.send(order, { key: `order-${id}`, routingKey }), views.send({ page: order.item })];
     });
     await Promise.all([...sent.flat(), sleep(1_000)]);
-    if (second % 3 === 0) await payouts.add({ account: '4711-0815', amount: count * 10 }, { key: 'tea-house' });
+    if (second % 3 === 0)
+      await payouts.add({ account: '4711-0815', amount: count * 10 }, { key: 'tea-house' });
   }
 }
 
@@ -62,15 +68,24 @@ async function startWorkers(shop, orders, views) {
 
 /** @param {Admin} admin */
 async function addUsers(admin) {
-  for (const user of ['checkout', 'newsletter', 'warehouse']) await admin.security.upsertCredential({ user, password: randomUUID() });
-  await admin.namespaces.create('marketing', { users: ['newsletter'], allowAnonymous: true, limits: { maxPartitions: 20, maxStorageBytes: 2 ** 30 } });
+  for (const user of ['checkout', 'newsletter', 'warehouse'])
+    await admin.security.upsertCredential({ user, password: randomUUID() });
+  await admin.namespaces.create('marketing', {
+    users: ['newsletter'],
+    allowAnonymous: true,
+    limits: { maxPartitions: 20, maxStorageBytes: 2 ** 30 },
+  });
   await admin.createTopic({ name: 'marketing.campaigns', partitions: 6 });
   await admin.close();
 }
 
 async function leaveTransactionOpen(shop, brokers) {
   await shop.topic('stock', { partitions: 1 }).send({ item: 'teapot', count: 12 });
-  const config = { 'client.id': 'stock-import', 'transactional.id': 'stock-import', 'transaction.timeout.ms': 900_000 };
+  const config = {
+    'client.id': 'stock-import',
+    'transactional.id': 'stock-import',
+    'transaction.timeout.ms': 900_000,
+  };
   void new Producer({ brokers, config }).transaction(async (transaction) => {
     await transaction.send({ topic: 'stock', value: '{"item":"cups","count":240}' });
     await new Promise(() => undefined);

@@ -26,7 +26,10 @@ const VIEWS = {
 const [url, executablePath = '/usr/bin/chromium'] = process.argv.slice(2);
 const browser = await chromium.launch({ executablePath, args: ['--disable-lcd-text'] });
 for (const [name, [address, height]] of Object.entries(VIEWS)) {
-  const page = await browser.newPage({ viewport: { width: 1_280, height }, colorScheme: name === 'topic' ? 'dark' : 'light' });
+  const page = await browser.newPage({
+    viewport: { width: 1_280, height },
+    colorScheme: name === 'topic' ? 'dark' : 'light',
+  });
   await page.goto(`${url}#/${address}`, { waitUntil: 'networkidle' });
   await page.screenshot({ path: `docs/images/console-${name}.png` });
   await page.close();

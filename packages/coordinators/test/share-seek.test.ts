@@ -33,6 +33,11 @@ describe('moving a running share group', () => {
     expect(await node.took('y')).equal('1-7 #1');
   });
 
+  it('keeps a record whose dead letter it could not write', async () => {
+    expect(await seek(2, { skipFrom: 1, deadLetter: true })).equal('INVALID_REQUEST');
+    expect(await node.say('x', 'renew', 1)).equal('ok');
+  });
+
   it('skips locked and unread records', async () => {
     await seek(6);
     expect(await node.say('x', 'renew', 0)).equal('INVALID_RECORD_STATE');

@@ -32,7 +32,7 @@ import { RecordTransitions, type MemberLeaveReason } from './record-transitions.
 import { checkRedeliverySize } from './redelivery-size.ts';
 import type { LockedRange } from './revoked-locks.ts';
 import type { SharePartitionSettings } from './share-partition-settings.ts';
-import { checkSkipDistance, hasNoHistory, type ShareSeek } from './share-seek.ts';
+import { checkDeadLetterSkip, checkSkipDistance, hasNoHistory, type ShareSeek } from './share-seek.ts';
 import { allStateBatches, type PagedState } from './state/paged-state.ts';
 import { includesOffset, type ShareStateChange } from './state/share-state.ts';
 
@@ -398,16 +398,27 @@ export class SharePartition {
   }
 
   /** Finishes the records that a seek passes over. Pending dead letters are still written. POLICY_VIOLATION if the state would grow too much. */
-  skip({ offset, skipFrom = 0, keepsLocked }: ShareSeek): Failure | undefined {
+  skip(seek: ShareSeek): Failure | undefined {
+    const { offset, skipFrom = 0, keepsLocked, deadLetter = false } = seek;
     const states = this.#states;
+    const invalid = deadLetter
+      ? (checkDeadLetterSkip(states, seek, this.settings.hasDeadLetters) ?? this.checkKnown(skipFrom))
+      : undefined;
+    if (invalid !== undefined) return invalid;
     if (skipFrom > states.start) {
       const error = this.checkCancellation() ?? checkSkipDistance(states, skipFrom);
       if (error !== undefined) return error;
       states.extendTo(skipFrom);
     }
     this.#states.eachRun(skipFrom, offset - 1, (run) => {
-      if (!isTerminal(run.state) && !(keepsLocked && run.state === ACQUIRED))
-        this.#transitions.finish(run, ACKNOWLEDGED);
+      if (isTerminal(run.state) || (keepsLocked && run.state === ACQUIRED)) return;
+      if (deadLetter)
+        this.#transitions.deadLetter(
+          run,
+          'rejected',
+          this.jobs.describe(run.first)?.lastError ?? 'an operator has skipped it',
+        );
+      else this.#transitions.finish(run, ACKNOWLEDGED);
     });
     this.#finishAbsent(states.end, offset - 1);
     this.#finishCancelled(states.end);

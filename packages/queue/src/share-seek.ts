@@ -11,6 +11,8 @@ export interface ShareSeek {
   readonly skipFrom?: number | undefined;
   /** Records that members have locked are not skipped. */
   readonly keepsLocked: boolean;
+  /** The skipped records become dead letters. */
+  readonly deadLetter?: boolean;
 }
 
 /** Skipping an unread record adds all records before it to the window, regardless of the limits on reading ahead. */
@@ -22,6 +24,26 @@ export function checkSkipDistance(states: RecordStates, skipFrom: number): Failu
   return failure(
     'POLICY_VIOLATION',
     `${count} records wait before record ${skipFrom}, above the limit of ${MAX_RECORDS_BEFORE_SKIP}: skip it when the group is closer`,
+  );
+}
+
+/** An offset that the group has not read may have no record for it, or an aborted one. */
+export function checkDeadLetterSkip(
+  states: RecordStates,
+  { offset, skipFrom }: ShareSeek,
+  hasDeadLetters: boolean,
+): Failure | undefined {
+  if (skipFrom !== offset - 1)
+    return failure('INVALID_REQUEST', 'only a single skipped record can become a dead letter');
+  if (!hasDeadLetters)
+    return failure(
+      'INVALID_REQUEST',
+      'the group has no dead-letter topic: set errors.deadletterqueue.topic.name first',
+    );
+  if (offset <= states.end) return undefined;
+  return failure(
+    'INVALID_REQUEST',
+    `the group has not read record ${skipFrom} yet: wait for that, or skip it without a dead letter`,
   );
 }
 

@@ -140,6 +140,7 @@ Examples:
       .description('Skip one record that a group cannot process, also while it runs')
       .addArgument(group())
       .addArgument(new Argument('<record>', 'TOPIC:PARTITION:OFFSET'))
+      .option('--dead-letter', 'keep it as a dead letter of the queue or share group')
       .option('-y, --yes', 'skip the confirmation'),
     async () => (await loadSeek()).skipRecord,
   );

@@ -32,6 +32,7 @@ const drainOptions = createPropertyCheck<DrainOptions>({ delayed: true });
 const CANCEL_PAGE_SIZE = 100;
 
 interface Seek extends RecordReference {
+  readonly deadLetter?: boolean;
   readonly skipFrom?: number;
 }
 
@@ -87,6 +88,16 @@ export class GroupSeekCalls {
     checkPosition({ topic, partition }, offset);
     await this.#resolve([{ topic, partition, to: offset + 1 }]);
     throwFirstError(await this.#move(groupId, [{ topic, partition, offset: offset + 1, skipFrom: offset }]));
+  }
+
+  /**
+   * Like `skip`, but for a share group or queue, which keeps the record as a dead letter. Rejects with INVALID_REQUEST if the group has no
+   * dead-letter topic or has not read the record yet, and with RESOURCE_NOT_FOUND if no such share group reads the partition.
+   */
+  async deadLetter(groupId: string, { topic, partition, offset }: RecordReference): Promise<void> {
+    checkPosition({ topic, partition }, offset);
+    const seek = { topic, partition, offset: offset + 1, skipFrom: offset, deadLetter: true };
+    throwFirstError(await this.#moveShares(groupId, [seek], false));
   }
 
   /**
@@ -190,7 +201,8 @@ export class GroupSeekCalls {
     );
     // Only the coordinator can add a partition to the group.
     const unread = seeks.filter(
-      ({ skipFrom = 0 }, at) => skipFrom === 0 && results[at]!.outcome.error?.error === 'RESOURCE_NOT_FOUND',
+      ({ skipFrom = 0, deadLetter = false }, at) =>
+        skipFrom === 0 && !deadLetter && results[at]!.outcome.error?.error === 'RESOURCE_NOT_FOUND',
     );
     const added = await this.#addShares(groupId, unread);
     return seeks.map((seek, at) => added[unread.indexOf(seek)] ?? results[at]!.outcome);

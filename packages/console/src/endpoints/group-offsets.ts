@@ -92,11 +92,14 @@ export const groupOffsetEndpoints = {
     },
   }),
   'group/skip': action({
-    summary: 'Skips one record or job, without a dead letter.',
-    input: z.object({ name: nameInput, record: addressInput }),
+    summary: 'Skips one record or job. A share group can keep it as a dead letter.',
+    input: z.object({ name: nameInput, record: addressInput, deadLetter: z.boolean().default(false) }),
     output: z.object({}),
     audit: (input) => input,
-    handle: ({ name, record }, { admin }) => skipGroupRecord(admin, name, record).then(() => ({})),
+    handle: ({ name, record, deadLetter }, { admin }) =>
+      (deadLetter ? admin.groups.deadLetter(name, record) : skipGroupRecord(admin, name, record)).then(
+        () => ({}),
+      ),
   }),
   'group/delete-offsets': action({
     summary: 'Deletes the offsets of a topic that a group no longer reads.',

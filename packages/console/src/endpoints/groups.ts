@@ -98,7 +98,13 @@ export const groupEndpoints = {
     async handle(_, context) {
       const { groupIds, unreachable } = await largestBacklogs(context, BEHIND.candidates);
       const rows = (await backlogRows(context, groupIds))
-        .filter(({ backlog }) => backlog?.lag !== 0 || backlog.causes.length > 0 || backlog.gap !== undefined)
+        .filter(
+          ({ backlog }) =>
+            backlog?.lag !== 0 ||
+            backlog.causes.length > 0 ||
+            backlog.gap !== undefined ||
+            (backlog.jobs?.dead ?? 0) > 0,
+        )
         .sort((one, other) => (other.backlog?.lag ?? 0) - (one.backlog?.lag ?? 0));
       return { rows: rows.slice(0, BEHIND.shown), unreachable };
     },

@@ -4835,6 +4835,7 @@ export interface ShareSeekPartition {
   'partition'?: (number);
   'offset'?: (number);
   'skipFrom'?: (number);
+  'deadLetter'?: (boolean);
   '_skipFrom'?: "skipFrom";
 }
 
@@ -4844,6 +4845,7 @@ export interface ShareSeekPartitionOutput {
   'partition': (number);
   'offset': (number);
   'skipFrom'?: (number);
+  'deadLetter': (boolean);
   '_skipFrom'?: "skipFrom";
 }
 

@@ -21,5 +21,9 @@ export async function largestBacklogs(
     if (lag !== 0 || lacksLeader) lags.set(groupId, (lags.get(groupId) ?? 0) + Math.max(0, lag));
   }
   const ranked = [...lags.keys()].sort().sort((one, other) => lags.get(other)! - lags.get(one)!);
-  return { groupIds: ranked.slice(0, limit), unreachable: incomplete };
+  // Queues without a lag can still have dead jobs.
+  const queues = groups
+    .filter(({ groupId, topic }) => groupId === topic && !lags.has(groupId))
+    .map(({ groupId }) => groupId);
+  return { groupIds: [...ranked, ...queues.sort()].slice(0, limit), unreachable: incomplete };
 }

@@ -46,6 +46,8 @@ export function testQueues(test: ConsoleTest): void {
       .and.include(await ui.submit('Skip job'));
     await until(() => paid.length === 2);
     expect(paid).to.deep.equal([8900, 430]);
+    await ui.open('queue', { name, state: 'dead' });
+    await ui.row('1250').getByRole('button', { name: 'Resend' }).waitFor();
   });
 
   test('resends and discards dead jobs, one or all', async ({ admin, brokers, own, ui }) => {
@@ -109,7 +111,7 @@ export function testQueues(test: ConsoleTest): void {
       await ui.see('127.0.0.1', ui.row('clip-0.mov'));
       expect(await states()).to.deep.equal(before);
 
-      await ui.click('Drain');
+      await ui.click('Remove jobs');
       await ui.dialog.getByLabel('to confirm').fill(name);
       await ui.submit('Remove jobs');
       expect((await admin.jobs.status(name)).counts).to.include({ waiting: 0, active: 1 });

@@ -54,7 +54,7 @@ export function testTopics(test: ConsoleTest): void {
 
     await ui.open('topics', { filter: 'freight' });
     expect(await cells(ui, topic)).to.include.members([
-      'healthy',
+      'in sync',
       '3',
       '1 in 3 groups',
       '28',

@@ -30,7 +30,8 @@ export const shareSeek = defineRequest({
       request.partitions,
       (wire, address): (ShareSeek & { readonly address: PartitionAddress }) | Failure => {
         const error = permission(wire) ?? checkTopicNotRecreated(context, address) ?? checkSeek(wire);
-        return error ?? { address, offset: wire.offset, skipFrom: wire.skipFrom, keepsLocked };
+        const { offset, skipFrom, deadLetter } = wire;
+        return error ?? { address, offset, skipFrom, deadLetter, keepsLocked };
       },
       (seeks) => Promise.all(seeks.map((seek) => context.sharePartitions.seek(groupId, seek.address, seek))),
       (wire, failed) => toSharePartitionResponse(context, wire, failed),

@@ -45,7 +45,7 @@ function commandFor({ groupId, kind }: Backlog, { type, record, topic }: Backlog
     paused: kind === 'queue' ? `queue resume ${groupId}` : `group alter ${groupId} --unset share.paused`,
     'unread-topic': `group delete-offsets ${groupId} ${topic}`,
     'open-transaction': 'transaction list',
-    'failing-key': record && `group skip ${groupId} ${formatRecordAddress(record)}`,
+    'failing-key': record && `group skip ${groupId} ${formatRecordAddress(record)} --dead-letter`,
   };
   return commands[type];
 }

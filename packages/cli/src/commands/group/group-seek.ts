@@ -97,11 +97,14 @@ function report(
 export async function skipRecord(
   context: CommandContext,
   [groupId, name]: readonly string[],
-  { yes }: { readonly yes?: boolean },
+  { yes, deadLetter = false }: { readonly yes?: boolean; readonly deadLetter?: boolean },
 ): Promise<undefined> {
   const record = parseRecordAddress(name!);
-  if (yes !== true) await confirm(context, `Skip ${name!} in group ${groupId!}? It gets no dead letter.`);
-  await withAdmin(context.cluster, (admin) => skipGroupRecord(admin, groupId!, record));
+  if (yes !== true && !deadLetter)
+    await confirm(context, `Skip ${name!} in group ${groupId!}? It gets no dead letter.`);
+  await withAdmin(context.cluster, (admin) =>
+    deadLetter ? admin.groups.deadLetter(groupId!, record) : skipGroupRecord(admin, groupId!, record),
+  );
   context.io.stderr.write(`${groupId!} will not receive ${name!} any more\n`);
   return undefined;
 }

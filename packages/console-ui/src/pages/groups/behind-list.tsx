@@ -12,7 +12,7 @@ const REFRESH_MS = 30_000;
 export function BehindList() {
   const behind = useQuery('groups/behind', {}, REFRESH_MS);
   return (
-    <Section title="Largest backlogs">
+    <Section title="Backlogs and dead jobs">
       <Loaded query={behind}>
         {({ rows, unreachable }) => (
           <>

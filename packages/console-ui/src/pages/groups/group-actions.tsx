@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { post, useQuery } from '../../api.ts';
 import { Action, ActionForm } from '../../components/action.tsx';
 import { Loaded, Notice } from '../../components/feedback.tsx';
-import { SelectField } from '../../components/form.tsx';
+import { Checkbox, SelectField } from '../../components/form.tsx';
 import { Facts } from '../../components/layout.tsx';
 import { PayloadLine } from '../../components/payload.tsx';
 import { Table } from '../../components/table.tsx';
@@ -28,7 +28,12 @@ export function Skip({
       title={`Skip this ${noun}?`}
       {...(isInRow && { variant: 'small' })}
     >
-      <SkipForm name={group.groupId} noun={noun} initial={record} />
+      <SkipForm
+        name={group.groupId}
+        noun={noun}
+        hasDeadLetters={group.controls?.deadLetterTopic !== undefined}
+        initial={record}
+      />
     </Action>
   );
 }
@@ -36,21 +41,24 @@ export function Skip({
 function SkipForm({
   name,
   noun,
+  hasDeadLetters,
   initial: { topic, partition, offset },
 }: {
   name: string;
   noun: string;
+  hasDeadLetters: boolean;
   initial: Address;
 }) {
   // A refresh of the page must not replace the record that the user confirms.
   const [record] = useState({ topic, partition, offset });
+  const [deadLetter, setDeadLetter] = useState(hasDeadLetters);
   const stored = useQuery('record', record, Infinity);
   return (
     <ActionForm
       submit={`Skip ${noun}`}
-      isDestructive
-      command={['group', 'skip', name, formatAddress(record)]}
-      run={() => post('group/skip', { name, record }).then(() => `The ${noun} was skipped.`)}
+      isDestructive={!deadLetter}
+      command={['group', 'skip', name, formatAddress(record), ...(deadLetter ? ['--dead-letter'] : [])]}
+      run={() => post('group/skip', { name, record, deadLetter }).then(() => `The ${noun} was skipped.`)}
     >
       <Loaded query={stored}>
         {({ key, value }) => (
@@ -63,9 +71,14 @@ function SkipForm({
           />
         )}
       </Loaded>
+      {hasDeadLetters && (
+        <Checkbox label="Keep it as a dead job" value={deadLetter} onChange={setDeadLetter} />
+      )}
       <p>
-        {name} continues without this {noun}, and writes no dead letter for it. It stays in the topic for
-        other groups.
+        {name} continues without this {noun}.{' '}
+        {deadLetter
+          ? 'It is listed under Dead until you resend or discard it.'
+          : 'It then counts as done, and nothing reminds you of it. Other groups still get it.'}
       </p>
     </ActionForm>
   );

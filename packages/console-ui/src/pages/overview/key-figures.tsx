@@ -29,7 +29,7 @@ export function KeyFigures({ cluster, activity }: { cluster: Cluster; activity: 
           value: latest('consumerLag'),
           note: (
             <>
-              offsets in all <a href={href('groups')}>groups</a>
+              sampled in all <a href={href('groups')}>groups</a>
             </>
           ),
         },
@@ -38,7 +38,7 @@ export function KeyFigures({ cluster, activity }: { cluster: Cluster; activity: 
           value: latest('waitingJobs'),
           note: (
             <>
-              in all <a href={href('queues')}>queues</a>
+              sampled in all <a href={href('queues')}>queues</a>
             </>
           ),
         },

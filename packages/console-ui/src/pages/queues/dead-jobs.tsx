@@ -45,7 +45,7 @@ function Close({ action, group, job }: Selection & { action: keyof typeof WORDS 
     });
     return count === 0
       ? 'Nothing was changed: no open dead letter was found.'
-      : `${done} ${counted(count, 'job')}.`;
+      : `${done} ${counted(count, 'job')} of ${name}.`;
   };
   return (
     <Action

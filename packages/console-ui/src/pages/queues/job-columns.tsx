@@ -43,7 +43,7 @@ const worker: Column<Job> = {
   cell: ({ worker: last }) =>
     last ? (
       <>
-        {last.clientId || last.memberId}
+        <span title={last.memberId}>{last.clientId || last.memberId.slice(0, 8)}</span>
         <small>{last.host ?? 'disconnected'}</small>
       </>
     ) : (

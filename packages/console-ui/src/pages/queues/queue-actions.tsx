@@ -75,7 +75,7 @@ export function RemoveRateLimit({ group }: { group: Group }) {
 }
 
 export const Drain = ({ group }: { group: Group }) => (
-  <Action label="Drain" title={`Drain ${group.groupId}?`}>
+  <Action label="Remove jobs" title={`Remove the waiting jobs of ${group.groupId}?`}>
     <DrainForm group={group} />
   </Action>
 );
@@ -88,7 +88,9 @@ function DrainForm({ group }: { group: Group }) {
       submit="Remove jobs"
       confirmName={name}
       command={['queue', 'drain', name, ...(delayed ? ['--delayed'] : [])]}
-      run={() => post('queue/drain', { name, delayed }).then(() => `${name} was drained.`)}
+      run={() =>
+        post('queue/drain', { name, delayed }).then(() => `The waiting jobs of ${name} were removed.`)
+      }
     >
       <Affected group={group} />
       <p>

@@ -32,7 +32,7 @@ export function FindPage() {
   return (
     <Page
       title="Find a record"
-      description="See where a record or job is, and what each group has done with it."
+      description="Find a record or job, and open it to see what each group has done with it."
     >
       <form class="toolbar" onSubmit={onSubmit}>
         <div class="grow">

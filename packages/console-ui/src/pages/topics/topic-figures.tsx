@@ -12,7 +12,7 @@ export type TopicGroup = Output<'topic/groups'>['rows'][number];
 export function TopicHealth({ topic: { leaderless, underReplicated, isComplete } }: { topic: Topic }) {
   if (leaderless > 0) return <Badge tone="bad">{leaderless} without leader</Badge>;
   if (underReplicated > 0) return <Badge tone="warning">{underReplicated} under-replicated</Badge>;
-  return isComplete ? <Badge tone="good">healthy</Badge> : <Badge tone="warning">no response</Badge>;
+  return isComplete ? <Badge tone="good">in sync</Badge> : <Badge tone="warning">no response</Badge>;
 }
 
 export const TopicTraits = ({
