@@ -20,7 +20,8 @@ export async function serveConsole(
     clock,
     clusterId,
     config,
-    log,
+    // The audit log must not depend on logging.level.
+    log: log.isLevelEnabled('warn') ? log : log.child({}, { level: 'warn' }),
     nodeId: self,
     advertisedHost: listener.host,
     authentication: sasl === undefined ? { principalOf } : loginWith(sasl),
