@@ -7,7 +7,7 @@ import { chromium } from 'playwright-core';
 const VIEWS = {
   overview: ['overview', 1_000],
   queues: ['queues', 620],
-  queue: ['queue?name=payouts', 860],
+  queue: ['queue?name=payouts', 680],
   groups: ['groups', 620],
   group: ['group?name=analytics', 720],
   topics: ['topics', 720],

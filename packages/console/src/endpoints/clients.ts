@@ -31,8 +31,12 @@ export const clientEndpoints = {
       const { connections, unreachable } = await admin.connections.list({ timeoutMs: brokerTimeoutMs });
       const denied = unreachable.find(({ error }) => error.error === 'CLUSTER_AUTHORIZATION_FAILED');
       if (denied !== undefined && connections.length === 0) throw denied.error;
+      // Most clients also have connections that are only for metadata.
+      const activeFirst = connections.toSorted(
+        (one, other) => Math.sign(other.topics.length) - Math.sign(one.topics.length),
+      );
       const page = pageOf(
-        connections,
+        activeFirst,
         paging,
         ({ principal, clientId, host, softwareName, groupIds, topics }) =>
           [principal, clientId, host, softwareName, ...groupIds, ...topics.map(({ topic }) => topic)].join(

@@ -24,7 +24,9 @@ const OPTIONS = {
   groups: option.positive('groups, of which one in 20 is a queue').default(1_000),
   brokers: option.positive('number of brokers').default(3),
   replicas: option.positive('replication factor of the topics').default(1),
-  seconds: option.positive('minimum duration of each CPU measurement').default(15),
+  seconds: option
+    .positive('minimum duration of each CPU measurement; brokers have work that recurs every minute')
+    .default(60),
 };
 type Options = OptionValues<typeof OPTIONS>;
 

@@ -6,7 +6,7 @@ import { Badge, Empty, ErrorNotice, Loaded } from '../../components/feedback.tsx
 import { Facts, Page } from '../../components/layout.tsx';
 import { ListFilter, PagedTable, paging, type Column } from '../../components/table.tsx';
 import { GroupLink, Time, TopicLink } from '../../components/values.tsx';
-import { formatBytes, UNKNOWN } from '../../format.ts';
+import { formatBytes } from '../../format.ts';
 
 type Connection = Output<'clients'>['rows'][number];
 
@@ -15,7 +15,7 @@ const columns: readonly Column<Connection>[] = [
     title: 'Client',
     cell: ({ clientId, host, port }) => (
       <>
-        {clientId || UNKNOWN}
+        {clientId || 'unnamed'}
         <small>
           {host}:{port}
         </small>

@@ -26,7 +26,14 @@ const identity = (isLinked: boolean): Column<Job> => ({
     </div>
   ),
 });
-const payload: Column<Job> = { title: 'Payload', cell: ({ value }) => <PayloadLine payload={value} /> };
+const payload: Column<Job> = {
+  title: 'Payload',
+  cell: ({ value }) => (
+    <div class="job-payload">
+      <PayloadLine payload={value} />
+    </div>
+  ),
+};
 const attempts: Column<Job> = { title: 'Attempts', kind: 'number', cell: (job) => job.attempts };
 const age: Column<Job> = { title: 'Age', kind: 'number', cell: ({ ageMs }) => formatDuration(ageMs) };
 const failed: Column<Job> = {

@@ -22,6 +22,8 @@ export function RecordPage() {
   const record = useQuery('record', address, Infinity);
   const formats = useQuery('records/formats', {}, Infinity).data?.formats ?? [];
   const origin = record.data?.deadLetterOf;
+  // A copy in the dead-letter topic would reach no worker, and one in a bound topic would reach the other queues again.
+  const copyTarget = origin === undefined ? address.topic : '';
   return (
     <Page
       title={id}
@@ -54,7 +56,7 @@ export function RecordPage() {
           <a class="button" href={href('topic', { name: topic, tab: 'records', partition, offset })}>
             Browse from here
           </a>
-          {record.data && <SendCopy address={address} />}
+          {record.data && <SendCopy address={address} topic={copyTarget} />}
         </>
       }
     >

@@ -22,17 +22,23 @@ export const SendRecord = ({ topic, label = 'Send a record' }: { topic: string; 
   </Action>
 );
 
-export const SendCopy = ({ address }: { address: Input<'record/copy'> }) => (
+interface CopyProps {
+  address: Input<'record/copy'>;
+  /** The suggested target. */
+  topic: string;
+}
+
+export const SendCopy = (props: CopyProps) => (
   <Action label="Send a copy" variant="primary">
-    <CopyForm address={address} />
+    <CopyForm {...props} />
   </Action>
 );
 
-function CopyForm({ address }: { address: Input<'record/copy'> }) {
+function CopyForm({ address, topic }: CopyProps) {
   const copy = useQuery('record/copy', address, Infinity);
   return (
     <div class="stack">
-      <Loaded query={copy}>{(initial) => <SendForm initialTopic={address.topic} initial={initial} />}</Loaded>
+      <Loaded query={copy}>{(initial) => <SendForm initialTopic={topic} initial={initial} />}</Loaded>
       {!copy.data && copy.error && (
         <div class="row end">
           <button type="button" onClick={(event) => event.currentTarget.closest('dialog')!.close()}>
