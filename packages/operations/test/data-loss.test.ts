@@ -16,6 +16,7 @@ describe('the warning that a change of a setting loses records', () => {
     ['cleanup.policy', '', 'compact'],
     ['share.retention.groups', 'mails,invoices', 'mails'],
     ['share.record.ttl.ms', '-1', '1h'],
+    ['share.delivery.count.limit', '5', '2'],
     ['share.filter.tags', '', 'paid'],
     ['errors.deadletterqueue.topic.name', 'mails.dlq', ''],
     ['unclean.leader.election.enable', 'false', 'TRUE'],

@@ -48,6 +48,11 @@ const RULES: readonly (readonly [setting: string, Condition, warning: string])[]
     adds(true),
     'Waiting records whose expiration time has passed are not delivered.',
   ],
+  [
+    'share.delivery.count.limit',
+    lowers,
+    'The group gives up on failing records sooner. Only a dead-letter topic keeps them.',
+  ],
   ['share.filter.selector', setsOther, FILTERED],
   ['share.filter.tags', setsOther, FILTERED],
   [
