@@ -1,7 +1,8 @@
 import { expect } from 'chai';
-import type { Admin } from '@tidemark/client';
+import type { Admin, RecordsToRedeliver } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import { deletedTopicCheck } from '../src/dead-letters/dead-letters.ts';
+import { resendRecords } from '../src/dead-letters/resend.ts';
 
 describe('the origin of a dead letter', () => {
   it('is in a deleted topic if there is none with its name and ID', async () => {
@@ -19,5 +20,42 @@ describe('the origin of a dead letter', () => {
       false,
       false,
     ]);
+  });
+});
+
+describe('resending many records', () => {
+  const offsets = Array.from({ length: 5_001 }, (_, at) => at);
+
+  async function resend(abortAfterRequests: number) {
+    const requests: (readonly number[])[] = [];
+    const controller = new AbortController();
+    const admin = {
+      describeShareRecord: () => Promise.resolve({ state: 'archived' }),
+      redeliverRecords(_groupId: string, [records]: readonly RecordsToRedeliver[]) {
+        if (requests.push(records!.offsets) === abortAfterRequests) controller.abort();
+        return Promise.resolve();
+      },
+    } as unknown as Admin;
+    const context = {
+      admin,
+      brokerTimeoutMs: 1,
+      signal: controller.signal,
+      clientOptions: () => expect.fail('needs no consumer'),
+    };
+    const named = [{ topic: 'mails', partition: 0, offsets: [...offsets, 0] }];
+    const error = await resendRecords(context, 'mailers', named, { force: true }).catch(String);
+    return { requests, error };
+  }
+
+  it('sends each one once, in requests that brokers accept', async () => {
+    const { requests } = await resend(Infinity);
+    expect(requests.flat()).deep.equal(offsets);
+    for (const request of requests) expect(request.length).at.most(5_000);
+  });
+
+  it('stops when it is interrupted, and says how far it got', async () => {
+    const { requests, error } = await resend(2);
+    expect(requests).length(2);
+    expect(error).contain('only the first 1000 records of mails:0 were sent again: interrupted');
   });
 });

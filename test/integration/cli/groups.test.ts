@@ -1,6 +1,7 @@
 // Consumer groups on the command line with a real server: read as a member, describe, reset and copy offsets, delete.
 import { expect } from 'chai';
 import { Admin, connect, Consumer, Producer, QueueConsumer, UnrecoverableError } from '@tidemark/client';
+import { closeDeadLetters } from '@tidemark/operations';
 import { eventually } from '../../eventually.ts';
 import { startServer, type CommandResult, type ServerProcess } from '../start-server.ts';
 
@@ -116,6 +117,15 @@ describe('tidemark group and consume -g', function () {
     await queue.close();
     // The broker writes the dead letter in the background, and only then finishes the record.
     await startsAt('packers', 10);
+    // Above the limit of the console, the dead letter stays open.
+    const context = {
+      admin,
+      brokerTimeoutMs: 2_000,
+      signal: new AbortController().signal,
+      clientOptions: () => ({ brokers }),
+    };
+    const limited = closeDeadLetters(context, 'packers', 'discard', 'all', { maxLetters: 0 });
+    expect(await limited.catch(String)).to.include('more than 0 open and closed dead letters');
     type Row = Readonly<Record<string, unknown>>;
     const letters = await json<readonly Row[]>(['dlq', 'list', 'packers']);
     expect(letters).to.have.length(1);

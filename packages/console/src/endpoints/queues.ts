@@ -38,6 +38,9 @@ const job = z.object({
   dueMs: z.number().optional(),
 });
 
+/** Their addresses are held in the memory of the broker. */
+const MAX_DEAD_LETTERS = 20_000;
+
 const closeInput = { name: nameInput, action: z.enum(['resend', 'discard']) };
 
 export const queueEndpoints = {
@@ -124,6 +127,7 @@ export const queueEndpoints = {
     async handle({ name, action: verb, record }, context) {
       const errors: Error[] = [];
       const count = await closeDeadLetters(context, name, verb, record === 'all' ? record : [record], {
+        maxLetters: MAX_DEAD_LETTERS,
         onStillOpen: (_, error) => errors.push(error),
       });
       if (errors.length === 0) return { count };

@@ -1,11 +1,16 @@
 // Resends or discards the open dead letters of a share group. Other groups do not get resent records.
 import type { RecordsToRedeliver } from '@tidemark/client';
 import type { OperationContext } from '../operation-context.ts';
-import { OperationError } from '../operation-error.ts';
+import { invalidInputError, OperationError } from '../operation-error.ts';
 import { formatPartition, formatRecordAddress, type RecordAddress } from '../partitions/partition-names.ts';
 import { readDeadLetters } from './dead-letters.ts';
 import { fetchOpenDeadLetters } from './open-dead-letters.ts';
 import { resendRecords, type ResendOptions } from './resend.ts';
+
+interface CloseOptions extends Pick<ResendOptions, 'onStillOpen'> {
+  /** Limits the memory. Closed dead letters count until retention deletes them. */
+  readonly maxLetters?: number;
+}
 
 /** `origins` are the original records. Resolves with the number of closed dead letters. Rejects without a change if a named record has no open one. */
 export async function closeDeadLetters(
@@ -13,12 +18,13 @@ export async function closeDeadLetters(
   groupId: string,
   action: 'discard' | 'resend',
   origins: 'all' | readonly RecordAddress[],
-  options: Pick<ResendOptions, 'onStillOpen'> = {},
+  { maxLetters = Infinity, ...options }: CloseOptions = {},
 ): Promise<number> {
   const letters = await openLetters(
     context,
     groupId,
     origins === 'all' ? undefined : new Set(origins.map(formatRecordAddress)),
+    maxLetters,
   );
   if (action === 'resend') {
     if (letters.length > 0)
@@ -44,11 +50,17 @@ async function openLetters(
   context: OperationContext,
   groupId: string,
   wanted: ReadonlySet<string> | undefined,
+  maxLetters: number,
 ) {
   const letters: { origin: RecordAddress; copy: RecordAddress }[] = [];
   await readDeadLetters(context, groupId, ({ origin, copy: { topic, partition, offset } }) => {
     if (wanted?.has(origin) !== false)
       letters.push({ origin: addressOf(origin), copy: { topic, partition, offset } });
+    if (letters.length > maxLetters)
+      throw invalidInputError(
+        `group ${groupId} has more than ${maxLetters} open and closed dead letters; nothing was changed`,
+        'Use the command line.',
+      );
   });
   if (context.signal.aborted)
     throw new OperationError(

@@ -14,6 +14,9 @@ export interface ResendOptions {
   readonly onStillOpen?: (partition: TopicPartition, error: TidemarkError) => void;
 }
 
+/** Brokers accept 5,000 in a request. With fewer, an interrupted call has made progress. */
+const BATCH_RECORDS = 500;
+
 export async function resendRecords(
   context: OperationContext,
   groupId: string,
@@ -26,15 +29,26 @@ export async function resendRecords(
 
   const isTracked = await requireOpen(admin, groupId, letters);
   // One after the other, so that an error shows which records are left.
-  for (const [done, each] of records.entries()) {
+  const done: RecordsToRedeliver[] = [];
+  for (const each of records.flatMap(batchesOf)) {
     try {
       await requireFinished(admin, groupId, each);
+      // The caller may already be trying again, which would deliver the records twice.
+      if (context.signal.aborted) throw new OperationError({ type: 'aborted' }, 'interrupted');
       await admin.redeliverRecords(groupId, [each]);
     } catch (thrown) {
       throw explained(thrown, groupId, each, done);
     }
     if (isTracked) await closeLetters(admin, groupId, each, letters, onStillOpen);
+    done.push(each);
   }
+}
+
+function batchesOf(records: RecordsToRedeliver): RecordsToRedeliver[] {
+  const left = [...new Set(records.offsets)];
+  const batches: RecordsToRedeliver[] = [];
+  while (left.length > 0) batches.push({ ...records, offsets: left.splice(0, BATCH_RECORDS) });
+  return batches;
 }
 
 /**
@@ -152,7 +166,7 @@ function explained(
   thrown: unknown,
   groupId: string,
   { topic, partition }: RecordsToRedeliver,
-  done: number,
+  done: readonly RecordsToRedeliver[],
 ): unknown {
   const message = thrown instanceof Error ? thrown.message : String(thrown);
   const { error } = thrown as { readonly error?: string };
@@ -164,10 +178,16 @@ function explained(
     );
   }
   const isDeleted = error === 'OFFSET_OUT_OF_RANGE';
-  const before = done === 0 ? '' : `; the records of ${done} other partitions were sent`;
+  const own = done.filter((each) => each.topic === topic && each.partition === partition);
+  const others = new Set(done.filter((each) => !own.includes(each)).map(formatPartition)).size;
+  const before = others === 0 ? '' : `; the records of ${others} other partitions were sent`;
+  const sent =
+    own.length === 0
+      ? `no record of ${topic}:${partition} was`
+      : `only the first ${own.length * BATCH_RECORDS} records of ${topic}:${partition} were`;
   return new OperationError(
     { type: isDeleted ? 'original-deleted' : 'resend-failed' },
-    `no record of ${topic}:${partition} was sent again: ${message}${before}`,
+    `${sent} sent again: ${message}${before}`,
     { cause: thrown },
   );
 }
