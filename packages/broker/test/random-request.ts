@@ -158,6 +158,7 @@ export class RandomRequest {
       case 'ENUM':
         return varintField(number, BigInt(this.#below(5)));
       case 'INT32':
+      case 'UINT32':
         return varintField(number, this.#usual(name) ?? this.#pick(INTS));
       case 'INT64':
         return varintField(number, this.#usual(name) ?? this.#pick(LONGS));

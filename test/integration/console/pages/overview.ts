@@ -19,7 +19,7 @@ export function testOverview(test: ConsoleTest): void {
     ui,
   }) => {
     // The coordinator of the group has only one of the partitions.
-    const topic = 'meter-readings';
+    const topic = 'grid-consumption';
     await admin.createTopic({ name: topic, assignments: [[1], [2], [3]] });
     const producer = own(new Producer({ brokers }));
     await Promise.all(
@@ -152,7 +152,9 @@ async function totalLag(admin: Admin): Promise<number> {
     .flat()
     .filter(({ offset }) => offset >= 0);
   const lookUp = (spec: 'start' | 'end') =>
-    admin.listOffsets(offsets.map(({ topic, partition }) => ({ topic, partition, spec })));
+    Promise.all(
+      offsets.map(async ({ topic, partition }) => (await admin.listOffsets([{ topic, partition, spec }]))[0]),
+    );
   const [starts, ends] = [await lookUp('start'), await lookUp('end')];
   return offsets.reduce(
     (sum, { offset }, at) => sum + Math.max(0, ends[at]!.offset - Math.max(offset, starts[at]!.offset)),

@@ -8,7 +8,7 @@ import { runTidemark } from '../shown-command.ts';
 export function testQueues(test: ConsoleTest): void {
   test('shows why a queue is stuck and why its job fails, and gets it moving', async (fixture) => {
     const { admin, brokers, own, ui } = fixture;
-    const name = 'seller-payouts';
+    const name = 'merchant-transfers';
     const queue = own(connect(brokers, { onError: () => undefined })).queue<{ cents: number }>(name, {
       partitions: 1,
       backoff: ['10m'],
