@@ -1,5 +1,5 @@
 // Implements `Admin.listTopicNames`.
-import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import { adminService, clusterService, grpcStatusOf } from '@tidemark/grpc';
 import type { AnyBroker } from './any-broker.ts';
 import { describeConfigsOf } from './configs.ts';
@@ -21,5 +21,5 @@ async function listWithMetadata(broker: AnyBroker, queuesOnly: boolean): Promise
   if (!queuesOnly || names.length === 0) return names;
   const resources = names.map((name) => ({ type: 'topic', name }) as const);
   const described = await describeConfigsOf(broker, resources, [RETENTION_GROUPS_CONFIG], {});
-  return names.filter((name, at) => retentionGroupsOf(described[at]!.entries[0]?.value).includes(name));
+  return names.filter((name, at) => hasRetentionGroup(described[at]!.entries[0]?.value, name));
 }

@@ -69,9 +69,13 @@ export const retentionGroupsOf = (value = ''): readonly string[] =>
     .map((group) => group.trim())
     .filter((group) => group !== '');
 
+/** Whether a value of `share.retention.groups` names the group. A topic that names its own group is a queue. */
+export const hasRetentionGroup = (value: string | undefined, groupId: string): boolean =>
+  value !== undefined && retentionGroupsOf(value).includes(groupId);
+
 /** Whether a queue has to be added to a value of `share.retention.groups`. An operator can switch that off with an empty list. */
 export const lacksRetentionGroup = (value: string | undefined, queue: string): boolean =>
-  value !== '' && !retentionGroupsOf(value).includes(queue);
+  value !== '' && !hasRetentionGroup(value, queue);
 
 /** Topic settings that do not override a broker setting. */
 const topicOnlySpecs = {

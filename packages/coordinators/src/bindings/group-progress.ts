@@ -1,6 +1,6 @@
 // How far a group of any type has read a topic, according to its coordinator on this broker.
 
-import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { isFailure, type Failure } from '@tidemark/core';
 import { decodeSubscription, type DescribedMember, type GroupId } from '@tidemark/group';
@@ -17,7 +17,7 @@ export interface GroupProgress {
 
 /** A queue is a group whose jobs the topic with the same name keeps. */
 export const isQueue = (image: MetadataImage, groupId: string): boolean =>
-  retentionGroupsOf(image.topicConfigs(groupId).get(RETENTION_GROUPS_CONFIG)).includes(groupId);
+  hasRetentionGroup(image.topicConfigs(groupId).get(RETENTION_GROUPS_CONFIG), groupId);
 
 /**
  * A queue reads other topics than its own only through bindings. It can still have offsets in an unbound one: members subscribe by name, and may

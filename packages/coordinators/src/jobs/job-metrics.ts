@@ -3,7 +3,7 @@
 // Contract: a scrape waits for at most `WAIT_MS`, and otherwise gets the previous counts. A partition that cannot be counted is left out.
 
 import { withTimeout } from '@tidemark/async';
-import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { isFailure, type BrokerId, type Clock, type PartitionIndex } from '@tidemark/core';
 import type { PartitionAddress } from '@tidemark/replica';
@@ -111,7 +111,7 @@ export class JobMetrics {
     const queues = new Set<string>();
     for (const topic of image().topics()) {
       const groups = topic.configs.get(RETENTION_GROUPS_CONFIG);
-      if (groups === undefined || !retentionGroupsOf(groups).includes(topic.name)) continue;
+      if (!hasRetentionGroup(groups, topic.name)) continue;
       queues.add(topic.name);
       yield* this.#led(topic.name, topic);
     }

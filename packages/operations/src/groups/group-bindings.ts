@@ -1,6 +1,6 @@
 // Adds, removes and lists the bindings of groups and queues.
 import type { Admin, TypedBinding } from '@tidemark/client';
-import { lacksRetentionGroup, RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import { hasRetentionGroup, lacksRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 
 /** The bindings of a group to one topic, as options and manifests have them. Without any, the group gets no new records of the topic. */
@@ -78,7 +78,7 @@ export async function bindGroup(
 /** Whether the topic with the name of the group keeps jobs for it. False if its settings cannot be read. */
 export async function isQueueGroup(admin: Admin, group: string): Promise<boolean> {
   const [own] = await admin.describeConfigs([{ type: 'topic', name: group }], [RETENTION_GROUPS_CONFIG]);
-  return retentionGroupsOf(own!.entries[0]?.value).includes(group);
+  return hasRetentionGroup(own!.entries[0]?.value, group);
 }
 
 async function retainForQueue(

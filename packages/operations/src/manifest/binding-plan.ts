@@ -1,6 +1,11 @@
 // Plans the bindings of a manifest.
 import type { TypedBinding } from '@tidemark/client';
-import { lacksRetentionGroup, RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import {
+  hasRetentionGroup,
+  lacksRetentionGroup,
+  RETENTION_GROUPS_CONFIG,
+  retentionGroupsOf,
+} from '@tidemark/config';
 import { bindingsIn, formatBinding, formatBindingTarget, type BindingSet } from '../groups/group-bindings.ts';
 import type { ManifestChange } from './manifest-change.ts';
 import type { Manifest, TopicManifest } from './manifest.ts';
@@ -67,7 +72,7 @@ export function withQueueRetention(current: Manifest, wanted: Manifest): readonl
   const byName = ({ topics }: Manifest) => new Map(topics.map((topic) => [topic.name, topic]));
   const [now, then] = [byName(current), byName(wanted)];
   const retains = (topic: TopicManifest | undefined, group: string): boolean =>
-    retentionGroupsOf(retentionOf(topic)).includes(group);
+    hasRetentionGroup(retentionOf(topic), group);
   const bound = new Set(current.bindings?.map(formatBindingTarget));
   const retained = [
     ...(current.bindings ?? []).filter(({ group, topic }) => retains(now.get(topic), group)),

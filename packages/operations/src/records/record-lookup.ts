@@ -1,7 +1,7 @@
 // Finds the newest records with a key or job ID, in one topic after the other. Each topic gets a limited time, so that a large one does not
 // delay the others.
 import type { Admin } from '@tidemark/client';
-import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import { isInternalTopic, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
 import type { OperationContext } from '../operation-context.ts';
@@ -117,7 +117,5 @@ async function isDelayedJob(context: OperationContext, topic: string, id: string
 /** Whether the topic keeps its records for the queue with its name. Undefined if the user must not see its settings. */
 export async function keepsJobs(admin: Admin, name: string): Promise<boolean | undefined> {
   const [described] = await admin.describeConfigs([{ type: 'topic', name }], [RETENTION_GROUPS_CONFIG]);
-  return described!.error === undefined
-    ? retentionGroupsOf(described!.entries[0]?.value).includes(name)
-    : undefined;
+  return described!.error === undefined ? hasRetentionGroup(described!.entries[0]?.value, name) : undefined;
 }

@@ -5,12 +5,12 @@ import {
   BACKLOG_MAX_BYTES_CONFIG,
   BACKLOG_MAX_RECORDS_CONFIG,
   BACKLOG_OVERFLOW_CONFIG,
-  groupConfigOf,
-  NO_LIMIT,
-  RETENTION_GROUPS_CONFIG,
-  retentionGroupsOf,
   type ConfigOverrides,
+  groupConfigOf,
+  hasRetentionGroup,
+  NO_LIMIT,
   type OverflowPolicy,
+  RETENTION_GROUPS_CONFIG,
 } from '@tidemark/config';
 import { activeBindings } from '@tidemark/controller';
 import { failure, type Failure } from '@tidemark/core';
@@ -82,7 +82,7 @@ export function limitNeedsRetention(
   // The limit may be the default of a namespace, and this a consumer group.
   if (retainingTopics(metadata.image, groupId).length === 0) return false;
   const value = metadata.image.topicConfigs(topic).get(RETENTION_GROUPS_CONFIG);
-  if (retentionGroupsOf(value).includes(groupId)) return false;
+  if (hasRetentionGroup(value, groupId)) return false;
   const cause = `The backlog limit of group ${groupId} would reject records of ${topic}`;
   if (!authorizer.allows(caller, 'alter-configs', 'topic', topic)) {
     return failure(

@@ -1,6 +1,6 @@
 // AdminService.ListTopicNames. With thousands of topics, it costs a small fraction of GetMetadata.
 
-import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import type { TopicImage } from '@tidemark/controller';
 import type { ListTopicNamesRequestOutput, ListTopicNamesResponse } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
@@ -9,8 +9,7 @@ import { defineRequest, type ApiCall } from '../../request.ts';
 
 /** DescribeReplicas also shows this setting with DESCRIBE alone. */
 const isQueue = ({ name, configs }: TopicImage): boolean =>
-  configs.has(RETENTION_GROUPS_CONFIG) &&
-  retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG)).includes(name);
+  hasRetentionGroup(configs.get(RETENTION_GROUPS_CONFIG), name);
 
 export const listTopicNames = defineRequest({
   name: 'ListTopicNames',
