@@ -68,6 +68,7 @@ async function run(options: Options, { defer, folder }: RunContext): Promise<voi
   const enabled = await start(options.brokers, ['CLIENT', 'PEER', 'CONSOLE']);
   await fillCluster(enabled.addresses(), options);
   await settle(enabled);
+  await measure('unused, new topics', enabled);
 
   const browser = await launchBrowser();
   defer(() => browser.close());

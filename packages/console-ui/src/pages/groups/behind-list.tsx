@@ -7,7 +7,7 @@ import { Table } from '../../components/table.tsx';
 import { groupColumns } from './backlog.tsx';
 
 /** The query reads the offsets of all groups. */
-const REFRESH_MS = 30_000;
+const REFRESH_MS = 60_000;
 
 export function BehindList() {
   const behind = useQuery('groups/behind', {}, REFRESH_MS);
