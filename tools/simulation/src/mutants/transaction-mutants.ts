@@ -36,7 +36,7 @@ const mutants: readonly Mutant[] = [
     name: 'offsets of an open transaction are visible',
     file: 'group/dist/handlers/offsets.js',
     find: 'if (producer === undefined) {',
-    replace: 'if (requestId >= 0) {',
+    replace: 'if (true) {',
     expected: TORN,
   },
   {
