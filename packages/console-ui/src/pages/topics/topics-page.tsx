@@ -62,9 +62,12 @@ const columns: readonly Column<Topic>[] = [
 const showInternal = (isShown: boolean): void =>
   location.replace(hrefWith({ internal: isShown || undefined, page: undefined }));
 
+/** Each refresh makes all brokers search their groups. */
+const REFRESH_MS = 10_000;
+
 export function TopicsPage() {
   const internal = parameter('internal') === 'true';
-  const topics = useQuery('topics', { ...paging(), internal });
+  const topics = useQuery('topics', { ...paging(), internal }, REFRESH_MS);
   return (
     <Page
       title="Topics"
