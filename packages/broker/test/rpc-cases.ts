@@ -292,8 +292,8 @@ export const cases: Readonly<Record<string, Case>> = {
   ),
   'GroupService/DeleteGroups': on(
     groupService.DeleteGroups,
-    { groupIds: ['nobody'] },
-    group('delete', 'nobody'),
+    { groupIds: ['missing'] },
+    group('delete', 'missing'),
     GROUP,
   ),
   'TransactionService/FindTransactionCoordinators': on(
@@ -383,7 +383,7 @@ export const cases: Readonly<Record<string, Case>> = {
   'SecurityService/DescribeScramCredentials': ofCluster(securityService.DescribeScramCredentials, 'describe'),
   'SecurityService/CreateAcls': ofCluster(securityService.CreateAcls, 'alter', { acls: [] }),
   'SecurityService/DeleteAcls': ofCluster(securityService.DeleteAcls, 'alter', {
-    filters: [{ principal: 'User:nobody' }],
+    filters: [{ principal: 'User:missing' }],
   }),
   'SecurityService/DescribeAcls': ofCluster(securityService.DescribeAcls, 'describe'),
   'SecurityService/ExplainAccess': ofCluster(securityService.ExplainAccess, 'describe'),

@@ -6,7 +6,7 @@ import type { PartitionJobCounts } from '../src/jobs/job-queries.ts';
 import { WaitingJobs } from '../src/jobs/waiting-jobs.ts';
 
 describe('WaitingJobs', () => {
-  it('counts 32 partitions at a time in turn, and forgets those that have moved away', async () => {
+  it('counts 32 partitions at a time in turn, and forgets moved partitions', async () => {
     let [groups, waiting] = [50, 1];
     const address = { topic: 'mails' as TopicName, topicId: undefined, partition: 0 as PartitionIndex };
     const jobs = new WaitingJobs({

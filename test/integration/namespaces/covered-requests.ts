@@ -31,7 +31,7 @@ export const grpcCoverage: Coverage = {
   neverDenied: {
     // The topic only selects from the bindings that the user may see.
     DescribeBindings: 'topic',
-    // Known bound topics are only compared with those that the user may see.
+    // Known bound topics are only compared with visible topics.
     ShareGroupHeartbeat: 'topicId',
   },
   filtered: names(`

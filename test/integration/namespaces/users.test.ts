@@ -147,7 +147,7 @@ describe('users of namespaces, without ACLs', function () {
     await until(async () => (await call()) === 'no error', 10_000);
   });
 
-  it('are listed for a topic beyond those that their connection can name', async () => {
+  it('are found by topic above the limit of topic names per connection', async () => {
     const options = await broker.create('wide');
     const names = Array.from({ length: 33 }, (_, at) => `t${at}`);
     await broker.own(new Admin(options)).createTopics(names.map((name) => ({ name, partitions: 1 })));

@@ -19,7 +19,7 @@ const responseSchema = z.object({
 const MAX_BYTES = 256 * 1024;
 const MAX_REFERENCES = 50;
 
-/** Each of the `texts` comes after those that it refers to. Rejects with DecodeError. */
+/** Each of the `texts` comes after its references. Rejects with DecodeError. */
 export async function downloadSchema(
   access: RegistryAccess,
   id: number,
