@@ -23,6 +23,7 @@ export * from './ports/deadline-timer.ts';
 export * from './ports/disk.ts';
 export * from './ports/key-value.ts';
 export * from './ports/network.ts';
+export * from './ports/object-store.ts';
 export * from './ports/prng.ts';
 export * from './scram.ts';
 export * from './trace-parent.ts';

@@ -9,6 +9,7 @@ import type {
   KeyValueStore,
   Network,
   NodeId,
+  ObjectStore,
   Prng,
   PeerEndpoint,
 } from '@tidemark/core';
@@ -32,6 +33,8 @@ export interface NodePorts {
   readonly codecs: Codecs;
   /** Without it, large batches are validated and compacted on the event loop. */
   readonly batchWorker?: BatchWorker | undefined;
+  /** The bucket for tiered storage. The node closes it. Undefined unless `remote.log.storage.system.enable` is set. */
+  readonly objectStore?: ObjectStore | undefined;
   /** Opens the metadata store. Called while the log directory is locked. */
   readonly openStore: () => Promise<KeyValueStore>;
   /** Opens the network between the nodes and starts to accept messages from them. */
