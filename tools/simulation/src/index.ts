@@ -8,6 +8,7 @@ export {
   type KeyValueStoreUnderTest,
 } from './conformance/key-value.ts';
 export * from './conformance/network.ts';
+export * from './conformance/object-store.ts';
 export * from './conformance/prng.ts';
 export { crashModes, type CrashMode } from './ports/state-after-crash.ts';
 export * from './ports/disk-step.ts';
@@ -20,6 +21,8 @@ export * from './ports/disk-hang.ts';
 export * from './ports/sim-disk.ts';
 export * from './ports/sim-key-value.ts';
 export * from './ports/sim-network.ts';
+export * from './ports/sim-bucket.ts';
+export * from './ports/sim-object-store.ts';
 export * from './ports/sim-prng.ts';
 export * from './ports/trace.ts';
 export {

@@ -13,6 +13,7 @@ import {
   type KeyValueWrite,
   type Network,
   type NodeId,
+  type ObjectStore,
   type Prng,
 } from '@tidemark/core';
 import {
@@ -22,11 +23,13 @@ import {
   keyValueConformance,
   keyValueCrashConformance,
   networkConformance,
+  objectStoreConformance,
   prngConformance,
   SimClock,
   SimDisk,
   SimKeyValueStore,
   SimNetwork,
+  SimObjectStore,
   SimPrng,
   type ConformanceCase,
   type CrashableKeyValueStore,
@@ -529,6 +532,32 @@ describe('conformance suites', () => {
         return { nodes: [join(1), join(2), join(3)] as const, limitBytes };
       };
       expect(await firstFailure(networkConformance, make, clock)).to.be.a('string');
+    });
+  }
+});
+
+describe('the conformance suite of ObjectStore', () => {
+  const mutants: Record<string, (store: ObjectStore) => Partial<ObjectStore>> = {
+    'stores only 1,024 parts': (store) => ({ put: (key, parts) => store.put(key, parts.slice(0, 1_024)) }),
+    'ignores the position': (store) => ({ get: (key, _, length) => store.get(key, 0, length) }),
+    'lists only one page': (store) => ({
+      list: async (folder) => ({ ...(await store.list(folder)), next: undefined }),
+    }),
+    'does not delete': () => ({ delete: () => Promise.resolve() }),
+    'does not close': () => ({ close: () => undefined }),
+  };
+  for (const [name, change] of Object.entries(mutants)) {
+    it(`fails for a store that ${name}`, async () => {
+      const clock = new SimClock();
+      const make = () => {
+        const store = new SimObjectStore({ clock, prng: new SimPrng(1) });
+        const connect = (): ObjectStore => {
+          const client = store.client();
+          return { ...client, ...change(client) };
+        };
+        return { connect, pageEntries: 1_000 };
+      };
+      expect(await firstFailure(objectStoreConformance, make, clock)).to.be.a('string');
     });
   }
 });

@@ -5,11 +5,13 @@ import {
   keyValueConformance,
   keyValueCrashConformance,
   networkConformance,
+  objectStoreConformance,
   prngConformance,
   SimClock,
   SimDisk,
   SimKeyValueStore,
   SimNetwork,
+  SimObjectStore,
   SimPrng,
   type CrashableKeyValueStore,
   type KeyValueStoreUnderTest,
@@ -87,5 +89,19 @@ describe('SimNetwork is a Network', () => {
       const join = (id: number) => network.join(id as NodeId);
       return clock.settle(run(() => ({ nodes: [join(1), join(2), join(3)], limitBytes })));
     });
+  }
+});
+
+describe('SimObjectStore is an ObjectStore', () => {
+  for (const { name, run } of objectStoreConformance) {
+    for (const shufflesListings of [false, true]) {
+      it(shufflesListings ? `${name} (with shuffled listings)` : name, () => {
+        const clock = new SimClock();
+        const store = new SimObjectStore({ clock, prng: new SimPrng(5) });
+        store.inject({ shufflesListings });
+        const pageEntries = shufflesListings ? 10 : 1_000;
+        return clock.settle(run(() => ({ connect: () => store.client(), pageEntries })));
+      });
+    }
   }
 });
