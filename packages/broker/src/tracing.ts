@@ -172,6 +172,8 @@ export class Tracing {
       staged: (stage, durationMs) => metrics.staged(stage, durationMs),
       isrChanged: (change) => metrics.isrChanged(change),
       damageFound: () => metrics.damageFound(),
+      redirected: (to) => metrics.redirected(to),
+      fetchedWithRack: (rack, bytes) => metrics.fetchedWithRack(rack, bytes),
       followed: (partition, leader, bytes, durationMs) => {
         metrics.followed(partition, leader, bytes, durationMs);
         this.#followed(partition, leader, bytes, durationMs);

@@ -123,6 +123,8 @@ describe('follower tracing', () => {
       staged: () => undefined,
       isrChanged: () => undefined,
       damageFound: () => undefined,
+      redirected: () => undefined,
+      fetchedWithRack: () => undefined,
       followed: (...event) => void reported.push(event),
     });
     observer.followed('orders-0', 2 as never, 100, 5);

@@ -58,6 +58,8 @@ export const formatLevels = {
   bindings: 2,
   /** The filter settings of a group also apply to consumer groups. */
   consumerFilters: 2,
+  /** Reads from followers: the redirects of consumers, and the mark on the subscriptions of followers that have consumers. */
+  followerReads: 2,
   /** The `host.id` of a broker, in its registration. */
   hostIds: 2,
   /** The request with which a group coordinator gets the lag of its committed offsets from a leader. */

@@ -75,6 +75,8 @@ export interface FetchPartitionResponse {
   readonly nextOffset?: number;
   /** Records that do not match the reader's bindings or filter were removed. */
   readonly filtered?: boolean;
+  /** The broker from which the client must fetch instead. */
+  readonly preferredReadReplica?: number;
   readonly currentLeader?: LeaderHintData;
   readonly positionId: number;
   /** Only for readers of committed data. */

@@ -103,6 +103,8 @@ export function nodeSettings(config: BrokerConfig): NodeSettings {
         keepAliveMs: config.get('replica.fetch.wait.max.ms'),
         backoffMs: config.get('replica.fetch.backoff.ms'),
         purgeWaitMs: config.get('log.cleaner.replica.wait.ms'),
+        readsFromLeaderOnly:
+          config.get('replica.selector.class') === 'org.apache.kafka.common.replica.LeaderSelector',
         requestTimeoutMs,
       },
       limits: {

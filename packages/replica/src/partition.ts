@@ -153,6 +153,19 @@ export class Partition implements WatchablePartition {
     return this.#role?.role === 'leader' ? this.#role : undefined;
   }
 
+  /** The following replica; undefined while this broker does not follow. */
+  get following(): FollowingReplica | undefined {
+    return this.#role?.role === 'follower' ? this.#role : undefined;
+  }
+
+  get hasLeader(): boolean {
+    return this.#image.leader !== -1;
+  }
+
+  get isInSync(): boolean {
+    return this.inSyncReplicas.includes(this.#context.self);
+  }
+
   /** Whether the metadata names this broker as the leader. Its role may not have begun yet. */
   get isToLead(): boolean {
     return this.#closedBy === undefined && this.#image.leader === this.#context.self;
@@ -160,7 +173,7 @@ export class Partition implements WatchablePartition {
 
   /** On a follower: the error with which the leader rejected its latest fetch. */
   get leaderError(): Failure | undefined {
-    return this.#role?.role === 'follower' ? this.#role.leaderError : undefined;
+    return this.following?.leaderError;
   }
 
   get inSyncReplicas(): readonly BrokerId[] {
@@ -182,25 +195,32 @@ export class Partition implements WatchablePartition {
     );
   }
 
-  /** Checks leadership and the client's leader epoch against the metadata (KIP-320). */
-  checkLeader(currentLeaderEpoch: LeaderEpoch | undefined): Failure | undefined {
+  /** Checks that the replica is open, and the client's leader epoch against the metadata (KIP-320). */
+  checkEpoch(currentLeaderEpoch: LeaderEpoch | undefined): Failure | undefined {
     if (this.#closedBy !== undefined) return this.#closedBy;
-    const { leader, leaderEpoch } = this.#image;
+    const { leaderEpoch } = this.#image;
+    if (currentLeaderEpoch === undefined || currentLeaderEpoch === leaderEpoch) return undefined;
     const name = partitionName(this.topic, this.index);
-    if (currentLeaderEpoch !== undefined && currentLeaderEpoch < leaderEpoch) {
+    if (currentLeaderEpoch < leaderEpoch) {
       return failure(
         'FENCED_LEADER_EPOCH',
         `leader epoch ${currentLeaderEpoch} of ${name} has ended, the current one is ${leaderEpoch}: refresh the metadata`,
       );
     }
-    if (currentLeaderEpoch !== undefined && currentLeaderEpoch > leaderEpoch) {
-      return failure(
-        'UNKNOWN_LEADER_EPOCH',
-        `this broker does not know leader epoch ${currentLeaderEpoch} of ${name} yet, only ${leaderEpoch}: try again`,
-      );
-    }
+    return failure(
+      'UNKNOWN_LEADER_EPOCH',
+      `this broker does not know leader epoch ${currentLeaderEpoch} of ${name} yet, only ${leaderEpoch}: try again`,
+    );
+  }
+
+  /** Like `checkEpoch`, and checks that this broker leads. */
+  checkLeader(currentLeaderEpoch: LeaderEpoch | undefined): Failure | undefined {
+    const error = this.checkEpoch(currentLeaderEpoch);
+    if (error !== undefined) return error;
+    const { leader } = this.#image;
+    if (leader === this.#context.self && this.isLeader) return undefined;
+    const name = partitionName(this.topic, this.index);
     if (leader === this.#context.self) {
-      if (this.isLeader) return undefined;
       return failure('LEADER_NOT_AVAILABLE', `this broker is becoming the leader of ${name}: try again`);
     }
     return leader === -1
@@ -278,6 +298,7 @@ export class Partition implements WatchablePartition {
     this.#image = image;
     if (before.leader === image.leader && before.leaderEpoch === image.leaderEpoch) {
       if (image.leader === this.#context.self) this.#observeIsr(before.isr, image.isr);
+      else if (before.isr !== image.isr && !this.isInSync) this.#invalidate();
       this.leading?.metadataChanged(image, this.#leaderSettings);
       return;
     }
@@ -325,7 +346,7 @@ export class Partition implements WatchablePartition {
       topicId,
       partition: index,
       isLeader: this.isLeader,
-      inSync: this.inSyncReplicas.includes(this.#context.self),
+      inSync: this.isInSync,
       leaderEpoch: this.leaderEpoch,
       leaderEpochs: log.leaderEpochs,
       roleState: this.#roleState(),
@@ -440,6 +461,10 @@ export class Partition implements WatchablePartition {
           isThrottledReplica(this.#settings.followerThrottled, index, self) &&
           !this.#image.isr.includes(self),
         onLogStart,
+        onInterrupted: () => this.#invalidate(),
+        onAppendForConsumers: (endOffset, bytes, written) =>
+          this.#waiters.appended(endOffset, bytes, written),
+        onHighWatermark: () => this.#followerAdvanced(),
       });
       this.#role = role;
       role.begin();
@@ -456,10 +481,24 @@ export class Partition implements WatchablePartition {
   #highWatermarkMoved(role: LeadingReplica, from: Offset): void {
     if (this.#role !== role) return;
     const bytes = this.#waiters.passed(role.highWatermark, () => this.#afterAppend());
+    // Appends of earlier leaders are not counted in bytes.
+    this.#becameReadable(bytes, from >= role.epochStartOffset);
+  }
+
+  /** A follower counts the bytes of its appends only while it has consumers. */
+  #followerAdvanced(): void {
+    if (this.#waiters.spanCount === 0) this.#invalidate();
+    else {
+      const bytes = this.#waiters.passed(this.highWatermark, () => undefined);
+      this.#becameReadable(bytes, bytes > 0);
+    }
+  }
+
+  /** Wakes all watchers unless the new records are counted in `bytes`. */
+  #becameReadable(bytes: number, isCounted: boolean): void {
     this.#readableBytes += bytes;
-    const stable = this.#stable.advance(this.lastStableOffset, role.highWatermark, bytes);
-    // Appends of earlier leaders are not counted in bytes, so wake all watchers.
-    if (from < role.epochStartOffset) this.#invalidate();
+    const stable = this.#stable.advance(this.lastStableOffset, this.highWatermark, bytes);
+    if (!isCounted) this.#invalidate();
     else {
       for (const watcher of [...this.#watchers]) {
         watcher.onHighWatermark(bytes);

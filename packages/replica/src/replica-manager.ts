@@ -22,6 +22,7 @@ import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
 import { FetchPath, type PendingFetch } from './fetch/fetch.ts';
 import { FilteredReader } from './fetch/filtered-reader.ts';
+import { RackAwareReader } from './fetch/rack-aware-reader.ts';
 import { HostedPartitions, type LogOpenFailure } from './hosted-partitions.ts';
 import { IsolationMonitor } from './isolation-monitor.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
@@ -94,7 +95,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #firstSequences: FirstSequenceValidator;
   readonly #produce: ProducePath;
   readonly #fetch: FetchPath;
-  readonly #reader: FilteredReader;
+  readonly #reader: RackAwareReader;
   readonly #tasks: PeriodicTask[] = [];
   readonly #isolation = new IsolationMonitor(() => this.#options.isIsolated());
   #unfollow: () => void = () => undefined;
@@ -207,7 +208,7 @@ export class ReplicaManager implements TransactionPartitions {
     );
     this.unroutable = this.#produce.unroutable = this.#newUnroutableRecords();
     this.trimmer = new BatchTrimmer(clock, options.codecs, options.batchWorker);
-    this.#reader = new FilteredReader(this.groupSelectors, this.trimmer);
+    this.#reader = new RackAwareReader(context, new FilteredReader(this.groupSelectors, this.trimmer));
     this.#fetch = new FetchPath(
       find,
       this.#purgatory,

@@ -18,6 +18,10 @@ export interface ReplicaObserver {
   isrChanged(change: IsrChange): void;
   /** A replica on this broker has a damaged batch. Called once per replica until it is repaired. */
   damageFound(): void;
+  /** A consumer with `client.rack` was sent to another replica of one partition. */
+  redirected(to: 'leader' | 'follower'): void;
+  /** Batches were returned to a consumer with `client.rack`, which is in the rack of this broker or in another one. */
+  fetchedWithRack(rack: 'same' | 'other', bytes: number): void;
   /** This follower has written data of a partition (`topic-index`) that it received from the leader. */
   followed(partition: string, leader: BrokerId, bytes: number, durationMs: number): void;
 }

@@ -99,7 +99,17 @@ export interface FetchPartition {
   readonly address: PartitionAddress;
   readonly currentLeaderEpoch: LeaderEpoch | undefined;
   readonly fetchOffset: Offset;
+  /** The leader epoch of the record before `fetchOffset`. A follower serves the fetch only if its log agrees. */
+  readonly lastFetchedEpoch?: LeaderEpoch | undefined;
   readonly maxBytes: number;
+}
+
+/** Of a consumer that can be redirected to another replica. */
+export interface ReaderLocation {
+  /** `client.rack`; not empty. */
+  readonly rack: string;
+  /** The same in all fetches of a consumer. It need not be unique. */
+  readonly client: string;
 }
 
 /** Counts filtering against the reader's quotas. */
@@ -118,6 +128,7 @@ export interface ReaderFilter {
 }
 
 export interface FetchRequest {
+  readonly location?: ReaderLocation | undefined;
   readonly filter?: ReaderFilter | undefined;
   readonly maxWaitMs: number;
   /** With `read_committed` only bytes below the last stable offset count. */
@@ -131,6 +142,8 @@ export interface FetchRequest {
 }
 
 export interface FetchOutcome extends PartitionAddress {
+  /** A redirect: the consumer must fetch from this broker. There are no batches and no failure. */
+  readonly preferredReadReplica?: BrokerId;
   readonly failure?: Failure;
   readonly leaderHint?: LeaderHint;
   readonly highWatermark: number;

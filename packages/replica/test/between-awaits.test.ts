@@ -196,6 +196,9 @@ describe('a follower that cannot record its truncation because the disk is full'
       highWatermark: 0 as Offset,
       codecs: {} as Codecs,
       isThrottled: () => false,
+      onHighWatermark: () => undefined,
+      onInterrupted: () => undefined,
+      onAppendForConsumers: () => undefined,
       onLogStart: () => undefined,
     });
     replica.begin();

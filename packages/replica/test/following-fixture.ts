@@ -85,6 +85,9 @@ export class FollowingFixture {
       highWatermark: at(0),
       isThrottled: () => true,
       onLogStart: () => undefined,
+      onHighWatermark: () => undefined,
+      onInterrupted: () => undefined,
+      onAppendForConsumers: () => undefined,
     });
   }
 

@@ -34,6 +34,7 @@ const decoder = new TextDecoder();
 export interface ClusterPlan {
   /** `log.cleaner.replica.wait.ms` */
   readonly purgeWaitMs: number;
+  readonly readsFromLeaderOnly?: boolean;
   /** `metadata.version` */
   readonly level: number;
   readonly configs: Readonly<Record<string, string>>;
@@ -48,14 +49,14 @@ export class ReplicaCluster {
   readonly #running = new Set<number>();
   #fillers = 0;
 
-  private constructor({ purgeWaitMs }: ClusterPlan) {
+  private constructor({ purgeWaitMs, readsFromLeaderOnly = false }: ClusterPlan) {
     const { clock } = this;
     const network = new SimNetwork({ clock, prng: new SimPrng(1) });
     for (const self of [1, 2, 3, 4] as BrokerId[]) {
       const overrides = (): Partial<ReplicaManagerOptions> => ({
         brokerEpoch: this.#epochs.get(self)!,
         // One batch per read, so that a copy has many steps.
-        replication: { ...REPLICATION, fetchMaxBytes: 1, backoffMs: 100, purgeWaitMs },
+        replication: { ...REPLICATION, fetchMaxBytes: 1, backoffMs: 100, purgeWaitMs, readsFromLeaderOnly },
         intervals: { retentionMs: 500, cleanMs: 300, checkpointMs: 300, highWatermarkMs: 300 },
         throttle: () => ({ leaderBytesPerSecond: this.throttle, followerBytesPerSecond: Infinity }),
         submit: ((command: AlterPartitionCommand) =>
@@ -112,7 +113,7 @@ export class ReplicaCluster {
       brokerEpoch,
       incarnationId: topicId,
       endpoints: [],
-      rack: '',
+      rack: `zone-${id}`,
       fenced: false,
       directoryId: '',
     });

@@ -26,7 +26,7 @@ export interface LeaderSessionOptions {
   readonly keepAliveMs: number;
   /** The session ends after this time without a message from the follower, in ms. */
   readonly timeoutMs: number;
-  /** Maximum delay for sending a high watermark without batches, in ms. Nothing waits for it. */
+  /** Maximum delay for sending a high watermark without batches, in ms. There is none if the follower has consumers. */
   readonly progressDelayMs: number;
 }
 
@@ -72,6 +72,7 @@ interface Slot<P> {
   readonly number: number;
   readonly partition: P;
   readonly leaderEpoch: LeaderEpoch;
+  readonly hasConsumers: boolean;
   nextOffset: Offset;
   offsets: ReplicaOffsets;
   /** The offsets last sent to the follower. */
@@ -140,7 +141,7 @@ export class LeaderSession<P> {
 
   /** Called when the subscription's position was accepted. Sends the partition from there on. */
   accept(
-    { slot: number, fetchOffset, leaderEpoch }: FollowerSubscription,
+    { slot: number, fetchOffset, leaderEpoch, hasConsumers }: FollowerSubscription,
     partition: P,
     offsets: ReplicaOffsets,
   ): void {
@@ -153,6 +154,7 @@ export class LeaderSession<P> {
       number,
       partition,
       leaderEpoch,
+      hasConsumers: hasConsumers === true,
       nextOffset: fetchOffset,
       offsets,
       ...reported,
@@ -162,6 +164,7 @@ export class LeaderSession<P> {
     this.#byPartition.set(partition, slot);
     // Also if there is nothing to read, because this tells the follower that its position was accepted.
     session.moved.add(slot);
+    if (slot.hasConsumers) session.movedSinceMs = -Infinity;
     this.#queue(session, slot);
   }
 
@@ -195,6 +198,7 @@ export class LeaderSession<P> {
     if (isStarted || offsets.highWatermark > slot.reportedHighWatermark) session.moved.add(slot);
     // DeleteRecords requests wait for the followers, so send this immediately.
     if (isStarted) session.movedSinceMs = -Infinity;
+    if (slot.hasConsumers && session.moved.has(slot)) session.movedSinceMs = -Infinity;
     this.#queue(session, slot);
   }
 

@@ -315,6 +315,14 @@ export class PartitionLeader {
     });
   }
 
+  /** The live in-sync followers from which a consumer can read at `offset` (KIP-392). */
+  readableFollowers(offset: Offset): readonly BrokerId[] {
+    return this.#followers
+      .filter(({ id, isEligible }) => isEligible && this.#isr.isCommitted(id))
+      .filter(({ logStartOffset, logEndOffset }) => logStartOffset <= offset && offset <= logEndOffset)
+      .map(({ id }) => id);
+  }
+
   #followerOf({
     broker,
     brokerEpoch,

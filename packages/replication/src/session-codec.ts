@@ -52,7 +52,7 @@ const count = integer<number>(Number.MAX_SAFE_INTEGER);
 const offset = integer<Offset>(Number.MAX_SAFE_INTEGER);
 const epoch = integer<LeaderEpoch>(MAX_INT32);
 
-const subscription = struct<FollowerSubscription>({
+const subscription = struct<Omit<FollowerSubscription, 'hasConsumers'>>({
   slot: count,
   topicId: uuid<TopicId>(),
   partition: integer<PartitionIndex>(MAX_INT32),
@@ -209,6 +209,13 @@ function writeFollower(writer: FieldWriter, message: FollowerMessage): void {
     writer.unsigned(endOffset);
   }
   logStartList.write(writer, message.logStarts);
+  // Omitted if empty, because earlier versions reject it.
+  const withConsumers = message.subscribed.filter(({ hasConsumers }) => hasConsumers);
+  if (withConsumers.length > 0)
+    slotList.write(
+      writer,
+      withConsumers.map(({ slot }) => slot),
+    );
 }
 
 function readFollower(reader: FieldReader): FollowerMessage {
@@ -229,10 +236,18 @@ function readFollower(reader: FieldReader): FollowerMessage {
     sequence,
     creditBytes,
     unsubscribed,
-    subscribed,
+    subscribed: reader.left === 0 ? subscribed : markConsumers(subscribed, new Set(slotList.read(reader))),
     acknowledged,
     logStarts,
   };
+}
+
+function markConsumers(
+  subscribed: readonly FollowerSubscription[],
+  slots: ReadonlySet<number>,
+): readonly FollowerSubscription[] {
+  if (slots.size === 0) throw new MalformedRecord('has an empty list of slots with consumers');
+  return subscribed.map((each) => (slots.has(each.slot) ? { ...each, hasConsumers: true } : each));
 }
 
 /** Batches that belong at a position of the writer, and are not copied to it. */

@@ -28,6 +28,8 @@ export interface FollowerSubscription extends FetchPosition {
   readonly acknowledgeableEnd: Offset;
   /** Log start offset of the follower. Records below it do not reappear. */
   readonly logStartOffset: Offset;
+  /** Consumers wait for the follower's high watermark. Format `followerReads`. */
+  readonly hasConsumers?: true;
 }
 
 /** The follower has durably replicated everything below `endOffset`. */

@@ -1,5 +1,5 @@
-// Metrics for the stages of produce requests and for ISR changes. The replica manager reports each stage once for every request and
-// partition.
+// Metrics for the stages of produce requests, ISR changes and reads from followers. The replica manager reports each stage once for every
+// request and partition.
 
 import type { BrokerId } from '@tidemark/core';
 import type { IsrChange, ProduceStage, ReplicaObserver } from '@tidemark/replica';
@@ -16,6 +16,8 @@ export class ReplicationMetrics implements ReplicaObserver {
   #followedBytes = 0;
   #damages = 0;
   readonly #changes: Record<IsrChange, number> = { shrunk: 0, expanded: 0 };
+  readonly #redirects = { leader: 0, follower: 0 };
+  readonly #rackBytes = { same: 0, other: 0 };
 
   staged(stage: ProduceStage, durationMs: number): void {
     this.#stages[stage].observe(durationMs);
@@ -27,6 +29,14 @@ export class ReplicationMetrics implements ReplicaObserver {
 
   damageFound(): void {
     this.#damages += 1;
+  }
+
+  redirected(to: 'leader' | 'follower'): void {
+    this.#redirects[to] += 1;
+  }
+
+  fetchedWithRack(rack: 'same' | 'other', bytes: number): void {
+    this.#rackBytes[rack] += bytes;
   }
 
   followed(_partition: string, _leader: BrokerId, bytes: number, durationMs: number): void {
@@ -51,6 +61,25 @@ export class ReplicationMetrics implements ReplicaObserver {
     );
     const counter = (name: string, help: string, value: number): void =>
       page.family(name, 'counter', help, [`${name} ${value}`]);
+    const counters = (name: string, help: string, label: string, values: Record<string, number>): void =>
+      page.family(
+        name,
+        'counter',
+        help,
+        Object.entries(values).map(([key, value]) => `${name}{${label}="${key}"} ${value}`),
+      );
+    counters(
+      'tidemark_rack_fetched_bytes_total',
+      'Size of the batches that this node has returned to consumers with client.rack, by whether they are in its own rack.',
+      'client_rack',
+      this.#rackBytes,
+    );
+    counters(
+      'tidemark_fetch_redirects_total',
+      'Number of times that this node has sent a consumer to another replica of a partition.',
+      'to',
+      this.#redirects,
+    );
     const { shrunk, expanded } = this.#changes;
     counter(
       'tidemark_replicated_bytes_total',

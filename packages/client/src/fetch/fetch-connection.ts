@@ -30,6 +30,7 @@ export interface FetchConnectionOptions {
   /** See `ConsumerOptions.readerId`. */
   readonly readerId: string | undefined;
   readonly filter: FetchFilter | undefined;
+  readonly rackId: string | undefined;
   readonly onResult: (result: FetchPartitionResultOutput) => void;
   /** Called after each message, including empty ones, when its results were handled. */
   readonly onHeard: () => void;
@@ -107,7 +108,7 @@ export class FetchConnection {
   }
 
   #send(): void {
-    const { maxMessageBytes, minBytes, maxWaitMs, isolationLevel, readerId, filter } = this.#options;
+    const { maxMessageBytes, minBytes, maxWaitMs, isolationLevel, readerId, filter, rackId } = this.#options;
     // The first message must contain a partition.
     if (this.#stream === undefined && this.#add.size === 0) return;
     const first = { maxBytes: maxMessageBytes, minBytes, maxWaitMs, readerId, ...filter };
@@ -120,6 +121,7 @@ export class FetchConnection {
       remove: [...this.#remove.values()],
       creditBytes,
       ...(this.#add.size > 0 ? { isolationLevel: wireIsolationLevel(isolationLevel) } : {}),
+      ...(this.#add.size > 0 && rackId !== undefined ? { rackId } : {}),
     });
     this.#add = new Map();
     this.#remove = new Map();

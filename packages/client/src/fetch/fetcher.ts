@@ -1,5 +1,5 @@
-// Fetches all assigned partitions from their leaders and hands out the batches. Event-driven: each `reconcile` pass moves every partition
-// one step ahead, such as finding its position, validating it after a leader change (KIP-320) or fetching from the leader. After any
+// Fetches all assigned partitions and hands out the batches. Event-driven: each `reconcile` pass moves every partition
+// one step ahead, such as finding its position, validating it after a leader change (KIP-320) or fetching from a replica. After any
 // failure, fetching resumes after the last record that arrived.
 import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
 import { failureFromDetail } from '@tidemark/grpc';
@@ -17,7 +17,7 @@ import {
   BATCH_MAGIC,
 } from '@tidemark/record';
 import type { Connections } from '../connection/connections.ts';
-import type { Leader, TopicPartition } from '../metadata/cluster-info.ts';
+import type { Leader, PartitionInfo, TopicPartition } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
 import { LeaderBackoff } from '../metadata/leader-backoff.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
@@ -33,6 +33,7 @@ import type { ResumedTruncation } from './log-truncation.ts';
 import { PartitionErrors, isTopicLevelError } from './partition-errors.ts';
 import { PositionManager, type CommittedOffsetLookup } from './position-manager.ts';
 import { PrefetchWindow } from './prefetch-window.ts';
+import { ReadReplicas } from './read-replicas.ts';
 
 export interface FetcherOptions {
   readonly settings: ConsumerSettings;
@@ -82,6 +83,7 @@ export class Fetcher {
   readonly #windows = new Map<number, PrefetchWindow>();
   readonly #brokerBackoffs = new Map<number, LeaderBackoff>();
   readonly #positions: PositionManager;
+  readonly #replicas: ReadReplicas;
   readonly #errors: PartitionErrors;
   readonly #stopListening: () => void;
   #scheduled = false;
@@ -91,6 +93,9 @@ export class Fetcher {
   constructor(options: FetcherOptions) {
     this.#options = options;
     this.#errors = new PartitionErrors(options.metrics);
+    // Only the leader reports whether a reader with an ID is still there.
+    const rack = options.readerId === undefined ? options.settings.rack : undefined;
+    this.#replicas = new ReadReplicas(rack, options.metadata, options.clock);
     this.#timer = new DeadlineTimer(options.clock, () => this.schedule());
     this.#positions = new PositionManager({
       settings: options.settings,
@@ -316,17 +321,19 @@ export class Fetcher {
     }
     const { metadata } = this.#options;
     const info = metadata.partition(partition.topic, partition.partition);
-    const leader = metadata.leader(partition.topic, partition.partition);
-    if (info === undefined || leader === undefined) {
+    const replica = info && this.#replicas.select(partition, info);
+    if (info === undefined || replica === undefined) {
       this.#seekLeader(partition);
       return;
     }
+    if (info.leaderId < 0) metadata.refreshSoon();
     if (this.#isInOtherTopic(partition)) return;
     const { connection } = partition;
-    if (connection?.brokerId === leader.id && partition.pushEpoch === info.leaderEpoch) return;
+    if (connection?.brokerId === replica.id && partition.pushEpoch === info.leaderEpoch) return;
     // Also restart if only the leader epoch has changed, because the leader's log may differ from before (KAFKA-7164).
     partition.detach();
     if (
+      info.leaderId >= 0 &&
       partition.epoch >= 0 &&
       info.leaderEpoch > partition.epoch &&
       partition.checkedEpoch < info.leaderEpoch
@@ -334,7 +341,7 @@ export class Fetcher {
       void this.#positions.validate(partition);
       return;
     }
-    this.#fetch(partition, leader, info.leaderEpoch, now);
+    this.#fetch(partition, replica, info, now);
   }
 
   /** The partitions of a broker share its window, so the batches that wait for one slow handler would stop all of them. */
@@ -384,15 +391,20 @@ export class Fetcher {
     );
   }
 
-  #fetch(partition: ConsumerPartition, leader: Leader, leaderEpoch: number, now: number): void {
+  #fetch(
+    partition: ConsumerPartition,
+    replica: Leader,
+    { leaderId, leaderEpoch }: PartitionInfo,
+    now: number,
+  ): void {
     const { settings, metadata } = this.#options;
     const learnedAt = metadata.learnedAt(partition.topic, partition.partition);
-    const pausedUntilMs = this.#brokerBackoffs.get(leader.id)?.endsAt(now, learnedAt);
+    const pausedUntilMs = this.#brokerBackoffs.get(replica.id)?.endsAt(now, learnedAt);
     if (pausedUntilMs !== undefined) {
       this.#timer.setAt(pausedUntilMs);
       return;
     }
-    partition.connection = this.#connection(leader);
+    partition.connection = this.#connection(replica);
     partition.positionId = (partition.positionId + 1) & 0x7fffffff;
     partition.pushEpoch = leaderEpoch;
     partition.requestedMs = now;
@@ -403,6 +415,8 @@ export class Fetcher {
       fetchOffset: partition.fetchPosition,
       partitionMaxBytes: settings.partitionMaxBytes,
       currentLeaderEpoch: leaderEpoch,
+      // Without a leader, the replica validates the position.
+      ...(leaderId < 0 && { lastFetchedEpoch: partition.epoch }),
       positionId: partition.positionId,
     });
   }
@@ -428,9 +442,14 @@ export class Fetcher {
       isolationLevel: settings.isolationLevel,
       readerId,
       filter,
+      rackId: this.#replicas.rack,
       onResult: (result) => this.#pushed(connection, result),
       onHeard: () => this.#heard(connection),
-      onSilent: () => metadata.doubt(brokerId),
+      onSilent: () => {
+        this.#replicas.avoid(brokerId, 'silent');
+        metadata.doubt(brokerId);
+        if (this.#replicas.rack !== undefined) this.schedule();
+      },
       onBroken: (error) => this.#broken(connection, error),
     });
     window.connected(connection);
@@ -462,6 +481,7 @@ export class Fetcher {
       const hint = result.currentLeader;
       connection.grantCredit(batches.length);
       partition.detach();
+      this.#replicas.rejected(partition);
       const learned = hint !== null && metadata.learnLeader(result, hint);
       // The metadata change has triggered `reconcile`, which queries the new leader at once.
       if (learned) return;
@@ -473,6 +493,12 @@ export class Fetcher {
       return;
     }
     this.#brokerBackoffs.delete(connection.brokerId);
+    if (result.preferredReadReplica !== undefined) {
+      this.#replicas.redirected(partition, result.preferredReadReplica);
+      partition.detach();
+      this.schedule();
+      return;
+    }
     this.#errors.clear(partition);
     partition.backoff.reset();
     partition.highWatermark = result.highWatermark;
@@ -505,6 +531,7 @@ export class Fetcher {
   #broken(connection: FetchConnection, error: TidemarkError): void {
     const { settings, metadata, metrics } = this.#options;
     metrics.connectionsLost += 1;
+    this.#replicas.avoid(connection.brokerId, 'broken');
     if (this.#connections.get(connection.brokerId) === connection) {
       this.#connections.delete(connection.brokerId);
     }

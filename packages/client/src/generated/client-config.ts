@@ -222,7 +222,7 @@ export interface ConsumerConfigOptions extends ClientConfigOptions {
   readonly 'group.protocol'?: 'classic' | 'consumer' | undefined;
   /** The assignor of the coordinator if group.protocol is `consumer`. If the members disagree, the group uses the one that most of them name. If empty, the brokers choose. _enum · default empty · one of ``, `uniform`, `range`_ */
   readonly 'group.remote.assignor'?: '' | 'uniform' | 'range' | undefined;
-  /** The location of this consumer, like broker.rack. If group.protocol is `consumer`, the assignor `uniform` prefers partitions with a replica in this rack. Consumers still read from the leader. _string · default empty_ */
+  /** The location of this consumer, like broker.rack. It reads from an in-sync replica in this rack if there is one, and from any replica while a partition has no leader. If group.protocol is `consumer`, the assignor `uniform` prefers partitions with a replica in this rack. _string · default empty_ */
   readonly 'client.rack'?: string | undefined;
   /** If the coordinator receives no heartbeat from a member for this time, it reassigns the member’s partitions. It must be between group.min.session.timeout.ms and group.max.session.timeout.ms of the brokers. _int, ms · default `45000` · at least 1_ */
   readonly 'session.timeout.ms'?: ConfigNumber | undefined;

@@ -20,6 +20,8 @@ export interface ConsumerSettings {
   readonly maxPollRecords: number;
   readonly reset: OffsetReset;
   readonly checkCrcs: boolean;
+  /** `client.rack` */
+  readonly rack: string | undefined;
   readonly isolationLevel: IsolationLevel;
   readonly requestTimeoutMs: number;
   /** Timeout for an API call including retries. */
@@ -84,6 +86,7 @@ export function consumerSettings(
     partitionMaxBytes,
     maxPollRecords: config.getInt('max.poll.records'),
     reset,
+    rack: config.get('client.rack') || undefined,
     checkCrcs: config.getBoolean('check.crcs'),
     isolationLevel: config.get('isolation.level'),
     requestTimeoutMs: config.getInt('request.timeout.ms'),

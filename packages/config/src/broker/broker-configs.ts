@@ -34,7 +34,7 @@ const nodeSpecs = {
     doc: 'The ID of the cluster that this node belongs to. A single-node cluster generates one on its first start; set the same ID on all nodes of a larger cluster. A node does not start with the data of another cluster.',
   }),
   'broker.rack': string('', {
-    doc: 'The location of this node, such as a rack or an availability zone. Replicas of a partition are spread across racks.',
+    doc: 'The location of this node, such as a rack or an availability zone. Replicas of a partition are spread across racks, and consumers with the same client.rack read from this node.',
   }),
   ...hostSpecs,
   ...consoleSpecs,
@@ -301,6 +301,8 @@ const logSpecs = {
   }),
 };
 
+const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSelector';
+
 const replicationSpecs = {
   'replica.lag.time.max.ms': long(30_000, {
     min: 100,
@@ -333,6 +335,13 @@ const replicationSpecs = {
     unit: 'ms',
     doc: 'How long a follower waits before it retries a partition that its leader rejected or that it could not write.',
   }),
+  'replica.selector.class': oneOf(
+    [RACK_AWARE_SELECTOR, 'org.apache.kafka.common.replica.LeaderSelector'],
+    RACK_AWARE_SELECTOR,
+    {
+      doc: 'Which replica serves a consumer that sets client.rack. With `RackAwareReplicaSelector`, an in-sync replica with the same broker.rack does, if there is one. With `LeaderSelector`, the leader always does, which is the default in Kafka.',
+    },
+  ),
   'replica.high.watermark.checkpoint.interval.ms': long(5000, {
     min: 1,
     unit: 'ms',

@@ -314,7 +314,7 @@ const consumerSpecs = {
   }),
   'client.rack': string('', {
     scope,
-    doc: 'The location of this consumer, like broker.rack. If group.protocol is `consumer`, the assignor `uniform` prefers partitions with a replica in this rack. Consumers still read from the leader.',
+    doc: 'The location of this consumer, like broker.rack. It reads from an in-sync replica in this rack if there is one, and from any replica while a partition has no leader. If group.protocol is `consumer`, the assignor `uniform` prefers partitions with a replica in this rack.',
   }),
   'session.timeout.ms': int(45_000, {
     scope,

@@ -57,8 +57,6 @@ const namesByReason = {
     group.share.min.record.lock.duration.ms group.share.min.session.timeout.ms`,
   'Classic, consumer and share groups are always enabled.': `
     group.coordinator.rebalance.protocols`,
-  'Consumers always read from the leader.': `
-    replica.selector.class`,
   'Transactions are always verified.': `
     transaction.partition.verification.enable`,
   'The HTTP listener serves metrics for Prometheus.': `

@@ -42,6 +42,7 @@ function writeResult(writer: MessageWriter, result: FetchPartitionResponse): voi
   }
   if (result.filtered === true) nested.int(14, 1);
   nested.int(15, result.nextOffset ?? 0);
+  if (result.preferredReadReplica !== undefined) nested.presentInt(16, result.preferredReadReplica);
   writer.message(1, nested);
 }
 

@@ -36,6 +36,9 @@ export async function checkDivergingEpochs(
   const mismatches = new Map(
     checked.flatMap((wanted, at) => {
       const { error, leaderEpoch: epoch = -1, endOffset = -1 } = results[at]!;
+      // A follower compares the epochs during the read. If it becomes the leader before that, it rejects `currentLeaderEpoch`.
+      const isFollower = error?.code === errorTable.NOT_LEADER_OR_FOLLOWER.code;
+      if (isFollower && (wanted.currentLeaderEpoch ?? -1) >= 0) return [];
       const isMatch = error == null && epoch >= wanted.lastFetchedEpoch! && endOffset >= wanted.fetchOffset;
       return isMatch ? [] : [[wanted, { error, epoch, endOffset }] as const];
     }),

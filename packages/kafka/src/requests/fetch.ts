@@ -121,6 +121,7 @@ const partitionResponse = (isCommitted: boolean, version: number) => (result: Fe
   divergingEpoch: result.divergingEpoch,
   abortedTransactions: isCommitted ? abortedResponse(result) : null,
   currentLeader: result.currentLeader,
+  preferredReadReplica: result.preferredReadReplica ?? -1,
   records: result.parts,
 });
 
@@ -141,7 +142,7 @@ function partitionsOf({ topics }: RequestOf<typeof fetch>): FetchedPartition[] {
         currentLeaderEpoch: Math.max(-1, currentLeaderEpoch),
         // Clients reset their position after OFFSET_OUT_OF_RANGE.
         fetchOffset: fetchOffset < 0 ? OUT_OF_RANGE_OFFSET : fetchOffset,
-        lastFetchedEpoch,
+        lastFetchedEpoch: Math.max(-1, lastFetchedEpoch),
         partitionMaxBytes: Math.max(1, partitionMaxBytes),
         positionId: 0,
       });
@@ -154,7 +155,7 @@ const NOTHING = { errorCode: 0, sessionId: 0, responses: [], nodeEndpoints: [] }
 
 export const fetchHandler = defineHandler(fetch, {
   async handle({ context, run, version, fetchSessions, caller }, request) {
-    const { sessionId, sessionEpoch, maxWaitMs, minBytes, maxBytes } = request;
+    const { sessionId, sessionEpoch, maxWaitMs, minBytes, maxBytes, rackId } = request;
     const now = (): number => context.clock.monotonicMs();
     const partitions = partitionsOf(request);
     const forgotten = request.forgottenTopicsData.flatMap(({ topic, topicId, partitions: indexes }) =>
@@ -182,6 +183,7 @@ export const fetchHandler = defineHandler(fetch, {
       maxBytes: Math.max(1, maxBytes),
       decodeRecords: false,
       inlineBindings: null,
+      rackId,
       isolationLevel: isolationLevel(request.isolationLevel),
       partitions: (checked ?? fetching).partitions as FetchPartitionOutput[],
     };

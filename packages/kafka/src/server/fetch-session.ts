@@ -95,7 +95,7 @@ const newPartition = (
 });
 
 /**
- * Returns the results that are news to the client: records, errors and changed offsets. Remembers what it then knows. There is one result for
+ * Returns the results that are news to the client: records, errors, redirects and changed offsets. Remembers what it then knows. There is one result for
  * each partition, in the same order.
  */
 export function changedFetchResults(
@@ -109,6 +109,7 @@ export function changedFetchResults(
     // After an error, the next result is news even if the offsets are the same.
     known.highWatermark = error === undefined ? highWatermark : -1;
     known.logStartOffset = logStartOffset;
+    if (result.preferredReadReplica !== undefined) return true;
     return isMoved || error !== undefined || sizeBytes > 0 || result.divergingEpoch !== undefined;
   });
 }

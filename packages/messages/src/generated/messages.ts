@@ -2022,7 +2022,9 @@ export interface FetchPartition {
   'partitionMaxBytes'?: (number);
   'currentLeaderEpoch'?: (number);
   'positionId'?: (number);
+  'lastFetchedEpoch'?: (number);
   '_currentLeaderEpoch'?: "currentLeaderEpoch";
+  '_lastFetchedEpoch'?: "lastFetchedEpoch";
 }
 
 export interface FetchPartitionOutput {
@@ -2033,7 +2035,9 @@ export interface FetchPartitionOutput {
   'partitionMaxBytes': (number);
   'currentLeaderEpoch'?: (number);
   'positionId': (number);
+  'lastFetchedEpoch'?: (number);
   '_currentLeaderEpoch'?: "currentLeaderEpoch";
+  '_lastFetchedEpoch'?: "lastFetchedEpoch";
 }
 
 export interface FetchPartitionResult {
@@ -2052,6 +2056,8 @@ export interface FetchPartitionResult {
   'abortedTransactions'?: (AbortedTransaction)[];
   'filtered'?: (boolean);
   'nextOffset'?: (number);
+  'preferredReadReplica'?: (number);
+  '_preferredReadReplica'?: "preferredReadReplica";
 }
 
 export interface FetchPartitionResultOutput {
@@ -2070,6 +2076,8 @@ export interface FetchPartitionResultOutput {
   'abortedTransactions': (AbortedTransactionOutput)[];
   'filtered': (boolean);
   'nextOffset': (number);
+  'preferredReadReplica'?: (number);
+  '_preferredReadReplica'?: "preferredReadReplica";
 }
 
 export interface FetchRequest {
@@ -2081,7 +2089,9 @@ export interface FetchRequest {
   'isolationLevel'?: (IsolationLevel);
   'groupId'?: (string);
   'inlineBindings'?: (InlineBindings | null);
+  'rackId'?: (string);
   '_groupId'?: "groupId";
+  '_rackId'?: "rackId";
 }
 
 export interface FetchRequestOutput {
@@ -2093,7 +2103,9 @@ export interface FetchRequestOutput {
   'isolationLevel': (IsolationLevelOutput);
   'groupId'?: (string);
   'inlineBindings': (InlineBindingsOutput | null);
+  'rackId'?: (string);
   '_groupId'?: "groupId";
+  '_rackId'?: "rackId";
 }
 
 export interface FetchResponse {
@@ -2118,7 +2130,9 @@ export interface FetchStreamRequest {
   'readerId'?: (string);
   'groupId'?: (string);
   'inlineBindings'?: (InlineBindings | null);
+  'rackId'?: (string);
   '_groupId'?: "groupId";
+  '_rackId'?: "rackId";
 }
 
 export interface FetchStreamRequestOutput {
@@ -2133,7 +2147,9 @@ export interface FetchStreamRequestOutput {
   'readerId': (string);
   'groupId'?: (string);
   'inlineBindings': (InlineBindingsOutput | null);
+  'rackId'?: (string);
   '_groupId'?: "groupId";
+  '_rackId'?: "rackId";
 }
 
 export interface FetchStreamResponse {

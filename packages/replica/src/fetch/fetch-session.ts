@@ -18,11 +18,18 @@ import {
   type Timer,
 } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
-import type { FetchOutcome, FetchPartition, PartitionAddress, ReaderFilter } from '../requests.ts';
+import type {
+  FetchOutcome,
+  FetchPartition,
+  PartitionAddress,
+  ReaderFilter,
+  ReaderLocation,
+} from '../requests.ts';
 import type { PartitionWatcher } from './fetch-purgatory.ts';
-import { isFilteredOut, type FilteredReader } from './filtered-reader.ts';
+import { isFilteredOut } from './filtered-reader.ts';
 import { OffsetOutOfRangeCheck, isBeyondLogEnd, type ReadBarrier } from './offset-out-of-range-check.ts';
-import { fetchFailure, keepsFetchPriority } from './partition-read.ts';
+import { endsReading, fetchFailure, keepsFetchPriority } from './partition-read.ts';
+import type { RackAwareReader } from './rack-aware-reader.ts';
 
 export interface SessionPartition extends FetchPartition {
   /** Returned with every push for this position. */
@@ -30,6 +37,7 @@ export interface SessionPartition extends FetchPartition {
   /** Default: `read_uncommitted`. */
   readonly isolationLevel?: IsolationLevel | undefined;
   readonly filter?: ReaderFilter | undefined;
+  readonly location?: ReaderLocation | undefined;
 }
 
 /** Delay before retrying when the memory queue is full. */
@@ -109,7 +117,7 @@ export class FetchSession {
   readonly #responses: ByteBudget;
   readonly #maxPartitions: number;
   readonly #readBarrier: ReadBarrier;
-  readonly #reader: FilteredReader;
+  readonly #reader: RackAwareReader;
   readonly #entries = new Map<string, Entry>();
   /** Entries that may have readable data, in round-robin order. */
   #ready = new Set<Entry>();
@@ -130,7 +138,7 @@ export class FetchSession {
     responses: ByteBudget,
     maxPartitions: number,
     readBarrier: ReadBarrier,
-    reader: FilteredReader,
+    reader: RackAwareReader,
   ) {
     this.#find = find;
     this.#clock = clock;
@@ -155,16 +163,12 @@ export class FetchSession {
     if (this.#closed) return;
     const { address } = request;
     const partition = this.#find(address);
-    const error = isFailure(partition)
-      ? partition
-      : this.#entries.size >= this.#maxPartitions && !this.#entries.has(keyOf(partition))
-        ? failure(
-            'INVALID_REQUEST',
-            `the limit is ${this.#maxPartitions} partitions per stream; open another stream`,
-          )
-        : undefined;
-    if (error !== undefined) this.#reject(fetchFailure(address, error), request.positionId);
-    else if (!isFailure(partition)) {
+    if (isFailure(partition)) {
+      this.#reject(this.#reader.missing(request, partition, request.location), request.positionId);
+    } else if (this.#entries.size >= this.#maxPartitions && !this.#entries.has(keyOf(partition))) {
+      const message = `the limit is ${this.#maxPartitions} partitions per stream; open another stream`;
+      this.#reject(fetchFailure(address, failure('INVALID_REQUEST', message)), request.positionId);
+    } else {
       this.#forget(this.#entries.get(keyOf(partition)));
       const entry = new Entry(request, partition, (woken, bytes) => this.#markReady(woken, bytes));
       this.#entries.set(keyOf(partition), entry);
@@ -206,7 +210,7 @@ export class FetchSession {
   }
 
   /**
-   * The next push: at least one outcome with data or an error. Its bytes stay reserved in the response budget until the caller releases
+   * The next push: at least one outcome with data, an error or a redirect. Its bytes stay reserved in the response budget until the caller releases
    * them. `lease`: see `FetchRequest`. `undefined` after `close`.
    */
   async next(lease?: BufferLease): Promise<readonly SessionPush[] | undefined> {
@@ -280,6 +284,9 @@ export class FetchSession {
       const range = {
         offset: entry.offset,
         currentLeaderEpoch: entry.currentLeaderEpoch,
+        lastFetchedEpoch:
+          entry.offset === entry.request.fetchOffset ? entry.request.lastFetchedEpoch : undefined,
+        location: entry.request.location,
         isolationLevel: entry.request.isolationLevel,
         maxBytes: Math.min(left, entry.request.maxBytes),
         atLeastOne: left === taken,
@@ -291,12 +298,13 @@ export class FetchSession {
       if (this.#closed) break;
       if (this.#entries.get(keyOf(entry.partition)) !== entry) continue;
       left -= Math.max(outcome.sizeBytes, outcome.scannedBytes ?? 0);
-      if (outcome.failure !== undefined) {
+      if (endsReading(outcome)) {
         this.#forget(entry);
         pushes.push({ ...outcome, positionId: entry.request.positionId });
       } else {
         const due = this.#advance(entry, outcome);
         bytes += due?.sizeBytes ?? 0;
+        this.#reader.responded(range.location, due?.sizeBytes ?? 0);
         if (due !== undefined) pushes.push({ ...due, positionId: entry.request.positionId });
       }
       if (keepsFetchPriority(range, entry.request.maxBytes, outcome)) {

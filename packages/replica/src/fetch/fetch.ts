@@ -14,15 +14,16 @@ import type {
 } from '../requests.ts';
 import { FetchOrder, type FetchPosition, type PartitionFetchProgress } from './fetch-order.ts';
 import type { FetchPurgatory } from './fetch-purgatory.ts';
-import { isFilteredOut, type FilteredReader } from './filtered-reader.ts';
+import { isFilteredOut } from './filtered-reader.ts';
 import { OffsetOutOfRangeCheck, isBeyondLogEnd, type ReadBarrier } from './offset-out-of-range-check.ts';
 import {
   readPastEmptyBatches,
-  fetchFailure,
+  endsReading,
   hasMoreToRead,
   hasOnlyEmptyBatches,
   keepsFetchPriority,
 } from './partition-read.ts';
+import type { RackAwareReader } from './rack-aware-reader.ts';
 
 /** Throttle time for clients when too many fetches are waiting, in ms. */
 const FULL_THROTTLE_MS = 500;
@@ -55,7 +56,7 @@ export class FetchPath {
   readonly #responses: ByteBudget;
   readonly #maxBytes: number;
   readonly #readBarrier: ReadBarrier;
-  readonly #reader: FilteredReader;
+  readonly #reader: RackAwareReader;
   readonly #clock: Clock;
   readonly #order = new FetchOrder();
 
@@ -66,7 +67,7 @@ export class FetchPath {
     responses: ByteBudget,
     maxBytes: number,
     readBarrier: ReadBarrier,
-    reader: FilteredReader,
+    reader: RackAwareReader,
     clock: Clock,
   ) {
     this.#find = find;
@@ -93,8 +94,12 @@ export class FetchPath {
       request.filter === undefined
         ? this.#fetch(request, onWait)
         : this.#fetchMatching(request, request.filter, onWait);
+    const counted = (result: ReplicaFetchResult | Failure): ReplicaFetchResult | Failure => {
+      if (!isFailure(result)) this.#reader.responded(request.location, fetchSizeBytes(result.outcomes));
+      return result;
+    };
     return {
-      response,
+      response: request.location === undefined ? response : response.then(counted),
       cancel: () => {
         cancelled = true;
         cancelWait();
@@ -110,7 +115,7 @@ export class FetchPath {
   ): Promise<ReplicaFetchResult | Failure> {
     const endMs = this.#clock.monotonicMs() + request.maxWaitMs;
     const isIdle = (outcome: FetchOutcome): boolean =>
-      outcome.failure === undefined &&
+      !endsReading(outcome) &&
       (outcome.sizeBytes === 0 || isFilteredOut(outcome)) &&
       !hasMoreToRead(outcome, request.isolationLevel);
     let skipped: readonly FetchOutcome[] = [];
@@ -119,7 +124,7 @@ export class FetchPath {
       if (isFailure(result)) return result;
       const readBytes = fetchSizeBytes(result.outcomes);
       const outcomes = result.outcomes.map((each, at) =>
-        each.sizeBytes === 0 && each.failure === undefined ? (skipped[at] ?? each) : each,
+        each.sizeBytes === 0 && !endsReading(each) ? (skipped[at] ?? each) : each,
       );
       const maxWaitMs = Math.ceil(endMs - this.#clock.monotonicMs());
       const mayWait = maxWaitMs > 0 && result.throttleMs === 0 && meter.waitMs === 0;
@@ -133,6 +138,7 @@ export class FetchPath {
       const partitions = request.partitions.map((each, at) => ({
         ...each,
         fetchOffset: outcomes[at]!.nextOffset,
+        lastFetchedEpoch: outcomes[at]!.sizeBytes === 0 ? each.lastFetchedEpoch : undefined,
       }));
       rest = { ...request, partitions, maxWaitMs };
     }
@@ -150,11 +156,10 @@ export class FetchPath {
     const first = await this.#read(targets, request);
     if (isFailure(first)) return first;
     const missing = Math.max(1, Math.min(request.minBytes, targets.maxBytes)) - fetchSizeBytes(first);
-    const failed = first.some((outcome) => outcome.failure !== undefined);
     // A read ends at a size limit or at the end of a segment. Waiting would not make it longer.
     const hasBacklog =
       fetchSizeBytes(first) > 0 && first.some((outcome) => hasMoreToRead(outcome, isolationLevel));
-    if (missing <= 0 || hasBacklog || failed || request.maxWaitMs <= 0)
+    if (missing <= 0 || hasBacklog || first.some(endsReading) || request.maxWaitMs <= 0)
       return { outcomes: first, throttleMs: 0 };
     // Include data and changes that arrived during the first read, otherwise a wake-up could be missed.
     const since = readableBytes(partitions, isolationLevel) - seen;
@@ -179,13 +184,13 @@ export class FetchPath {
     return isFailure(second) ? second : { outcomes: second, throttleMs: 0 };
   }
 
-  #targets({ partitions, maxBytes }: FetchRequest): Targets {
+  #targets({ partitions, maxBytes, location }: FetchRequest): Targets {
     const found: Target[] = [];
     const missing = new Array<FetchOutcome>(partitions.length);
     let wanted = 0;
     for (const [at, request] of partitions.entries()) {
       const partition = this.#find(request.address);
-      if (isFailure(partition)) missing[at] = fetchFailure(request.address, partition);
+      if (isFailure(partition)) missing[at] = this.#reader.missing(request, partition, location);
       else found.push({ request, partition, offset: request.fetchOffset, at });
       wanted += request.maxBytes;
     }
@@ -195,7 +200,7 @@ export class FetchPath {
   /** The outcomes keep the order of the request. */
   async #read(
     { found, missing, maxBytes: taken }: Targets,
-    { isolationLevel, maxBytes, lease, filter }: FetchRequest,
+    { isolationLevel, maxBytes, lease, filter, location }: FetchRequest,
   ): Promise<readonly FetchOutcome[] | Failure> {
     if (!this.#responses.tryAcquire(taken) && !(await this.#responses.acquire(taken))) {
       return failure('THROTTLING_QUOTA_EXCEEDED', 'too many fetches are waiting for memory: try again later');
@@ -210,6 +215,8 @@ export class FetchPath {
       const range = {
         offset,
         currentLeaderEpoch: request.currentLeaderEpoch,
+        lastFetchedEpoch: request.lastFetchedEpoch,
+        location,
         isolationLevel,
         maxBytes: Math.min(request.maxBytes, left),
         atLeastOne: isFirst,

@@ -16,6 +16,7 @@ import {
   type ReadRange,
 } from './partition-read.ts';
 import { deliverableBatches } from './read-batches.ts';
+import { checkServingReplica } from './serving-replica.ts';
 
 export class FilteredReader {
   readonly #groups: GroupSelectors;
@@ -45,19 +46,25 @@ export class FilteredReader {
     return reading instanceof Promise ? reading.then(finish) : finish(reading);
   }
 
+  /** A leader accepts records for the bindings that it knows. A follower may not know them yet, and would skip these records. */
+  needsLeader(partition: Partition, filter: ReaderFilter | undefined): boolean {
+    return filter !== undefined && this.#groups.isBound(partition, filter.groupId);
+  }
+
   async #trim(
     partition: Partition,
     range: ReadRange,
     read: FetchOutcome,
     selector: RecordSelector,
-    { meter }: ReaderFilter,
+    filter: ReaderFilter,
   ): Promise<FetchOutcome> {
-    // Only the leader knows where the bindings apply.
-    const moved = partition.checkLeader(range.currentLeaderEpoch);
+    const moved = this.needsLeader(partition, filter)
+      ? partition.checkLeader(range.currentLeaderEpoch)
+      : checkServingReplica(partition, range);
     if (moved !== undefined) return fetchFailure(read, moved, partition);
     const stored = deliverableBatches(read).map(({ part, from, to }) => part.subarray(from, to));
     const { batches, failed, workedMs } = await this.#trimmer.trim(stored, selector);
-    meter.charge(workedMs, Math.max(0, read.sizeBytes - totalByteLength(batches)));
+    filter.meter.charge(workedMs, Math.max(0, read.sizeBytes - totalByteLength(batches)));
     // The consumer first gets everything before a damaged batch, and the error with its next read.
     const endOffset = failed === undefined ? Infinity : batchBaseOffset(stored[failed.at]!);
     const last = [...fetchedBatches(read)].findLast((batch) => batchBaseOffset(batch) < endOffset);

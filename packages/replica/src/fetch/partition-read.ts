@@ -1,11 +1,11 @@
 // Reads one partition below its high watermark, or below its last stable offset for readers of committed data. Used by both long polls and streaming fetches.
 
 import {
+  type BrokerId,
   type BufferLease,
   type Failure,
   failure,
   type IsolationLevel,
-  type LeaderEpoch,
   type Offset,
   partitionName,
   TidemarkError,
@@ -15,14 +15,12 @@ import { batchRecordCount, batchSizeBytes } from '@tidemark/record';
 import { checkReadable } from '../access-mode.ts';
 import type { Partition } from '../partition.ts';
 import type { FetchOutcome, PartitionAddress } from '../requests.ts';
+import { checkSameEpoch, checkServingReplica, type ReadPosition } from './serving-replica.ts';
 
 const NO_PARTS: readonly Uint8Array[] = [];
 const NONE_ABORTED: readonly AbortedTransaction[] = [];
 
-export interface ReadRange {
-  readonly offset: Offset;
-  readonly currentLeaderEpoch: LeaderEpoch | undefined;
-  readonly isolationLevel: IsolationLevel | undefined;
+export interface ReadRange extends ReadPosition {
   readonly maxBytes: number;
   /** Return at least one batch, even if it is larger than `maxBytes`. */
   readonly atLeastOne: boolean;
@@ -32,12 +30,11 @@ export interface ReadRange {
   readonly lease?: BufferLease | undefined;
 }
 
-export function fetchFailure(named: PartitionAddress, failed: Failure, partition?: Partition): FetchOutcome {
-  const outcome: FetchOutcome = {
+function unreadOutcome(named: PartitionAddress, partition?: Partition): FetchOutcome {
+  return {
     topic: named.topic,
     topicId: named.topicId,
     partition: named.partition,
-    failure: failed,
     highWatermark: partition?.highWatermark ?? -1,
     lastStableOffset: partition?.lastStableOffset ?? -1,
     logStartOffset: partition?.log.logStartOffset ?? -1,
@@ -47,9 +44,44 @@ export function fetchFailure(named: PartitionAddress, failed: Failure, partition
     sizeBytes: 0,
     nextOffset: 0 as Offset,
   };
+}
+
+/** Without offsets, from which the consumer could conclude that it has reached the end. */
+export function redirectOutcome(named: PartitionAddress, preferredReadReplica: BrokerId): FetchOutcome {
+  return { ...unreadOutcome(named), preferredReadReplica };
+}
+
+export function fetchFailure(named: PartitionAddress, failed: Failure, partition?: Partition): FetchOutcome {
+  const outcome = { ...unreadOutcome(named, partition), failure: failed };
   const moved = failed.error === 'NOT_LEADER_OR_FOLLOWER' || failed.error === 'FENCED_LEADER_EPOCH';
   const leaderHint = moved ? partition?.leaderHint : undefined;
   return leaderHint === undefined ? outcome : { ...outcome, leaderHint };
+}
+
+export function emptyOutcome(
+  partition: Partition,
+  nextOffset: Offset,
+  lastStableOffset = partition.lastStableOffset,
+): FetchOutcome {
+  // Without a spread, which would take most of the time of a fetch with many idle partitions.
+  return {
+    topic: partition.topic,
+    topicId: partition.topicId,
+    partition: partition.index,
+    highWatermark: partition.highWatermark,
+    lastStableOffset,
+    logStartOffset: partition.log.logStartOffset,
+    leaderEpoch: partition.leaderEpoch,
+    aborted: NONE_ABORTED,
+    parts: NO_PARTS,
+    sizeBytes: 0,
+    nextOffset,
+  };
+}
+
+/** Whether the reader cannot continue on this broker, because of an error or a redirect. It must learn of that without delay. */
+export function endsReading(outcome: FetchOutcome): boolean {
+  return outcome.failure !== undefined || outcome.preferredReadReplica !== undefined;
 }
 
 /** Offsets below this one can be read: the high watermark, or the last stable offset for readers of committed data. */
@@ -60,12 +92,12 @@ export function readableEnd({ highWatermark, log }: Partition, isolationLevel: I
 /** Returns a promise only if the data is not in memory. Most partitions of a fetch have nothing new, and are then read in one go. */
 export function readPartition(partition: Partition, range: ReadRange): FetchOutcome | Promise<FetchOutcome> {
   const named = { topic: partition.topic, topicId: partition.topicId, partition: partition.index };
-  const error = partition.checkLeader(range.currentLeaderEpoch);
+  const error = checkServingReplica(partition, range);
   if (error !== undefined) return fetchFailure(named, error, partition);
   const writeOnly = range.isForClient === true ? checkReadable(partition) : undefined;
   // Without the high watermark, at which librdkafka would report the end of the partition instead of the error.
   if (writeOnly !== undefined) return fetchFailure(named, writeOnly);
-  const { highWatermark, log, leaderEpoch } = partition;
+  const { highWatermark, log, leaderEpoch, isLeader } = partition;
   const lastStableOffset = log.lastStableOffset(highWatermark);
   const isCommitted = range.isolationLevel === 'read_committed';
   const endOffset = isCommitted ? lastStableOffset : highWatermark;
@@ -78,20 +110,7 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     const message = `offset ${range.offset} is outside the range ${log.logStartOffset} to ${highWatermark} of ${partitionName(partition.topic, partition.index)}`;
     return fetchFailure(named, failure('OFFSET_OUT_OF_RANGE', message), partition);
   }
-  // Without a spread, which would take most of the time of a fetch with many idle partitions.
-  const empty: FetchOutcome = {
-    topic: partition.topic,
-    topicId: partition.topicId,
-    partition: partition.index,
-    highWatermark,
-    lastStableOffset,
-    logStartOffset: log.logStartOffset,
-    leaderEpoch,
-    aborted: NONE_ABORTED,
-    parts: NO_PARTS,
-    sizeBytes: 0,
-    nextOffset: range.offset,
-  };
+  const empty = emptyOutcome(partition, range.offset, lastStableOffset);
   if (range.offset >= endOffset || (range.maxBytes <= 0 && !range.atLeastOne)) return empty;
   const options = {
     maxBytes: range.maxBytes,
@@ -101,6 +120,12 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
   };
   const response = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
   const outcomeOf = (read: ReadResult | CommittedResult): FetchOutcome => {
+    if (!isLeader) {
+      // Only the leader's errors may make a consumer reset its position or stop.
+      const moved =
+        checkSameEpoch(partition, leaderEpoch) ?? (read.ok ? undefined : partition.checkLeader(undefined));
+      if (moved !== undefined) return fetchFailure(named, moved, partition);
+    }
     if (!read.ok) return fetchFailure(named, partition.repair.readError(read), partition);
     const { parts, sizeBytes, nextOffset } = read;
     const aborted = 'aborted' in read ? read.aborted : NONE_ABORTED;
@@ -132,7 +157,7 @@ export async function sizeOfBatchesAt(partition: Partition, offsets: readonly nu
 /** Whether the reader could read on after this outcome. */
 export function hasMoreToRead(outcome: FetchOutcome, isolationLevel: IsolationLevel | undefined): boolean {
   const endOffset = isolationLevel === 'read_committed' ? outcome.lastStableOffset : outcome.highWatermark;
-  return outcome.failure === undefined && outcome.nextOffset < endOffset;
+  return !endsReading(outcome) && outcome.nextOffset < endOffset;
 }
 
 /**
@@ -176,7 +201,12 @@ export async function readPastEmptyBatches(
   let outcome = read;
   while (hasOnlyEmptyBatches(outcome)) {
     // A lease would keep all the skipped batches in memory.
-    const next = await readPartition(partition, { ...range, offset: outcome.nextOffset, lease: undefined });
+    const next = await readPartition(partition, {
+      ...range,
+      offset: outcome.nextOffset,
+      lastFetchedEpoch: undefined,
+      lease: undefined,
+    });
     if (next.parts.length === 0) break;
     outcome = next;
   }

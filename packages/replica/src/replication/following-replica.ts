@@ -41,7 +41,15 @@ export interface FollowingReplicaOptions {
   /** Whether `follower.replication.throttled.replicas` contains this replica and it is not in sync. */
   readonly isThrottled: () => boolean;
   readonly onLogStart: () => void;
+  readonly onHighWatermark: () => void;
+  /** Called when `isInterrupted` becomes true. */
+  readonly onInterrupted: () => void;
+  /** Called for each append while consumers read from this replica. `written` rejects if it is reverted. */
+  readonly onAppendForConsumers: (endOffset: Offset, bytes: number, written: Promise<void>) => void;
 }
+
+/** A replica has no consumers any more if its new records are not read for this time, in ms. */
+const CONSUMERS_GONE_MS = 60_000;
 
 /** How often a throttled replica checks whether it must still wait, in ms. */
 const THROTTLE_CHECK_MS = 1_000;
@@ -65,6 +73,11 @@ export class FollowingReplica {
   /** The known reason for waiting. */
   #error: Failure | undefined;
   #leaderError: Failure | undefined;
+  #isInterrupted = false;
+  /** If so, the leader sends its high watermark without delay, and the newest batches stay in memory. */
+  #hasConsumers = false;
+  /** The time of the first append since a consumer has read. */
+  #unreadSinceMs: number | undefined;
   #isDeleting = false;
   #isClosed = false;
 
@@ -85,7 +98,7 @@ export class FollowingReplica {
     const { log } = this.#options;
     this.#stopListening = log.onAcknowledgeable((endOffset) => {
       this.#end.acknowledged(this, endOffset);
-      if (this.#machine.advance(endOffset)) this.#deleteRecords();
+      if (this.#advance(endOffset)) this.#deleteRecords();
     });
     this.#do(this.#machine.begin(log));
   }
@@ -116,8 +129,44 @@ export class FollowingReplica {
     return this.state === 'waiting' ? this.#error : undefined;
   }
 
+  /** Whether replication has stopped since the leader's last records or offsets: by an error, a truncation or a lost session. */
+  get isInterrupted(): boolean {
+    return this.#isInterrupted;
+  }
+
+  /** Called for each read of a consumer. */
+  consumerRead(): void {
+    this.#unreadSinceMs = undefined;
+    if (!this.#hasConsumers) this.#setHasConsumers(true);
+  }
+
+  #setHasConsumers(hasConsumers: boolean): void {
+    this.#hasConsumers = hasConsumers;
+    // The leader learns of it from a new subscription.
+    if (this.state === 'fetching') this.#do(this.#machine.requestAgain(this.#options.log));
+  }
+
+  #expireConsumers(): void {
+    const nowMs = this.#options.context.clock.monotonicMs();
+    this.#unreadSinceMs ??= nowMs;
+    if (nowMs - this.#unreadSinceMs >= CONSUMERS_GONE_MS) this.#setHasConsumers(false);
+  }
+
+  #interrupt(): void {
+    if (this.#isInterrupted || this.#isClosed) return;
+    this.#isInterrupted = true;
+    this.#options.onInterrupted();
+  }
+
+  #advance(acknowledgeableEnd: Offset): boolean {
+    const hasAdvanced = this.#machine.advance(acknowledgeableEnd);
+    if (hasAdvanced) this.#options.onHighWatermark();
+    return hasAdvanced;
+  }
+
   /** Called when the session was lost, and with it this replica's request. */
   requestAgain(): void {
+    this.#interrupt();
     if (!this.#isClosed) this.#do(this.#machine.requestAgain(this.#options.log));
   }
 
@@ -159,9 +208,11 @@ export class FollowingReplica {
       this.#do(step);
       return;
     }
+    this.#isInterrupted = false;
     this.#append(bytes, checked, done);
     this.#leaderError = undefined;
     this.#learned();
+    if (this.#hasConsumers) this.#expireConsumers();
     this.#throttle(bytes.length);
   }
 
@@ -201,13 +252,14 @@ export class FollowingReplica {
     if (this.#isClosed) return;
     const { log, context } = this.#options;
     this.#leaderError = response.type === 'rejected' ? response.failure : undefined;
+    if (response.type === 'progress' && this.state === 'fetching') this.#isInterrupted = false;
     this.#do(this.#machine.onResponse(requested, response, log, context.clock.monotonicMs()));
     this.#learned();
   }
 
   /** Called after each response, which contains the leader's offsets. */
   #learned(): void {
-    this.#machine.advance(this.#options.log.acknowledgeableEndOffset);
+    this.#advance(this.#options.log.acknowledgeableEndOffset);
     this.#deleteRecords();
   }
 
@@ -272,7 +324,7 @@ export class FollowingReplica {
     const appended = log.append(bytes, batches, {
       leaderEpoch: this.#machine.leaderEpoch,
       origin: 'follower',
-      skipCache: true,
+      skipCache: !this.#hasConsumers,
     });
     if (!appended.ok) {
       done();
@@ -283,6 +335,8 @@ export class FollowingReplica {
       this.#do(this.#machine.appendFailed(context.clock.monotonicMs()));
       return;
     }
+    if (this.#hasConsumers)
+      this.#options.onAppendForConsumers(log.nextOffset, bytes.length, appended.written);
     const written = (): void => {
       done();
       const durationMs = context.clock.monotonicMs() - startedMs;
@@ -310,9 +364,11 @@ export class FollowingReplica {
           acknowledgeableEnd: least(log.acknowledgeableEndOffset, step.position.fetchOffset),
           logStartOffset: log.durableLogStartOffset,
           position: step.position,
+          ...(this.#hasConsumers && { hasConsumers: true }),
         });
         return;
       case 'wait':
+        this.#interrupt();
         this.#end.unsubscribe(this);
         if (step.failure !== undefined) this.#error = step.failure;
         this.#waitUntil(step.untilMs);
@@ -377,6 +433,7 @@ export class FollowingReplica {
   ): void {
     const { log, context } = this.#options;
     this.#end.unsubscribe(this);
+    this.#interrupt();
     if (losesCommitted) {
       const message = `An unclean election has lost committed records: ${log.name} is truncated to offset ${to}, below its high watermark.`;
       context.onError(new TidemarkError('KAFKA_STORAGE_ERROR', message), `following broker ${this.leader}`);

@@ -81,8 +81,8 @@ export interface LeaderFetchSessionOptions extends SessionEndpointOptions {
  */
 const HOLD_MS = 5;
 /**
- * Delay for sending a high watermark without batches, in ms. Nothing waits for it: clients read from the leader, and a new leader learns it
- * from its followers.
+ * Delay for sending a high watermark without batches, in ms. It applies only to followers without consumers, where nothing waits for it: a
+ * new leader learns it from its followers.
  */
 const PROGRESS_DELAY_MS = 50;
 
@@ -115,6 +115,10 @@ export class LeaderFetchSession {
       timeoutMs: keepAliveMs * MAX_MISSED_KEEP_ALIVES,
       progressDelayMs: Math.min(PROGRESS_DELAY_MS, keepAliveMs),
     });
+  }
+
+  get follower(): BrokerId {
+    return this.#options.peer;
   }
 
   receive(message: FollowerMessage): void {

@@ -165,6 +165,12 @@ export class LeadingReplica implements IsrProposer, Tickable {
     return this.#machine.followers(this.#context.clock.monotonicMs());
   }
 
+  /** The connected followers from which a consumer can read at `offset`. */
+  readableFollowers(offset: Offset): readonly BrokerId[] {
+    const connected = [...this.#ends].map(({ follower }) => follower);
+    return this.#machine.readableFollowers(offset).filter((id) => connected.includes(id));
+  }
+
   checkAppend(acks: 'all' | 'leader' | 'none'): Failure | undefined {
     this.checkIsolation();
     return this.#machine.checkAppend(acks);

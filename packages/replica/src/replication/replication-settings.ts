@@ -15,6 +15,8 @@ export interface ReplicationSettings {
   readonly backoffMs: number;
   /** `log.cleaner.replica.wait.ms` */
   readonly purgeWaitMs: number;
+  /** Whether `replica.selector.class` is LeaderSelector. */
+  readonly readsFromLeaderOnly?: boolean;
   /** Timeout of a request to the controller in ms: `controller.quorum.request.timeout.ms`. */
   readonly requestTimeoutMs: number;
 }

@@ -33,6 +33,10 @@ export class GroupSelectors {
     return intersectSelectors(route, filter);
   }
 
+  isBound({ topicId }: Partition, groupId: string): boolean {
+    return this.#image().bindings(topicId)?.get(groupId) !== undefined;
+  }
+
   /** Whether the group has filter settings, or is bound to any topic. */
   isFiltered(groupId: string): boolean {
     return this.#filterOf(groupId) !== undefined || this.#image().boundTopics(groupId).length > 0;

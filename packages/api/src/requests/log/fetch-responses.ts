@@ -45,6 +45,8 @@ export function toFetchPartitionResponse(
     abortedTransactions: outcome?.aborted ?? NONE_ABORTED,
     filtered: outcome?.scannedBytes !== undefined,
   };
+  const preferredReadReplica = outcome?.preferredReadReplica;
+  if (preferredReadReplica !== undefined) return { ...response, preferredReadReplica };
   if (failed === undefined) return response;
   const currentLeader = outcome?.leaderHint;
   return { ...response, error: failureDetail(failed), ...(currentLeader && { currentLeader }) };

@@ -1,14 +1,20 @@
 // LogService.FetchStream: pushes batches as they become readable, within the reader's credit. While the transport accepts one push, the next one
 // is read, but no more. A reader that stops reading therefore holds at most two pushes in memory.
 
-import { BufferLease, isFailure, type Failure, type IsolationLevel } from '@tidemark/core';
+import { BufferLease, isFailure, type Failure } from '@tidemark/core';
 import {
   MalformedRequest,
   type FetchPartitionResponse,
   type FetchPartitionOutput,
   type FetchStreamRequestOutput,
 } from '@tidemark/messages';
-import type { FetchSession, ReaderFilter, SessionPush } from '@tidemark/replica';
+import type {
+  FetchSession,
+  ReaderFilter,
+  ReaderLocation,
+  SessionPartition,
+  SessionPush,
+} from '@tidemark/replica';
 import { topicPermission, type TopicPermission } from '../../access/topic-permission.ts';
 import { defineStream, type MessageStream, type StreamHandler } from '../../message-stream.ts';
 import type { BrokerContext } from '../../node-context.ts';
@@ -18,6 +24,7 @@ import { toFetchPartitionResponse } from './fetch-responses.ts';
 import { checkFetchPartition } from './fetch.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { readerFilterOf } from './reader-filter.ts';
+import { readerLocationOf } from './reader-location.ts';
 import { watchStalledReader } from './stalled-reader.ts';
 
 const DEFAULT_PUSH_BYTES = 1024 * 1024;
@@ -37,7 +44,8 @@ export const fetchStream = defineStream({
     const filterOf = streamFilter(context, stream, quota);
     let closed: (() => void) | undefined;
     stream.onMessage((message) => {
-      instruct(context, session, message, permission, filterOf(message));
+      const location = readerLocationOf(stream.caller, message.rackId);
+      instruct(context, session, message, permission, filterOf(message), location);
       if (message.readerId !== '') closed ??= opened(context, message.readerId);
       // Data that is already being sent serves the probe as well as an empty message.
       if (message.probe && !stream.isBehind) stream.send({ results: [] });
@@ -87,6 +95,7 @@ function instruct(
   message: FetchStreamRequestOutput,
   permission: TopicPermission,
   filter: CheckedFilter,
+  location: ReaderLocation | undefined,
 ): void {
   const { creditBytes, maxBytes, minBytes, maxWaitMs } = message;
   for (const [name, value] of Object.entries({ creditBytes, maxBytes, minBytes, maxWaitMs })) {
@@ -107,7 +116,7 @@ function instruct(
   const isolationLevel = isolationLevelOf(message.isolationLevel);
   for (const wire of message.add) {
     if (isFailure(filter)) reject(session, wire, filter);
-    else add(session, wire, permission, isolationLevel, filter);
+    else add(session, wire, permission, { isolationLevel, filter, location });
   }
   session.grant(creditBytes);
 }
@@ -116,8 +125,7 @@ function add(
   session: FetchSession,
   wire: FetchPartitionOutput,
   permission: TopicPermission,
-  isolationLevel: IsolationLevel,
-  filter: ReaderFilter | undefined,
+  reader: Pick<SessionPartition, 'isolationLevel' | 'filter' | 'location'>,
 ): void {
   const address = checkPartitionAddress(wire);
   const checked = 'ok' in address ? address : (permission(wire) ?? checkFetchPartition(wire, address));
@@ -129,8 +137,7 @@ function add(
     ...checked,
     maxBytes: wire.partitionMaxBytes === 0 ? DEFAULT_PUSH_BYTES : checked.maxBytes,
     positionId: wire.positionId,
-    isolationLevel,
-    filter,
+    ...reader,
   });
 }
 

@@ -23,6 +23,7 @@ import { handlePartitions, checkEpoch, checkOffset, checkPartitionCount } from '
 import { decodeFetchedRecords, toFetchPartitionResponse, MAX_DECODED_BYTES } from './fetch-responses.ts';
 import { isolationLevelOf } from './isolation-level.ts';
 import { readerFilterOf } from './reader-filter.ts';
+import { readerLocationOf } from './reader-location.ts';
 import { watchStalledReader } from './stalled-reader.ts';
 
 /** Used when `partition_max_bytes` is 0. Same as Kafka's default for max.partition.fetch.bytes. */
@@ -38,11 +39,13 @@ export function checkFetchPartition(
   if (isFailure(fetchOffset)) return fetchOffset;
   const currentLeaderEpoch = checkEpoch(wire.currentLeaderEpoch, 'current_leader_epoch');
   if (isFailure(currentLeaderEpoch)) return currentLeaderEpoch;
+  const lastFetchedEpoch = checkEpoch(wire.lastFetchedEpoch, 'last_fetched_epoch');
+  if (isFailure(lastFetchedEpoch)) return lastFetchedEpoch;
   if (wire.partitionMaxBytes < 0) {
     return failure('INVALID_REQUEST', `partition_max_bytes ${wire.partitionMaxBytes} is negative`);
   }
   const maxBytes = wire.partitionMaxBytes === 0 ? DEFAULT_PARTITION_BYTES : wire.partitionMaxBytes;
-  return { address, currentLeaderEpoch, fetchOffset, maxBytes };
+  return { address, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, maxBytes };
 }
 
 export const fetch = defineRequest({
@@ -119,6 +122,7 @@ async function fetched(
         partitions,
         lease,
         filter,
+        location: readerLocationOf(caller, request.rackId),
       });
       call.onEnd(() => fetching.cancel());
       const response = await fetching.response;

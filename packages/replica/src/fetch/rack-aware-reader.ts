@@ -1,0 +1,115 @@
+// Reads a partition for a consumer, or redirects the consumer to the replica that should serve it (KIP-392). Used by long polls and streams.
+//
+// Contract: only the leader selects a follower. A follower that cannot serve a consumer names the leader instead of returning an error, because
+// clients differ in how they handle errors of followers: some keep the follower, and some reset their position.
+
+import { isFailure, type BrokerId, type Failure } from '@tidemark/core';
+import { findTopicIn } from '../hosted-partitions.ts';
+import type { Partition } from '../partition.ts';
+import type { ReplicaContext } from '../replication/replica-context.ts';
+import type { FetchOutcome, FetchPartition, ReaderFilter, ReaderLocation } from '../requests.ts';
+import type { FilteredReader } from './filtered-reader.ts';
+import { fetchFailure, redirectOutcome, emptyOutcome, type ReadRange } from './partition-read.ts';
+import { RecentRedirects } from './recent-redirects.ts';
+
+export class RackAwareReader {
+  readonly #context: ReplicaContext;
+  readonly #reader: FilteredReader;
+  readonly #redirects: RecentRedirects;
+
+  constructor(context: ReplicaContext, reader: FilteredReader) {
+    this.#context = context;
+    this.#reader = reader;
+    this.#redirects = new RecentRedirects(context.clock);
+  }
+
+  /** Like `FilteredReader.read`. With a `location`, the outcome can be a redirect. */
+  read(
+    partition: Partition,
+    range: ReadRange,
+    filter: ReaderFilter | undefined,
+  ): FetchOutcome | Promise<FetchOutcome> {
+    const { location } = range;
+    if (location === undefined) return this.#reader.read(partition, range, filter);
+    const allowsFollowers = this.#isEnabled && !this.#reader.needsLeader(partition, filter);
+    const follower = allowsFollowers ? this.#selectFollower(partition, range, location) : undefined;
+    if (follower !== undefined) {
+      this.#context.observer?.redirected('follower');
+      return { ...emptyOutcome(partition, range.offset), preferredReadReplica: follower };
+    }
+    const isAllowed = allowsFollowers && this.#mayServeAsFollower(partition, location);
+    const reading = this.#reader.read(
+      partition,
+      isAllowed ? range : { ...range, location: undefined },
+      filter,
+    );
+    const finish = (outcome: FetchOutcome): FetchOutcome => {
+      if (outcome.failure !== undefined) return this.#redirectToLeader(outcome, range.currentLeaderEpoch);
+      if (isAllowed) partition.following?.consumerRead();
+      return outcome;
+    };
+    return reading instanceof Promise ? reading.then(finish) : finish(reading);
+  }
+
+  /** The outcome for a partition without an open replica on this broker, for example after a reassignment. */
+  missing(
+    { address, currentLeaderEpoch }: FetchPartition,
+    error: Failure,
+    location: ReaderLocation | undefined,
+  ): FetchOutcome {
+    const outcome = fetchFailure(address, error);
+    return location === undefined ? outcome : this.#redirectToLeader(outcome, currentLeaderEpoch);
+  }
+
+  /** Counts the bytes of a response. */
+  responded(location: ReaderLocation | undefined, bytes: number): void {
+    if (location === undefined) return;
+    this.#context.observer?.fetchedWithRack(location.rack === this.#rack ? 'same' : 'other', bytes);
+  }
+
+  get #isEnabled(): boolean {
+    const { settings, image } = this.#context;
+    return settings.readsFromLeaderOnly !== true && image().allows('followerReads');
+  }
+
+  get #rack(): string {
+    return this.#context.image().broker(this.#context.self)?.rack ?? '';
+  }
+
+  /** Undefined if this broker responds itself, with records or an error. */
+  #selectFollower(partition: Partition, range: ReadRange, location: ReaderLocation): BrokerId | undefined {
+    const { leading, log, settings } = partition;
+    if (leading === undefined || location.rack === this.#rack) return undefined;
+    if (leading.isIsolated || partition.checkEpoch(range.currentLeaderEpoch) !== undefined) return undefined;
+    if (range.offset < log.logStartOffset || settings.accessMode === 'write-only') return undefined;
+    const image = this.#context.image();
+    const near = leading
+      .readableFollowers(range.offset)
+      .filter((id) => image.broker(id)?.rack === location.rack);
+    if (near.length === 0 || !this.#redirects.tryAdd(partition, location, range.offset)) return undefined;
+    return near[partition.index % near.length];
+  }
+
+  #mayServeAsFollower(partition: Partition, { rack }: ReaderLocation): boolean {
+    if (!partition.hasLeader) return true;
+    // The consumer may take this broker for the leader, which it was earlier.
+    if (rack !== this.#rack) return false;
+    // With outdated ACLs and settings, the follower must not keep serving new records.
+    return partition.following?.isInterrupted === true || !this.#context.isIsolated();
+  }
+
+  /** Returns `failed` if the consumer needs its error, or if there is no other broker to go to. */
+  #redirectToLeader(failed: FetchOutcome, currentLeaderEpoch: number | undefined): FetchOutcome {
+    const { self, image, isIsolated, observer } = this.#context;
+    const topic = findTopicIn(image(), failed.topic, failed.topicId);
+    const current = isFailure(topic) ? undefined : topic.partitions[failed.partition];
+    if (current === undefined || this.#rack === '' || !image().allows('followerReads')) return failed;
+    const { leader, leaderEpoch } = current;
+    if (leader === -1 || leader === self) return failed;
+    // A consumer with an older epoch must validate its position (KIP-320). One with a newer epoch knows the leader better than this broker.
+    const epoch = currentLeaderEpoch ?? leaderEpoch;
+    if (epoch < leaderEpoch || (epoch > leaderEpoch && !isIsolated())) return failed;
+    observer?.redirected('leader');
+    return redirectOutcome(failed, leader);
+  }
+}

@@ -1,0 +1,40 @@
+// Remembers at which offset a leader has redirected a consumer. If the consumer returns with the same offset, it could not read from the follower,
+// for a reason that the leader may not know: a damaged batch, outdated metadata, or an address that the consumer cannot reach.
+
+import type { Clock, Offset } from '@tidemark/core';
+import type { Partition } from '../partition.ts';
+import type { ReaderLocation } from '../requests.ts';
+
+/** Longer than the request timeouts of clients, and shorter than the 5 minutes after which they return to the leader anyway. */
+const EXPIRY_MS = 90_000;
+/** At most 15 MB together. */
+const MAX_ENTRIES = 20_000;
+const MAX_KEY_LENGTH = 256;
+
+export class RecentRedirects {
+  readonly #clock: Clock;
+  /** Oldest first. */
+  readonly #entries = new Map<string, { readonly offset: Offset; readonly atMs: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Returns false if the consumer was already redirected at this offset. Consumers that cannot be told apart cost one read from the leader. */
+  tryAdd(
+    { topicId, index, leaderEpoch }: Partition,
+    { rack, client }: ReaderLocation,
+    offset: Offset,
+  ): boolean {
+    const reader = `${rack}/${client}`.slice(0, MAX_KEY_LENGTH);
+    // `join` copies the characters, so that the key does not keep a long client ID in memory.
+    const key = [topicId, index, leaderEpoch, reader].join('/');
+    const atMs = this.#clock.monotonicMs();
+    const last = this.#entries.get(key);
+    if (last?.offset === offset && atMs - last.atMs < EXPIRY_MS) return false;
+    this.#entries.delete(key);
+    this.#entries.set(key, { offset, atMs });
+    if (this.#entries.size > MAX_ENTRIES) this.#entries.delete(this.#entries.keys().next().value!);
+    return true;
+  }
+}

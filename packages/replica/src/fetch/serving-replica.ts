@@ -1,0 +1,62 @@
+// Decides whether the local replica may serve a read. Only consumers that name their rack can read from a replica that is not the leader (KIP-392).
+//
+// Contract: below its high watermark, a replica that passes has the same records as the log that the consumer has read so far.
+
+import {
+  failure,
+  partitionName,
+  type Failure,
+  type IsolationLevel,
+  type LeaderEpoch,
+  type Offset,
+} from '@tidemark/core';
+import type { Partition } from '../partition.ts';
+import type { ReaderLocation } from '../requests.ts';
+
+export interface ReadPosition {
+  readonly offset: Offset;
+  readonly currentLeaderEpoch: LeaderEpoch | undefined;
+  readonly isolationLevel: IsolationLevel | undefined;
+  /** Without it, only the leader serves the read. */
+  readonly location?: ReaderLocation | undefined;
+  /** See `FetchPartition`. */
+  readonly lastFetchedEpoch?: LeaderEpoch | undefined;
+}
+
+export function checkServingReplica(partition: Partition, position: ReadPosition): Failure | undefined {
+  const { location, currentLeaderEpoch } = position;
+  if (location === undefined || partition.isToLead) return partition.checkLeader(currentLeaderEpoch);
+  const error = partition.checkEpoch(currentLeaderEpoch);
+  if (error !== undefined) return error;
+  return canFollowerServe(partition, position) ? undefined : partition.checkLeader(currentLeaderEpoch);
+}
+
+/** For a follower's read that has waited for the disk. The log may have been truncated and written again in a later epoch. */
+export function checkSameEpoch(partition: Partition, leaderEpoch: LeaderEpoch): Failure | undefined {
+  if (partition.leaderEpoch === leaderEpoch) return undefined;
+  const name = partitionName(partition.topic, partition.index);
+  return failure(
+    'NOT_LEADER_OR_FOLLOWER',
+    `the leader of ${name} changed during the read: refresh the metadata`,
+  );
+}
+
+function canFollowerServe(partition: Partition, position: ReadPosition): boolean {
+  if (!hasPosition(partition, position)) return false;
+  const { offset, isolationLevel, currentLeaderEpoch } = position;
+  const endOffset =
+    isolationLevel === 'read_committed' ? partition.lastStableOffset : partition.highWatermark;
+  // Only a consumer that tracks epochs notices if the next leader lacks these records.
+  if (!partition.hasLeader) return currentLeaderEpoch !== undefined && offset < endOffset;
+  // After an unclean election, a replica rejoins the ISR only when it has removed the lost records.
+  if (!partition.isInSync) return false;
+  // Committed records stay valid, but a consumer must not wait for records that will not arrive.
+  return offset < endOffset || partition.following?.isInterrupted !== true;
+}
+
+function hasPosition({ log }: Partition, { offset, lastFetchedEpoch }: ReadPosition): boolean {
+  if (offset < log.logStartOffset || offset > log.logEndOffset) return false;
+  if (lastFetchedEpoch === undefined) return true;
+  const end = log.endOffsetForEpoch(lastFetchedEpoch);
+  return end?.epoch === lastFetchedEpoch && end.endOffset >= offset;
+}
