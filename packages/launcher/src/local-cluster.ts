@@ -27,8 +27,8 @@ export interface NodeSpec extends Partial<ProcessOptions> {
   /** The node is not started with the others, and is not one of the initial voters. */
   readonly joinsLater?: boolean;
   /**
-   * Default: ports that are free when the cluster is created. With 0, the system chooses at the first start. A PEER port of 0 changes at
-   * each start, so a voter needs a proxy for it: see `votersSeenBy`.
+   * Default: free ports, which are reserved until `dispose`. With 0, the system chooses another port at each start, so a voter needs a
+   * proxy for its PEER port: see `votersSeenBy`.
    */
   readonly ports?: Ports;
   /** The working directory, relative to that of the cluster. Default: `node-ID`. */
@@ -72,15 +72,15 @@ export class LocalNode extends ServerProcess {
     super(join(parent, directory), {
       ...cluster,
       ...spec,
-      settings: (previous) => ({
+      settings: {
         'cluster.id': 'local',
         'node.id': `${id}`,
         'process.roles': roles,
         ...(voters === '' ? {} : { 'controller.quorum.voters': voters }),
-        listeners: listenersOn(ports, previous),
+        listeners: listenersOn(ports),
         ...cluster.settings,
         ...spec.settings,
-      }),
+      },
     });
     this.id = id;
     this.roles = roles;
@@ -95,8 +95,16 @@ export class LocalCluster {
   /** `controller.quorum.voters`, without proxies. */
   readonly voters: string;
   readonly #isTemporary: boolean;
+  readonly #reservation: AbortController;
 
-  private constructor(directory: string, isTemporary: boolean, nodes: readonly LocalNode[], voters: string) {
+  private constructor(
+    directory: string,
+    isTemporary: boolean,
+    nodes: readonly LocalNode[],
+    voters: string,
+    reservation: AbortController,
+  ) {
+    this.#reservation = reservation;
     this.directory = directory;
     this.#isTemporary = isTemporary;
     this.nodes = nodes;
@@ -105,7 +113,8 @@ export class LocalCluster {
 
   /** Configures the nodes without starting them. */
   static async create(options: LocalClusterOptions): Promise<LocalCluster> {
-    const specs = await assignPorts(options);
+    const reservation = new AbortController();
+    const specs = await assignPorts(options, reservation.signal);
     const voters = specs
       .filter(
         ({ roles, joinsLater, ports }) =>
@@ -118,7 +127,7 @@ export class LocalCluster {
     for (const { id } of specs) seen.push((await options.votersSeenBy?.(id, peerPorts)) ?? voters);
     const directory = options.directory ?? (await mkdtemp(join(tmpdir(), 'tidemark-cluster-')));
     const nodes = specs.map((spec, at) => new LocalNode(directory, options, spec, seen[at]!));
-    return new LocalCluster(directory, options.directory === undefined, nodes, voters);
+    return new LocalCluster(directory, options.directory === undefined, nodes, voters, reservation);
   }
 
   /**
@@ -160,31 +169,30 @@ export class LocalCluster {
     return Promise.all(this.nodes.map((node) => node.stop()));
   }
 
-  /** Kills all nodes, and removes the directory if it is temporary. */
+  /** Kills all nodes, releases their ports, and removes the directory if it is temporary. */
   async dispose(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.kill()));
+    this.#reservation.abort();
     if (this.#isTemporary) await rm(this.directory, { recursive: true, force: true, maxRetries: 3 });
   }
 }
 
-async function assignPorts({
-  nodes,
-  listeners = ['CLIENT', 'PEER'],
-}: LocalClusterOptions): Promise<readonly PlacedNode[]> {
+async function assignPorts(
+  { nodes, listeners = ['CLIENT', 'PEER'] }: LocalClusterOptions,
+  released: AbortSignal,
+): Promise<readonly PlacedNode[]> {
   const specs: readonly NodeSpec[] =
     typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => ({ id: at + 1 })) : nodes;
   const missing = specs.flatMap(({ ports }) => listeners.filter((name) => ports?.[name] === undefined));
-  const free = [...(await freePorts(missing.length))];
+  const free = [...(await freePorts(missing.length, released))];
   return specs.map((spec) => ({
     ...spec,
     ports: Object.fromEntries(listeners.map((name) => [name, spec.ports?.[name] ?? free.pop()!])),
   }));
 }
 
-function listenersOn(ports: Ports, previous: ListenerAddresses | undefined): string {
-  const listeners = Object.entries(ports).map(([name, port]) => {
-    const kept = port === 0 && name !== 'PEER' ? previous?.[name as ListenerName] : undefined;
-    return `${name}://${kept ?? `${HOST}:${port}`}`;
-  });
-  return listeners.join(',');
+function listenersOn(ports: Ports): string {
+  return Object.entries(ports)
+    .map(([name, port]) => `${name}://${HOST}:${port}`)
+    .join(',');
 }

@@ -1,7 +1,8 @@
 // TCP proxies between the nodes of a cluster, one for each ordered pair. They can delay, stall, reset or refuse connections without special
 // privileges. The link from A to B carries the connections opened by A, with their data in both directions.
-import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { connect, createServer, type Server, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
+import { freePorts } from './free-ports.ts';
 
 /** `stalled` holds data back, like a network that drops packets. `cut` resets connections and accepts no new ones. */
 export type PeerLinkMode = 'open' | 'stalled' | 'cut';
@@ -18,7 +19,8 @@ class PeerLink {
   #state: PeerLinkMode = 'open';
   /** Data in this direction is held back while the other direction still works. */
   #held: Direction | undefined;
-  #ownPort = 0;
+  readonly #reservation = new AbortController();
+  #ownPort: number | undefined;
   #delayMs = 0;
   #port: number;
   /** Connections that arrived before the target port was known. */
@@ -43,13 +45,13 @@ class PeerLink {
   }
 
   async listen(): Promise<number> {
+    this.#ownPort ??= (await freePorts(1, this.#reservation.signal))[0]!;
     await new Promise<void>((resolve, reject) => {
       this.#server.once('error', reject).listen(this.#ownPort, '127.0.0.1', () => {
         this.#server.off('error', reject);
         resolve();
       });
     });
-    this.#ownPort = (this.#server.address() as AddressInfo).port;
     return this.#ownPort;
   }
 
@@ -87,6 +89,7 @@ class PeerLink {
   async close(): Promise<void> {
     this.set('cut');
     await this.refuse();
+    this.#reservation.abort();
   }
 
   #wait(from: Socket): void {

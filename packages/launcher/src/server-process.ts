@@ -7,6 +7,7 @@ import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join, resolve as resolvePath } from 'node:path';
 import { createInterface } from 'node:readline';
+import { freePorts } from './free-ports.ts';
 
 /** `host:port` by listener name. */
 export interface ListenerAddresses {
@@ -33,10 +34,10 @@ export interface ServerOptions {
   /** Further options of `tidemark server`. `settings` override them. */
   readonly args?: readonly string[];
   /**
-   * Broker settings by name, or a function of the addresses of the previous start. By default, `log.dirs` is `data` in the directory, and
+   * Broker settings by name, or a function that returns them at each start. By default, `log.dirs` is `data` in the directory, and
    * `listeners` contains CLIENT, PEER and HTTP on free ports of 127.0.0.1, which stay the same after a restart.
    */
-  readonly settings?: ServerSettings | ((previous: ListenerAddresses | undefined) => ServerSettings);
+  readonly settings?: ServerSettings | (() => ServerSettings);
   /** Default: this process's environment without TIDEMARK_ variables and NODE_OPTIONS. */
   readonly environment?: NodeJS.ProcessEnv;
   /** `inherit` writes the log to this process's stderr. By default, the log is available in `stderr` and `log`. */
@@ -78,6 +79,8 @@ export class ServerProcess {
   /** The server's working directory. `dispose` removes it. */
   readonly directory: string;
   readonly #options: ServerOptions;
+  readonly #reservation = new AbortController();
+  #defaultListeners: Promise<string> | undefined;
   #process: ChildProcess | undefined;
   #listeners: ListenerAddresses | undefined;
   #stderr = '';
@@ -134,13 +137,13 @@ export class ServerProcess {
       environment = cleanEnvironment(),
       stderr = 'collect',
     } = this.#options;
-    const chosen = {
-      listeners: this.#defaultListeners(),
+    const chosen: Record<string, string> = {
       'log.dirs': this.dataDirectory,
-      ...(typeof settings === 'function' ? settings(this.#listeners) : settings),
+      ...(typeof settings === 'function' ? settings() : settings),
     };
+    chosen['listeners'] ??= await (this.#defaultListeners ??= this.#reserveListeners());
     const flags = Object.entries(chosen).flatMap(([name, value]) => ['--set', `${name}=${value}`]);
-    // Nothing is awaited before the process exists, so that a `kill` right after this call finds it.
+    // Nothing else is awaited before the process exists, so that a `kill` right after this call finds it.
     mkdirSync(this.directory, { recursive: true });
     const child = spawn(execPath, [...command, 'server', '--end-with-parent', ...args, ...flags], {
       detached: isDetached,
@@ -201,12 +204,13 @@ export class ServerProcess {
   /** Kills the server if it is running, and removes its directory. */
   async dispose(): Promise<void> {
     await this.#end('SIGKILL');
+    this.#reservation.abort();
     await rm(this.directory, { recursive: true, force: true });
   }
 
-  #defaultListeners(): string {
-    const names = ['CLIENT', 'PEER', 'HTTP'] as const;
-    return names.map((name) => `${name}://${this.#listeners?.[name] ?? '127.0.0.1:0'}`).join(',');
+  async #reserveListeners(): Promise<string> {
+    const [client, peer, http] = await freePorts(3, this.#reservation.signal);
+    return `CLIENT://127.0.0.1:${client},PEER://127.0.0.1:${peer},HTTP://127.0.0.1:${http}`;
   }
 
   #hear(line: string): void {
@@ -244,6 +248,8 @@ export class ServerProcess {
   }
 
   async #end(signal: NodeJS.Signals): Promise<number | null> {
+    // A start that waits for its ports continues first.
+    if (!this.isRunning && this.#defaultListeners !== undefined) await this.#defaultListeners;
     const child = this.#process;
     this.#process = undefined;
     if (child === undefined) return null;

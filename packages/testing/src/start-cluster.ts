@@ -1,6 +1,6 @@
 // `startCluster` starts real brokers for tests, each in its own process with a free port and a temporary folder.
 import { createRequire } from 'node:module';
-import { LocalCluster, type NodeSpec } from '@tidemark/launcher';
+import { freePorts, LocalCluster, type NodeSpec } from '@tidemark/launcher';
 import { Guard } from './guard.ts';
 import { TestBroker } from './test-broker.ts';
 import { testSettings } from './test-settings.ts';
@@ -24,12 +24,14 @@ const MAX_BROKERS = 9;
 export class TestCluster {
   readonly #guard: Guard;
   readonly #brokers: readonly TestBroker[];
+  readonly #releasePorts: () => void;
   #stopped: Promise<void> | undefined;
 
   /** @internal */
-  constructor(guard: Guard, brokers: readonly TestBroker[]) {
+  constructor(guard: Guard, brokers: readonly TestBroker[], releasePorts: () => void) {
     this.#guard = guard;
     this.#brokers = brokers;
+    this.#releasePorts = releasePorts;
   }
 
   /** `host:port` of each broker, for the `brokers` option of clients. */
@@ -63,6 +65,7 @@ export class TestCluster {
 
   async #stop(): Promise<void> {
     await Promise.all(this.#brokers.map((broker) => broker.kill()));
+    this.#releasePorts();
     await this.#guard.close();
   }
 }
@@ -80,14 +83,16 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   const command = createRequire(import.meta.url).resolve('#tidemark');
   const guard = new Guard();
   const brokers: TestBroker[] = [];
-  const cluster = new TestCluster(guard, brokers);
+  const reservation = new AbortController();
+  const cluster = new TestCluster(guard, brokers, () => reservation.abort());
   try {
     const voters = count === 1 ? [] : await guard.call('link', count);
+    const clientPorts = await freePorts(count, reservation.signal);
     const specOf = (id: number): NodeSpec => ({
       id,
       directory: `broker-${id}`,
-      // Peers connect through the guard, so the system can choose all ports.
-      ports: { CLIENT: 0, PEER: 0 },
+      // Peers connect through the guard, so the system can choose their ports.
+      ports: { CLIENT: clientPorts[id - 1]!, PEER: 0 },
       onSpawn: (pid) => cluster.broker(id).onSpawn(pid),
       onListening: (listeners) => cluster.broker(id).onListening(listeners),
     });

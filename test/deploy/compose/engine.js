@@ -1,24 +1,12 @@
 // The compose project of a test run, with its own name, image and free ports. Runs docker commands and the `tidemark` command of this
 // checkout.
 import { fileURLToPath } from 'node:url';
-import { isFreePort } from '@tidemark/launcher';
+import { freePorts } from '@tidemark/launcher';
 import { run } from './steps.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const CLI = `${root}packages/cli/dist/main.js`;
 const KAFKA_CLIENT = `${root}test/deploy/compose/kafka-client.js`;
-
-/**
- * Returns free ports below 32768. Linux uses higher ones for outgoing connections, and such a connection could take the port of a container
- * while it restarts.
- */
-async function freePorts(count) {
-  const ports = [];
-  for (let port = 20_000 + Math.floor(Math.random() * 10_000); ports.length < count; port++) {
-    if (await isFreePort(port)) ports.push(port);
-  }
-  return ports;
-}
 
 /** Returns why the tests cannot run here, or undefined if Docker with compose is available. */
 export async function missingEngine(signal) {

@@ -32,8 +32,9 @@ function linesOf(command: RunningCommand, from: 'stdout' | 'stderr'): () => Prom
   const lines = createInterface({ input: command.process[from]! })[Symbol.asyncIterator]();
   return async () => {
     const { value, done } = await lines.next();
-    if (done === true) throw new Error('the command has exited');
-    return value;
+    if (done !== true) return value;
+    const { code, stderr } = await command.result;
+    throw new Error(`the command has exited with ${code ?? command.process.signalCode}:\n${stderr}`);
   };
 }
 

@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import { Admin, Consumer, Producer, QueueConsumer, stringDeserializer, type Job } from '@tidemark/client';
 import { groupService } from '@tidemark/grpc';
+import { freePorts } from '@tidemark/launcher';
 import { TestBroker } from '../../../packages/broker/test/harness.ts';
 
 const LOCK_MS = 1_000;
@@ -20,6 +21,7 @@ const shown = ({ record, deliveryCount }: Job<Uint8Array, string>): string =>
 
 describe('queue consumers with a real broker', () => {
   let broker: TestBroker;
+  let listeners: string;
   let admin: Admin;
   let producer: Producer<string, string>;
   let topic = '';
@@ -28,7 +30,8 @@ describe('queue consumers with a real broker', () => {
   const errors: unknown[] = [];
 
   before(async () => {
-    broker = await TestBroker.start(SETTINGS);
+    listeners = `CLIENT://127.0.0.1:${(await freePorts(1))[0]},PEER://127.0.0.1:0,HTTP://127.0.0.1:0`;
+    broker = await TestBroker.start({ ...SETTINGS, listeners });
     const brokers = [`127.0.0.1:${broker.port}`];
     admin = new Admin({ brokers });
     producer = new Producer<string, string>({ brokers });
@@ -195,9 +198,8 @@ describe('queue consumers with a real broker', () => {
     const queue = consumer({ groupId: 'patient' });
     const [before, held] = await take(queue, 2);
     await before!.accept();
-    const { port, folder } = broker;
+    const { folder } = broker;
     await broker.stop(true);
-    const listeners = `CLIENT://127.0.0.1:${port},PEER://127.0.0.1:0,HTTP://127.0.0.1:0`;
     broker = await TestBroker.start({ ...SETTINGS, listeners }, folder);
     await write('after');
     const [after] = await take(queue, 1);

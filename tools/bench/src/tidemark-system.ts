@@ -56,7 +56,7 @@ export async function startTidemark(options: TidemarkOptions): Promise<TidemarkS
     command: [command],
     // The servers have another working directory.
     execPath: node?.includes('/') === true ? resolve(node) : node,
-    nodes: Array.from({ length: brokers }, (_, at) => ({ id: at + 1, ports: { CLIENT: 0, KAFKA: 0 } })),
+    nodes: brokers,
     // Earlier builds may not have a Kafka listener.
     listeners: kafkaListener ? ['CLIENT', 'KAFKA', 'PEER'] : ['CLIENT', 'PEER'],
     settings: { 'logging.level': 'warn', ...Object.fromEntries(settings.map(parseSetting)) },
