@@ -6,10 +6,11 @@ import { expect } from 'chai';
 import { startBroker, type RunningBroker } from '@tidemark/broker';
 import { Admin, Consumer, Producer, stringDeserializer } from '@tidemark/client';
 import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config';
+import { freePorts } from '@tidemark/launcher';
 
 const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 
-async function startNode(directory: string, port = 0): Promise<RunningBroker> {
+async function startNode(directory: string, port: number): Promise<RunningBroker> {
   const resolved = resolveConfig(brokerConfigs, {
     options: {
       'node.id': 1,
@@ -30,7 +31,7 @@ describe('client library with a real broker', () => {
 
   before(async () => {
     directory = await mkdtemp(join(tmpdir(), 'tidemark-client-'));
-    node = await startNode(directory);
+    node = await startNode(directory, (await freePorts(1))[0]!);
     admin = new Admin({ brokers: [address()] });
   });
   after(async () => {
