@@ -11,6 +11,7 @@
 #
 #   --profile watch    Prometheus on 127.0.0.1:9090, Grafana on 127.0.0.1:3000
 #   --profile scale    a fourth node, which is only a broker
+#   --profile tiered   an S3 store (SeaweedFS), which topics with tiered storage need
 #
 # Ports are bound to 127.0.0.1, because anyone who can connect can administer the cluster. Set up TLS, authentication and ACLs before you
 # open them to others. docs/operations/security.md explains this for containers.
@@ -48,6 +49,11 @@ x-settings: &settings
   TIDEMARK_RECORD_STREAMS_MAX_BYTES: 16777216
   TIDEMARK_LOG_CLEANER_DEDUPE_BUFFER_SIZE: 16777216
   TIDEMARK_REPLICA_FETCH_WINDOW_BYTES: 8388608
+  # The store of the profile `tiered`. The nodes also run without it.
+  TIDEMARK_REMOTE_LOG_STORAGE_URL: s3://tidemark
+  TIDEMARK_REMOTE_LOG_STORAGE_S3_ENDPOINT: http://store:8333
+  TIDEMARK_REMOTE_LOG_STORAGE_S3_ACCESS_KEY_ID: &store-key tidemark
+  TIDEMARK_REMOTE_LOG_STORAGE_S3_SECRET_ACCESS_KEY: &store-secret ${STORE_SECRET:-only-for-trials}
   # For commands run with `exec`.
   TIDEMARK_BROKERS: node1:9290,node2:9290,node3:9290
 
@@ -129,6 +135,32 @@ services:
     depends_on:
       node1: { condition: service_healthy }
 
+  store:
+    image: chrislusf/seaweedfs:4.18
+    profiles: [tiered]
+    restart: unless-stopped
+    mem_limit: 1g
+    networks: [tidemark]
+    environment:
+      AWS_ACCESS_KEY_ID: *store-key
+      AWS_SECRET_ACCESS_KEY: *store-secret
+    entrypoint: [/bin/sh, -c]
+    # Creates the bucket as soon as the server runs. Only the S3 gateway listens on the network.
+    command:
+      - |
+        until wget -q -O /dev/null http://127.0.0.1:8888/buckets/tidemark/; do
+          sleep 1
+          echo 's3.bucket.create -name tidemark' | weed shell -master=127.0.0.1:9333 -filer=127.0.0.1:8888
+        done &
+        exec weed server -dir=/data -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -master.volumeSizeLimitMB=256 \
+          -volume.max=0 -s3 -s3.ip.bind=0.0.0.0 -s3.port.iceberg=0
+    healthcheck:
+      test: wget -q -O /dev/null http://127.0.0.1:8888/buckets/tidemark/ && wget -q -O /dev/null http://127.0.0.1:8333/healthz
+      interval: 5s
+      start_period: 2m
+    volumes: [store:/data]
+    logging: *logging
+
   prometheus:
     image: prom/prometheus:v3.5.0
     profiles: [watch]
@@ -169,5 +201,6 @@ volumes:
   node2:
   node3:
   node4:
+  store:
   prometheus:
   grafana:

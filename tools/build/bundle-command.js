@@ -41,10 +41,15 @@ await build({
 copyFileSync(new URL('cached-command.js', import.meta.url), `${BUNDLE}/run-command-line.js`);
 const manifest = {
   type: 'module',
-  imports: { '#batch-thread': './batch-thread.js', '#proto-thread': './proto-thread.js' },
+  imports: {
+    '#batch-thread': './batch-thread.js',
+    '#md5-thread': './md5-thread.js',
+    '#proto-thread': './proto-thread.js',
+  },
 };
 writeFileSync(`${BUNDLE}/package.json`, JSON.stringify(manifest));
 writeFileSync(`${BUNDLE}/batch-thread.js`, "import '../../../broker/dist/process/batch-thread-main.js';\n");
+writeFileSync(`${BUNDLE}/md5-thread.js`, "import '../../../object-store/dist/s3/md5-thread-main.js';\n");
 writeFileSync(`${BUNDLE}/proto-thread.js`, "import '../../../console/dist/payloads/proto-thread-main.js';\n");
 
 // Run a server and some commands, so that the cache contains the code that most tests need.

@@ -122,6 +122,7 @@ export const layers = {
     libraries: [],
   },
   net: { kind: 'edge', imports: ['core', 'config'], libraries: [] },
+  'object-store': { kind: 'edge', imports: ['core', 'config'], libraries: ['@rgrove/parse-xml', 'aws4'] },
   grpc: {
     kind: 'edge',
     imports: ['core', 'messages', 'net'],
@@ -179,6 +180,7 @@ export const layers = {
       'compression',
       'api',
       'net',
+      'object-store',
       'grpc',
       'kafka',
       'client',
@@ -219,7 +221,7 @@ export const layers = {
     ],
     libraries: ['@grpc/grpc-js'],
   },
-  harness: { kind: 'dev', imports: [], libraries: ['commander'] },
+  harness: { kind: 'dev', imports: ['launcher'], libraries: ['commander'] },
   bench: { kind: 'dev', imports: ['client', 'cli', 'launcher', 'harness'], libraries: ['playwright-core'] },
 };
 

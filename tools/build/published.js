@@ -23,11 +23,13 @@ export const published = {
     entries: {
       main: 'src/main.ts',
       'batch-thread-main': '../broker/src/process/batch-thread-main.ts',
+      'md5-thread-main': '../object-store/src/s3/md5-thread-main.ts',
       'proto-thread-main': '../console/src/payloads/proto-thread-main.ts',
     },
     kind: 'command',
     imports: {
       '#batch-thread': './dist/batch-thread-main.js',
+      '#md5-thread': './dist/md5-thread-main.js',
       '#proto-thread': './dist/proto-thread-main.js',
     },
   },

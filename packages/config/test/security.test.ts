@@ -33,7 +33,7 @@ describe('listener security', () => {
         ...PEER,
         'listener.name.peer.ssl.client.auth=required',
         'node.principals=User:CN=node-*',
-        'ssl.key.password=secret',
+        'ssl.key.password=hunter2',
       ].join('\n'),
       { TIDEMARK_LISTENER_NAME_PEER_SSL_KEYSTORE_LOCATION: '/peer.pem' },
     );
@@ -45,7 +45,7 @@ describe('listener security', () => {
     expect(listenerConfig(config, 'PEER', 'ssl.keystore.location')).to.equal('/peer.pem');
     const shown = config.entries().map(({ name, value }) => `${name}=${value}`);
     expect(shown).to.include('listener.name.peer.ssl.client.auth=required');
-    expect(shown.join()).to.not.contain('secret');
+    expect(shown.join()).to.not.contain('hunter2');
   });
 
   it('rejects contradictory or insecure settings', () => {

@@ -1,5 +1,7 @@
 // `startCluster` starts real brokers for tests, each in its own process with a free port and a temporary folder.
 import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { freePorts, LocalCluster, type NodeSpec } from '@tidemark/launcher';
 import { Guard } from './guard.ts';
 import { TestBroker } from './test-broker.ts';
@@ -39,7 +41,7 @@ export class TestCluster {
     return this.#brokers.map(({ address }) => address);
   }
 
-  /** Contains the data of all brokers in `broker-1` etc. */
+  /** Contains the data of all brokers in `broker-1` etc., and their object store in `objects`. */
   get folder(): string {
     return this.#guard.folder;
   }
@@ -101,7 +103,11 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
       directory: guard.folder,
       isBackground: true,
       nodes: Array.from({ length: count }, (_, at) => specOf(at + 1)),
-      settings: { ...testSettings, ...settings },
+      settings: {
+        ...testSettings,
+        'remote.log.storage.url': pathToFileURL(join(guard.folder, 'objects')).href,
+        ...settings,
+      },
       ...(count === 1
         ? { listeners: ['CLIENT'] }
         : { votersSeenBy: (id) => Promise.resolve(voters[id - 1]!) }),

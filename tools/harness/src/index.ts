@@ -2,6 +2,7 @@ export { option, parseOptions, type OptionSpec, type OptionValues, type ValueOpt
 export { descendantsOf, familyOf, familyUsage, signalOwn } from './process-family.ts';
 export { processUsage } from './process-usage.ts';
 export { runProgram } from './program.ts';
+export { S3Server } from './s3-server.ts';
 export {
   defineScenario,
   messageOf,

@@ -11,6 +11,7 @@ import { writeConsumerGroupMetrics } from './consumer-group-metrics.ts';
 import { EventLoopDelay } from './event-loop-delay.ts';
 import type { AddGauge } from './gauge.ts';
 import { addGroupGauges } from './group-gauges.ts';
+import { MeteredObjectStore } from './metered-object-store.ts';
 import { addNamespaceGauges } from './namespace-gauges.ts';
 import { addNodeGauges, type NodeGaugeSources } from './node-gauges.ts';
 import { writePartitionMetrics } from './partition-metrics.ts';
@@ -32,6 +33,7 @@ export interface MetricsSources extends NodeGaugeSources {
   readonly readiness: Readiness;
   readonly storage: StorageMetrics;
   readonly replication: ReplicationMetrics;
+  readonly objectStore: MeteredObjectStore | undefined;
   readonly network: TcpNetwork;
 }
 
@@ -71,6 +73,7 @@ export class MetricsPage {
     context.metrics.write(page);
     replication.write(page);
     storage.write(page);
+    MeteredObjectStore.write(page, this.#sources.objectStore);
     writePeerMetrics(page, network);
     writeUnroutableMetrics(page, context);
     await writePartitionMetrics(page, context);

@@ -58,6 +58,7 @@ export async function runServer(options: ServerOptions): Promise<number> {
   try {
     const { onListening = () => undefined } = options;
     const starting = startBroker({
+      environment: process.env,
       config,
       log,
       onListening,

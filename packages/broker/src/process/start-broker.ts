@@ -6,7 +6,7 @@ import type { Tracer } from '@opentelemetry/api';
 import type { Logger } from 'pino';
 import { nodeCodecs } from '@tidemark/compression';
 import { brokerConfigWith, type BrokerConfig } from '@tidemark/config';
-import type { BrokerId, Clock, Disk, KeyValueStore, Prng } from '@tidemark/core';
+import type { BrokerId, Clock, Disk, KeyValueStore, ObjectStore, Prng } from '@tidemark/core';
 import { HealthRegistry } from '@tidemark/grpc';
 import type { TcpNetwork } from '@tidemark/net';
 import {
@@ -33,6 +33,7 @@ import { openPeerNetwork, peerIdentifier } from '../network/peer-network.ts';
 import { RequestServer } from '../request-server.ts';
 import { openTokenVerifier } from '../security/token-verifier.ts';
 import { registeredTracer, Tracing } from '../tracing.ts';
+import { brokerObjectStore } from './broker-object-store.ts';
 import { FailureSignal } from './failure-signal.ts';
 import { maxLogDescriptors, processLimits } from './file-descriptors.ts';
 import { createLogger } from './logger.ts';
@@ -45,6 +46,8 @@ export interface BrokerOptions {
   readonly config: BrokerConfig;
   /** Default: JSON lines on stderr at `logging.level`. */
   readonly log?: Logger;
+  /** The `AWS_*` variables for the object store. Default: none. */
+  readonly environment?: NodeJS.ProcessEnv;
   readonly clock?: Clock;
   readonly prng?: Prng;
   /** Default: the tracer registered with the OpenTelemetry API, if any. */
@@ -117,6 +120,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   const requests = new RequestMetrics();
   warnIfMemoryLow(config, log);
   const verifyToken = await openTokenVerifier(config, clock, log);
+  const objectStore = await brokerObjectStore(config, options.environment);
   const listeners = await Listeners.bind({
     config,
     clock,
@@ -149,6 +153,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
         log,
         failure,
         batchWorker,
+        objectStore,
         codecs: nodeCodecs(),
         buffers: listeners.received.CLIENT.buffers,
         ...storagePorts(options, folder, storage),
@@ -178,6 +183,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       readiness,
       storage,
       replication,
+      objectStore,
       network: network!,
       connections: () => listeners.connectionCount,
       received: listeners.received,
@@ -194,7 +200,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     const close = async (graceMs: number): Promise<void> => {
       serving.close();
       readiness.block('draining', 'the node is shutting down');
-      await node.close(clientServer(server, health, listeners, graceMs));
+      await node.close(clientServer(server, health, listeners, objectStore, graceMs));
       await batchWorker.close();
       page?.close();
       peerCalls.close();
@@ -209,6 +215,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       close: (graceMs = DEFAULT_GRACE_MS) => (closed ??= close(graceMs)),
     };
   } catch (thrown) {
+    objectStore?.close();
     await batchWorker.close();
     await listeners.close(0);
     throw thrown;
@@ -219,12 +226,15 @@ function clientServer(
   server: RequestServer,
   health: HealthRegistry,
   listeners: Listeners,
+  objectStore: ObjectStore | undefined,
   graceMs: number,
 ): ClientFacingServer {
   return {
     stop: () => {
       health.close();
       server.close();
+      // The rest of the shutdown must not wait for a slow store.
+      objectStore?.close();
     },
     drained: () => listeners.closeClients(graceMs),
   };

@@ -11,6 +11,7 @@ import { consoleSpecs } from './console-configs.ts';
 import { groupSpecs } from './group-configs.ts';
 import { hostSpecs } from './host-configs.ts';
 import { checkListeners } from './listeners.ts';
+import { objectStoreSpecs } from './object-store-configs.ts';
 import { clusterSpecs } from './quorum-configs.ts';
 import { scheduleSpecs } from './schedule-configs.ts';
 import { shareSpecs } from './share-configs.ts';
@@ -426,6 +427,7 @@ export const brokerSpecs = {
   ...shareSpecs,
   ...scheduleSpecs,
   ...transactionSpecs,
+  ...objectStoreSpecs,
   ...networkSpecs,
   ...securitySpecs,
 };

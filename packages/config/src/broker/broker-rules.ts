@@ -13,6 +13,7 @@ import { defaultKafkaListeners, isKafkaConfig } from './broker-listeners.ts';
 import { defaultHostId, checkHostSettings } from './host-layout.ts';
 import { checkAdvertisedListeners, checkListenerNames } from './listener-rules.ts';
 import { nodeRole, checkRoleListeners, checkNodeRole, checkSessionSettings } from './node-role.ts';
+import { checkObjectStoreSettings } from './object-store-configs.ts';
 
 const groupRules: readonly ConfigRule<BrokerSpecs>[] = [
   (config: Config<BrokerSpecs>) => {
@@ -55,6 +56,7 @@ const rules: readonly ConfigRule<BrokerSpecs>[] = [
   checkAdvertisedListeners,
   ...groupRules,
   checkSecuritySettings,
+  checkObjectStoreSettings,
   (config) =>
     atLeast(
       config,
@@ -131,6 +133,7 @@ export const brokerConfigs = configTable<BrokerSpecs>({
       isKafkaConfig(config)
         ? defaultKafkaListeners(config)
         : (brokerSpecs.listeners.default as readonly string[]),
+    'remote.log.storage.system.enable': (config) => config.get('remote.log.storage.url') !== '',
     'host.id': defaultHostId,
     'auto.create.topics.enable': isKafkaConfig,
     'max.inflated.batch.bytes': defaultOrSize('max.inflated.batch.bytes', 'message.max.bytes'),

@@ -39,7 +39,6 @@ const fixed: Readonly<Record<string, readonly [accepted: RegExp | undefined, rem
   'metadata.log.dir': [undefined, 'The metadata log is in log.dirs; remove it.'],
   'metric.reporters': [/\.JmxReporter$/, 'Remove it; the HTTP listener serves metrics for Prometheus.'],
   'principal.builder.class': [/\.DefaultKafkaPrincipalBuilder$/, 'Use ssl.principal.mapping.rules.'],
-  'remote.log.storage.system.enable': [/^false$/i, 'There is no tiered storage; remove it.'],
   // The options of the SCRAM module are the credentials between brokers, which use certificates here.
   'sasl.jaas.config': [
     /^[\w.]+\.(ScramLoginModule\s+required\b[^;]*|OAuthBearerLoginModule\s+required\s*);$/,

@@ -2,6 +2,7 @@
 // steps of 10, those for Kafka clients at `--kafka-port`. The data of node k is in `<folder>/nk`.
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import {
   whenAborted,
   freePorts,
@@ -19,13 +20,14 @@ const START_MS = 60_000;
 /** Delay before a restart, in ms, so that the failure is visible in the cluster. */
 const RESTART_MS = 2_000;
 
-/** Settings for all development servers. */
-export const DEV_SETTINGS: Readonly<Record<string, string>> = {
+/** Settings for all development servers. `data` is an absolute path. */
+export const devSettings = (data: string): Readonly<Record<string, string>> => ({
   // Assigns partitions to the first member of a group without delay.
   'group.initial.rebalance.delay.ms': '0',
   // As in Kafka. Many examples for Kafka clients rely on it.
   'auto.create.topics.enable': 'true',
-};
+  'remote.log.storage.url': pathToFileURL(join(data, 'objects')).href,
+});
 
 /** The default port of Kafka, which Kafka clients try first. */
 export const KAFKA_PORT = 9092;
@@ -139,7 +141,7 @@ async function createCluster({ brokers, port, kafkaPorts, data }: DevClusterOpti
     nodes: await Promise.all(nodes),
     directory: data,
     listeners: ['CLIENT', 'PEER', 'HTTP', 'KAFKA', 'CONSOLE'],
-    settings: { 'cluster.id': 'dev', 'logging.level': 'error', ...DEV_SETTINGS },
+    settings: { 'cluster.id': 'dev', 'logging.level': 'error', ...devSettings(data) },
     environment: process.env,
     stderr: 'inherit',
   });

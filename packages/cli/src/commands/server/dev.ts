@@ -8,7 +8,7 @@ import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, usageFailure } from '../../exit.ts';
 import { parseCount } from '../../output/quantity.ts';
-import { DEV_SETTINGS, devConsolePort, devKafkaPorts, KAFKA_PORT, runDevCluster } from './dev-cluster.ts';
+import { devConsolePort, devKafkaPorts, devSettings, KAFKA_PORT, runDevCluster } from './dev-cluster.ts';
 
 interface DevOptions {
   readonly brokers: string;
@@ -81,7 +81,7 @@ export async function runDev(
       listeners: devListeners(port, kafka, await devConsolePort(port, [kafka])),
       'log.dirs': data,
       'logging.level': 'warn',
-      ...DEV_SETTINGS,
+      ...devSettings(data),
     },
   });
   if (!resolved.ok) throw new CommandFailure(describeProblems(resolved.problems));

@@ -1,0 +1,79 @@
+// The settings and metrics of a broker's object store.
+import { rmSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
+import { expect } from 'chai';
+import { Admin } from '@tidemark/client';
+import { MeteredObjectStore } from '../src/metrics/metered-object-store.ts';
+import { PrometheusWriter } from '../src/metrics/prometheus-writer.ts';
+import { brokerObjectStore } from '../src/process/broker-object-store.ts';
+import { temporaryFolder, TestBroker, testConfig } from './harness.ts';
+
+const UNREACHABLE = {
+  'remote.log.storage.url': 's3://bucket/prefix',
+  'remote.log.storage.s3.endpoint': 'http://127.0.0.1:1',
+  'remote.log.storage.s3.access.key.id': 'key-id',
+  'remote.log.storage.s3.secret.access.key': 'hunter2',
+};
+const open = (settings: Readonly<Record<string, string>>) => brokerObjectStore(testConfig('/data', settings));
+
+describe('the object store of a broker', function () {
+  this.timeout(30_000);
+
+  it('is absent without a URL, if it is disabled, and on a controller', async () => {
+    const controller = { 'process.roles': 'controller', 'controller.quorum.voters': '1@127.0.0.1:1' };
+    for (const settings of [
+      {},
+      { ...UNREACHABLE, 'remote.log.storage.system.enable': 'false' },
+      { ...UNREACHABLE, ...controller },
+    ])
+      expect(await open(settings)).to.equal(undefined);
+  });
+
+  it('rejects incomplete and invalid settings', async () => {
+    expect(() => open({ 'remote.log.storage.system.enable': 'true' })).to.throw('Set remote.log.storage.url');
+    expect(() => open({ 'remote.log.storage.s3.secret.access.key': 'hunter2' })).to.throw(
+      /^(?!.*hunter2).*Set both/,
+    );
+    for (const url of [
+      'bucket',
+      'https://store/bucket',
+      's3://store:9000/bucket',
+      's3://a/../b',
+      'file://relative',
+    ])
+      expect(() => open({ 'remote.log.storage.url': url }), url).to.throw('Use s3://bucket');
+    const failed = open({ ...UNREACHABLE, 'remote.log.storage.s3.ssl.truststore.location': '/missing.pem' });
+    expect(await failed.catch(String)).to.match(/^StartupError.*missing\.pem/);
+  });
+
+  it('does not delay the start while it is down, and hides its secret', async () => {
+    const broker = await TestBroker.start(UNREACHABLE);
+    const admin = new Admin({ brokers: [`127.0.0.1:${broker.port}`] });
+    try {
+      const configs = JSON.stringify(await admin.describeConfigs([{ type: 'broker', name: '1' }]));
+      expect(configs).to.include('s3://bucket/prefix').and.not.include('hunter2');
+      const page = await fetch(`http://${broker.broker.addresses['HTTP']}/metrics`);
+      expect(await page.text()).to.include('tidemark_object_store_bytes_total{operation="put"} 0');
+    } finally {
+      await admin.close();
+      await broker.stop();
+    }
+  });
+
+  it('counts requests, errors and bytes', async () => {
+    const folder = temporaryFolder();
+    const store = (await open({ 'remote.log.storage.url': pathToFileURL(folder).href }))!;
+    await store.put('a', [new Uint8Array(3), new Uint8Array(4)]);
+    await Promise.allSettled([store.get('a', 0, 5), store.get('b', 0, 5)]);
+    rmSync(folder, { recursive: true });
+    const page = new PrometheusWriter();
+    MeteredObjectStore.write(page, store);
+    expect(page.text.replaceAll('tidemark_object_store_', '').split('\n')).to.include.members([
+      'requests_total{operation="get"} 2',
+      'errors_total{operation="get",code="not_found"} 1',
+      'bytes_total{operation="put"} 7',
+      'bytes_total{operation="get"} 5',
+      'request_latency_seconds_count{operation="put"} 1',
+    ]);
+  });
+});

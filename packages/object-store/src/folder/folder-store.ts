@@ -1,0 +1,143 @@
+// An ObjectStore with one file per object. An object is written to a temporary file, synced and renamed, so several processes can share
+// the folder.
+
+import { open, readdir, rm, stat, type FileHandle } from 'node:fs/promises';
+import { totalByteLength, type ObjectPage, type ObjectStore } from '@tidemark/core';
+import { PROGRESS_BYTES, type Call } from '../deadlines.ts';
+import { Semaphore } from '../semaphore.ts';
+import { slicesOf } from '../slices.ts';
+import { isValidKey, MAX_PAGE_ENTRIES, StoreCalls } from '../store-calls.ts';
+import { StoreFailure } from '../store-failure.ts';
+import { FolderTree, hasCode, isDenied, unless } from './folder-tree.ts';
+
+export interface FolderStoreOptions {
+  /** Created by the first call. */
+  readonly root: string;
+  readonly timeoutMs: number;
+  /** Default: 1,000. */
+  readonly pageEntries?: number;
+}
+
+/** Node has four threads for files. A network file system that hangs must leave some for the local logs. */
+const MAX_THREADS = 2;
+
+export class FolderStore implements ObjectStore {
+  readonly #tree: FolderTree;
+  readonly #calls: StoreCalls;
+  readonly #pageEntries: number;
+  readonly #threads = new Semaphore(MAX_THREADS);
+
+  constructor({ root, timeoutMs, pageEntries = MAX_PAGE_ENTRIES }: FolderStoreOptions) {
+    this.#tree = new FolderTree(root);
+    this.#calls = new StoreCalls(root, timeoutMs);
+    this.#pageEntries = pageEntries;
+  }
+
+  put(key: string, parts: readonly Uint8Array[]): Promise<void> {
+    return this.#run('put', key, async (path, call) => {
+      const temporary = this.#tree.temporaryPath();
+      try {
+        const file = await open(temporary, 'wx');
+        await writeAndSync(file, parts, call).finally(() => file.close());
+        // After a timeout, the caller may have changed the parts while they were written.
+        call.signal.throwIfAborted();
+        await this.#tree.publish(temporary, path);
+      } catch (error) {
+        await rm(temporary, { force: true });
+        throw error;
+      }
+    });
+  }
+
+  get(key: string, position: number, length: number): Promise<Uint8Array> {
+    return this.#run('get', key, async (path, call) => {
+      const file = await unless(['ENOENT'], open(path));
+      if (file !== undefined) return readRange(file, position, length, call).finally(() => file.close());
+      await this.#tree.requireRoot();
+      throw new StoreFailure('not_found', `${path} does not exist; all brokers must share the folder`);
+    });
+  }
+
+  list(folder: string, after = ''): Promise<ObjectPage> {
+    return this.#run('list', folder, async (path) => {
+      const entries = await unless(['ENOENT'], readdir(path, { withFileTypes: true }));
+      if (entries === undefined) await this.#tree.requireRoot();
+      // A crash between two steps of a PUT or DELETE can leave an empty folder.
+      else if (entries.length === 0) await this.#tree.prune(path);
+      const remaining = (entries ?? [])
+        .filter(({ name }) => isValidKey(name))
+        .map((entry) => folder + entry.name + (entry.isDirectory() ? '/' : ''))
+        .filter((name) => name > after)
+        .toSorted();
+      const names = remaining.slice(0, this.#pageEntries);
+      const objects = [];
+      for (const key of names.filter((name) => !name.endsWith('/'))) {
+        const file = await unless(['ENOENT'], stat(this.#tree.pathOf(key)));
+        if (file !== undefined) objects.push({ key, sizeBytes: file.size });
+      }
+      const folders = names.filter((name) => name.endsWith('/'));
+      return { objects, folders, next: names.length < remaining.length ? names.at(-1) : undefined };
+    });
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#run('delete', key, (path) => this.#tree.remove(path));
+  }
+
+  close(): void {
+    this.#calls.close();
+  }
+
+  #run<T>(
+    operation: keyof ObjectStore,
+    key: string,
+    work: (path: string, call: Call) => Promise<T>,
+  ): Promise<T> {
+    return this.#calls.run(operation, key, (call) =>
+      this.#threads.run(call.signal, async () => {
+        try {
+          await this.#tree.prepare();
+          call.signal.throwIfAborted();
+          return await work(this.#tree.pathOf(key), call);
+        } catch (error) {
+          if (hasCode(error, ['ENOENT'])) await this.#tree.requireRoot();
+          if (!isDenied(error) && !hasCode(error, ['ENOTDIR', 'EEXIST'])) throw error;
+          const remedy = `make ${this.#tree.root} a folder that the broker can read and write`;
+          throw new StoreFailure('rejected', `${(error as Error).message}; ${remedy}`);
+        }
+      }),
+    );
+  }
+}
+
+async function writeAndSync(file: FileHandle, parts: readonly Uint8Array[], call: Call): Promise<void> {
+  for (const slice of slicesOf(parts, PROGRESS_BYTES)) {
+    call.signal.throwIfAborted();
+    // libuv continues after a short write, unless the rest fails.
+    const { bytesWritten } = await file.writev(slice);
+    if (bytesWritten < totalByteLength(slice))
+      throw new Error('a write was incomplete; check the free space');
+    call.onTransferred(bytesWritten);
+  }
+  await file.sync();
+}
+
+async function readRange(
+  file: FileHandle,
+  position: number,
+  length: number,
+  call: Call,
+): Promise<Uint8Array> {
+  const { size } = await file.stat();
+  if (position + length > size)
+    throw new Error(`the object has ${size} bytes, fewer than ${position + length}`);
+  const bytes = new Uint8Array(length);
+  for (let at = 0; at < length;) {
+    call.signal.throwIfAborted();
+    const { bytesRead } = await file.read(bytes, at, Math.min(length - at, PROGRESS_BYTES), position + at);
+    if (bytesRead === 0) throw new Error('the file was truncated during the read');
+    call.onTransferred(bytesRead);
+    at += bytesRead;
+  }
+  return bytes;
+}

@@ -1,0 +1,112 @@
+// The names below the root of a FolderStore. Other processes create and remove the same folders at the same time, without locks.
+
+import { randomUUID } from 'node:crypto';
+import { mkdir, open, readdir, rename, rmdir, stat, unlink } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { StoreFailure } from '../store-failure.ts';
+
+/** No key contains `~`. */
+const TEMPORARY_PREFIX = '~upload-';
+/** A temporary file that has not changed for so long belongs to a dead process. If not, removing it only fails that upload. */
+const STALE_MS = 600_000;
+const MAX_RENAME_ATTEMPTS = 100;
+const READ_ONLY_CODES = ['EACCES', 'EPERM', 'EROFS'];
+
+export const hasCode = (error: unknown, codes: readonly string[]): boolean =>
+  codes.includes((error as NodeJS.ErrnoException).code ?? '');
+
+export const isDenied = (error: unknown): boolean => hasCode(error, READ_ONLY_CODES);
+
+/** Returns undefined if `work` fails with one of these codes. */
+export async function unless<T>(codes: readonly string[], work: Promise<T>): Promise<T | undefined> {
+  try {
+    return await work;
+  } catch (error) {
+    if (hasCode(error, codes)) return undefined;
+    throw error;
+  }
+}
+
+export class FolderTree {
+  readonly root: string;
+  #isCreated = false;
+  #nextSweepMs = 0;
+
+  constructor(root: string) {
+    this.root = resolve(root);
+  }
+
+  /** Creates the root at the first use, and removes stale temporary files from time to time. */
+  async prepare(): Promise<void> {
+    if (!this.#isCreated) {
+      const first = await mkdir(this.root, { recursive: true });
+      if (first !== undefined) await syncParents(this.root, dirname(first));
+      this.#isCreated = true;
+    }
+    if (performance.now() < this.#nextSweepMs) return;
+    this.#nextSweepMs = performance.now() + STALE_MS;
+    for (const name of await readdir(this.root)) {
+      if (!name.startsWith(TEMPORARY_PREFIX)) continue;
+      const path = join(this.root, name);
+      const file = await unless(['ENOENT'], stat(path));
+      if (file !== undefined && Date.now() - file.mtimeMs > STALE_MS)
+        await unless(['ENOENT', ...READ_ONLY_CODES], unlink(path));
+    }
+  }
+
+  /** Without the root, a missing file does not prove that an object is gone. */
+  async requireRoot(): Promise<void> {
+    if ((await unless(['ENOENT'], stat(this.root))) === undefined)
+      throw new StoreFailure('rejected', `the folder ${this.root} no longer exists; mount or restore it`);
+  }
+
+  pathOf(name: string): string {
+    return resolve(this.root, name);
+  }
+
+  temporaryPath(): string {
+    return join(this.root, TEMPORARY_PREFIX + randomUUID());
+  }
+
+  /** Durably gives a synced file its final name. */
+  async publish(temporary: string, path: string): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await rename(temporary, path);
+        break;
+      } catch (error) {
+        if (!hasCode(error, ['ENOENT']) || attempt === MAX_RENAME_ATTEMPTS) throw error;
+      }
+      // If the file is there, the folder is new, or a deletion has just pruned it.
+      await stat(temporary);
+      await unless(['ENOENT'], mkdir(dirname(path), { recursive: true }));
+    }
+    // Another process may have created a parent without having synced it yet.
+    await syncParents(path, this.root);
+  }
+
+  async remove(path: string): Promise<void> {
+    await unless(['ENOENT'], unlink(path));
+    await this.prune(dirname(path));
+    await syncParents(path, this.root);
+    await this.requireRoot();
+  }
+
+  /** Removes the folder and its parents below the root, as far as they are empty. */
+  async prune(folder: string): Promise<void> {
+    try {
+      for (let path = folder; path !== this.root; path = dirname(path)) await unless(['ENOENT'], rmdir(path));
+    } catch (error) {
+      if (!hasCode(error, ['ENOTEMPTY', 'EEXIST', 'EBUSY', ...READ_ONLY_CODES])) throw error;
+    }
+  }
+}
+
+async function syncParents(path: string, top: string): Promise<void> {
+  // Windows cannot sync a folder.
+  if (process.platform === 'win32') return;
+  for (let child = path; child !== top; child = dirname(child)) {
+    const folder = await unless(['ENOENT'], open(dirname(child)));
+    if (folder !== undefined) await folder.sync().finally(() => folder.close());
+  }
+}

@@ -1,0 +1,172 @@
+// HTTP requests on kept-alive connections, with bounded responses. Request bodies are not copied, and response bodies once. Redirects are
+// not followed. All requests must be idempotent.
+
+import http, {
+  type ClientRequest,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+} from 'node:http';
+import https from 'node:https';
+import { createSecureContext, rootCertificates } from 'node:tls';
+import { totalByteLength } from '@tidemark/core';
+import { PROGRESS_BYTES, type Call } from './deadlines.ts';
+import { slicesOf } from './slices.ts';
+import { StoreFailure } from './store-failure.ts';
+
+export interface HttpRequest {
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
+  readonly url: URL;
+  readonly headers?: OutgoingHttpHeaders;
+  readonly body?: readonly Uint8Array[];
+  /** The limit of a successful response. Default, and limit of errors: 64 KiB. */
+  readonly maxResponseBytes?: number;
+}
+
+export interface HttpResponse {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  /** Shares its memory with no other buffer. */
+  readonly body: Buffer;
+}
+
+const SMALL_RESPONSE_BYTES = 64 * 1024;
+/** Firewalls and load balancers drop idle connections without notice. */
+const IDLE_MS = 15_000;
+/** Some proxies never send `100 Continue`. */
+const CONTINUE_WAIT_MS = 1_000;
+
+export const isSuccess = (status: number): boolean => status >= 200 && status < 300;
+
+export class HttpClient {
+  readonly #plain: http.Agent;
+  readonly #secure: https.Agent;
+
+  /** `authorities` are PEM certificates to trust in addition to the public ones. */
+  constructor(authorities?: string) {
+    const options = { keepAlive: true, timeout: IDLE_MS, maxFreeSockets: 16 };
+    this.#plain = new http.Agent(options);
+    this.#secure = new https.Agent({
+      ...options,
+      // With `ca`, each connection would parse all certificates again.
+      ...(authorities !== undefined && {
+        secureContext: createSecureContext({ ca: [...rootCertificates, authorities] }),
+      }),
+    });
+  }
+
+  async send(request: HttpRequest, call: Call): Promise<HttpResponse> {
+    const { url, method, body = [], maxResponseBytes = SMALL_RESPONSE_BYTES } = request;
+    const [protocol, agent] = url.protocol === 'https:' ? [https, this.#secure] : [http, this.#plain];
+    const sizeBytes = totalByteLength(body);
+    // A server that rejects a request during its upload resets the connection, and the reason is lost.
+    const expectsContinue = sizeBytes > PROGRESS_BYTES;
+    const headers = {
+      ...request.headers,
+      ...(request.body !== undefined && { 'content-length': sizeBytes }),
+      ...(expectsContinue && { expect: '100-continue' }),
+    };
+    for (;;) {
+      call.signal.throwIfAborted();
+      const outgoing = protocol.request(url, { method, headers, agent, signal: call.signal });
+      let incoming: IncomingMessage | undefined;
+      try {
+        incoming = await new Promise<IncomingMessage>((resolve, reject) => {
+          outgoing.on('response', resolve).on('error', reject);
+          if (expectsContinue) onContinue(outgoing, () => writeBody(outgoing, body, call));
+          else writeBody(outgoing, body, call);
+        });
+        const status = incoming.statusCode!;
+        if (isSuccess(status) && !outgoing.writableEnded)
+          throw new Error('the server reported success before it had the request');
+        const received = await readBody(
+          incoming,
+          isSuccess(status) ? maxResponseBytes : SMALL_RESPONSE_BYTES,
+          call,
+        );
+        if (!outgoing.writableEnded) outgoing.destroy();
+        return { status, headers: incoming.headers, body: received };
+      } catch (error) {
+        outgoing.destroy();
+        const { code = '', message } = error as NodeJS.ErrnoException;
+        // The server has closed an idle connection. Each attempt uses up one, so the loop ends.
+        const isStale =
+          incoming === undefined && outgoing.reusedSocket && ['ECONNRESET', 'EPIPE'].includes(code);
+        if (!isStale) throw transportFailure(url, code, message);
+      }
+    }
+  }
+
+  close(): void {
+    this.#plain.destroy();
+    this.#secure.destroy();
+  }
+}
+
+function onContinue(outgoing: ClientRequest, action: () => void): void {
+  const cancel = (): void => {
+    clearTimeout(timer);
+    outgoing.off('continue', proceed);
+  };
+  const proceed = (): void => {
+    cancel();
+    action();
+  };
+  const timer = setTimeout(proceed, CONTINUE_WAIT_MS);
+  outgoing.on('continue', proceed).on('response', cancel).on('close', cancel);
+}
+
+/** Writes one slice per turn of the event loop, because TLS encrypts all that it is given at once. */
+function writeBody(outgoing: ClientRequest, parts: readonly Uint8Array[], call: Call): void {
+  const slices = [...slicesOf(parts, PROGRESS_BYTES)];
+  const writeNext = (): void => {
+    if (outgoing.destroyed) return;
+    const slice = slices.shift() ?? [];
+    const onWritten = (): void => {
+      call.onTransferred(totalByteLength(slice));
+      if (slices.length > 0) setImmediate(writeNext);
+    };
+    for (const view of slice) outgoing.write(view, view === slice.at(-1) ? onWritten : undefined);
+    if (slices.length === 0) outgoing.end();
+  };
+  writeNext();
+}
+
+function readBody(incoming: IncomingMessage, maxBytes: number, call: Call): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    const body = Buffer.allocUnsafeSlow(
+      Math.min(maxBytes, Number(incoming.headers['content-length'] ?? maxBytes)),
+    );
+    let length = 0;
+    incoming.on('error', reject).on('end', () => resolve(body.subarray(0, length)));
+    incoming.on('data', (chunk: Buffer) => {
+      if (length + chunk.length > body.length) {
+        reject(new Error(`the response with status ${incoming.statusCode} exceeds ${maxBytes} bytes`));
+        return;
+      }
+      length += chunk.copy(body, length);
+      call.onTransferred(chunk.length);
+    });
+  });
+}
+
+function transportFailure({ origin }: URL, code: string, message: string): StoreFailure {
+  const rejected = (detail: string): StoreFailure => new StoreFailure('rejected', `${origin}: ${detail}`);
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return rejected(`${message}; use a name of the certificate in remote.log.storage.s3.endpoint`);
+  if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID')
+    return rejected(`${message}; renew it, or correct the clock of this broker`);
+  if (/SELF_SIGNED|^UNABLE_TO_|^CERT_/.test(code))
+    return rejected(
+      `the certificate is not trusted (${message}); add its CA to remote.log.storage.s3.ssl.truststore.location`,
+    );
+  if (/wrong version number|packet length too long/.test(message))
+    return rejected(
+      'the server does not use TLS; check the scheme and port of remote.log.storage.s3.endpoint',
+    );
+  // The error for a host with several addresses has no message.
+  return new StoreFailure(
+    'unavailable',
+    `${origin}: ${message === '' ? code : message}; check the address and the server`,
+  );
+}

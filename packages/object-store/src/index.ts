@@ -1,0 +1,2 @@
+export { FolderStore, type FolderStoreOptions } from './folder/folder-store.ts';
+export { openObjectStore } from './open-object-store.ts';
