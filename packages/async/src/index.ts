@@ -1,5 +1,6 @@
 export * from './backoff.ts';
 export * from './byte-budget.ts';
+export * from './byte-rate.ts';
 export * from './cancellation.ts';
 export * from './deferred.ts';
 export * from './mutex.ts';

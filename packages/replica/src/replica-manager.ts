@@ -2,7 +2,7 @@
 // schedules retention, cleaning and checkpoints on the Clock port. The request paths are in their own files; this one connects them and
 // sets their limits.
 
-import { ByteBudget, PeriodicTask } from '@tidemark/async';
+import { ByteBudget, ByteRate, PeriodicTask } from '@tidemark/async';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import {
   failure,
@@ -55,7 +55,6 @@ import type { ReplicaContext } from './replication/replica-context.ts';
 import { ReplicaFetchSessions } from './replication/replica-fetch-sessions.ts';
 import { ReplicaTicker } from './replication/replica-ticker.ts';
 import { ReplicaVerifier } from './replication/replica-verifier.ts';
-import { ReplicationQuota } from './replication/replication-quota.ts';
 import type {
   DeleteRecordsOutcome,
   DeleteRecordsPartition,
@@ -88,7 +87,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #ticker: ReplicaTicker;
   readonly #leaderships = new LeadershipNotifier();
   readonly #exchange: ReplicaFetchSessions;
-  readonly #quotas = { leader: new ReplicationQuota(), follower: new ReplicationQuota() };
+  readonly #quotas = { leader: new ByteRate(), follower: new ByteRate() };
   readonly #purgatory: FetchPurgatory;
   readonly #offline: OfflineReplicas;
   readonly #joins = new TransactionVerifications();

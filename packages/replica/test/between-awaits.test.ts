@@ -1,5 +1,6 @@
 // Interleavings of a broker's partitions with metadata changes, disk operations and each other. Each one reproduces a fixed bug.
 
+import { ByteRate } from '@tidemark/async';
 import { expect } from 'chai';
 import type { MetadataRecord } from '@tidemark/controller';
 import {
@@ -21,7 +22,6 @@ import { FollowingReplica } from '../src/replication/following-replica.ts';
 import { LeaderFetchSession } from '../src/replication/leader-fetch-session.ts';
 import type { LeadingReplica } from '../src/replication/leading-replica.ts';
 import type { ReplicaContext } from '../src/replication/replica-context.ts';
-import { ReplicationQuota } from '../src/replication/replication-quota.ts';
 import { at, batch, from, REPLICATION, ReplicaNode } from './replica-node.ts';
 
 const TOPIC_ID = topicIdFromBytes(new Uint8Array(16).fill(1));
@@ -238,7 +238,7 @@ describe('a follower that subscribes again during a read', () => {
       send: () => true,
       onError: () => undefined,
       find: () => replica,
-      quota: new ReplicationQuota(),
+      quota: new ByteRate(),
     });
     const send = (slot: number): void => {
       const position = {

@@ -1,5 +1,6 @@
 // A follower of one partition on a simulated disk, and a leader's log that responds to its requests.
 
+import { ByteRate } from '@tidemark/async';
 import { expect } from 'chai';
 import {
   topicIdFromBytes,
@@ -15,7 +16,6 @@ import { SimClock, SimDisk } from '@tidemark/simulation';
 import type { FollowerFetchSession } from '../src/replication/follower-fetch-session.ts';
 import { FollowingReplica } from '../src/replication/following-replica.ts';
 import type { ReplicaContext } from '../src/replication/replica-context.ts';
-import { ReplicationQuota } from '../src/replication/replication-quota.ts';
 
 const TOPIC_ID = topicIdFromBytes(new Uint8Array(16).fill(1));
 const EPOCH = 1 as LeaderEpoch;
@@ -26,7 +26,7 @@ export class FollowingFixture {
   readonly clock = new SimClock();
   readonly disk = new SimDisk();
   readonly errors: string[] = [];
-  readonly quota = new ReplicationQuota();
+  readonly quota = new ByteRate();
   readonly #folders: LogManager[] = [];
   readonly requested: SubscriptionRequest[] = [];
   readonly #end = {

@@ -1,6 +1,7 @@
 // New batches are held back briefly while the follower has unacknowledged ones. They are sent after the hold time even without an
 // acknowledgement. A timer is set only while batches are waiting.
 
+import { ByteRate } from '@tidemark/async';
 import { expect } from 'chai';
 import {
   topicIdFromBytes,
@@ -12,7 +13,6 @@ import {
 } from '@tidemark/core';
 import { LeaderFetchSession } from '../src/replication/leader-fetch-session.ts';
 import type { LeadingReplica } from '../src/replication/leading-replica.ts';
-import { ReplicationQuota } from '../src/replication/replication-quota.ts';
 import type { ReplicationSettings } from '../src/replication/replication-settings.ts';
 
 const settings = {
@@ -27,7 +27,7 @@ function fixture() {
   let endOffset = 0;
   const timers = new Set<{ readonly atMs: number; readonly callback: () => void }>();
   const sentBatches: number[] = [];
-  const quota = new ReplicationQuota();
+  const quota = new ByteRate();
   const offsets = () => ({
     logEndOffset: endOffset as Offset,
     highWatermark: 0 as Offset,

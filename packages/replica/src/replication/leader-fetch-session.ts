@@ -2,6 +2,7 @@
 // Contract: all events of one event loop turn share a message. Requests that arrive before this broker knows that it leads are kept until
 // then.
 
+import type { ByteRate } from '@tidemark/async';
 import {
   type BrokerId,
   BufferLease,
@@ -29,7 +30,6 @@ import {
   type FollowerSubscription,
 } from '@tidemark/replication';
 import type { FollowerRead } from './follower-read.ts';
-import type { ReplicationQuota } from './replication-quota.ts';
 import type { ReplicationSettings } from './replication-settings.ts';
 
 /** A led partition, as a session serves it to a follower. */
@@ -72,7 +72,7 @@ export interface SessionEndpointOptions {
 export interface LeaderFetchSessionOptions extends SessionEndpointOptions {
   readonly find: LeaderLookup;
   /** Quota for throttled followers. */
-  readonly quota: ReplicationQuota;
+  readonly quota: ByteRate;
 }
 
 /**

@@ -1,6 +1,7 @@
 // Shared dependencies of all replicas of one broker: identity, clock, replication settings, and connections to other brokers and the
 // controller. Created by the replica manager.
 
+import type { ByteRate } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, Clock } from '@tidemark/core';
 import type { BrokerLookup } from '@tidemark/replication';
@@ -9,15 +10,14 @@ import type { IsrProposals } from './isr-proposals.ts';
 import type { ReplicaFetchSessions } from './replica-fetch-sessions.ts';
 import type { ReplicaTicker } from './replica-ticker.ts';
 import type { ReplicaVerifier } from './replica-verifier.ts';
-import type { ReplicationQuota } from './replication-quota.ts';
 import type { ReplicationSettings } from './replication-settings.ts';
 
 /** Quotas shared by all throttled replicas of this broker (KIP-73). */
 export interface ReplicationQuotas {
   /** For data sent as the leader. */
-  readonly leader: ReplicationQuota;
+  readonly leader: ByteRate;
   /** For data received as a follower. */
-  readonly follower: ReplicationQuota;
+  readonly follower: ByteRate;
 }
 
 export interface ReplicaContext {

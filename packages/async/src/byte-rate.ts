@@ -1,10 +1,10 @@
-// Limits the bandwidth of throttled replicas (KIP-73). Contract: over one second or longer, at most the rate plus one burst passes. Batches
+// Limits a bandwidth, such as that of throttled replicas. Contract: over one second or longer, at most the rate plus one burst passes. Batches
 // are not split, so the quota can be exceeded; the excess is waited for afterwards.
 
 /** Unused quota accumulates for at most this time, in ms. */
 const BURST_MS = 100;
 
-export class ReplicationQuota {
+export class ByteRate {
   #bytesPerSecond = Infinity;
   /** Available bytes; negative after the quota was exceeded. */
   #bytes = 0;

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
-import { ReplicationQuota } from '../src/replication/replication-quota.ts';
+import { ByteRate } from '../src/index.ts';
 
 describe('a replication quota (KIP-73)', () => {
   it('enforces its rate, whatever the size of a request', () => {
-    const quota = new ReplicationQuota();
+    const quota = new ByteRate();
     quota.setRate(1_000_000, 0);
     let nowMs = 0;
     let taken = 0;
@@ -22,7 +22,7 @@ describe('a replication quota (KIP-73)', () => {
   });
 
   it('allows only a short burst, and then waits', () => {
-    const quota = new ReplicationQuota();
+    const quota = new ByteRate();
     quota.setRate(1_000, 0);
     expect(quota.waitMs(60_000)).to.equal(0);
     quota.charge(1_100, 60_000);
@@ -31,7 +31,7 @@ describe('a replication quota (KIP-73)', () => {
   });
 
   it('has no limit before a rate is set and after it is removed', () => {
-    const quota = new ReplicationQuota();
+    const quota = new ByteRate();
     quota.charge(1e12, 0);
     expect(quota.waitMs(0)).to.equal(0);
     quota.setRate(10, 0);
