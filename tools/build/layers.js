@@ -54,6 +54,11 @@ export const layers = {
     ],
     libraries: [],
   },
+  tiering: {
+    kind: 'ports',
+    imports: ['core', 'config', 'codec', 'record', 'controller', 'async', 'log', 'quorum', 'replica'],
+    libraries: [],
+  },
   coordinators: {
     kind: 'ports',
     imports: [
@@ -89,6 +94,7 @@ export const layers = {
       'log',
       'quorum',
       'replica',
+      'tiering',
       'coordinators',
     ],
     libraries: [],

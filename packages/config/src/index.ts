@@ -51,3 +51,5 @@ export {
   UNROUTABLE_POLICY_CONFIG,
   UNROUTABLE_TOPIC_CONFIG,
 } from './topic/unroutable-configs.ts';
+export { SAME_AS_TOTAL } from './broker/tiering-configs.ts';
+export { REMOTE_STORAGE_CONFIG } from './topic/remote-storage-configs.ts';

@@ -107,9 +107,6 @@ describe('the settings of Kafka', () => {
         .contain(line.split('=')[0])
         .and.not.contain('secret');
     }
-    expect(describeProblems(checkTopicOverrides(new Map([['remote.storage.enable', 'true']])))).contain(
-      'tiered storage',
-    );
   });
 
   it('can be tuned at run time, but security settings of listeners cannot', () => {

@@ -102,3 +102,10 @@ export {
   type TopicBindings,
   type TopicPosition,
 } from './bindings/binding-table.ts';
+export { textMap } from './field-codecs.ts';
+export {
+  EMPTY_REMOTE_LOG,
+  type RemoteLogState,
+  type RemotePartition,
+  type RemoteTopic,
+} from './tiering/remote-tables.ts';

@@ -54,6 +54,8 @@ export const formatLevels = {
   accessModes: 2,
   /** The settings for unroutable records and their owners, and forwarded records in control records and in `__schedules`. */
   unroutableRecords: 2,
+  /** Tiered storage: its settings, metadata records and commands, and the objects in the store. */
+  tieredStorage: 2,
   /** Bindings: their metadata records and commands, and the requests for their positions. */
   bindings: 2,
   /** The filter settings of a group also apply to consumer groups. */

@@ -188,7 +188,7 @@ describe('altering configs', () => {
     const cluster = TestCluster.withBrokers(2);
     cluster.create({ name: 'a', replicationFactor: 2 });
     const rejected = alter(cluster, topic('a'), { 'remote.storage.enable': 'true' });
-    expect(rejected).to.have.property('message').that.contains('tiered storage is not supported');
+    expect(rejected).to.have.property('message').that.contains('needs an object store');
     const unknown = alter(cluster, topic('a'), { 'retention.sm': '3' });
     expect(unknown).to.have.property('message').that.contains('Did you mean retention.ms?');
   });

@@ -50,7 +50,7 @@ describe('a compacted partition with a replica that is behind', () => {
     await missEnds();
     for (const id of [1, 2]) {
       expect(await cluster.records(id)).to.deep.equal(['bob=2', 'ann=null', 'cy=3']);
-      expect(cluster.replica(id).log.purgeCount).to.equal(0);
+      expect(cluster.replica(id).localLog.purgeCount).to.equal(0);
       expect(cluster.replica(id).describe().delayedPurges, 'a tombstone and a marker').to.equal(2);
     }
     await returns(3);
@@ -115,7 +115,7 @@ describe('a compacted partition with a replica that is behind', () => {
   it('notices the gaps itself at metadata.version 1, where the leader may not', async () => {
     await start(0, {}, 1);
     await missEnds();
-    cluster.replica(1).log.firstGap = () => Infinity;
+    cluster.replica(1).localLog.firstGap = () => Infinity;
     await returns(3);
     expect(await cluster.records(3)).to.deep.equal(['bob=2', 'cy=3']);
     expect([cluster.copies(2), cluster.copies(3)]).to.deep.equal([0, 1]);
@@ -215,7 +215,7 @@ describe('a compacted partition with a replica that is behind', () => {
     await cluster.write('cy', '3');
     // Otherwise, an empty batch would stay in place of the marker, for the epoch of the producer.
     for (const id of [1, 2]) {
-      const { log } = cluster.replica(id);
+      const { localLog: log } = cluster.replica(id);
       log.updateConfig({ ...log.config, producerIdExpirationMs: 1 });
     }
     await cluster.work(LONG);

@@ -41,7 +41,7 @@ describe('the controls of a share group', () => {
     const resending = node.shares.redeliver('g', at('t'), [1]);
     // This reads the state from before the resend.
     await node.clock.settle(floors.update(partition(), 'retention')!);
-    await node.clock.settle(partition().log.runRetention(node.clock.wallMs(), before, end));
+    await node.clock.settle(partition().localLog.runRetention(node.clock.wallMs(), before, end));
     node.store(true);
     expect(await node.clock.settle(resending)).equal(undefined);
     await node.clock.advance(300_000);
@@ -59,11 +59,11 @@ describe('the controls of a share group', () => {
       await node.clock.advance(10);
     }
     await node.clock.advance(90_000);
-    expect(partition().log.firstDirtyOffset).equal(0);
+    expect(partition().localLog.firstDirtyOffset).equal(0);
     expect(await node.took('x')).equal('0-3 #1');
     await node.accept('x', 0, 3);
     await node.clock.advance(30_000);
-    expect(partition().log.firstDirtyOffset).above(2);
+    expect(partition().localLog.firstDirtyOffset).above(2);
   });
 
   it('take back a delivery that is being stored when the group is paused', async () => {

@@ -17,6 +17,8 @@ export interface LogConfig {
   readonly retentionMs: number;
   /** `retention.bytes`. */
   readonly retentionBytes: number;
+  /** Retention closes an active segment of this age, so that a trickle of appends cannot keep its records. Default: no limit. */
+  readonly maxActiveMs?: number | undefined;
   /** `ack`: data counts as persisted once it is synced. `os`: once it is in the page cache, as in Kafka. */
   readonly flushPolicy: 'ack' | 'os';
   /** `flush.messages`, with `os`: sync in the background after this many records. */

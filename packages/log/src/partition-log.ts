@@ -41,6 +41,7 @@ import type { RecoveredLog, RecoveryReport } from './recovery/recovery.ts';
 import { truncateFully, truncateLog } from './recovery/truncation.ts';
 import { LogRetention } from './retention/log-retention.ts';
 import { LogSearch } from './search/log-search.ts';
+import { type SizeFrom, sizeFrom } from './segment/size-from.ts';
 import { findAbortedTransactions } from './transaction/aborted-transaction-search.ts';
 import type { AbortedTransaction } from './transaction/aborted-transaction.ts';
 
@@ -176,6 +177,10 @@ export class PartitionLog {
   /** Size of all segments in bytes, including unwritten data. */
   get sizeBytes(): number {
     return this.#state.segments.sizeBytes;
+  }
+
+  sizeFrom(offset: number): SizeFrom {
+    return sizeFrom(this.#state.segments, offset, this.#state.nextOffset);
   }
 
   get segmentCount(): number {

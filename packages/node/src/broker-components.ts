@@ -139,7 +139,7 @@ export function createReplicaManager(
 }
 
 export function createFeatureContext(
-  { clock, codecs, failure, log, prng }: NodePorts,
+  { clock, codecs, failure, log, objectStore, prng }: NodePorts,
   { config, lifecycle: { requestTimeoutMs } }: NodeSettings,
   { self, metadata, replicas, epoch }: Pick<BrokerParts, 'epoch' | 'metadata' | 'replicas' | 'self'>,
 ): FeatureContext {
@@ -149,6 +149,7 @@ export function createFeatureContext(
     clock,
     codecs,
     log,
+    objectStore,
     prng,
     config,
     metadata,

@@ -21,3 +21,8 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number
   }
   return nativeCrc32c(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end));
 }
+
+/** CRC32C of the concatenated parts. */
+export function crc32cOfParts(parts: readonly Uint8Array[]): number {
+  return parts.reduce((crc, part) => nativeCrc32c(part, crc), 0);
+}

@@ -77,7 +77,7 @@ export {
   type EndTxnBatchOptions,
   type EndTxnMarker,
 } from './control-record.ts';
-export { crc32c } from './crc32c.ts';
+export { crc32c, crc32cOfParts } from './crc32c.ts';
 export {
   DEAD_LETTER_HEADER_PREFIX,
   readDeadLetterHeaders,

@@ -2,7 +2,12 @@
 // or reassigned partitions, and looks up partitions for requests. Work on one directory runs sequentially, so that a topic that is deleted
 // and created again never uses the old topic's log. A log that is damaged or has lost records is copied again once other replicas have taken over.
 
-import type { MetadataImage, PartitionImage, TopicImage } from '@tidemark/controller';
+import {
+  changedRemoteLogs,
+  type MetadataImage,
+  type PartitionImage,
+  type TopicImage,
+} from '@tidemark/controller';
 import {
   type BrokerId,
   failure,
@@ -135,6 +140,11 @@ export class HostedPartitions {
     if (this.#closed) return;
     const previous = this.#image;
     this.#image = image;
+    // First, so that a new leader knows what its predecessors have uploaded.
+    for (const { topicId, partition } of changedRemoteLogs(image, previous)) {
+      const open = this.#topics.get(topicId)?.partitions.get(partition);
+      if (open instanceof Partition) open.remoteLogChanged();
+    }
     const isConfigKnown =
       this.#isApplied &&
       image.brokerConfigs('') === previous.brokerConfigs('') &&
@@ -208,7 +218,7 @@ export class HostedPartitions {
     const { name } = open.log;
     open.close(notLeading(image));
     this.#step(name, async () => {
-      await open.log.close();
+      await open.localLog.close();
       await this.#discard(topic, image.partition, `The log ${name} has a damaged batch.`);
     }).catch((cause: unknown) => onError(cause, name));
     this.#open(topic, image);

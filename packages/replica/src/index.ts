@@ -54,3 +54,6 @@ export { CpuThrottle } from './search/cpu-throttle.ts';
 export { checkAccessMode, checkReadable } from './access-mode.ts';
 export { intersectSelectors } from './routing/group-selectors.ts';
 export type { PartitionRoute } from './routing/partition-route.ts';
+export type * from './remote-tier.ts';
+export type { UnifiedLog } from './unified-log.ts';
+export { applyLocalRetention } from './local-retention.ts';

@@ -11,6 +11,7 @@ import {
   TidemarkError,
 } from '@tidemark/core';
 import type { Partition } from './partition.ts';
+import type { RemoteTier } from './remote-tier.ts';
 import type { LeadingReplica } from './replication/leading-replica.ts';
 import type {
   DeleteRecordsOutcome,
@@ -120,6 +121,13 @@ export function endOfEpoch(partition: Partition | Failure, request: EpochEndPart
     : { ...named(partition), leaderEpoch: end.epoch, endOffset: end.endOffset };
 }
 
+interface DeletionContext {
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  readonly floors: RetentionFloors;
+  readonly tier: RemoteTier | undefined;
+}
+
 /**
  * Resolves when the records are deleted on every in-sync replica, with at least min.insync.replicas of them. Kafka instead waits for all
  * live replicas, in sync or not, without a minimum. Deletes nothing and returns OFFSET_NOT_AVAILABLE while the retention floor is lower.
@@ -127,11 +135,7 @@ export function endOfEpoch(partition: Partition | Failure, request: EpochEndPart
 export async function deleteRecords(
   partition: Partition | Failure,
   request: DeleteRecordsPartition,
-  {
-    clock,
-    timeoutMs,
-    floors,
-  }: { readonly clock: Clock; readonly timeoutMs: number; readonly floors: RetentionFloors },
+  { clock, timeoutMs, floors, tier }: DeletionContext,
 ): Promise<DeleteRecordsOutcome> {
   if (isFailure(partition)) return { ...request.address, logStartOffset: -1, failure: partition };
   const error = partition.checkLeader(undefined) ?? partition.isolation;
@@ -165,15 +169,32 @@ export async function deleteRecords(
       return { ...named(partition), logStartOffset: -1, failure: failure('OFFSET_NOT_AVAILABLE', message) };
     }
   }
-  const start = log.logStartOffset;
-  // Also call this if the log already starts above `before`: that start offset may not be persisted yet, e.g. because the disk was full.
-  const deleted = await log.deleteRecordsBefore(before).catch(asFailure);
-  if (log.logStartOffset > start) partition.logStartMoved();
-  if (!deleted.ok) return { ...named(partition), logStartOffset: -1, failure: deleted };
-  const failed = await goneEverywhere(leading, before, clock, timeoutMs);
+  const failed =
+    (await deleteOnLeader(partition, before, tier)) ??
+    (await goneEverywhere(leading, before, clock, timeoutMs));
   return failed === undefined
     ? { ...named(partition), logStartOffset: log.logStartOffset }
     : { ...named(partition), logStartOffset: -1, failure: failed };
+}
+
+async function deleteOnLeader(
+  partition: Partition,
+  before: Offset,
+  tier: RemoteTier | undefined,
+): Promise<Failure | undefined> {
+  const { localLog, topicId, index, leaderEpoch } = partition;
+  const deleteRemote = () => tier?.deleteRecordsBefore({ topicId, partition: index }, leaderEpoch, before);
+  // The remote tier first, so that a failure leaves no gap between the tiers.
+  if (partition.settings.tiering !== undefined) {
+    const failed = (await deleteRemote()) ?? partition.checkLeader(leaderEpoch);
+    if (failed !== undefined) return failed;
+  }
+  const start = localLog.logStartOffset;
+  // Also call this if the log already starts above `before`: that start offset may not be persisted yet, e.g. because the disk was full.
+  const deleted = await localLog.deleteRecordsBefore(before).catch(asFailure);
+  if (localLog.logStartOffset > start) partition.logStartMoved();
+  // Tiering may have been switched on in the meantime.
+  return deleted.ok ? deleteRemote() : deleted;
 }
 
 async function goneEverywhere(

@@ -25,7 +25,7 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
-import type { AppendResult, PartitionLog } from '@tidemark/log';
+import { type AppendResult, isCausedByFullDisk, type PartitionLog } from '@tidemark/log';
 import { buildEndTxnBatch, readBatchHeader, type Codecs, type ValidatedBatch } from '@tidemark/record';
 import type { LeaderSettings } from '@tidemark/replication';
 import type { PartitionWatcher, WatchablePartition } from './fetch/fetch-purgatory.ts';
@@ -38,6 +38,7 @@ import type { ReplicaContext } from './replication/replica-context.ts';
 import { ReplicaRepair } from './replication/replica-repair.ts';
 import type { AcksLevel, LeaderHint, ReplicaDescription } from './requests.ts';
 import type { TopicSettings } from './topic-settings.ts';
+import { UnifiedLog } from './unified-log.ts';
 
 export type SuccessfulAppend = Exclude<AppendResult, Failure>;
 
@@ -71,7 +72,10 @@ export class Partition implements WatchablePartition {
   readonly topic: TopicName;
   readonly topicId: TopicId;
   readonly index: PartitionIndex;
-  readonly log: PartitionLog;
+  /** For readers. Includes the records in the object store. */
+  readonly log: UnifiedLog;
+  /** For appends, replication and maintenance. */
+  readonly localLog: PartitionLog;
   readonly repair: ReplicaRepair;
   readonly appendListeners = new Set<AppendListener>();
   readonly #context: ReplicaContext;
@@ -99,7 +103,9 @@ export class Partition implements WatchablePartition {
     this.topicId = topic.id;
     this.index = image.partition;
     this.#image = image;
-    this.log = log;
+    this.localLog = log;
+    this.log = new UnifiedLog(log, { tier: context.remoteTier, isLeader: () => this.isToLead });
+    this.#readRemoteLog();
     this.#settings = settings;
     this.#keptHighWatermark = savedHighWatermark ?? log.logStartOffset;
     this.repair = new ReplicaRepair({
@@ -244,7 +250,7 @@ export class Partition implements WatchablePartition {
     { mayExceedSegment }: { readonly mayExceedSegment?: boolean } = {},
   ): SuccessfulAppend | Failure {
     invariant(this.isLeader, 'only the leader appends', { topic: this.topic, partition: this.index });
-    const appended = this.log.append(bytes, batches, {
+    const appended = this.localLog.append(bytes, batches, {
       leaderEpoch: this.#image.leaderEpoch,
       origin: 'leader',
       handOver: true,
@@ -292,7 +298,7 @@ export class Partition implements WatchablePartition {
     if (settings !== this.#settings) {
       const hasNewAccessMode = settings.accessMode !== this.#settings.accessMode;
       this.#settings = settings;
-      this.log.updateConfig(settings.log);
+      this.localLog.updateConfig(settings.log);
       if (hasNewAccessMode) this.#invalidate();
     }
     this.#image = image;
@@ -330,6 +336,19 @@ export class Partition implements WatchablePartition {
     this.#invalidate();
   }
 
+  /** Called when the state of the remote log has changed in the metadata, before `update`. */
+  remoteLogChanged(): void {
+    const { logStartOffset } = this.log;
+    this.#readRemoteLog();
+    if (this.log.logStartOffset !== logStartOffset) this.#invalidate();
+  }
+
+  #readRemoteLog(): void {
+    const { topicId, index: partition } = this;
+    const state = this.#context.image().remoteLog(topicId, partition);
+    this.log.remote = state && { topicId, partition, state };
+  }
+
   /** Stops serving because the topic is deleted or the node is closing. All waiting requests fail with `why`. */
   close(why: Failure): void {
     if (this.#closedBy !== undefined) return;
@@ -340,7 +359,7 @@ export class Partition implements WatchablePartition {
   }
 
   describe(): ReplicaDescription {
-    const { log, topic, topicId, index } = this;
+    const { localLog: log, topic, topicId, index } = this;
     return {
       topic,
       topicId,
@@ -350,7 +369,8 @@ export class Partition implements WatchablePartition {
       leaderEpoch: this.leaderEpoch,
       leaderEpochs: log.leaderEpochs,
       roleState: this.#roleState(),
-      logStartOffset: log.logStartOffset,
+      logStartOffset: this.log.logStartOffset,
+      localLogStartOffset: log.logStartOffset,
       highWatermark: this.highWatermark,
       lastStableOffset: this.lastStableOffset,
       logEndOffset: log.logEndOffset,
@@ -412,12 +432,12 @@ export class Partition implements WatchablePartition {
 
   /** Waits until the log is quiet, then begins the role of the current epoch. */
   #change(): void {
-    if (this.log.isQuiet) {
+    if (this.localLog.isQuiet) {
       this.#takeRole();
       return;
     }
     const { leaderEpoch } = this.#image;
-    this.log.quiet().then(
+    this.localLog.quiet().then(
       () => {
         if (this.#image.leaderEpoch === leaderEpoch && this.#role === undefined) this.#takeRole();
       },
@@ -430,7 +450,11 @@ export class Partition implements WatchablePartition {
     const { leader, leaderEpoch } = this.#image;
     const { self } = this.#context;
     if (this.#closedBy !== undefined || leader === -1) return;
-    const { log, topicId, index } = this;
+    if (leader === self && this.log.conflictsWithRemote(this.#image.leaderRecoveryState === 'recovering')) {
+      this.#restartAtRemoteEnd();
+      return;
+    }
+    const { localLog: log, topicId, index } = this;
     const shared = { context: this.#context, topicId, index, log, highWatermark: this.#boundHighWatermark() };
     if (leader === self) {
       const role = new LeadingReplica({
@@ -471,9 +495,25 @@ export class Partition implements WatchablePartition {
     }
   }
 
+  /** Replaces the local log with an empty one that continues the remote log, and then begins the role. */
+  #restartAtRemoteEnd(): void {
+    const { clock, settings, onError } = this.#context;
+    const { leaderEpoch } = this.#image;
+    const resume = (): void => {
+      if (this.#image.leaderEpoch === leaderEpoch && this.#role === undefined) this.#change();
+    };
+    this.#keptHighWatermark = 0 as Offset;
+    this.localLog.truncateFullyAndStartAt(this.log.remoteEndOffset).then(resume, (cause: unknown) => {
+      if (isCausedByFullDisk(cause)) clock.setTimer(settings.backoffMs, resume);
+      else onError(cause, `continuing the remote log of ${this.log.name}`);
+    });
+  }
+
   /** The last known high watermark, limited to the offsets in the log. */
   #boundHighWatermark(): Offset {
-    const { logStartOffset, nextOffset } = this.log;
+    const { nextOffset } = this.localLog;
+    // Deleted records were committed, but a follower may have other records at their offsets.
+    const logStartOffset = this.isToLead ? this.log.localLogStartOffset : this.localLog.logStartOffset;
     const bounded = Math.min(Math.max(this.#keptHighWatermark, logStartOffset), nextOffset);
     return bounded as Offset;
   }

@@ -25,6 +25,7 @@ import { FilteredReader } from './fetch/filtered-reader.ts';
 import { RackAwareReader } from './fetch/rack-aware-reader.ts';
 import { HostedPartitions, type LogOpenFailure } from './hosted-partitions.ts';
 import { IsolationMonitor } from './isolation-monitor.ts';
+import { applyLocalRetention } from './local-retention.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
 import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
 import type { Partition, LeadershipListener } from './partition.ts';
@@ -48,6 +49,7 @@ import type {
 } from './produce/transactions.ts';
 import { UnroutableRecords } from './produce/unroutable-records.ts';
 import { ValidationQueue } from './produce/validation-queue.ts';
+import type { RemoteTier } from './remote-tier.ts';
 import type { ReplicaManagerOptions } from './replica-manager-options.ts';
 import { IsrProposals } from './replication/isr-proposals.ts';
 import { LeadershipNotifier } from './replication/leadership-notifier.ts';
@@ -98,6 +100,7 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #tasks: PeriodicTask[] = [];
   readonly #isolation = new IsolationMonitor(() => this.#options.isIsolated());
   #unfollow: () => void = () => undefined;
+  #remoteTier: RemoteTier | undefined;
   #isClosed = false;
   /** Reserved by the network layer when it reads produce requests, before passing them to `produce`. */
   readonly requestBudget: ByteBudget;
@@ -139,7 +142,7 @@ export class ReplicaManager implements TransactionPartitions {
       requestTimeoutMs,
       findLog: (request) => {
         const partition = this.#hosted.find({ ...request, topic: undefined });
-        return isFailure(partition) ? undefined : partition.log;
+        return isFailure(partition) ? undefined : partition.localLog;
       },
       onError,
     });
@@ -150,6 +153,7 @@ export class ReplicaManager implements TransactionPartitions {
       settings: replication,
       brokers: (id) => this.#hosted.image.broker(id),
       image: () => this.#hosted.image,
+      remoteTier: () => this.#remoteTier!,
       exchange: this.#exchange,
       proposals: this.#proposals,
       ticker: this.#ticker,
@@ -296,6 +300,11 @@ export class ReplicaManager implements TransactionPartitions {
     this.#produce.jobAdmission = admission;
   }
 
+  /** Call this before a tiered partition is opened. */
+  useRemoteTier(tier: RemoteTier): void {
+    this.#remoteTier = tier;
+  }
+
   useStorageLimit(limit: StorageLimit): void {
     this.#produce.storageLimit = limit;
   }
@@ -366,7 +375,7 @@ export class ReplicaManager implements TransactionPartitions {
     requests: readonly DeleteRecordsPartition[],
     timeoutMs: number,
   ): Promise<readonly DeleteRecordsOutcome[]> {
-    const limit = { clock: this.#options.clock, timeoutMs, floors: this.floors };
+    const limit = { clock: this.#options.clock, timeoutMs, floors: this.floors, tier: this.#remoteTier };
     return Promise.all(requests.map((each) => deleteRecords(this.#hosted.find(each.address), each, limit)));
   }
 
@@ -412,7 +421,7 @@ export class ReplicaManager implements TransactionPartitions {
   /** Of all open replicas. */
   get sizeBytes(): number {
     let sum = 0;
-    for (const { log } of this.#hosted.all()) sum += log.sizeBytes;
+    for (const { localLog } of this.#hosted.all()) sum += localLog.sizeBytes;
     return sum;
   }
 
@@ -511,17 +520,12 @@ export class ReplicaManager implements TransactionPartitions {
     this.#refreshFloors();
     const nowMs = this.#options.clock.wallMs();
     for (const partition of [...this.#hosted.all()]) {
-      const start = partition.log.logStartOffset;
       try {
-        const updating = this.floors.update(partition, 'retention');
-        if (updating !== undefined) await updating;
-        const removableEnd = (): Offset => this.floors.removableEnd(partition, 'retention');
-        await partition.log.runRetention(nowMs, removableEnd(), removableEnd);
+        await applyLocalRetention(partition, this.floors, nowMs);
       } catch (cause) {
         // Only this log failed. Retention must continue for the others, or the disk fills up.
         this.#options.onError(cause, `retention of ${partition.log.name}`);
       }
-      if (partition.log.logStartOffset !== start) partition.logStartMoved();
     }
   }
 

@@ -157,6 +157,8 @@ export interface FetchOutcome extends PartitionAddress {
   readonly sizeBytes: number;
   /** Only if `parts` were trimmed to the records that match the reader's filter: their size before that. */
   readonly scannedBytes?: number;
+  /** Set if there are no batches because they are being downloaded. See `PendingRead`. */
+  readonly download?: Promise<void>;
   /** The offset for the next fetch. */
   readonly nextOffset: Offset;
 }
@@ -263,6 +265,8 @@ export interface ReplicaDescription {
   readonly leaderEpochs: readonly { readonly epoch: number; readonly startOffset: number }[];
   readonly roleState: LeaderDescription | FollowingDescription | RoleTransitionDescription;
   readonly logStartOffset: Offset;
+  /** Records below it are only in the object store. */
+  readonly localLogStartOffset: Offset;
   readonly highWatermark: Offset;
   readonly lastStableOffset: Offset;
   readonly logEndOffset: Offset;

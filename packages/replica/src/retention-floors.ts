@@ -22,7 +22,7 @@ import type { Partition } from './partition.ts';
 import type { PartitionAddress } from './requests.ts';
 
 /** How records are removed. */
-export type RecordRemovalKind = 'retention' | 'compaction' | 'deleteRecords';
+export type RecordRemovalKind = 'retention' | 'remoteRetention' | 'compaction' | 'deleteRecords';
 
 export interface RetentionHolder {
   /** What the records are kept for, in error messages. For example: "scheduled records that are not in __schedules yet". */
@@ -102,7 +102,7 @@ export class RetentionFloors {
   of(partition: Partition, removal: RecordRemovalKind): RetentionFloor | undefined {
     const reported = this.#reported.get(partition);
     const released = reported?.leaderEpoch === partition.leaderEpoch ? reported.offset : 0;
-    const from = Math.max(partition.log.logStartOffset, released) as Offset;
+    const from = Math.max(partition.localLog.logStartOffset, released) as Offset;
     let floor: RetentionFloor | undefined;
     for (const holder of this.#holders) {
       const offset = holder.neededFrom(partition, from, removal) as Offset;

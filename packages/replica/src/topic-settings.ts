@@ -1,17 +1,35 @@
 // A topic's configuration in the form that partitions use. Computed once per change, not per request.
 
 import {
+  type AccessMode,
   minInsyncReplicas,
   NO_LIMIT,
-  throttledReplicas,
+  SAME_AS_TOTAL,
   type ThrottledReplicas,
+  throttledReplicas,
   type TopicConfig,
-  type AccessMode,
 } from '@tidemark/config';
 import type { CleanupPolicy, LogConfig } from '@tidemark/log';
 
+export interface TieringSettings {
+  /** The limits of both tiers together. */
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+  /** The longest time for which records wait for a full object. */
+  readonly uploadIntervalMs: number;
+  /** `remote.log.copy.disable` */
+  readonly isCopyDisabled: boolean;
+}
+
+/** Retention removes whole segments, so the local part of a tiered log has at least this many, unless they would be very small. */
+const LOCAL_SEGMENTS = 4;
+const MIN_LOCAL_SEGMENT_BYTES = 16 * 1024 * 1024;
+
 export interface TopicSettings {
+  /** For the local log. */
   readonly log: LogConfig;
+  /** Undefined unless `remote.storage.enable` is true. */
+  readonly tiering?: TieringSettings;
   readonly accessMode: AccessMode;
   /** What happens to records that no binding matches. */
   readonly unroutable: 'forward' | 'keep' | 'reject';
@@ -36,7 +54,44 @@ export interface TopicSettings {
 
 /** `producerIdExpirationMs` is the broker's `producer.id.expiration.ms`. Topics cannot override it. */
 export function topicSettings(config: TopicConfig, producerIdExpirationMs: number): TopicSettings {
-  const cleanupPolicy = cleanupPolicyOf(config.get('cleanup.policy'));
+  if (!config.get('remote.storage.enable'))
+    return untieredSettings(config, producerIdExpirationMs, cleanupPolicyOf(config.get('cleanup.policy')));
+  // Also if the default policy of the brokers has changed to compaction since.
+  const settings = untieredSettings(config, producerIdExpirationMs, 'delete');
+  const { retentionMs, retentionBytes, segmentBytes } = settings.log;
+  const isCopyDisabled = config.get('remote.log.copy.disable');
+  const localLimit = (local: number, total: number): number =>
+    isCopyDisabled || local === SAME_AS_TOTAL ? total : Math.min(local, total);
+  const localMs = localLimit(config.get('local.retention.ms'), retentionMs);
+  const localBytes = localLimit(config.get('local.retention.bytes'), retentionBytes);
+  const localSegmentBytes = Math.max(
+    Math.ceil(localBytes / LOCAL_SEGMENTS),
+    MIN_LOCAL_SEGMENT_BYTES,
+    2 * settings.maxBatchBytes,
+  );
+  return {
+    ...settings,
+    log: {
+      ...settings.log,
+      retentionMs: localMs,
+      retentionBytes: localBytes,
+      maxActiveMs: localMs,
+      segmentBytes: Math.min(segmentBytes, localSegmentBytes),
+    },
+    tiering: {
+      retentionMs,
+      retentionBytes,
+      isCopyDisabled,
+      uploadIntervalMs: Math.min(config.get('remote.upload.interval.ms'), localMs),
+    },
+  };
+}
+
+function untieredSettings(
+  config: TopicConfig,
+  producerIdExpirationMs: number,
+  cleanupPolicy: CleanupPolicy,
+): TopicSettings {
   // A topic with neither policy keeps all records, as in Kafka.
   const keepsAll = config.get('cleanup.policy').length === 0;
   return {

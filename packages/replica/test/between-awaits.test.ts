@@ -42,7 +42,9 @@ describe('a partition whose log is being opened', () => {
     const topicId = node.image.topicByName('t')!.id;
     node.change({ type: 'topicConfig', topicId, name: 'retention.bytes', value: '12345' });
     await created;
-    expect(node.replicas.partition('t', 0 as PartitionIndex)?.log.config.retentionBytes).to.equal(12_345);
+    expect(node.replicas.partition('t', 0 as PartitionIndex)?.localLog.config.retentionBytes).to.equal(
+      12_345,
+    );
     await node.close();
   });
 
@@ -91,7 +93,7 @@ describe('a long poll of several partitions', () => {
   it('returns at once if one leader changes while another partition is being read', async () => {
     const node = await ReplicaNode.start();
     const topicId = await node.createTopic('t', { partitions: 2, replicas: [1, 2], isr: [1] });
-    const { log } = node.replicas.partition('t', 1 as PartitionIndex)!;
+    const { localLog: log } = node.replicas.partition('t', 1 as PartitionIndex)!;
     await node.clock.settle(
       node.replicas.produce({
         acks: 'leader',
@@ -128,7 +130,7 @@ describe('retention', () => {
     const retained: string[] = [];
     for (const topic of ['a', 'b', 'c']) {
       await node.createTopic(topic);
-      const { log } = node.replicas.partition(topic, 0 as PartitionIndex)!;
+      const { localLog: log } = node.replicas.partition(topic, 0 as PartitionIndex)!;
       log.runRetention = () => {
         retained.push(topic);
         return topic === 'b' ? Promise.reject(new TidemarkError('KAFKA_STORAGE_ERROR')) : Promise.resolve(0);

@@ -157,7 +157,7 @@ class Cluster {
 
   /** Lets a broker find its damage without a consumer. */
   async verify(id: number): Promise<void> {
-    await this.clock.settle(this.replica(id).log.verify());
+    await this.clock.settle(this.replica(id).localLog.verify());
   }
 
   async until(isDone: () => boolean): Promise<void> {
@@ -176,7 +176,7 @@ class Cluster {
     expect(this.segment(leader).length).to.be.at.least(RECORDS * BATCH_BYTES);
     for (const id of replicas) {
       expect(this.segment(id)).to.deep.equal(this.segment(leader));
-      expect(await this.clock.settle(this.replica(id).log.verify())).to.equal(undefined);
+      expect(await this.clock.settle(this.replica(id).localLog.verify())).to.equal(undefined);
     }
     expect(this.reported).to.deep.equal([]);
     expect(await this.write()).to.equal(undefined);
@@ -335,7 +335,7 @@ describe('a replica with a damaged batch', () => {
       expect(await clock.settle(response)).to.include({ ok: true });
     }
     const damaged = image().leader;
-    const log = () => cluster.broker(damaged).replicas.partition(topic, partition)!.log;
+    const log = () => cluster.broker(damaged).replicas.partition(topic, partition)!.localLog;
     await cluster.until(() => log().firstDirtyOffset >= 10);
     await cluster.flipByte(damaged, `${topic}-0/${'0'.repeat(20)}.log`, -2);
     expect(await clock.settle(log().verify())).to.include({ error: 'CORRUPT_MESSAGE' });

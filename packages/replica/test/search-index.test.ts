@@ -51,7 +51,7 @@ describe('a search with indexes', () => {
     node.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
     const partition = node.replicas.findPartition(at('t'));
     if (isFailure(partition)) throw new Error(partition.message);
-    ({ log } = partition);
+    ({ localLog: log } = partition);
   });
   afterEach(() => node.close());
 

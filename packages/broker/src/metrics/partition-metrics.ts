@@ -134,10 +134,10 @@ const HELD: readonly Family<HeldReplica>[] = [
 /**
  * The largest number of records that a follower is missing. A follower that has not contacted the leader yet counts as missing all records.
  */
-export function followerLag({ roleState, logEndOffset, logStartOffset }: ReplicaDescription): number {
+export function followerLag({ roleState, logEndOffset, localLogStartOffset }: ReplicaDescription): number {
   if (roleState.role !== 'leader') return 0;
   return roleState.followers.reduce(
-    (most, follower) => Math.max(most, logEndOffset - Math.max(follower.logEndOffset, logStartOffset)),
+    (most, follower) => Math.max(most, logEndOffset - Math.max(follower.logEndOffset, localLogStartOffset)),
     0,
   );
 }

@@ -28,6 +28,8 @@ const minimums = {
   'log.tail.bytes': () => 4 * MIB,
   'log.index.cache.bytes': () => 4 * MIB,
   'log.search.cache.bytes': () => 4 * MIB,
+  'remote.log.object.bytes': () => 4 * MIB,
+  'remote.log.cache.bytes': () => 8 * MIB,
   'log.cleaner.dedupe.buffer.size': () => 4 * MIB,
 } satisfies Record<string, (config: BrokerConfig) => number>;
 

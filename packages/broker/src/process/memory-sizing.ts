@@ -49,6 +49,12 @@ export function memoryBreakdown(config: BrokerConfig, heapBytes: number): Readon
     // One window in each direction for each other broker.
     [`${2 * OTHER_BROKERS} x replica.fetch.window.bytes`]:
       2 * OTHER_BROKERS * config.get('replica.fetch.window.bytes'),
+    ...(config.get('remote.log.storage.url') === ''
+      ? {}
+      : {
+          'remote.log.cache.bytes': config.get('remote.log.cache.bytes'),
+          '2 x remote.log.object.bytes': 2 * config.get('remote.log.object.bytes'),
+        }),
     'requests to group coordinators': defaultCoordinatorLimits.maxWaitingBytes,
     'requests between nodes': maxCallBytes + maxServedBytes,
     'pages of metrics': MAX_METRICS_PAGES * METRICS_PAGE_BYTES,

@@ -15,6 +15,7 @@ import { objectStoreSpecs } from './object-store-configs.ts';
 import { clusterSpecs } from './quorum-configs.ts';
 import { scheduleSpecs } from './schedule-configs.ts';
 import { shareSpecs } from './share-configs.ts';
+import { tieringSpecs } from './tiering-configs.ts';
 import { transactionSpecs } from './transaction-configs.ts';
 
 const DAY_MS = 86_400_000;
@@ -426,6 +427,7 @@ export const brokerSpecs = {
   ...groupSpecs,
   ...shareSpecs,
   ...scheduleSpecs,
+  ...tieringSpecs,
   ...transactionSpecs,
   ...objectStoreSpecs,
   ...networkSpecs,

@@ -12,7 +12,6 @@ const noEffect = (ignored: string, scope: 'topic' | 'group' = 'topic') =>
   }) as const;
 
 const NO_RECOMPRESSION = noEffect('Brokers store batches as the producer compressed them.');
-const NO_TIERED_STORAGE = noEffect('There is no tiered storage, so all records stay on the brokers.');
 
 export const kafkaTopicSpecs = {
   'compression.gzip.level': int(-1, {
@@ -26,22 +25,7 @@ export const kafkaTopicSpecs = {
   }),
   'compression.lz4.level': int(9, { ...NO_RECOMPRESSION, min: 1, max: 17 }),
   'compression.zstd.level': int(3, { ...NO_RECOMPRESSION, min: -131_072, max: 22 }),
-  'local.retention.bytes': long(-2, { ...NO_TIERED_STORAGE, min: -2, unit: 'bytes' }),
-  'local.retention.ms': long(-2, { ...NO_TIERED_STORAGE, min: -2, unit: 'ms' }),
   preallocate: boolean(false, noEffect('Segment files grow as they are written.')),
-  'remote.log.copy.disable': boolean(false, NO_TIERED_STORAGE),
-  'remote.log.delete.on.disable': boolean(false, NO_TIERED_STORAGE),
-  'remote.storage.enable': boolean(false, {
-    ...NO_TIERED_STORAGE,
-    check: (value: ConfigValue) =>
-      value === true
-        ? {
-            cause: 'tiered storage is not supported',
-            remedy: 'Set it to false; all records stay on the brokers.',
-          }
-        : undefined,
-    doc: 'Must be `false`, because there is no tiered storage.',
-  }),
   'segment.jitter.ms': long(0, { ...noEffect('Segments are closed at segment.ms.'), unit: 'ms' }),
 };
 

@@ -11,6 +11,7 @@ import { NO_LIMIT } from '../no-limit.ts';
 import { checkOverrides, type ConfigOverrides } from '../overrides.ts';
 import { REDACTED, type ConfigProblem, type ConfigSource } from '../problem.ts';
 import { accessModeSpecs } from './access-mode.ts';
+import { remoteStorageSpecs } from './remote-storage-configs.ts';
 import { throttledReplicaSpecs } from './replication-throttle.ts';
 import { unroutableSpecs } from './unroutable-configs.ts';
 
@@ -24,6 +25,8 @@ export const topicToBrokerConfig = {
   'flush.ms': 'log.flush.interval.ms',
   'flush.policy': 'flush.policy',
   'index.interval.bytes': 'log.index.interval.bytes',
+  'local.retention.bytes': 'log.local.retention.bytes',
+  'local.retention.ms': 'log.local.retention.ms',
   'max.compaction.lag.ms': 'log.cleaner.max.compaction.lag.ms',
   'max.message.bytes': 'message.max.bytes',
   'message.timestamp.after.max.ms': 'log.message.timestamp.after.max.ms',
@@ -32,6 +35,7 @@ export const topicToBrokerConfig = {
   'min.cleanable.dirty.ratio': 'log.cleaner.min.cleanable.ratio',
   'min.compaction.lag.ms': 'log.cleaner.min.compaction.lag.ms',
   'min.insync.replicas': 'min.insync.replicas',
+  'remote.upload.interval.ms': 'log.remote.upload.interval.ms',
   'retention.bytes': 'log.retention.bytes',
   'retention.ms': 'log.retention.ms',
   'segment.bytes': 'log.segment.bytes',
@@ -82,6 +86,7 @@ const topicOnlySpecs = {
   ...accessModeSpecs,
   ...unroutableSpecs,
   ...throttledReplicaSpecs,
+  ...remoteStorageSpecs,
   ...kafkaTopicSpecs,
   'search.index.enable': boolean(true, {
     own: true,

@@ -41,6 +41,7 @@ import { checkDeleteDelay, checkReferences } from '../namespaces/namespace-rules
 import { changePartition } from '../partitions/partition-change.ts';
 import { topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
+import { checkTiering, tieringRecords } from '../tiering/tiering-rules.ts';
 import { UnroutableTopicChanges } from '../unroutable-topics.ts';
 import { defineCommand, commandResult, type CommandContext } from './command.ts';
 
@@ -140,6 +141,9 @@ export const alterConfigs = defineCommand({
       if (!altered.ok) return { ...altered, resource };
       const owners = deadLetterRecords(image, resource, all, altered.records, owner);
       if (isFailure(owners)) return { ...owners, resource };
+      const tiering =
+        resource.type === 'topic' ? alterTiering(context, resource.name, altered.overrides) : [];
+      if (isFailure(tiering)) return { ...tiering, resource };
       const named =
         resource.type === 'topic' ? all.find(({ name }) => name === UNROUTABLE_TOPIC_CONFIG) : undefined;
       const invalid = named && unroutable.set(resource.name, named.value);
@@ -147,7 +151,7 @@ export const alterConfigs = defineCommand({
       const overQuota =
         resource.type === 'group' && altered.records.length > 0 ? groupQuota.admit(resource.name) : undefined;
       if (overQuota !== undefined) return { ...overQuota, resource };
-      records.push(...altered.records, ...owners);
+      records.push(...altered.records, ...owners, ...tiering);
       return { ok: true, resource };
     });
     if (validateOnly) return commandResult({ resources: results });
@@ -155,6 +159,15 @@ export const alterConfigs = defineCommand({
     return commandResult({ resources: results }, [...records, ...endedEligibility(records, context)]);
   },
 });
+
+function alterTiering(
+  context: CommandContext,
+  name: string,
+  overrides: Overrides,
+): readonly MetadataRecord[] | Failure {
+  const { id } = context.image.topicByName(name)!;
+  return checkTiering(context, name, overrides) ?? tieringRecords(context, id, name, overrides);
+}
 
 /** Applies the rules for dead-letter topics to the valid `changes` of a resource, whose effects are `records`. */
 function deadLetterRecords(
@@ -285,7 +298,9 @@ function alter(
   image: MetadataImage,
   { table, current, check, record }: Target,
   changes: readonly ConfigChange[],
-): { readonly ok: true; readonly records: readonly MetadataRecord[] } | Failure {
+):
+  | { readonly ok: true; readonly records: readonly MetadataRecord[]; readonly overrides: Overrides }
+  | Failure {
   const next = new Map(current);
   const names = new Set<string>();
   const records: MetadataRecord[] = [];
@@ -302,5 +317,7 @@ function alter(
   }
   // Ignore invalid values that an older version accepted and this request does not change.
   const problems = check(next).filter(({ name }) => names.has(name));
-  return problems.length > 0 ? failure('INVALID_CONFIG', describeProblems(problems)) : { ok: true, records };
+  return problems.length > 0
+    ? failure('INVALID_CONFIG', describeProblems(problems))
+    : { ok: true, records, overrides: next };
 }

@@ -34,6 +34,7 @@ import {
   replicaAssignments,
   type ReplicaPlacementResult,
 } from '../partitions/replica-assignment.ts';
+import { checkTiering, tieringRecords } from '../tiering/tiering-rules.ts';
 import { unroutableRecreationRecords, UnroutableTopicChanges } from '../unroutable-topics.ts';
 import {
   defineCommand,
@@ -118,7 +119,9 @@ export const createTopics = defineCommand({
         const tooNew = checkConfigMetadataVersion(context.image, key, value);
         if (tooNew !== undefined) return { ...tooNew, name };
       }
-      const invalid = unroutable.set(name, topic.configs.get(UNROUTABLE_TOPIC_CONFIG));
+      const invalid =
+        checkTiering(context, name, topic.configs) ??
+        unroutable.set(name, topic.configs.get(UNROUTABLE_TOPIC_CONFIG));
       if (invalid !== undefined) return { ...invalid, name };
 
       quota.charge(name, replicas.length);
@@ -137,6 +140,7 @@ export const createTopics = defineCommand({
         records.push({ type: 'topicConfig', topicId, name: key, value: plain });
       }
       replicas.forEach((ids, index) => records.push(partitionRecord(context.image, topicId, index, ids)));
+      records.push(...tieringRecords(context, topicId, name, topic.configs));
       return { ...result, topicId };
     });
     records.push(...deadLetterRecreationRecords(context.image, created, creator));

@@ -7,6 +7,7 @@ import { resultCodec } from '../field-codecs.ts';
 import { deletedTopicTable, MAX_DELETED_TOPICS } from '../image/deleted-topics.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
+import { retirementRecords } from '../tiering/tiering-rules.ts';
 import { defineCommand, commandResult } from './command.ts';
 
 /** A topic name, id or both. If both are given, they must match. */
@@ -37,6 +38,7 @@ export const deleteTopics = defineCommand({
     const deleted = results.filter((result) => result.ok);
     const names = new Set(deleted.map(({ name }) => name));
     return commandResult({ topics: results }, [
+      ...deleted.flatMap(({ topicId }) => retirementRecords(image, topicId)),
       ...deleted.map(({ topicId }) => ({ type: 'removeTopic', topicId }) as const),
       ...rememberDeleted(names, image),
     ]);

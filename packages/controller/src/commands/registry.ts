@@ -30,3 +30,4 @@ export { deleteAcls, type AclFilter } from './delete-acls.ts';
 export { alterClientQuotas, type QuotaAlteration } from './alter-client-quotas.ts';
 export { addBindings, endBindings, pruneBindings, removeBindings } from './alter-bindings.ts';
 export { deleteGroupBindings } from './alter-bindings.ts';
+export { alterRemoteLogs, forgetRetiredPrefix, type RemoteLogChange } from './alter-remote-logs.ts';

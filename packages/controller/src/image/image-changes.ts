@@ -1,6 +1,7 @@
 // Finds the differences between two images by visiting only the parts that they do not share. A listener can thus handle one changed
 // topic without checking ten thousand others.
 
+import { remoteLogTable, type RemotePartition } from '../tiering/remote-tables.ts';
 import type { MetadataImage, TopicImage } from './metadata-image.ts';
 import type { PartitionImage } from './partition-image.ts';
 
@@ -28,4 +29,12 @@ export function changedPartitions({ before, after }: TopicChange): readonly Part
 /** Whether dynamic broker configs, and thus the defaults of all topics, have changed. */
 export function brokerConfigsChanged(image: MetadataImage, previous: MetadataImage): boolean {
   return image.parts.brokerConfigs !== previous.parts.brokerConfigs;
+}
+
+/** The partitions whose remote log is new, changed or removed. */
+export function changedRemoteLogs(
+  image: MetadataImage,
+  previous: MetadataImage,
+): readonly Omit<RemotePartition, 'state'>[] {
+  return remoteLogTable.changes(image.parts, previous.parts).map(([partition]) => partition);
 }

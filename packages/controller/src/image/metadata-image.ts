@@ -16,6 +16,14 @@ import type { Endpoint } from '../field-codecs.ts';
 import { formatLevels, type VersionedFormat } from '../metadata-version.ts';
 import { withGroupDefaults } from '../namespaces/group-defaults.ts';
 import type { Namespace } from '../namespaces/namespace-tables.ts';
+import {
+  remoteLogKey,
+  type RemoteLogState,
+  remoteLogTable,
+  type RemoteTopic,
+  remoteTopicTable,
+  retiredPrefixTable,
+} from '../tiering/remote-tables.ts';
 import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
 import { deadLetterOwnerTable, type DeadLetterOwner, groupConfigTable } from './group-tables.ts';
 import type { ImageTables } from './image-table.ts';
@@ -250,6 +258,26 @@ export class MetadataImage {
 
   unroutableTarget(topicId: TopicId): UnroutableTarget | undefined {
     return unroutableTargetTable.of(this.parts).get(topicId);
+  }
+
+  /** Undefined if the topic is not tiered. */
+  remoteTopic(topicId: TopicId): RemoteTopic | undefined {
+    return remoteTopicTable.of(this.parts).get(topicId);
+  }
+
+  /** Undefined until the first commit of a leader. */
+  remoteLog(topicId: TopicId, partition: number): RemoteLogState | undefined {
+    return remoteLogTable.of(this.parts).get(remoteLogKey(topicId, partition))?.state;
+  }
+
+  /** The prefixes in the object store whose objects must be deleted. */
+  retiredPrefixes(): readonly string[] {
+    return [...retiredPrefixTable.of(this.parts).values()].map(({ prefix }) => prefix);
+  }
+
+  /** Whether the cluster may have objects in the store. */
+  get usesObjectStore(): boolean {
+    return remoteTopicTable.of(this.parts).size + retiredPrefixTable.of(this.parts).size > 0;
   }
 
   /** The IDs of groups with overrides. */

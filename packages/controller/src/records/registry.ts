@@ -12,3 +12,10 @@ export { previousScramCredential, removeScramCredential, scramCredential } from 
 export { acl, removeAcl } from './access.ts';
 export { clientQuota, ipQuota } from './access.ts';
 export { binding, removeBinding, removeGroupBindings } from './binding.ts';
+export {
+  remoteLog,
+  remoteTopic,
+  removeRemoteTopic,
+  removeRetiredPrefix,
+  retiredPrefix,
+} from './remote-log.ts';

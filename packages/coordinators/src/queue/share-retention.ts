@@ -67,7 +67,7 @@ export class ShareRetention implements RetentionHolder {
     const { retentionGroups, log } = partition.settings;
     if (retentionGroups.length === 0) return undefined;
     if (removal === 'retention') return this.#updateHolds(partition);
-    return log.cleanupPolicy === 'delete'
+    return removal === 'compaction' && log.cleanupPolicy === 'delete'
       ? undefined
       : this.#readStartOffsets(partition).then(() => undefined);
   }
@@ -117,7 +117,7 @@ export class ShareRetention implements RetentionHolder {
 
   async #updateHolds(partition: Partition): Promise<void> {
     const { clock, onRetentionHeld, skipUnmatched } = this.#options;
-    const { log } = partition;
+    const { localLog: log } = partition;
     const led = this.#stateOf(partition);
     const nowMs = clock.wallMs();
     const expiredBytes = await log.expiredBytes(nowMs, partition.highWatermark);

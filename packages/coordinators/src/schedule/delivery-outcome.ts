@@ -2,12 +2,12 @@
 // sees those of aborted transactions, so only the log of the topic has that information.
 
 import { failure, TidemarkError, type Failure, type Offset } from '@tidemark/core';
-import type { PartitionLog } from '@tidemark/log';
 import { readBatchHeader } from '@tidemark/record';
+import type { UnifiedLog } from '@tidemark/replica';
 
 /** NOT_WAITING: the log no longer has the batch. The caller must have waited until `__schedules` has accepted everything up to `offset`. */
 export async function deliveryOutcome(
-  log: PartitionLog,
+  log: UnifiedLog,
   offset: Offset,
 ): Promise<{ readonly result: 'ALREADY_DELIVERED' | 'NOT_FOUND' | 'NOT_WAITING' } | Failure> {
   // Not the high watermark, which a new leader learns later.

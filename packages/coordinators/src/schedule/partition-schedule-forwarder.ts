@@ -81,7 +81,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     if (this.isRunning) return;
     // All earlier records were accepted, so none is lost if retention has deleted some since then.
     if (this.#from !== undefined) {
-      this.#from = Math.max(this.#from, this.#partition.log.logStartOffset) as Offset;
+      this.#from = Math.max(this.#from, this.#partition.log.localLogStartOffset) as Offset;
     }
     this.#run().catch(this.#options.onFatal);
   }
@@ -91,7 +91,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     const endMs = this.#options.clock.monotonicMs() + timeoutMs;
     const isAccepted = (): boolean => {
       const { log, lastStableOffset } = this.#partition;
-      const next = log.producers.scheduledFrom(Math.max(this.acceptedEnd, log.logStartOffset) as Offset);
+      const next = log.producers.scheduledFrom(Math.max(this.acceptedEnd, log.localLogStartOffset) as Offset);
       // The control record of an open transaction can be below the last stable offset.
       return next === undefined || endOffset <= Math.max(next, Math.min(this.#undecided, lastStableOffset));
     };
@@ -133,7 +133,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
           this.admission.caughtUp();
           return;
         }
-        if (next < partition.log.logStartOffset) this.#lost(next);
+        if (next < partition.log.localLogStartOffset) this.#lost(next);
         else if (next < partition.highWatermark) await this.#forward(next);
         else await this.#progress();
       }
@@ -146,12 +146,12 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
   /** Records were deleted before they were sent. */
   #lost(from: Offset): void {
     const { log, topic, index } = this.#partition;
-    const message = `offsets ${from} to ${log.logStartOffset - 1} were deleted before __schedules had accepted their scheduled records, which are lost`;
+    const message = `offsets ${from} to ${log.localLogStartOffset - 1} were deleted before __schedules had accepted their scheduled records, which are lost`;
     this.#options.onError(
       failure('OFFSET_OUT_OF_RANGE', message),
       `storing the scheduled records of ${partitionName(topic, index)}`,
     );
-    this.#from = log.logStartOffset;
+    this.#from = log.localLogStartOffset;
   }
 
   /** The offset after the last accepted record. Undefined if the leadership has ended. */
@@ -162,7 +162,7 @@ export class PartitionScheduleForwarder implements PartitionWatcher {
     const { leaderEpoch, offset } = response.accepted;
     // After an unclean election, records of a later epoch can have lower offsets than the last accepted one.
     const epochEnd = log.endOffsetForEpoch(leaderEpoch)?.endOffset ?? 0;
-    return Math.max(log.logStartOffset, Math.min(offset + 1, epochEnd)) as Offset;
+    return Math.max(log.localLogStartOffset, Math.min(offset + 1, epochEnd)) as Offset;
   }
 
   /** Sends the records of the control batches from `from` on. */

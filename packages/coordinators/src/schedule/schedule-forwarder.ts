@@ -26,7 +26,7 @@ export class ScheduleForwarder implements LeadershipListener, ScheduledRecordSin
   }
 
   began(partition: Partition): void {
-    const { logStartOffset, logEndOffset } = partition.log;
+    const { logStartOffset, logEndOffset } = partition.localLog;
     if (this.neededFrom(partition, logStartOffset) === Infinity) return;
     this.#open(partition)?.wake({ baseOffset: logStartOffset, endOffset: logEndOffset }, -Infinity);
   }

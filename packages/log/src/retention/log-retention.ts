@@ -29,10 +29,11 @@ export class LogRetention {
     this.#times = times;
   }
 
-  /** Whether all segments, including the active one, have expired. */
+  /** Whether all segments, including the active one, have expired, or the active one has reached `maxActiveMs`. */
   async isActiveExpired(nowMs: number, highWatermark: number): Promise<boolean> {
-    const { segments } = this.#state;
+    const { segments, config } = this.#state;
     if (segments.active.sizeBytes === 0) return false;
+    if (segments.active.ageMs(nowMs) > (config.maxActiveMs ?? NO_LIMIT)) return true;
     return (await this.#countExpired(nowMs, highWatermark)) === segments.count;
   }
 

@@ -2,12 +2,14 @@
 
 import type { BrokerConfig } from '@tidemark/config';
 import { defaultCoordinatorLimits } from '@tidemark/coordinators';
+import { tieredStorageSettings } from '@tidemark/tiering';
 import type { Feature, FeatureContext } from './feature.ts';
 import { groupFeatureSettings, openGroups, type GroupServices } from './groups.ts';
 import { openJobs, type JobServices } from './jobs.ts';
 import { type NamespaceServices, openNamespaces } from './namespaces.ts';
 import { openSchedules, scheduleFeatureSettings, type ScheduleServices } from './schedules.ts';
 import { openShareGroups, shareFeatureSettings, type ShareServices } from './share-groups.ts';
+import { openTieredStorage, type TieredStorageServices } from './tiered-storage.ts';
 import { openTransactions, transactionFeatureSettings, type TransactionServices } from './transactions.ts';
 
 export type FeatureServices = GroupServices &
@@ -15,6 +17,7 @@ export type FeatureServices = GroupServices &
   NamespaceServices &
   ShareServices &
   ScheduleServices &
+  TieredStorageServices &
   JobServices;
 
 export type FeatureSettings = Readonly<ReturnType<typeof featureSettings>>;
@@ -28,11 +31,13 @@ export function featureSettings(config: BrokerConfig) {
     groups: groupFeatureSettings(config, limits),
     transactions: transactionFeatureSettings(config, limits),
     shares: shareFeatureSettings(config, limits),
+    tiering: tieredStorageSettings(config),
     schedules: scheduleFeatureSettings(config, limits),
   };
 }
 
 export function openFeatures(context: FeatureContext, settings: FeatureSettings): Feature<FeatureServices> {
+  const tiering = openTieredStorage(context, settings.tiering);
   const groups = openGroups(context, settings.groups);
   const transactions = openTransactions(context, settings.transactions, groups.services);
   const shares = openShareGroups(context, settings.shares, groups.services);
@@ -47,10 +52,11 @@ export function openFeatures(context: FeatureContext, settings: FeatureSettings)
       ...shares.services,
       ...schedules.services,
       ...jobs.services,
+      ...tiering.services,
     },
     close: async () => {
       // Members can wait for a rebalance longer than the grace period, so their requests end first.
-      for (const feature of [groups, jobs, transactions, shares, schedules, namespaces])
+      for (const feature of [groups, tiering, jobs, transactions, shares, schedules, namespaces])
         await feature.close();
     },
   };

@@ -26,6 +26,8 @@ export interface DelayedFetch {
   readonly woken: Promise<WakeReason>;
   /** Ends the wait with `cancelled`. No effect after the wait has ended. */
   cancel(): void;
+  /** Like `cancel`, with `invalidated`. */
+  wake?(): void;
 }
 
 export class FetchPurgatory {
@@ -88,7 +90,7 @@ export class FetchPurgatory {
     const timer = this.#clock.setTimer(maxWaitMs, () => end('timed-out'));
     this.#waiting.add(cancel);
     for (const partition of partitions) partition.watch(watcher);
-    return { woken, cancel };
+    return { woken, cancel, wake: () => end('invalidated') };
   }
 
   /** Wakes all waiting fetches, and every later one immediately, with `cancelled`. */

@@ -75,6 +75,8 @@ class Entry implements PartitionWatcher {
   offset: Offset;
   /** The last read, if it had no matching record and was not pushed. */
   skipped: FetchOutcome | undefined;
+  /** The latest download for which the entry has waited. */
+  download: Promise<void> | undefined;
   /** Runs while `skipped` is held back. */
   progressTimer: Timer | undefined;
   readonly currentLeaderEpoch: LeaderEpoch | undefined;
@@ -320,6 +322,12 @@ export class FetchSession {
 
   /** Moves the entry past a successful read. Returns what to push now. */
   #advance(entry: Entry, read: FetchOutcome): FetchOutcome | undefined {
+    if (read.download !== undefined && read.download !== entry.download) {
+      entry.download = read.download;
+      void read.download.then(() => {
+        if (this.#entries.get(keyOf(entry.partition)) === entry) this.#markReady(entry, Infinity);
+      });
+    }
     if (read.sizeBytes > 0) {
       entry.offset = read.nextOffset;
       if (entry.isBehind) this.#markReady(entry, Infinity);

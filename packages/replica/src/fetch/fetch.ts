@@ -28,6 +28,9 @@ import type { RackAwareReader } from './rack-aware-reader.ts';
 /** Throttle time for clients when too many fetches are waiting, in ms. */
 const FULL_THROTTLE_MS = 500;
 
+/** A fetch without other data waits at least this long for a download, in ms (Kafka's `remote.fetch.max.wait.ms`). */
+const DOWNLOAD_WAIT_MS = 500;
+
 export interface PendingFetch {
   readonly response: Promise<ReplicaFetchResult | Failure>;
   /** Called when the client has disconnected. Stops waiting. */
@@ -159,7 +162,9 @@ export class FetchPath {
     // A read ends at a size limit or at the end of a segment. Waiting would not make it longer.
     const hasBacklog =
       fetchSizeBytes(first) > 0 && first.some((outcome) => hasMoreToRead(outcome, isolationLevel));
-    if (missing <= 0 || hasBacklog || first.some(endsReading) || request.maxWaitMs <= 0)
+    const isDownloading = first.some(({ download }) => download !== undefined);
+    const maxWaitMs = Math.max(request.maxWaitMs, isDownloading ? DOWNLOAD_WAIT_MS : 0);
+    if (missing <= 0 || hasBacklog || first.some(endsReading) || maxWaitMs <= 0)
       return { outcomes: first, throttleMs: 0 };
     // Include data and changes that arrived during the first read, otherwise a wake-up could be missed.
     const since = readableBytes(partitions, isolationLevel) - seen;
@@ -167,8 +172,9 @@ export class FetchPath {
     this.#responses.release(fetchSizeBytes(first));
     request.lease?.clear();
     if (since < missing && !isInvalidated) {
-      const waiting = this.#purgatory.wait(partitions, missing - since, request.maxWaitMs, isolationLevel);
+      const waiting = this.#purgatory.wait(partitions, missing - since, maxWaitMs, isolationLevel);
       onWait(() => waiting.cancel());
+      if (isDownloading) for (const { download } of first) void download?.then(() => waiting.wake?.());
       const reason = await waiting.woken;
       if (reason === 'cancelled') return { outcomes: [], throttleMs: 0 };
       if (reason === 'full') {
@@ -178,7 +184,7 @@ export class FetchPath {
       // Nothing has happened, so another read would return the same.
       const isSame =
         readableBytes(partitions, isolationLevel) === seen && invalidations(partitions) === seenInvalidations;
-      if (isSame && fetchSizeBytes(first) === 0) return { outcomes: first, throttleMs: 0 };
+      if (isSame && !isDownloading && fetchSizeBytes(first) === 0) return { outcomes: first, throttleMs: 0 };
     }
     const second = await this.#read(targets, request);
     return isFailure(second) ? second : { outcomes: second, throttleMs: 0 };

@@ -14,6 +14,7 @@ import type { AbortedTransaction, CommittedResult, ReadResult } from '@tidemark/
 import { batchRecordCount, batchSizeBytes } from '@tidemark/record';
 import { checkReadable } from '../access-mode.ts';
 import type { Partition } from '../partition.ts';
+import type { PendingRead } from '../remote-tier.ts';
 import type { FetchOutcome, PartitionAddress } from '../requests.ts';
 import { checkSameEpoch, checkServingReplica, type ReadPosition } from './serving-replica.ts';
 
@@ -24,7 +25,7 @@ export interface ReadRange extends ReadPosition {
   readonly maxBytes: number;
   /** Return at least one batch, even if it is larger than `maxBytes`. */
   readonly atLeastOne: boolean;
-  /** The records are sent to a client, so `access.mode` applies. */
+  /** The records are sent to a client, so `access.mode` applies. The read does not wait for the object store: see `FetchOutcome.download`. */
   readonly isForClient?: boolean;
   /** See `ReadOptions`. */
   readonly lease?: BufferLease | undefined;
@@ -117,9 +118,10 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     upTo: endOffset,
     atLeastOne: range.atLeastOne,
     lease: range.lease,
+    mayDefer: range.isForClient,
   };
   const response = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
-  const outcomeOf = (read: ReadResult | CommittedResult): FetchOutcome => {
+  const outcomeOf = (read: ReadResult | CommittedResult | PendingRead): FetchOutcome => {
     if (!isLeader) {
       // Only the leader's errors may make a consumer reset its position or stop.
       const moved =
@@ -127,8 +129,9 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
       if (moved !== undefined) return fetchFailure(named, moved, partition);
     }
     if (!read.ok) return fetchFailure(named, partition.repair.readError(read), partition);
+    if ('download' in read) return { ...empty, download: read.download };
     const { parts, sizeBytes, nextOffset } = read;
-    const aborted = 'aborted' in read ? read.aborted : NONE_ABORTED;
+    const aborted = isCommitted && 'aborted' in read ? read.aborted : NONE_ABORTED;
     return { ...empty, parts, sizeBytes, nextOffset, aborted };
   };
   return response instanceof Promise
@@ -154,10 +157,10 @@ export async function sizeOfBatchesAt(partition: Partition, offsets: readonly nu
   return sizeBytes;
 }
 
-/** Whether the reader could read on after this outcome. */
+/** Whether the reader could read on at once after this outcome. */
 export function hasMoreToRead(outcome: FetchOutcome, isolationLevel: IsolationLevel | undefined): boolean {
   const endOffset = isolationLevel === 'read_committed' ? outcome.lastStableOffset : outcome.highWatermark;
-  return !endsReading(outcome) && outcome.nextOffset < endOffset;
+  return !endsReading(outcome) && outcome.download === undefined && outcome.nextOffset < endOffset;
 }
 
 /**

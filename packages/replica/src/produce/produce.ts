@@ -482,7 +482,7 @@ function receiptOf({ partition, appended, shift = 0, duplicateJobs }: Attempt): 
       logStartOffset: log.logStartOffset,
       leaderEpoch: partition.leaderEpoch,
       inSyncReplicas: partition.inSyncReplicas,
-      onDisk: log.flushedOffset > appended.lastOffset,
+      onDisk: partition.localLog.flushedOffset > appended.lastOffset,
       duplicate: appended.duplicate,
     },
   };

@@ -5,6 +5,7 @@ import type { ByteRate } from '@tidemark/async';
 import type { MetadataImage } from '@tidemark/controller';
 import type { BrokerEpoch, BrokerId, Clock } from '@tidemark/core';
 import type { BrokerLookup } from '@tidemark/replication';
+import type { RemoteTier } from '../remote-tier.ts';
 import type { ReplicaObserver } from '../replica-observer.ts';
 import type { IsrProposals } from './isr-proposals.ts';
 import type { ReplicaFetchSessions } from './replica-fetch-sessions.ts';
@@ -29,6 +30,8 @@ export interface ReplicaContext {
   /** Looks up brokers in the current metadata. */
   readonly brokers: BrokerLookup;
   readonly image: () => MetadataImage;
+  /** Called only for tiered partitions. */
+  readonly remoteTier: () => RemoteTier;
   readonly exchange: ReplicaFetchSessions;
   readonly proposals: IsrProposals;
   readonly ticker: ReplicaTicker;

@@ -144,7 +144,7 @@ export class RecordSearch {
     const { log } = partition;
     const plan = await log.search.plan({ from: nextOffset, upTo, terms, maxBytes: READ_BYTES });
     if (!plan.isIndexed) {
-      if (plan.indexable !== undefined) this.#indexing.request(log, plan.indexable);
+      if (plan.indexable !== undefined) this.#indexing.request(partition.localLog, plan.indexable);
       return READ_BYTES;
     }
     page.skippedBytes += plan.skippedBytes;

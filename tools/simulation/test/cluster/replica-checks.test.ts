@@ -8,7 +8,7 @@ interface Replica {
   readonly highWatermark: number;
   readonly isLeader: boolean;
   readonly leaderEpoch: number;
-  readonly log: {
+  readonly localLog: {
     readonly config?: typeof DEFAULT_CONFIG;
     readonly durableLogStartOffset?: number;
     readonly logStartOffset?: number;
@@ -64,7 +64,7 @@ function watched() {
       isLeader: false,
       leaderEpoch: 3,
       ...replica,
-      log: { config: DEFAULT_CONFIG, ...(replica.log ?? log) },
+      localLog: { config: DEFAULT_CONFIG, ...(replica.localLog ?? log) },
     });
   };
   return {
@@ -94,12 +94,12 @@ describe('replica checks', () => {
   it('detect a possible leader with deleted records', () => {
     const { has, check, delete: deleteBefore } = watched();
     const log = { durableLogStartOffset: 5, flushedOffset: 10, isQuiet: true };
-    has(1, 0, { log });
-    has(2, 0, { log });
+    has(1, 0, { localLog: log });
+    has(2, 0, { localLog: log });
     has(1, 1, {});
     deleteBefore(5);
     expect(check()).to.deep.equal([]);
-    has(2, 0, { log: { ...log, durableLogStartOffset: 4 } });
+    has(2, 0, { localLog: { ...log, durableLogStartOffset: 4 } });
     expect(check()).to.deep.equal(['deleted-record-back']);
   });
 
@@ -112,12 +112,12 @@ describe('replica checks', () => {
       flushedOffset: 10,
       isQuiet: true,
     };
-    has(1, 0, { log });
+    has(1, 0, { localLog: log });
     deleteBefore(5);
     expect(check()).to.deep.equal([]);
-    has(1, 0, { log: { ...log, logStartOffset: 0, logEndOffset: 0 } });
+    has(1, 0, { localLog: { ...log, logStartOffset: 0, logEndOffset: 0 } });
     expect(check()).to.deep.equal([]);
-    has(1, 0, { log: { ...log, logStartOffset: 0 } });
+    has(1, 0, { localLog: { ...log, logStartOffset: 0 } });
     expect(check()).to.deep.equal(['deleted-record-back']);
   });
 
@@ -126,10 +126,10 @@ describe('replica checks', () => {
     has(1, 0, { isLeader: true });
     expect(check()).to.deep.equal([]);
     has(1, 0, { highWatermark: 0 });
-    has(2, 0, { highWatermark: 0, log: { flushedOffset: 9, isQuiet: true } });
-    has(2, 1, { highWatermark: 0, log: { flushedOffset: 9, isQuiet: true } });
+    has(2, 0, { highWatermark: 0, localLog: { flushedOffset: 9, isQuiet: true } });
+    has(2, 1, { highWatermark: 0, localLog: { flushedOffset: 9, isQuiet: true } });
     expect(check()).to.deep.equal(['in-sync-behind']);
-    has(2, 0, { highWatermark: 0, log: { flushedOffset: 9, isQuiet: false } });
+    has(2, 0, { highWatermark: 0, localLog: { flushedOffset: 9, isQuiet: false } });
     expect(check()).to.deep.equal(['high-watermark-cut']);
   });
 
@@ -137,7 +137,7 @@ describe('replica checks', () => {
     const { has, check, image } = watched();
     has(1, 0, { isLeader: true });
     expect(check()).to.deep.equal([]);
-    has(2, 0, { highWatermark: 0, log: { flushedOffset: 9, isQuiet: true } });
+    has(2, 0, { highWatermark: 0, localLog: { flushedOffset: 9, isQuiet: true } });
     image.offset = 99;
     expect(check()).to.deep.equal([]);
     image.offset = 100;

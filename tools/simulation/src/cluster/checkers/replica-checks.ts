@@ -38,7 +38,7 @@ export function openReplicas(
     if (node === undefined || !replicas.includes(id)) continue;
     const replica = node.replicas?.partition(topic, partition as PartitionIndex);
     if (replica === undefined) continue;
-    const { log, highWatermark, isLeader, leaderEpoch } = replica;
+    const { localLog: log, highWatermark, isLeader, leaderEpoch } = replica;
     open.push({ id, directoryId: key.directoryId, replica, log, highWatermark, isLeader, leaderEpoch });
   }
   return open;

@@ -1,0 +1,74 @@
+// Records about tiered storage.
+
+import { listOf, text, uuid } from '@tidemark/codec';
+import type { TopicId } from '@tidemark/core';
+import { partitionId } from '../field-codecs.ts';
+import {
+  remoteLogKey,
+  remoteLogStateCodec,
+  remoteLogTable,
+  remoteTopicTable,
+  retiredPrefixTable,
+} from '../tiering/remote-tables.ts';
+import { defineRecord } from './record.ts';
+
+const format = 'tieredStorage';
+
+export const remoteTopic = defineRecord({
+  type: 'remoteTopic',
+  code: 80,
+  format,
+  key: { topicId: uuid<TopicId>() },
+  fields: { prefix: text, adoptedPrefixes: listOf(text) },
+  apply: ({ parts }, { topicId, prefix, adoptedPrefixes }) =>
+    remoteTopicTable.put(parts, { topicId, prefix, adoptedPrefixes }),
+  stored: (now, before) =>
+    remoteTopicTable.changes(now, before).map(([{ topicId }, after]) => [{ topicId }, after]),
+});
+
+/** Also removes the remote logs of its partitions. Precedes `removeTopic`. */
+export const removeRemoteTopic = defineRecord({
+  type: 'removeRemoteTopic',
+  code: 81,
+  format,
+  key: { topicId: uuid<TopicId>() },
+  fields: {},
+  apply: (draft, { topicId }) => {
+    remoteTopicTable.delete(draft.parts, topicId);
+    for (const { partition } of draft.partitions(topicId))
+      remoteLogTable.delete(draft.parts, remoteLogKey(topicId, partition));
+  },
+});
+
+export const remoteLog = defineRecord({
+  type: 'remoteLog',
+  code: 82,
+  format,
+  key: partitionId,
+  fields: { state: remoteLogStateCodec },
+  apply: ({ parts }, { topicId, partition, state }) =>
+    remoteLogTable.put(parts, { topicId, partition, state }),
+  stored: (now, before) =>
+    remoteLogTable
+      .changes(now, before)
+      .map(([{ topicId, partition }, after]) => [{ topicId, partition }, after]),
+});
+
+export const retiredPrefix = defineRecord({
+  type: 'retiredPrefix',
+  code: 83,
+  format,
+  key: { prefix: text },
+  fields: {},
+  apply: ({ parts }, { prefix }) => retiredPrefixTable.put(parts, { prefix }),
+  stored: (now, before) => retiredPrefixTable.changes(now, before),
+});
+
+export const removeRetiredPrefix = defineRecord({
+  type: 'removeRetiredPrefix',
+  code: 84,
+  format,
+  key: { prefix: text },
+  fields: {},
+  apply: ({ parts }, { prefix }) => retiredPrefixTable.delete(parts, prefix),
+});

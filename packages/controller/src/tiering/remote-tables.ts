@@ -1,0 +1,60 @@
+// What the cluster knows about its objects in the store. The state of a partition does not grow with the number of its objects.
+
+import { listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
+import type { PartitionIndex, TopicId } from '@tidemark/core';
+import { int32, int64 } from '../field-codecs.ts';
+import { ImageTable } from '../image/image-table.ts';
+
+/** Exists while `remote.storage.enable` is true. The cluster deletes objects only below these prefixes, which end with `/`. */
+export interface RemoteTopic {
+  readonly topicId: TopicId;
+  /** Where new objects go. Unique, also if tiering is switched off and on again. */
+  readonly prefix: string;
+  /** The prefixes that a restore has taken over from another cluster. */
+  readonly adoptedPrefixes: readonly string[];
+}
+
+export const remoteLogStateCodec = struct({
+  /** The number of committed manifests. */
+  version: int64<number>(),
+  /** Lists the objects. It can begin below `startOffset`, which DeleteRecords moves without the store. */
+  manifest: optional(struct({ key: text, sizeBytes: int32<number>() })),
+  /** Records below it are deleted, in both tiers. */
+  startOffset: int64<number>(),
+  /** Records below it are uploaded or deleted, so replicas need not keep them. */
+  endOffset: int64<number>(),
+  sizeBytes: int64<number>(),
+  /** No uploaded record has a later timestamp. */
+  maxTimestampMs: int64<number>(-1),
+  /** The latest leader epochs of the uploaded records, oldest first. */
+  epochs: listOf(struct({ epoch: int32<number>(), startOffset: int64<number>() })),
+});
+export type RemoteLogState = CodecValue<typeof remoteLogStateCodec>;
+
+export const EMPTY_REMOTE_LOG: RemoteLogState = {
+  version: 0,
+  manifest: undefined,
+  startOffset: 0,
+  endOffset: 0,
+  sizeBytes: 0,
+  maxTimestampMs: -1,
+  epochs: [],
+};
+
+export interface RemotePartition {
+  readonly topicId: TopicId;
+  readonly partition: PartitionIndex;
+  readonly state: RemoteLogState;
+}
+
+export const remoteLogKey = (topicId: TopicId, partition: number): string => `${topicId}-${partition}`;
+
+export const remoteTopicTable = new ImageTable<RemoteTopic>('remoteTopics', ({ topicId }) => topicId);
+export const remoteLogTable = new ImageTable<RemotePartition>('remoteLogs', ({ topicId, partition }) =>
+  remoteLogKey(topicId, partition),
+);
+/** The prefixes of topics that were deleted or are no longer tiered, until their objects are gone. */
+export const retiredPrefixTable = new ImageTable<{ readonly prefix: string }>(
+  'retiredPrefixes',
+  ({ prefix }) => prefix,
+);

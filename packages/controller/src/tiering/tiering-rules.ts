@@ -1,0 +1,98 @@
+// Which topics can be tiered, and the records that switch tiering on and off (KIP-405, KIP-950).
+
+import {
+  brokerConfigWith,
+  NO_LIMIT,
+  REMOTE_STORAGE_CONFIG,
+  SAME_AS_TOTAL,
+  topicConfigOf,
+  type TopicConfig,
+} from '@tidemark/config';
+import { failure, isInternalTopic, topicIdFromBytes, type Failure, type TopicId } from '@tidemark/core';
+import type { CommandContext } from '../commands/command.ts';
+import type { MetadataImage } from '../image/metadata-image.ts';
+import type { MetadataRecord } from '../metadata-record.ts';
+import { metadataVersionTooLowMessage } from '../metadata-version.ts';
+
+type Overrides = ReadonlyMap<string, string>;
+
+const MAX_CLUSTER_FOLDER_LENGTH = 64;
+
+/** Returns INVALID_CONFIG if the topic, which may be new, cannot have these overrides. Each of them must be valid by itself. */
+export function checkTiering(
+  context: CommandContext,
+  name: string,
+  overrides: Overrides,
+): Failure | undefined {
+  const message = tieringProblem(context, name, overrides);
+  return message === undefined ? undefined : failure('INVALID_CONFIG', message);
+}
+
+function tieringProblem(context: CommandContext, name: string, overrides: Overrides): string | undefined {
+  const { image } = context;
+  const topic = image.topicByName(name);
+  const wasTiered = topic !== undefined && image.remoteTopic(topic.id) !== undefined;
+  if (!isTiered(context, overrides)) {
+    if (!wasTiered || configOf(context, overrides).get('remote.log.delete.on.disable')) return undefined;
+    return `Without ${REMOTE_STORAGE_CONFIG}=true, ${name} loses the records that are only in the object store. To delete them, also set remote.log.delete.on.disable=true. To keep them and stop the uploads, set remote.log.copy.disable=true instead.`;
+  }
+  const setting = `${REMOTE_STORAGE_CONFIG}=true`;
+  if (!image.allows('tieredStorage'))
+    return metadataVersionTooLowMessage(setting, 'tieredStorage', image.metadataVersion);
+  if (isInternalTopic(name)) return `${setting} does not apply to the internal topic ${name}. Remove it.`;
+  const config = configOf(context, overrides);
+  if (config.get('cleanup.policy').includes('compact'))
+    return `${name} cannot have both ${setting} and cleanup.policy=${config.get('cleanup.policy').join()}, because uploaded records are not compacted. Use cleanup.policy=delete, or a topic without tiered storage.`;
+  if (!wasTiered && context.config.get('remote.log.storage.url') === '')
+    return `${setting} needs an object store, but node ${context.config.get('node.id')} has none. Set remote.log.storage.url on all nodes, including controllers.`;
+  return localLimitProblem(config, overrides, 'ms') ?? localLimitProblem(config, overrides, 'bytes');
+}
+
+/** A local limit that the topic inherits from the brokers is lowered to the total one instead. */
+function localLimitProblem(
+  config: TopicConfig,
+  overrides: Overrides,
+  unit: 'ms' | 'bytes',
+): string | undefined {
+  const name = `local.retention.${unit}` as const;
+  const [local, total] = [config.get(name), config.get(`retention.${unit}`)];
+  if (!overrides.has(name) || local === SAME_AS_TOTAL || local === total) return undefined;
+  const setting = `${name} is ${local === NO_LIMIT ? 'unlimited' : local}`;
+  if (local > total)
+    return `${setting}, above retention.${unit} of ${total}. Lower it, or raise retention.${unit}.`;
+  if (!config.get('remote.log.copy.disable')) return undefined;
+  return `${setting}, but with remote.log.copy.disable=true all new records stay on the disks. Set ${name}=${SAME_AS_TOTAL}.`;
+}
+
+/** The records that go with the new overrides of a topic, which `checkTiering` has accepted. */
+export function tieringRecords(
+  context: CommandContext,
+  topicId: TopicId,
+  name: string,
+  overrides: Overrides,
+): readonly MetadataRecord[] {
+  const { image, prng } = context;
+  if (!isTiered(context, overrides)) return retirementRecords(image, topicId);
+  if (image.remoteTopic(topicId) !== undefined) return [];
+  const cluster = image.clusterId.replaceAll(/[^\w-]/g, '_').slice(0, MAX_CLUSTER_FOLDER_LENGTH);
+  const prefix = `${cluster}/${name}/${topicIdFromBytes(prng.bytes(16))}/`;
+  return [{ type: 'remoteTopic', topicId, prefix, adoptedPrefixes: [] }];
+}
+
+/** The records that end the remote logs of a topic, if it has any, and have its objects deleted. */
+export function retirementRecords(image: MetadataImage, topicId: TopicId): readonly MetadataRecord[] {
+  const remote = image.remoteTopic(topicId);
+  if (remote === undefined) return [];
+  return [
+    { type: 'removeRemoteTopic', topicId },
+    ...[remote.prefix, ...remote.adoptedPrefixes].map(
+      (prefix) => ({ type: 'retiredPrefix', prefix }) as const,
+    ),
+  ];
+}
+
+const isTiered = (context: CommandContext, overrides: Overrides): boolean =>
+  overrides.has(REMOTE_STORAGE_CONFIG) && configOf(context, overrides).get(REMOTE_STORAGE_CONFIG);
+
+const configOf = ({ config, image }: CommandContext, overrides: Overrides): TopicConfig =>
+  topicConfigOf(brokerConfigWith(config, image.brokerConfigs(''), new Map()), overrides);

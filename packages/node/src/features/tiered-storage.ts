@@ -1,0 +1,66 @@
+// Tiered storage: uploads of led partitions, and reads of uploaded records.
+import { brokerConfigWith } from '@tidemark/config';
+import { brokerConfigsChanged, type MetadataImage } from '@tidemark/controller';
+import { ObjectStoreError, type ObjectStore } from '@tidemark/core';
+import { RemoteLogManager, type TieredStorageSettings } from '@tidemark/tiering';
+import type { Feature, FeatureContext } from './feature.ts';
+
+export interface TieredStorageServices {
+  readonly remoteLogs: RemoteLogManager;
+}
+
+const reject = (operation: keyof ObjectStore) => (key: string) =>
+  Promise.reject(
+    new ObjectStoreError(
+      'rejected',
+      operation,
+      key,
+      'this broker has no object store. Set remote.log.storage.url and restart it',
+    ),
+  );
+
+/** A broker that lacks the setting behaves as in an outage, and so keeps its records. */
+const NO_STORE: ObjectStore = {
+  put: reject('put'),
+  get: reject('get'),
+  list: reject('list'),
+  delete: reject('delete'),
+  close: () => undefined,
+};
+
+export function openTieredStorage(
+  context: FeatureContext,
+  settings: TieredStorageSettings,
+): Feature<TieredStorageServices> {
+  const { calls, clock, codecs, config, metadata, onError, prng, replicas } = context;
+  const remoteLogs = new RemoteLogManager({
+    self: calls.self,
+    clock,
+    prng,
+    codecs,
+    settings,
+    replicas,
+    onError,
+    store: context.objectStore ?? NO_STORE,
+    controller: metadata,
+    onFatal: context.fatalIn('tiered storage'),
+  });
+  replicas.useRemoteTier(remoteLogs.tier);
+  replicas.followLeaderships(remoteLogs);
+  const follow = (image: MetadataImage, previous?: MetadataImage): void => {
+    if (image.usesObjectStore) remoteLogs.start();
+    if (previous !== undefined && !brokerConfigsChanged(image, previous)) return;
+    const current = brokerConfigWith(config, image.brokerConfigs(''), image.brokerConfigs(calls.self));
+    remoteLogs.uploadQuota.setRate(current.get('remote.log.manager.copy.max.bytes.per.second'));
+    remoteLogs.downloadQuota.setRate(current.get('remote.log.manager.fetch.max.bytes.per.second'));
+  };
+  follow(metadata.image);
+  const stopListening = metadata.onImage(follow);
+  return {
+    services: { remoteLogs },
+    close: () => {
+      stopListening();
+      remoteLogs.close();
+    },
+  };
+}

@@ -1,0 +1,32 @@
+// What partitions need from tiered storage. `@tidemark/tiering` implements it.
+
+import type { RemotePartition } from '@tidemark/controller';
+import type { Failure, LeaderEpoch, Offset } from '@tidemark/core';
+import type { CommittedBatches, CommittedResult, ReadOptions, TimestampedOffset } from '@tidemark/log';
+
+/** An empty result, because the batches are being downloaded. */
+export interface PendingRead extends CommittedBatches {
+  /** Resolves when the same read will return batches or an error. */
+  readonly download: Promise<void>;
+}
+
+/** Offsets are within the remote log. A failure of the store is KAFKA_STORAGE_ERROR, as a result or as a rejection. */
+export interface RemoteTier {
+  /** Waits for a download for a limited time. The download continues after that. */
+  read(log: RemotePartition, offset: Offset, options: ReadOptions): Promise<CommittedResult>;
+  /** Never waits. */
+  tryRead(log: RemotePartition, offset: Offset, options: ReadOptions): CommittedResult | PendingRead;
+  offsetForTimestamp(
+    log: RemotePartition,
+    timestampMs: number,
+    upTo: number,
+  ): Promise<TimestampedOffset | undefined>;
+  /** The largest timestamp below `upTo`, if it is at least `minMs`. */
+  maxTimestamp(log: RemotePartition, minMs: number, upTo: number): Promise<number | undefined>;
+  /** Commits a new start offset, which needs the controller but not the store. Does nothing if the topic is not tiered. */
+  deleteRecordsBefore(
+    log: Omit<RemotePartition, 'state'>,
+    leaderEpoch: LeaderEpoch,
+    offset: Offset,
+  ): Promise<Failure | undefined>;
+}

@@ -1,0 +1,218 @@
+// The records of a partition in both tiers, for all readers except followers (Kafka's UnifiedLog). The methods are those of `PartitionLog`.
+// Contract: a record that is on the disk is read from there, and one read never spans both tiers.
+
+import type { RemotePartition } from '@tidemark/controller';
+import { failure, TidemarkError, type LeaderEpoch, type Offset } from '@tidemark/core';
+import {
+  LeaderEpochCache,
+  type AbortedTransaction,
+  type CommittedResult,
+  type PartitionLog,
+  type ReadOptions,
+  type ReadResult,
+  type TimestampedOffset,
+} from '@tidemark/log';
+import type { PendingRead, RemoteTier } from './remote-tier.ts';
+
+export interface UnifiedReadOptions extends ReadOptions {
+  /** Return a `PendingRead` instead of waiting for the object store. */
+  readonly mayDefer?: boolean | undefined;
+}
+
+export interface UnifiedLogHost {
+  readonly tier: () => RemoteTier;
+  /** A leader knows all commits to the remote log. The metadata of a follower can be behind. */
+  readonly isLeader: () => boolean;
+}
+
+type Reading<R> = R | CommittedResult | PendingRead | Promise<R | CommittedResult | PendingRead>;
+type LocalRead<R> = (log: PartitionLog, offset: Offset, options: ReadOptions) => R | Promise<R>;
+type EpochEnd = ReturnType<PartitionLog['endOffsetForEpoch']>;
+
+const readAll: LocalRead<ReadResult> = (log, offset, options) => log.read(offset, options);
+const readCommitted: LocalRead<CommittedResult> = (log, offset, options) =>
+  log.readCommitted(offset, options);
+
+const ABORTED_SCAN_BYTES = 1024 * 1024;
+
+export class UnifiedLog {
+  readonly name: string;
+  readonly producers: PartitionLog['producers'];
+  /** Only local segments have search indexes. */
+  readonly search: PartitionLog['search'];
+  /** The committed state of the remote tier, from the metadata. */
+  remote: RemotePartition | undefined;
+  readonly #local: PartitionLog;
+  readonly #host: UnifiedLogHost;
+  #merged: { readonly sources: readonly unknown[]; readonly epochs: LeaderEpochCache } | undefined;
+
+  constructor(local: PartitionLog, host: UnifiedLogHost) {
+    this.name = local.name;
+    this.producers = local.producers;
+    this.search = local.search;
+    this.#local = local;
+    this.#host = host;
+  }
+
+  /** The first readable offset. */
+  get logStartOffset(): Offset {
+    if (this.remote === undefined) return this.#local.logStartOffset;
+    const { startOffset, endOffset } = this.remote.state;
+    return (
+      startOffset < endOffset ? startOffset : Math.max(startOffset, this.#local.logStartOffset)
+    ) as Offset;
+  }
+
+  /** The first offset that is readable without the object store. */
+  get localLogStartOffset(): Offset {
+    return Math.max(this.#local.logStartOffset, this.logStartOffset) as Offset;
+  }
+
+  /** The first offset that is not uploaded. */
+  get remoteEndOffset(): Offset {
+    return Math.max(this.remote?.state.endOffset ?? 0, this.logStartOffset) as Offset;
+  }
+
+  get hasRemoteRecords(): boolean {
+    return this.remoteEndOffset > this.logStartOffset;
+  }
+
+  get logEndOffset(): Offset {
+    return this.#local.logEndOffset;
+  }
+
+  get nextOffset(): Offset {
+    return this.#local.nextOffset;
+  }
+
+  /** Counts a record that is in both tiers once, and is then an estimate. */
+  get sizeBytes(): number {
+    if (this.remote === undefined) return this.#local.sizeBytes;
+    return this.remote.state.sizeBytes + this.#local.sizeFrom(this.remote.state.endOffset).estimatedBytes;
+  }
+
+  lastStableOffset(highWatermark: Offset): Offset {
+    return this.#local.lastStableOffset(highWatermark);
+  }
+
+  read(offset: Offset, options: UnifiedReadOptions): Reading<ReadResult> {
+    return this.#read(offset, options, readAll);
+  }
+
+  readCommitted(offset: Offset, options: UnifiedReadOptions): Reading<CommittedResult> {
+    return this.#read(offset, options, readCommitted);
+  }
+
+  async abortedTransactions(from: Offset, upTo: Offset): Promise<readonly AbortedTransaction[]> {
+    // The local tier first, here and in the lookups by time: whatever it loses in the meantime is in the remote one.
+    const local = await this.#local.abortedTransactions(from, upTo);
+    if (this.remote === undefined) return local;
+    const byMarker = new Map(local.map((each) => [each.lastOffset, each]));
+    const endOffset = this.#remoteOnlyEnd(upTo);
+    for (let offset = Math.max(from, this.logStartOffset) as Offset; offset < endOffset;) {
+      const read = await this.readCommitted(offset, {
+        upTo: this.logEndOffset,
+        maxBytes: ABORTED_SCAN_BYTES,
+        atLeastOne: true,
+      });
+      if (!read.ok) throw TidemarkError.from(read);
+      for (const each of read.aborted) if (each.firstOffset < upTo) byMarker.set(each.lastOffset, each);
+      if (read.sizeBytes === 0) break;
+      offset = read.nextOffset;
+    }
+    return [...byMarker.values()].sort((one, other) => one.lastOffset - other.lastOffset);
+  }
+
+  async offsetForTimestamp(timestampMs: number, upTo: Offset): Promise<TimestampedOffset | undefined> {
+    const local = await this.#local.offsetForTimestamp(timestampMs, upTo);
+    if (this.remote === undefined) return local;
+    return (
+      (await this.#host.tier().offsetForTimestamp(this.remote, timestampMs, this.#remoteOnlyEnd(upTo))) ??
+      local
+    );
+  }
+
+  async maxTimestamp(upTo: Offset): Promise<TimestampedOffset | undefined> {
+    const local = await this.#local.maxTimestamp(upTo);
+    if (this.remote === undefined) return local;
+    const remoteMs = await this.#host
+      .tier()
+      .maxTimestamp(this.remote, local?.timestampMs ?? 0, this.#remoteOnlyEnd(upTo));
+    return remoteMs === undefined ? local : this.offsetForTimestamp(remoteMs, upTo);
+  }
+
+  get leaderEpochs(): PartitionLog['leaderEpochs'] {
+    return this.#epochs?.entries ?? this.#local.leaderEpochs;
+  }
+
+  epochAt(offset: Offset): LeaderEpoch | undefined {
+    const epoch = this.#epochs?.epochAt(offset) ?? -1;
+    return epoch < 0 ? this.#local.epochAt(offset) : (epoch as LeaderEpoch);
+  }
+
+  endOffsetForEpoch(epoch: LeaderEpoch): EpochEnd {
+    return (
+      (this.#epochs?.endOffsetFor(epoch, this.logEndOffset) as EpochEnd) ??
+      this.#local.endOffsetForEpoch(epoch)
+    );
+  }
+
+  /**
+   * Whether the local log ends below the remote one, or has other records at its end. Only a log that an unclean election has chosen can
+   * have other records. A leader must then discard its log, so that no offset gets a second record.
+   */
+  conflictsWithRemote(isUncleanlyElected: boolean): boolean {
+    if (this.remote === undefined) return false;
+    const { endOffset, epochs } = this.remote.state;
+    if (this.#local.nextOffset < endOffset) return true;
+    if (!isUncleanlyElected || epochs.length === 0 || this.#local.logStartOffset >= endOffset) return false;
+    return this.#local.epochAt((endOffset - 1) as Offset) !== epochs.at(-1)!.epoch;
+  }
+
+  #read<R extends ReadResult>(
+    offset: Offset,
+    options: UnifiedReadOptions,
+    readLocal: LocalRead<R>,
+  ): Reading<R> {
+    if (!this.#isBelowLocal(offset)) {
+      const reading = readLocal(this.#local, offset, options);
+      if (!(reading instanceof Promise)) return reading;
+      // Local retention may have passed the offset during the read.
+      return reading.then((read) =>
+        this.#isBelowLocal(offset) ? this.#read(offset, options, readLocal) : read,
+      );
+    }
+    if (offset < this.remoteEndOffset) {
+      const tier = this.#host.tier();
+      return options.mayDefer === true
+        ? tier.tryRead(this.remote!, offset, options)
+        : tier.read(this.remote!, offset, options);
+    }
+    // The records between the tiers had expired on this replica before it learned that the topic is tiered.
+    if (this.#host.isLeader()) return this.#read(this.#local.logStartOffset, options, readLocal);
+    return failure(
+      'NOT_LEADER_OR_FOLLOWER',
+      `this broker does not know yet that offset ${offset} of ${this.name} was uploaded`,
+    );
+  }
+
+  #isBelowLocal(offset: Offset): boolean {
+    return offset < this.#local.logStartOffset && offset >= this.logStartOffset;
+  }
+
+  #remoteOnlyEnd(upTo: Offset): number {
+    return Math.min(upTo, this.#local.logStartOffset, this.remoteEndOffset);
+  }
+
+  /** The leader epochs of both tiers. Undefined if there is no remote one. */
+  get #epochs(): LeaderEpochCache | undefined {
+    if (this.remote === undefined) return undefined;
+    const { leaderEpochs, logStartOffset } = this.#local;
+    const sources = [this.remote, logStartOffset, leaderEpochs.at(-1)];
+    if (this.#merged?.sources.every((source, at) => source === sources[at]) !== true) {
+      const earlier = this.remote.state.epochs.filter(({ startOffset }) => startOffset < logStartOffset);
+      this.#merged = { sources, epochs: new LeaderEpochCache([...earlier, ...leaderEpochs]) };
+    }
+    return this.#merged.epochs;
+  }
+}

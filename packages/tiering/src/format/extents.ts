@@ -1,0 +1,52 @@
+// The extents of a manifest form a tree, so that a commit writes little however long the log is.
+
+import type { RemoteLogState } from '@tidemark/controller';
+import type { Block, Extent, Manifest } from './object-formats.ts';
+
+type Range = Block | Extent;
+
+export const totalBytes = (ranges: readonly Range[]): number =>
+  ranges.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+
+const maxTimestampOf = (ranges: readonly Range[]): number =>
+  ranges.reduce((most, { maxTimestampMs }) => Math.max(most, maxTimestampMs), -1);
+
+/** The range that covers one or more consecutive ones. */
+export function joinRanges(
+  ranges: readonly Range[],
+): Pick<Range, 'baseOffset' | 'endOffset' | 'maxTimestampMs' | 'sizeBytes'> {
+  return {
+    baseOffset: ranges[0]!.baseOffset,
+    endOffset: ranges.at(-1)!.endOffset,
+    sizeBytes: totalBytes(ranges),
+    maxTimestampMs: maxTimestampOf(ranges),
+  };
+}
+
+/**
+ * The position of `count` consecutive extents of one level, which can move to a page; -1 if there are none. The first `count` extents stay
+ * in the manifest, because retention would soon open their page again.
+ */
+export function findPageRun(extents: readonly Extent[], count: number): number {
+  for (let from = count, at = count; at < extents.length; at++) {
+    if (extents[at]!.level !== extents[from]!.level) from = at;
+    if (at - from + 1 === count) return from;
+  }
+  return -1;
+}
+
+/** What the controller stores for a manifest. */
+export function remoteLogStateOf(
+  { version, startOffset, endOffset, epochs, extents }: Manifest,
+  manifest: RemoteLogState['manifest'],
+): RemoteLogState {
+  return {
+    version,
+    manifest,
+    startOffset,
+    endOffset,
+    sizeBytes: totalBytes(extents),
+    maxTimestampMs: maxTimestampOf(extents),
+    epochs,
+  };
+}

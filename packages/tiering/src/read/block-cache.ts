@@ -1,0 +1,97 @@
+// Downloads blocks within the quota, checks their CRCs, and keeps them in memory. A cached block is found by its offsets, so that readers
+// need no manifest for it.
+
+import { Semaphore } from '@tidemark/async';
+import { ObjectStoreError, type Clock, type ObjectStore } from '@tidemark/core';
+import { crc32c } from '@tidemark/record';
+import type { TransferQuota } from '../transfer-quota.ts';
+import { DownloadCache } from './download-cache.ts';
+import type { LocatedBlock } from './remote-catalog.ts';
+
+export interface LoadedBlock extends LocatedBlock {
+  /** Identifies the remote log. */
+  readonly logId: string;
+  readonly bytes: Uint8Array;
+  hasPrefetched: boolean;
+}
+
+const CONCURRENT_DOWNLOADS = 8;
+/** Time for a consumer to fetch a block after its download, in ms. */
+const HOLD_MS = 2_000;
+/** Bounds the linear searches. */
+const MAX_BLOCKS = 2_048;
+
+const keyOf = (logId: string, { key, position }: LocatedBlock): string => `${logId} ${key} ${position}`;
+
+export class BlockCache {
+  readonly #store: ObjectStore;
+  readonly #quota: TransferQuota;
+  readonly #cache: DownloadCache<LoadedBlock>;
+  readonly #minBlockBytes: number;
+  readonly #downloads = new Semaphore(CONCURRENT_DOWNLOADS);
+  readonly #byLog = new Map<string, Set<LoadedBlock>>();
+
+  constructor(store: ObjectStore, clock: Clock, maxBytes: number, quota: TransferQuota) {
+    this.#store = store;
+    this.#quota = quota;
+    this.#minBlockBytes = Math.ceil(maxBytes / MAX_BLOCKS);
+    this.#cache = new DownloadCache({
+      clock,
+      maxBytes,
+      holdMs: HOLD_MS,
+      onEvicted: (block) => this.#forget(block),
+    });
+  }
+
+  get cachedBytes(): number {
+    return this.#cache.usedBytes;
+  }
+
+  find(logId: string, offset: number): LoadedBlock | undefined {
+    for (const block of this.#byLog.get(logId) ?? []) {
+      if (offset < block.baseOffset || offset >= block.endOffset) continue;
+      this.#cache.touch(keyOf(logId, block));
+      return block;
+    }
+    return undefined;
+  }
+
+  /** Rejects with ObjectStoreError. */
+  load(logId: string, block: LocatedBlock, isPrefetch = false): Promise<LoadedBlock> {
+    const download = (): Promise<LoadedBlock> =>
+      this.#downloads.run(() => this.#download(logId, block), !isPrefetch);
+    return this.#cache.get(keyOf(logId, block), Math.max(block.sizeBytes, this.#minBlockBytes), download);
+  }
+
+  canPrefetch(logId: string, block: LocatedBlock): boolean {
+    return this.#cache.canPrefetch(keyOf(logId, block), block.sizeBytes);
+  }
+
+  /** Called when a reader is finished with the block. */
+  release(block: LoadedBlock): void {
+    this.#cache.release(keyOf(block.logId, block));
+  }
+
+  close(): void {
+    this.#cache.close();
+  }
+
+  async #download(logId: string, block: LocatedBlock): Promise<LoadedBlock> {
+    const { key, position, sizeBytes, crc } = block;
+    await this.#quota.acquire(sizeBytes);
+    const bytes = await this.#store.get(key, position, sizeBytes);
+    if (crc32c(bytes) !== crc) {
+      const detail = `the object is damaged: offsets ${block.baseOffset} to ${block.endOffset - 1} do not match their CRC`;
+      throw new ObjectStoreError('unavailable', 'get', key, detail);
+    }
+    const loaded = { ...block, logId, bytes, hasPrefetched: false };
+    this.#byLog.set(logId, (this.#byLog.get(logId) ?? new Set<LoadedBlock>()).add(loaded));
+    return loaded;
+  }
+
+  #forget(block: LoadedBlock): void {
+    const blocks = this.#byLog.get(block.logId)!;
+    blocks.delete(block);
+    if (blocks.size === 0) this.#byLog.delete(block.logId);
+  }
+}

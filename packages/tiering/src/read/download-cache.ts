@@ -1,0 +1,124 @@
+// Downloaded data, within a limit in bytes that includes running downloads. Contract: a key is downloaded once for all its readers, and
+// a failed download is forgotten. When the cache is full, downloads wait in order. One entry is admitted even if it exceeds the limit.
+
+import type { Clock, Timer } from '@tidemark/core';
+
+export interface DownloadCacheOptions<V> {
+  readonly clock: Clock;
+  readonly maxBytes: number;
+  /** A new entry stays for this long, or until `release`. Otherwise many readers could evict each other's data before any of it is read. */
+  readonly holdMs: number;
+  readonly onEvicted?: (value: V) => void;
+}
+
+interface Entry<V> {
+  readonly sizeBytes: number;
+  readonly loading: Promise<V>;
+  value: V | undefined;
+  /** Monotonic. Infinity until the download has ended. */
+  heldUntilMs: number;
+}
+
+export class DownloadCache<V> {
+  readonly #options: DownloadCacheOptions<V>;
+  /** Least recently used first. */
+  readonly #entries = new Map<string, Entry<V>>();
+  readonly #waiting: { readonly sizeBytes: number; readonly start: () => void }[] = [];
+  #usedBytes = 0;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(options: DownloadCacheOptions<V>) {
+    this.#options = options;
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  get(key: string, sizeBytes: number, download: () => Promise<V>): Promise<V> {
+    const known = this.#entries.get(key);
+    if (known !== undefined) {
+      this.touch(key);
+      return known.loading;
+    }
+    const loading = new Promise<void>((start) => this.#waiting.push({ sizeBytes, start }))
+      .then(download)
+      .then(
+        (value) => {
+          entry.value = value;
+          entry.heldUntilMs = this.#options.clock.monotonicMs() + this.#options.holdMs;
+          return value;
+        },
+        (cause: unknown) => {
+          this.#remove(key, entry);
+          throw cause;
+        },
+      )
+      .finally(() => this.#admit());
+    const entry: Entry<V> = { sizeBytes, loading, value: undefined, heldUntilMs: Infinity };
+    this.#entries.set(key, entry);
+    this.#admit();
+    return loading;
+  }
+
+  /** Whether `get` would neither wait nor take the half of the cache that is left for readers that are waiting already. */
+  canPrefetch(key: string, sizeBytes: number): boolean {
+    if (this.#entries.has(key)) return true;
+    const nowMs = this.#options.clock.monotonicMs();
+    let heldBytes = sizeBytes;
+    for (const entry of this.#entries.values()) if (entry.heldUntilMs > nowMs) heldBytes += entry.sizeBytes;
+    return heldBytes <= this.#options.maxBytes / 2;
+  }
+
+  touch(key: string): void {
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return;
+    this.#entries.delete(key);
+    this.#entries.set(key, entry);
+  }
+
+  /** Called when a reader is finished with the entry. */
+  release(key: string): void {
+    const entry = this.#entries.get(key);
+    if (entry?.value === undefined) return;
+    entry.heldUntilMs = -Infinity;
+    this.#admit();
+  }
+
+  /** Starts all waiting downloads, which fail because the store is closed. */
+  close(): void {
+    this.#isClosed = true;
+    this.#admit();
+  }
+
+  #admit(): void {
+    const { clock, holdMs } = this.#options;
+    while (this.#waiting.length > 0 && (this.#isClosed || this.#evictFor(this.#waiting[0]!.sizeBytes))) {
+      const { sizeBytes, start } = this.#waiting.shift()!;
+      this.#usedBytes += sizeBytes;
+      start();
+    }
+    this.#timer?.cancel();
+    if (this.#waiting.length > 0 && holdMs > 0) this.#timer = clock.setTimer(holdMs / 4, () => this.#admit());
+  }
+
+  /** Returns whether the bytes fit afterwards. Released entries go first. */
+  #evictFor(sizeBytes: number): boolean {
+    const { clock, maxBytes } = this.#options;
+    const fits = (): boolean => this.#usedBytes === 0 || this.#usedBytes + sizeBytes <= maxBytes;
+    for (const untilMs of [-Infinity, clock.monotonicMs()]) {
+      for (const [key, entry] of this.#entries) {
+        if (fits()) return true;
+        if (entry.heldUntilMs <= untilMs) this.#remove(key, entry);
+      }
+    }
+    return fits();
+  }
+
+  #remove(key: string, { sizeBytes, value }: Entry<V>): void {
+    this.#entries.delete(key);
+    this.#usedBytes -= sizeBytes;
+    if (value !== undefined) this.#options.onEvicted?.(value);
+  }
+}

@@ -1,0 +1,98 @@
+// Downloads and caches manifests, pages and indexes, and finds blocks through them. All methods reject with ObjectStoreError, also for
+// damaged objects.
+
+import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
+import { ObjectStoreError, type Clock, type ObjectStore } from '@tidemark/core';
+import {
+  decodeObject,
+  indexCodec,
+  manifestCodec,
+  pageCodec,
+  type Block,
+  type Extent,
+  type Manifest,
+} from '../format/object-formats.ts';
+import { DownloadCache } from './download-cache.ts';
+
+export interface ObjectReference {
+  readonly key: string;
+  readonly sizeBytes: number;
+}
+
+export interface LocatedBlock extends Block {
+  /** Of its segment. */
+  readonly key: string;
+}
+
+/** An upper estimate of the memory of a decoded object. */
+const heapBytes = (storedBytes: number): number => 1_024 + 8 * storedBytes;
+
+export class RemoteCatalog {
+  readonly #store: ObjectStore;
+  readonly #cache: DownloadCache<unknown>;
+
+  constructor(store: ObjectStore, clock: Clock, maxBytes: number) {
+    this.#store = store;
+    this.#cache = new DownloadCache({ clock, maxBytes, holdMs: 0 });
+  }
+
+  get cachedBytes(): number {
+    return this.#cache.usedBytes;
+  }
+
+  manifest({ key, sizeBytes }: ObjectReference): Promise<Manifest> {
+    return this.#load(manifestCodec, key, 0, sizeBytes);
+  }
+
+  /** Saves the download of a manifest that this broker has written. It replaces the one with the key `previous`. */
+  remember({ key, sizeBytes }: ObjectReference, manifest: Manifest, previous: string | undefined): void {
+    if (previous !== undefined) this.#cache.release(previous);
+    this.#cache.get(key, heapBytes(sizeBytes), () => Promise.resolve(manifest)).catch(ignoreStoreError);
+  }
+
+  page({ key, indexBytes }: Extent): Promise<readonly Extent[]> {
+    return this.#load(pageCodec, key, 0, indexBytes);
+  }
+
+  /** Pages and segments in the order of their offsets, each page before its content. Unwanted ones are skipped with their content. */
+  async *walk(
+    extents: readonly Extent[],
+    isWanted: (extent: Extent) => boolean = () => true,
+  ): AsyncGenerator<Extent> {
+    for (const extent of extents) {
+      if (!isWanted(extent)) continue;
+      yield extent;
+      if (extent.level > 0) yield* this.walk(await this.page(extent), isWanted);
+    }
+  }
+
+  /** Like `walk`, down to the blocks. */
+  async *blocks(
+    manifest: ObjectReference,
+    isWanted: (range: Block | Extent) => boolean,
+  ): AsyncGenerator<LocatedBlock> {
+    const { extents } = await this.manifest(manifest);
+    for await (const { level, key, sizeBytes, indexBytes } of this.walk(extents, isWanted)) {
+      if (level > 0) continue;
+      for (const block of await this.#load(indexCodec, key, sizeBytes, indexBytes))
+        if (isWanted(block)) yield { ...block, key };
+    }
+  }
+
+  #load<T>(codec: FieldCodec<T>, key: string, position: number, length: number): Promise<T> {
+    return this.#cache.get(key, heapBytes(length), async () => {
+      const bytes = await this.#store.get(key, position, length);
+      try {
+        return decodeObject(codec, bytes);
+      } catch (cause) {
+        if (!(cause instanceof MalformedRecord)) throw cause;
+        throw new ObjectStoreError('unavailable', 'get', key, `the object is damaged: ${cause.message}`);
+      }
+    }) as Promise<T>;
+  }
+}
+
+/** For downloads without a reader. A reader that needs the data repeats them, and gets the error. */
+export function ignoreStoreError(cause: unknown): void {
+  if (!(cause instanceof ObjectStoreError)) throw cause;
+}

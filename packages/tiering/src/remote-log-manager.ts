@@ -1,0 +1,257 @@
+// Tiered storage on one broker: connects the reader to the partitions, and runs a writer for each tiered partition that the broker leads.
+// Contract: it sets no timer and sends no request before the cluster has a tiered topic.
+
+import { ByteBudget, Semaphore, Sleeper } from '@tidemark/async';
+import type { RemotePartition } from '@tidemark/controller';
+import {
+  failure,
+  type BrokerId,
+  type Clock,
+  type Failure,
+  type LeaderEpoch,
+  type ObjectStore,
+  type Offset,
+  type Prng,
+  type Timer,
+} from '@tidemark/core';
+import type { Codecs } from '@tidemark/record';
+import type { LeadershipListener, Partition, RemoteTier, ReplicaManager } from '@tidemark/replica';
+import { BlockCache } from './read/block-cache.ts';
+import { RemoteCatalog } from './read/remote-catalog.ts';
+import { RemoteReader } from './read/remote-reader.ts';
+import type { TieredStorageSettings } from './tiering-settings.ts';
+import { TransferQuota } from './transfer-quota.ts';
+import { PrefixRemover } from './write/prefix-remover.ts';
+import { RemoteCommits, type ControllerClient } from './write/remote-commits.ts';
+import { RemoteLogWriter } from './write/remote-log-writer.ts';
+import { RetriedTask } from './write/retried-task.ts';
+import type { WriterContext } from './write/writer-context.ts';
+
+export interface RemoteLogManagerOptions {
+  readonly self: BrokerId;
+  readonly clock: Clock;
+  readonly prng: Prng;
+  readonly codecs: Codecs;
+  readonly store: ObjectStore;
+  readonly settings: TieredStorageSettings;
+  readonly controller: ControllerClient;
+  readonly replicas: Pick<ReplicaManager, 'floors' | 'image'>;
+  readonly onError: (cause: unknown, doing: string) => void;
+  readonly onFatal: (cause: unknown) => void;
+}
+
+/** The uploads of a led partition. */
+export interface UploadStatus {
+  /** An estimate of the records that are only on the disks. */
+  readonly lagBytes: number;
+  /** For how long the oldest of them below the last stable offset has waited for this leader. */
+  readonly lagMs: number;
+  /** The part of `lagMs` beyond `remote.upload.interval.ms`. 0 while uploads are disabled. */
+  readonly overdueMs: number;
+  /** Why the last upload or deletion failed. */
+  readonly error: string | undefined;
+}
+
+interface LedLog {
+  readonly writer: RemoteLogWriter;
+  readonly tasks: readonly RetriedTask[];
+}
+
+const CONCURRENT_ROUNDS = 16;
+const CONCURRENT_COLLECTIONS = 4;
+const BUFFERED_OBJECTS = 2;
+/** One part in this many of the cache is for manifests, pages and indexes. */
+const CATALOG_SHARE = 8;
+/** An outage fails all partitions at once, so each kind of error is logged once in this time, in ms. */
+const LOG_INTERVAL_MS = 10_000;
+
+export class RemoteLogManager implements LeadershipListener {
+  readonly tier: RemoteTier;
+  readonly uploadQuota: TransferQuota;
+  readonly downloadQuota: TransferQuota;
+  readonly #options: RemoteLogManagerOptions;
+  readonly #context: WriterContext;
+  readonly #blocks: BlockCache;
+  readonly #rounds = new Semaphore(CONCURRENT_ROUNDS);
+  readonly #collections = new Semaphore(CONCURRENT_COLLECTIONS);
+  readonly #remover: RetriedTask;
+  /** Undefined for a partition that is not tiered. */
+  readonly #led = new Map<Partition, LedLog | undefined>();
+  readonly #loggedAtMs = new Map<string, number>();
+  #timer: Timer | undefined;
+
+  constructor(options: RemoteLogManagerOptions) {
+    const { self, clock, prng, codecs, store, settings, controller, replicas, onFatal } = options;
+    const sleeper = new Sleeper(clock);
+    const image = () => replicas.image;
+    const catalogBytes = Math.floor(settings.cacheBytes / CATALOG_SHARE);
+    const catalog = new RemoteCatalog(store, clock, catalogBytes);
+    this.#options = options;
+    this.uploadQuota = new TransferQuota(sleeper);
+    this.downloadQuota = new TransferQuota(sleeper);
+    this.#blocks = new BlockCache(store, clock, settings.cacheBytes - catalogBytes, this.downloadQuota);
+    this.#context = {
+      clock,
+      prng,
+      sleeper,
+      settings,
+      store,
+      catalog,
+      image,
+      commits: new RemoteCommits(controller, settings.requestTimeoutMs, onFatal),
+      floors: replicas.floors,
+      buffers: new ByteBudget(BUFFERED_OBJECTS * settings.objectBytes, CONCURRENT_ROUNDS),
+      quota: this.uploadQuota,
+    };
+    const onError = (cause: Error): void => this.#report(cause, 'reading from the object store');
+    const reader = new RemoteReader({
+      sleeper,
+      codecs,
+      catalog,
+      blocks: this.#blocks,
+      image,
+      onError,
+      onFatal,
+    });
+    this.tier = {
+      read: reader.read.bind(reader),
+      tryRead: reader.tryRead.bind(reader),
+      offsetForTimestamp: reader.offsetForTimestamp.bind(reader),
+      maxTimestamp: reader.maxTimestamp.bind(reader),
+      deleteRecordsBefore: this.#deleteRecordsBefore.bind(this),
+    };
+    const remover = new PrefixRemover(this.#context, self, controller);
+    this.#remover = new RetriedTask(this.#context, {
+      slots: this.#collections,
+      isDue: (nowMs) => remover.isDue(nowMs),
+      run: () => remover.run(),
+      onError: (cause) => this.#report(cause, 'deleting the objects of a topic'),
+      onFatal,
+    });
+  }
+
+  get cachedBytes(): number {
+    return this.#blocks.cachedBytes + this.#context.catalog.cachedBytes;
+  }
+
+  began(partition: Partition): void {
+    this.#led.set(partition, undefined);
+  }
+
+  ended(partition: Partition): void {
+    this.#led.delete(partition);
+  }
+
+  /** Starts the background work, unless it is running. */
+  start(): void {
+    const { clock, settings, sleeper } = this.#context;
+    if (sleeper.isClosed) return;
+    this.#timer ??= clock.setTimer(settings.taskIntervalMs, () => {
+      this.#timer = undefined;
+      for (const partition of this.#led.keys()) {
+        const led = this.#ledLog(partition);
+        led?.writer.observeLagMs();
+        for (const task of led?.tasks ?? []) task.poll();
+      }
+      this.#remover.poll();
+      this.start();
+    });
+  }
+
+  /** Undefined unless this broker leads the partition and it is tiered. */
+  uploadStatus(partition: Partition): UploadStatus | undefined {
+    const led = this.#led.has(partition) ? this.#ledLog(partition) : undefined;
+    if (led === undefined) return undefined;
+    const { isCopyDisabled, uploadIntervalMs } = partition.settings.tiering!;
+    const lagMs = led.writer.observeLagMs();
+    return {
+      lagBytes: partition.localLog.sizeFrom(partition.log.remoteEndOffset).estimatedBytes,
+      lagMs,
+      overdueMs: isCopyDisabled ? 0 : Math.max(0, lagMs - uploadIntervalMs),
+      error: led.tasks.find(({ error }) => error !== undefined)?.error?.message,
+    };
+  }
+
+  /** Does not wait for the store. The next leader removes the objects of unfinished rounds. */
+  close(): void {
+    const { sleeper, buffers, store } = this.#context;
+    this.#timer?.cancel();
+    sleeper.close();
+    buffers.close();
+    store.close();
+    this.#blocks.close();
+  }
+
+  #ledLog(partition: Partition): LedLog | undefined {
+    if (partition.settings.tiering === undefined) return undefined;
+    const known = this.#led.get(partition);
+    if (known?.writer.isCurrent === true) return known;
+    const { prefix } = this.#context.image().remoteTopic(partition.topicId)!;
+    const writer = new RemoteLogWriter(this.#context, partition, prefix);
+    const task = (
+      doing: string,
+      slots: Semaphore,
+      isDue: (nowMs: number) => boolean,
+      run: () => Promise<unknown>,
+    ): RetriedTask =>
+      new RetriedTask(this.#context, {
+        slots,
+        run,
+        isDue: (nowMs) => writer.isCurrent && isDue(nowMs),
+        onError: (cause) => {
+          if (writer.isCurrent) this.#report(cause, doing);
+        },
+        onFatal: this.#options.onFatal,
+      });
+    const { collector } = writer;
+    const tasks = [
+      task(
+        'uploading to the object store',
+        this.#rounds,
+        (nowMs) => writer.isDue(nowMs),
+        () => writer.run(),
+      ),
+      task(
+        'deleting from the object store',
+        this.#collections,
+        (nowMs) => writer.isBucketChecked && collector.isDue(nowMs),
+        () => collector.run(),
+      ),
+    ];
+    const led = { writer, tasks };
+    this.#led.set(partition, led);
+    return led;
+  }
+
+  async #deleteRecordsBefore(
+    { topicId, partition }: Omit<RemotePartition, 'state'>,
+    leaderEpoch: LeaderEpoch,
+    startOffset: Offset,
+  ): Promise<Failure | undefined> {
+    const { commits, image } = this.#context;
+    const prefix = image().remoteTopic(topicId)?.prefix;
+    if (prefix === undefined || startOffset <= (image().remoteLog(topicId, partition)?.startOffset ?? 0))
+      return undefined;
+    const failed = await commits.commit({
+      topicId,
+      partition,
+      leaderEpoch,
+      prefix,
+      startOffset,
+      next: undefined,
+    });
+    if (failed === undefined || failed.error === 'REQUEST_TIMED_OUT') return failed;
+    return failure(
+      'NOT_LEADER_OR_FOLLOWER',
+      'the leader or the settings of the partition have changed: delete the records again',
+    );
+  }
+
+  #report(cause: Error, doing: string): void {
+    const { clock, sleeper } = this.#context;
+    const nowMs = clock.monotonicMs();
+    if (sleeper.isClosed || nowMs - (this.#loggedAtMs.get(doing) ?? -Infinity) < LOG_INTERVAL_MS) return;
+    this.#loggedAtMs.set(doing, nowMs);
+    this.#options.onError(cause, doing);
+  }
+}

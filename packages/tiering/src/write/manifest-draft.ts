@@ -1,0 +1,74 @@
+// The next manifest of a remote log: the committed one with new segments, and without deleted ones. Methods reject with ObjectStoreError.
+
+import type { RemoteLogState } from '@tidemark/controller';
+import { LeaderEpochCache } from '@tidemark/log';
+import { findPageRun, joinRanges, totalBytes } from '../format/extents.ts';
+import { encodeObject, pageCodec, type Extent, type Manifest } from '../format/object-formats.ts';
+import type { RemoteCatalog } from '../read/remote-catalog.ts';
+import type { UploadedSegment } from './segment-builder.ts';
+
+/** Bounds the metadata of a partition. The end of an older epoch is reported as the start of the oldest known one. */
+const MAX_EPOCHS = 256;
+
+export class ManifestDraft {
+  readonly #extents: Extent[];
+  readonly #epochs: LeaderEpochCache;
+  #startOffset: number;
+  /** The objects that the manifest no longer lists. */
+  readonly droppedKeys: string[] = [];
+  /** Whether it dropped a page without opening it, so that `droppedKeys` is incomplete. */
+  hasDroppedPages = false;
+
+  constructor(state: RemoteLogState, committed: readonly Extent[], uploaded: readonly UploadedSegment[]) {
+    this.#extents = [...committed, ...uploaded.map(({ extent }) => extent)];
+    this.#epochs = new LeaderEpochCache([...state.epochs, ...uploaded.flatMap(({ epochs }) => epochs)]);
+    this.#startOffset = state.startOffset;
+  }
+
+  /** Drops deleted and expired extents from the start. `remainingBytes` is the size of the extent and all later ones. */
+  async trim(
+    catalog: RemoteCatalog,
+    isExpired: (extent: Extent, remainingBytes: number) => Promise<boolean>,
+  ): Promise<void> {
+    const extents = this.#extents;
+    for (let first = extents[0]; first !== undefined; first = extents[0]) {
+      if (first.endOffset <= this.#startOffset || (await isExpired(first, totalBytes(extents)))) {
+        extents.shift();
+        this.#startOffset = Math.max(this.#startOffset, first.endOffset);
+        this.hasDroppedPages ||= first.level > 0;
+      } else if (first.level > 0) extents.splice(0, 1, ...(await catalog.page(first)));
+      else return;
+      this.droppedKeys.push(first.key);
+    }
+  }
+
+  /** Moves extents to new pages. `putPage` resolves with the key. */
+  async paginate(extentsPerPage: number, putPage: (bytes: Uint8Array) => Promise<string>): Promise<void> {
+    const extents = this.#extents;
+    for (let at = findPageRun(extents, extentsPerPage); at >= 0; at = findPageRun(extents, extentsPerPage)) {
+      const listed = extents.slice(at, at + extentsPerPage);
+      const bytes = encodeObject(pageCodec, listed);
+      extents.splice(at, extentsPerPage, {
+        ...joinRanges(listed),
+        key: await putPage(bytes),
+        level: listed[0]!.level + 1,
+        indexBytes: bytes.length,
+        newestMs: Math.max(...listed.map(({ newestMs }) => newestMs)),
+      });
+    }
+  }
+
+  /** A manifest without extents starts at `logStartOffset` or later, so that a restored topic continues its offsets. */
+  finish(logStartOffset: number): Pick<Manifest, 'endOffset' | 'epochs' | 'extents' | 'startOffset'> {
+    const extents = this.#extents;
+    const startOffset = Math.max(this.#startOffset, extents[0]?.baseOffset ?? logStartOffset);
+    if (extents.length === 0) return { startOffset, endOffset: startOffset, epochs: [], extents };
+    this.#epochs.truncateFromStart(startOffset);
+    return {
+      startOffset,
+      endOffset: extents.at(-1)!.endOffset,
+      epochs: this.#epochs.entries.slice(-MAX_EPOCHS),
+      extents,
+    };
+  }
+}

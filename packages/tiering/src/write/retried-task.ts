@@ -1,0 +1,62 @@
+// Background work that uses the store. Contract: runs do not overlap, and a failed one is repeated after a backoff.
+
+import { Backoff, jitterFrom, type Semaphore } from '@tidemark/async';
+import { ObjectStoreError, TidemarkError } from '@tidemark/core';
+import type { WriterContext } from './writer-context.ts';
+
+export interface RetriedTaskOptions {
+  /** Shared with other tasks. */
+  readonly slots: Semaphore;
+  readonly isDue: (nowMs: number) => boolean;
+  /** After a result of true, the next run does not wait for a `poll`. */
+  readonly run: () => Promise<unknown>;
+  readonly onError: (cause: Error) => void;
+  readonly onFatal: (cause: unknown) => void;
+}
+
+const MAX_BACKOFF_INTERVALS = 15;
+
+export class RetriedTask {
+  readonly #context: WriterContext;
+  readonly #options: RetriedTaskOptions;
+  readonly #backoff: Backoff;
+  /** Monotonic. Infinity during a run. */
+  #nextRunMs = -Infinity;
+  /** Of the last run. */
+  error: Error | undefined;
+
+  constructor(context: WriterContext, options: RetriedTaskOptions) {
+    const { taskIntervalMs } = context.settings;
+    this.#context = context;
+    this.#options = options;
+    this.#backoff = new Backoff(
+      { firstMs: taskIntervalMs / 2, maxMs: MAX_BACKOFF_INTERVALS * taskIntervalMs },
+      jitterFrom(context.prng),
+    );
+  }
+
+  /** Starts a run if one is due. */
+  poll(): void {
+    const nowMs = this.#context.clock.monotonicMs();
+    if (nowMs < this.#nextRunMs) return;
+    if (this.#options.isDue(nowMs)) this.#run().catch(this.#options.onFatal);
+    else this.error = undefined;
+  }
+
+  async #run(): Promise<void> {
+    const { slots, run, onError } = this.#options;
+    this.#nextRunMs = Infinity;
+    try {
+      const hasProgressed = await slots.run(run);
+      this.error = undefined;
+      this.#backoff.reset();
+      this.#nextRunMs = -Infinity;
+      if (hasProgressed === true) this.poll();
+    } catch (cause) {
+      if (!(cause instanceof ObjectStoreError || cause instanceof TidemarkError)) throw cause;
+      this.error = cause;
+      this.#nextRunMs = this.#context.clock.monotonicMs() + this.#backoff.next();
+      onError(cause);
+    }
+  }
+}

@@ -1,0 +1,72 @@
+// Collects consecutive reads of the local log into a segment. Each read becomes a block.
+
+import type { RemoteLogState } from '@tidemark/controller';
+import { joinBytes } from '@tidemark/core';
+import type { CommittedBatches } from '@tidemark/log';
+import {
+  batchBaseOffset,
+  batchLeaderEpoch,
+  batchMaxTimestamp,
+  batchRecordCount,
+  batchSizeBytes,
+  crc32cOfParts,
+} from '@tidemark/record';
+import { joinRanges } from '../format/extents.ts';
+import { encodeObject, indexCodec, type Block, type Extent } from '../format/object-formats.ts';
+
+export interface UploadedSegment {
+  readonly extent: Extent;
+  readonly epochs: RemoteLogState['epochs'];
+}
+
+/** The tail cache returns a part for each append. Beyond this number, a copy is cheaper than their writes. */
+const MAX_PARTS = 64;
+/** The limit of the format. Records can have later timestamps, which lose precision in a number anyway. */
+const MAX_TIMESTAMP_MS = Number.MAX_SAFE_INTEGER - 1;
+
+export class SegmentBuilder {
+  readonly #parts: Uint8Array[] = [];
+  readonly #blocks: Block[] = [];
+  readonly #epochs: RemoteLogState['epochs'][number][] = [];
+  #hasUntimed = false;
+  endOffset: number;
+  sizeBytes = 0;
+
+  constructor(baseOffset: number) {
+    this.endOffset = baseOffset;
+  }
+
+  /** The read must have batches. They are not copied. */
+  add({ parts, sizeBytes, nextOffset, aborted }: CommittedBatches): void {
+    let maxTimestampMs = -1;
+    for (const part of parts) {
+      for (let at = 0; at < part.length; at += batchSizeBytes(part, at)) {
+        const epoch = batchLeaderEpoch(part, at);
+        if (epoch > (this.#epochs.at(-1)?.epoch ?? -1))
+          this.#epochs.push({ epoch, startOffset: batchBaseOffset(part, at) });
+        if (batchRecordCount(part, at) === 0) continue;
+        const timestampMs = Math.min(batchMaxTimestamp(part, at), MAX_TIMESTAMP_MS);
+        this.#hasUntimed ||= timestampMs < 0;
+        maxTimestampMs = Math.max(maxTimestampMs, timestampMs);
+      }
+    }
+    const stored = parts.length > MAX_PARTS ? [joinBytes(parts, sizeBytes)] : parts;
+    const range = { baseOffset: this.endOffset, endOffset: nextOffset, sizeBytes, maxTimestampMs };
+    this.#blocks.push({ ...range, position: this.sizeBytes, crc: crc32cOfParts(stored), aborted });
+    this.#parts.push(...stored);
+    this.endOffset = nextOffset;
+    this.sizeBytes += sizeBytes;
+  }
+
+  /** `nowMs` is the wall clock. */
+  finish(
+    key: string,
+    nowMs: number,
+  ): { readonly parts: readonly Uint8Array[]; readonly segment: UploadedSegment } {
+    const index = encodeObject(indexCodec, this.#blocks);
+    const range = joinRanges(this.#blocks);
+    const newestMs = Math.max(range.maxTimestampMs, this.#hasUntimed ? Math.ceil(nowMs) : 0);
+    const extent = { ...range, key, level: 0, indexBytes: index.length, newestMs };
+    return { parts: [...this.#parts, index], segment: { extent, epochs: this.#epochs } };
+  }
+}

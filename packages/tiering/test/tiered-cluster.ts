@@ -1,0 +1,300 @@
+// Whole nodes on simulated ports, which share a simulated bucket. The tests use partition 0 of the topic `t`.
+
+import { expect } from 'chai';
+import { brokerConfigs, resolveConfig } from '@tidemark/config';
+import {
+  isFailure,
+  type Failure,
+  type IsolationLevel,
+  type NodeId,
+  type Offset,
+  type PartitionIndex,
+  type TopicName,
+} from '@tidemark/core';
+import { nodeSettings, openNode, type OpenBroker, type OpenNode } from '@tidemark/node';
+import { BatchBuilder, RecordCursor, type Codecs } from '@tidemark/record';
+import {
+  deliverableBatches,
+  type FetchOutcome,
+  type OffsetQuery,
+  type Partition,
+  type PartitionAddress,
+} from '@tidemark/replica';
+import {
+  SimClock,
+  SimDisk,
+  SimKeyValueStore,
+  SimNetwork,
+  SimObjectStore,
+  SimPrng,
+} from '@tidemark/simulation';
+import { decodeObject, manifestCodec, pageCodec, type Extent } from '../src/index.ts';
+
+export type Settings = Readonly<Record<string, string | number | boolean>>;
+
+interface ProduceOptions {
+  readonly address?: PartitionAddress;
+  readonly timestampOf?: (value: number) => number;
+  readonly build?: Parameters<BatchBuilder['build']>[0];
+}
+
+const codecs = {} as Codecs;
+const noClients = { stop: () => undefined, drained: () => Promise.resolve() };
+const TIMEOUT_MS = 5_000;
+export const CLEANUP_DELAY_MS = 6_000;
+
+const BROKER: Settings = {
+  'cluster.id': 'test',
+  'remote.log.storage.url': 's3://simulated',
+  'remote.log.object.bytes': 2_048,
+  'remote.log.manager.task.interval.ms': 100,
+  'remote.log.cleanup.delay.ms': CLEANUP_DELAY_MS,
+  'log.retention.check.interval.ms': 200,
+  'log.segment.delete.delay.ms': 200,
+  'broker.unreachable.timeout.ms': 0,
+};
+/** Records are only in the store a second after their append. */
+export const TIERED: Settings = {
+  'remote.storage.enable': true,
+  'local.retention.ms': 200,
+  'retention.ms': -1,
+};
+
+export const addressOf = (topic = 't', partition = 0): PartitionAddress => ({
+  topic: topic as TopicName,
+  topicId: undefined,
+  partition: partition as PartitionIndex,
+});
+export const range = (from: number, to: number): number[] =>
+  Array.from({ length: to - from }, (_, at) => from + at);
+const entries = (settings: Settings) =>
+  Object.entries(settings).map(([name, value]) => [name, String(value)] as const);
+
+export class TieredCluster {
+  readonly clock = new SimClock();
+  readonly store = new SimObjectStore({ clock: this.clock, prng: new SimPrng(1), timeoutMs: 3_000 });
+  readonly network = new SimNetwork({ clock: this.clock, prng: new SimPrng(2) });
+  readonly nodes = new Map<number, OpenNode>();
+  readonly #disks = new Map<number, { readonly disk: SimDisk; readonly metadata: SimKeyValueStore }>();
+  readonly #settings: Settings;
+  #starts = 0;
+
+  private constructor(settings: Settings) {
+    this.#settings = settings;
+  }
+
+  /** Node 1 is the only controller. */
+  static async start(count = 1, settings: Settings = {}): Promise<TieredCluster> {
+    const cluster = new TieredCluster(settings);
+    for (const id of range(1, count + 1)) await cluster.startNode(id);
+    return cluster;
+  }
+
+  async startNode(id: number): Promise<void> {
+    const { clock } = this;
+    const own = {
+      'node.id': id,
+      'controller.quorum.voters': '1@node-1:9291',
+      'process.roles': id === 1 ? 'broker,controller' : 'broker',
+    };
+    const file = entries({ ...BROKER, ...own, ...this.#settings })
+      .map((entry) => entry.join('='))
+      .join('\n');
+    const resolved = resolveConfig(brokerConfigs, { file });
+    if (!resolved.ok) expect.fail(JSON.stringify(resolved));
+    const { disk, metadata } = this.#disks.get(id) ?? {
+      disk: new SimDisk({ clock }),
+      metadata: new SimKeyValueStore({ clock }),
+    };
+    this.#disks.set(id, { disk, metadata });
+    const settings = nodeSettings(resolved.config);
+    const opening = openNode(
+      {
+        clock,
+        disk,
+        codecs,
+        prng: new SimPrng(++this.#starts),
+        directory: '/data',
+        objectStore: this.store.client(),
+        openStore: () => Promise.resolve(metadata),
+        openNetwork: () => this.network.join(id as NodeId),
+        advertised: [{ name: 'PEER', kind: 'PEER', host: `node-${id}`, port: 9291 }],
+        log: { info: () => undefined, warn: () => undefined, error: () => undefined },
+        failure: { isRaised: false, raise: (cause) => expect.fail(String((cause as Error).stack)) },
+        observer: {},
+      },
+      { ...settings, tiering: { ...settings.tiering, extentsPerPage: 2 } },
+    );
+    this.nodes.set(id, await clock.settle(opening));
+  }
+
+  async stopNode(id: number): Promise<void> {
+    await this.clock.settle(this.nodes.get(id)!.close(noClients));
+    this.nodes.delete(id);
+    const { disk, metadata } = this.#disks.get(id)!;
+    this.#disks.set(id, { disk, metadata: metadata.fork('all', new SimPrng(1), { clock: this.clock }) });
+  }
+
+  get controller(): OpenNode['metadata'] {
+    return this.nodes.get(1)!.metadata;
+  }
+
+  get leader(): OpenBroker {
+    return this.nodes.get(this.controller.image.topicByName('t')!.partitions[0]!.leader)!.broker!;
+  }
+
+  get partition(): Partition {
+    return this.leader.replicas.partition('t', 0 as PartitionIndex)!;
+  }
+
+  async create(
+    configs = TIERED,
+    { name = 't', replicas = [1], partitions = 1 } = {},
+  ): Promise<Failure | undefined> {
+    const assignments = range(0, partitions).map((partition) => ({ partition, replicas }));
+    const topic = {
+      name,
+      partitionCount: 0,
+      replicationFactor: 0,
+      assignments,
+      configs: new Map(entries(configs)),
+    };
+    const { topics } = await this.#succeed(
+      this.controller.submit({ type: 'createTopics', topics: [topic], validateOnly: false }, TIMEOUT_MS),
+    );
+    await this.clock.advance(200);
+    return topics[0]!.ok ? undefined : topics[0];
+  }
+
+  async alter(configs: Settings, type: 'broker' | 'topic' = 'topic'): Promise<Failure | undefined> {
+    const resources = [
+      {
+        resource: { type, name: type === 'topic' ? 't' : '' },
+        changes: entries(configs).map(([name, value]) => ({ name, value })),
+      },
+    ];
+    const response = await this.#succeed(
+      this.controller.submit({ type: 'alterConfigs', resources, validateOnly: false }, TIMEOUT_MS),
+    );
+    return response.resources[0]!.ok ? undefined : response.resources[0];
+  }
+
+  async deleteTopic(): Promise<void> {
+    await this.#succeed(
+      this.controller.submit({ type: 'deleteTopics', topics: [{ name: 't' }] }, TIMEOUT_MS),
+    );
+  }
+
+  /** Appends the numbers in batches of two. */
+  async produce(
+    values: readonly number[],
+    { address = addressOf(), timestampOf = () => this.clock.wallMs(), build }: ProduceOptions = {},
+  ): Promise<void> {
+    for (let at = 0; at < values.length; at += 2) {
+      const builder = new BatchBuilder({ capacityBytes: 64 });
+      for (const value of values.slice(at, at + 2))
+        builder.append(timestampOf(value), null, Buffer.from(String(value).padStart(20)));
+      const partitions = [{ address, currentLeaderEpoch: undefined, bytes: builder.build(build).slice() }];
+      const transactionalId = build?.isTransactional === true ? 'id' : undefined;
+      const { outcomes } = this.leader.replicas.produce({
+        acks: 'all',
+        timeoutMs: TIMEOUT_MS,
+        partitions,
+        transactionalId,
+      });
+      expect((await this.clock.settle(outcomes))[0]!.failure).to.equal(undefined);
+    }
+  }
+
+  async fetch(
+    positions: readonly (readonly [PartitionAddress, number])[],
+    isolationLevel?: IsolationLevel,
+  ): Promise<readonly FetchOutcome[]> {
+    const { replicas } = this.leader;
+    const partitions = positions.map(([address, offset]) => ({
+      address,
+      currentLeaderEpoch: undefined,
+      fetchOffset: offset as Offset,
+      maxBytes: 150,
+    }));
+    const { outcomes } = await this.#succeed(
+      replicas.fetch({ maxWaitMs: 500, minBytes: 1, maxBytes: 10_000, partitions, isolationLevel }).response,
+    );
+    for (const { sizeBytes } of outcomes) replicas.responseBudget.release(sizeBytes);
+    return outcomes;
+  }
+
+  /** All values from the log start offset on. Fails at an error. */
+  async consume(isolationLevel?: IsolationLevel): Promise<number[]> {
+    const values: number[] = [];
+    const endMs = this.clock.monotonicMs() + 60_000;
+    for (let offset = this.partition.log.logStartOffset; offset < this.partition.lastStableOffset;) {
+      const outcome = (await this.fetch([[addressOf(), offset]], isolationLevel))[0]!;
+      if (outcome.failure !== undefined || this.clock.monotonicMs() > endMs)
+        expect.fail(`offset ${offset}: ${outcome.failure?.message ?? 'no progress'}`);
+      values.push(...valuesOf(outcome, offset));
+      offset = outcome.nextOffset;
+    }
+    return values;
+  }
+
+  async listOffset(query: OffsetQuery): Promise<number | string> {
+    const [outcome] = await this.clock.settle(
+      this.leader.replicas.listOffsets([{ address: addressOf(), currentLeaderEpoch: undefined, query }]),
+    );
+    return outcome!.failure?.error ?? outcome!.offset;
+  }
+
+  async deleteRecords(before: number): Promise<void> {
+    const [outcome] = await this.clock.settle(
+      this.leader.replicas.deleteRecords(
+        [{ address: addressOf(), beforeOffset: before as Offset }],
+        TIMEOUT_MS,
+      ),
+    );
+    expect(outcome!.failure).to.equal(undefined);
+  }
+
+  /** The bucket has exactly the objects that the committed manifest lists. */
+  expectNoLeftovers(): void {
+    const { bucket } = this.store;
+    const keysOf = (extents: readonly Extent[]): string[] =>
+      extents.flatMap(({ key, level }) => [
+        key,
+        ...(level === 0 ? [] : keysOf(decodeObject(pageCodec, bucket.get(key)!))),
+      ]);
+    const { key } = this.partition.log.remote!.state.manifest!;
+    expect(bucket.keys()).to.deep.equal(
+      [key, ...keysOf(decodeObject(manifestCodec, bucket.get(key)!).extents)].sort(),
+    );
+  }
+
+  async #succeed<T>(call: Promise<T | Failure>): Promise<T> {
+    const result = await this.clock.settle(call);
+    return isFailure(result) ? expect.fail(result.message) : result;
+  }
+}
+
+export function valuesOf(outcome: FetchOutcome, fromOffset = 0): number[] {
+  const values: number[] = [];
+  const cursor = new RecordCursor({ codecs });
+  for (const { part, from, to } of deliverableBatches(outcome)) {
+    cursor.load(part.subarray(from, to), fromOffset);
+    while (cursor.next()) values.push(Number(Buffer.from(cursor.value()!).toString()));
+  }
+  return values;
+}
+
+/** A cluster whose topic has the values from 0 to `count` - 1 only in the store. */
+export async function withRemoteRecords(
+  count: number,
+  settings: Settings = {},
+  replicas = [1],
+): Promise<TieredCluster> {
+  const cluster = await TieredCluster.start(Math.max(...replicas), settings);
+  expect(await cluster.create(TIERED, { replicas })).to.equal(undefined);
+  await cluster.produce(range(0, count));
+  await cluster.clock.advance(1_500);
+  expect(cluster.partition.log).to.include({ logStartOffset: 0, localLogStartOffset: count });
+  return cluster;
+}
