@@ -1,4 +1,4 @@
-# Tests for the consumer group alerts. Run `promtool test rules alerts.test.yml` or `make suite NAME=monitoring`.
+# Tests for the alerts. Run `promtool test rules alerts.test.yml` or `make suite NAME=monitoring`.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
@@ -69,3 +69,29 @@ tests:
             exp_annotations:
               summary: 'group restless rebalances and does not come to an end'
               description: 'Members come and go, or exceed max.poll.interval.ms. `tidemark group describe` says why it last rebalanced.'
+  # Broker a has lasting problems with the object store, and broker b short ones.
+  - interval: 1m
+    input_series:
+      - series: 'tidemark_remote_upload_overdue_partitions{instance="a"}'
+        values: '0 3x10'
+      - series: 'tidemark_remote_upload_overdue_partitions{instance="b"}'
+        values: '0x6 3 3 0'
+      - series: 'tidemark_remote_read_errors_total{instance="a",reason="missing"}'
+        values: '0+60x10'
+      - series: 'tidemark_remote_read_errors_total{instance="b",reason="missing"}'
+        values: '0x6 1x4'
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: TidemarkUploadsOverdue
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: 'a has 3 partitions with overdue uploads'
+              description: 'Records stay on the disks and can fill them. `tidemark cluster health` has the cause.'
+      - eval_time: 8m
+        alertname: TidemarkRemoteObjectsLost
+        exp_alerts:
+          - exp_labels: { instance: a, reason: missing, severity: critical }
+            exp_annotations:
+              summary: 'a finds missing objects in the store'
+              description: 'Readers cannot continue. `tidemark cluster health` names the object (docs/operations/tiered-storage.md).'

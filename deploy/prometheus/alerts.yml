@@ -190,6 +190,20 @@ groups:
         annotations:
           summary: 'the disk of {{ $labels.instance }} is full within a day'
           description: 'Lower retention, or move partitions away (docs/operations/disk-failures.md).'
+      - alert: TidemarkUploadsOverdue
+        expr: tidemark_remote_upload_overdue_partitions > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value }} partitions with overdue uploads'
+          description: 'Records stay on the disks and can fill them. `tidemark cluster health` has the cause.'
+      - alert: TidemarkRemoteObjectsLost
+        expr: rate(tidemark_remote_read_errors_total{reason=~"missing|damaged"}[2m]) > 0
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} finds {{ $labels.reason }} objects in the store'
+          description: 'Readers cannot continue. `tidemark cluster health` names the object (docs/operations/tiered-storage.md).'
       - alert: TidemarkFilesLow
         expr: process_open_fds / process_max_fds > 0.8
         for: 5m

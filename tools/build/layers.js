@@ -122,6 +122,7 @@ export const layers = {
       'async',
       'quorum',
       'replica',
+      'tiering',
       'coordinators',
       'node',
     ],

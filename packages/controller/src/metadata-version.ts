@@ -54,7 +54,7 @@ export const formatLevels = {
   accessModes: 2,
   /** The settings for unroutable records and their owners, and forwarded records in control records and in `__schedules`. */
   unroutableRecords: 2,
-  /** Tiered storage: its settings, metadata records and commands, and the objects in the store. */
+  /** Tiered storage: its settings, metadata records and commands, the request for its problems, and the objects in the store. */
   tieredStorage: 2,
   /** Bindings: their metadata records and commands, and the requests for their positions. */
   bindings: 2,

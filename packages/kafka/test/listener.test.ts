@@ -280,7 +280,7 @@ describe('the Kafka listener', () => {
     expect([end.errorCode, end.offset! > 0, end.timestamp]).to.deep.equal([0, true, -1]);
     expect(await offsetAt(-2)).to.include({ errorCode: 0, offset: 0 });
     expect(await offsetAt(-3)).to.include({ errorCode: 0 });
-    // -4: the first local offset, -5: the last offset in tiered storage, which does not exist.
+    // -4: the first local offset, -5: the last offset in tiered storage, which this topic does not use.
     expect(await offsetAt(-4)).to.include({ errorCode: 0, offset: 0 });
     expect(await offsetAt(-5)).to.include({ errorCode: 0, offset: -1 });
     expect(await offsetAt(-99)).to.include({ errorCode: errorTable.INVALID_REQUEST.code });

@@ -20,6 +20,7 @@ export type { FoundRecord, SearchPage } from './search/search-page.ts';
 export { batchedCalls } from './calls/batched-calls.ts';
 export {
   brokerCalls,
+  callPeer,
   type BrokerCalls,
   type CallContext,
   leaderOf,

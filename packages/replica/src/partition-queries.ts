@@ -73,22 +73,38 @@ async function findOffset(
   const error = partition.checkLeader(request.currentLeaderEpoch);
   if (error !== undefined) return { ...named(partition), ...nothing, failure: error };
   const { query } = request;
+  const isStart = query.kind === 'start' || query.kind === 'local-start';
   // An isolated leader does not know what others have committed since. An outdated end offset would look like data loss.
-  const isolation = query.kind === 'start' ? undefined : partition.isolation;
+  const isolation = isStart ? undefined : partition.isolation;
   if (isolation !== undefined) return { ...named(partition), ...nothing, failure: isolation };
   // A new leader's high watermark can be lower than what consumers have read from the previous leader (KIP-207).
-  if (query.kind !== 'start' && partition.leading?.isHighWatermarkKnown === false) {
+  if (!isStart && partition.leading?.isHighWatermarkKnown === false) {
     return { ...named(partition), ...nothing, failure: highWatermarkUnknown(partition) };
   }
   // Read after `isolation`, which can end the isolation and so advance the high watermark.
   const { log, highWatermark, leaderEpoch } = partition;
   const endOffset =
     request.isolationLevel === 'read_committed' ? log.lastStableOffset(highWatermark) : highWatermark;
+  const at = (offset: number, epoch: number = leaderEpoch): ListOffsetsOutcome => ({
+    ...named(partition),
+    offset,
+    timestampMs: -1,
+    leaderEpoch: epoch,
+  });
+  const recordAt = (offset: number): ListOffsetsOutcome => at(offset, log.epochAt(offset as Offset));
   switch (query.kind) {
     case 'start':
-      return { ...named(partition), offset: log.logStartOffset, timestampMs: -1, leaderEpoch };
+      return at(log.logStartOffset);
     case 'end':
-      return { ...named(partition), offset: endOffset, timestampMs: -1, leaderEpoch };
+      return at(endOffset);
+    case 'local-start':
+      return recordAt(log.localLogStartOffset);
+    case 'last-uploaded':
+      return log.hasRemoteRecords ? recordAt(log.remoteEndOffset - 1) : at(-1, -1);
+    case 'next-upload':
+      return partition.settings.tiering !== undefined && log.remoteEndOffset < highWatermark
+        ? recordAt(log.remoteEndOffset)
+        : at(-1, -1);
     case 'max-timestamp':
     case 'timestamp': {
       const found = await (

@@ -173,7 +173,13 @@ export interface ReplicaFetchResult {
 export type OffsetQuery =
   | { readonly kind: 'timestamp'; readonly timestampMs: TimestampMs }
   | { readonly kind: SpecialOffset };
-export type SpecialOffset = 'start' | 'end' | 'max-timestamp';
+export type SpecialOffset =
+  | 'start'
+  | 'end'
+  | 'max-timestamp'
+  | 'local-start'
+  | 'last-uploaded'
+  | 'next-upload';
 
 export interface ListOffsetsPartition {
   readonly address: PartitionAddress;

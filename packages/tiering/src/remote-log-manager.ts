@@ -10,6 +10,7 @@ import {
   type Failure,
   type LeaderEpoch,
   type ObjectStore,
+  type ObjectStoreError,
   type Offset,
   type Prng,
   type Timer,
@@ -17,8 +18,10 @@ import {
 import type { Codecs } from '@tidemark/record';
 import type { LeadershipListener, Partition, RemoteTier, ReplicaManager } from '@tidemark/replica';
 import { BlockCache } from './read/block-cache.ts';
+import { ReadErrors } from './read/read-errors.ts';
 import { RemoteCatalog } from './read/remote-catalog.ts';
 import { RemoteReader } from './read/remote-reader.ts';
+import type { TieringProblem } from './tiering-problems.ts';
 import type { TieredStorageSettings } from './tiering-settings.ts';
 import { TransferQuota } from './transfer-quota.ts';
 import { PrefixRemover } from './write/prefix-remover.ts';
@@ -48,18 +51,22 @@ export interface UploadStatus {
   readonly lagMs: number;
   /** The part of `lagMs` beyond `remote.upload.interval.ms`. 0 while uploads are disabled. */
   readonly overdueMs: number;
+  /** Uploads keep failing, or `overdueMs` is above a minute. */
+  readonly isOverdue: boolean;
   /** Why the last upload or deletion failed. */
   readonly error: string | undefined;
 }
 
 interface LedLog {
   readonly writer: RemoteLogWriter;
-  readonly tasks: readonly RetriedTask[];
+  readonly tasks: readonly [upload: RetriedTask, deletion: RetriedTask];
 }
 
 const CONCURRENT_ROUNDS = 16;
 const CONCURRENT_COLLECTIONS = 4;
 const BUFFERED_OBJECTS = 2;
+/** Time for an upload that is due, in ms. */
+const UPLOAD_GRACE_MS = 60_000;
 /** One part in this many of the cache is for manifests, pages and indexes. */
 const CATALOG_SHARE = 8;
 /** An outage fails all partitions at once, so each kind of error is logged once in this time, in ms. */
@@ -69,6 +76,7 @@ export class RemoteLogManager implements LeadershipListener {
   readonly tier: RemoteTier;
   readonly uploadQuota: TransferQuota;
   readonly downloadQuota: TransferQuota;
+  readonly readErrors: ReadErrors;
   readonly #options: RemoteLogManagerOptions;
   readonly #context: WriterContext;
   readonly #blocks: BlockCache;
@@ -87,6 +95,7 @@ export class RemoteLogManager implements LeadershipListener {
     const catalogBytes = Math.floor(settings.cacheBytes / CATALOG_SHARE);
     const catalog = new RemoteCatalog(store, clock, catalogBytes);
     this.#options = options;
+    this.readErrors = new ReadErrors(clock);
     this.uploadQuota = new TransferQuota(sleeper);
     this.downloadQuota = new TransferQuota(sleeper);
     this.#blocks = new BlockCache(store, clock, settings.cacheBytes - catalogBytes, this.downloadQuota);
@@ -103,7 +112,10 @@ export class RemoteLogManager implements LeadershipListener {
       buffers: new ByteBudget(BUFFERED_OBJECTS * settings.objectBytes, CONCURRENT_ROUNDS),
       quota: this.uploadQuota,
     };
-    const onError = (cause: Error): void => this.#report(cause, 'reading from the object store');
+    const onError = (cause: ObjectStoreError): void => {
+      this.readErrors.add(cause);
+      this.#report(cause, 'reading from the object store');
+    };
     const reader = new RemoteReader({
       sleeper,
       codecs,
@@ -164,12 +176,40 @@ export class RemoteLogManager implements LeadershipListener {
     if (led === undefined) return undefined;
     const { isCopyDisabled, uploadIntervalMs } = partition.settings.tiering!;
     const lagMs = led.writer.observeLagMs();
+    const overdueMs = isCopyDisabled ? 0 : Math.max(0, lagMs - uploadIntervalMs);
     return {
       lagBytes: partition.localLog.sizeFrom(partition.log.remoteEndOffset).estimatedBytes,
       lagMs,
-      overdueMs: isCopyDisabled ? 0 : Math.max(0, lagMs - uploadIntervalMs),
+      overdueMs,
+      isOverdue: overdueMs > UPLOAD_GRACE_MS || led.tasks[0].persistentError !== undefined,
       error: led.tasks.find(({ error }) => error !== undefined)?.error?.message,
     };
+  }
+
+  /** Of all tiered partitions that this broker leads. */
+  *uploadStatuses(): Iterable<readonly [Partition, UploadStatus]> {
+    for (const partition of this.#led.keys()) {
+      const status = this.uploadStatus(partition);
+      if (status !== undefined) yield [partition, status];
+    }
+  }
+
+  *problems(): Iterable<TieringProblem> {
+    for (const [partition, { isOverdue, lagMs }] of this.uploadStatuses()) {
+      const { topic } = partition;
+      const [upload, deletion] = this.#led.get(partition)!.tasks;
+      if (isOverdue)
+        yield {
+          activity: 'upload',
+          topic,
+          cause: upload.error?.message ?? `records have waited for ${Math.round(lagMs / 1_000)} s`,
+        };
+      if (deletion.persistentError !== undefined)
+        yield { activity: 'deletion', topic, cause: deletion.persistentError.message };
+    }
+    const [removal, read] = [this.#remover.persistentError, this.readErrors.recent];
+    if (removal !== undefined) yield { activity: 'deletion', topic: '', cause: removal.message };
+    if (read !== undefined) yield { activity: 'read', topic: '', cause: read };
   }
 
   /** Does not wait for the store. The next leader removes the objects of unfinished rounds. */
@@ -204,7 +244,7 @@ export class RemoteLogManager implements LeadershipListener {
         onFatal: this.#options.onFatal,
       });
     const { collector } = writer;
-    const tasks = [
+    const tasks: LedLog['tasks'] = [
       task(
         'uploading to the object store',
         this.#rounds,

@@ -107,7 +107,7 @@ describe('reading a tiered log', () => {
       expect(clock.monotonicMs() - startMs).to.be.at.least(500);
     };
     store.inject({ state: 'down' });
-    await expectError('the store is down');
+    await expectError('cannot be read from the object store');
     store.clearFaults();
     const key = store.bucket.keys().find((each) => each.includes('/segments/'))!;
     const bytes = store.bucket.get(key)!;
@@ -118,7 +118,8 @@ describe('reading a tiered log', () => {
       bytes[at]! ^= 1;
     }
     store.bucket.delete(key);
-    await expectError(`${key} is missing`);
+    await expectError('is missing');
+    expect(cluster.leader.remoteLogs.readErrors.recent).to.include(key);
     store.bucket.put(key, bytes);
     expect(await cluster.consume()).to.deep.equal([0, 1]);
   });

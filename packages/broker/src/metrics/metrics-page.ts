@@ -22,6 +22,7 @@ import type { ReplicationMetrics } from './replication-metrics.ts';
 import { addScheduleGauges } from './schedule-gauges.ts';
 import { addShareGauges } from './share-gauges.ts';
 import type { StorageMetrics } from './storage-metrics.ts';
+import { writeTieringMetrics } from './tiering-metrics.ts';
 import { addTransactionGauges } from './transaction-gauges.ts';
 import { writeUnroutableMetrics } from './unroutable-metrics.ts';
 
@@ -74,6 +75,7 @@ export class MetricsPage {
     replication.write(page);
     storage.write(page);
     MeteredObjectStore.write(page, this.#sources.objectStore);
+    writeTieringMetrics(page, context);
     writePeerMetrics(page, network);
     writeUnroutableMetrics(page, context);
     await writePartitionMetrics(page, context);

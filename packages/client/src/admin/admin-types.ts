@@ -188,6 +188,7 @@ export interface ReplicaInfo extends TopicPartition {
   readonly logEndOffset: number;
   /** In records; 0 for the leader. */
   readonly lag: number;
+  /** On the disk of the broker. */
   readonly sizeBytes: number;
   readonly segmentCount: number;
   /** All records below this offset are on disk. */
@@ -200,7 +201,24 @@ export interface ReplicaInfo extends TopicPartition {
   readonly damage: string;
   /** The groups in `share.retention.groups`. */
   readonly retentionGroups: readonly RetentionGroupInfo[];
+  /** Set if the topic is tiered. */
+  readonly tiers?: ReplicaTiers | undefined;
   readonly error?: TidemarkError | undefined;
+}
+
+/** Where the records of a tiered partition are. Only the leader reports the state of uploads. */
+export interface ReplicaTiers {
+  /** Records below this offset are only in the object store. */
+  readonly localStartOffset: number;
+  /** The first offset that is not uploaded. */
+  readonly remoteEndOffset: number;
+  readonly remoteBytes: number;
+  /** An estimate of the records that are not uploaded. */
+  readonly uploadLagBytes: number;
+  /** For how long the oldest of them has waited for this leader. */
+  readonly uploadLagMs: number;
+  /** Uploads keep failing, or are more than a minute late. `Admin.clusterHealth` has the cause. */
+  readonly uploadOverdue: boolean;
 }
 
 /** A share group whose unfinished records a partition keeps, as of the leader's last retention check. */

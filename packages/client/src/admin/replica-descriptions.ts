@@ -40,8 +40,13 @@ export async function describeReplicasOf(
   return { replicas: [...replicas.values()], unreachable };
 }
 
-function replicaInfo({ error, leader, follower, ...rest }: ReplicaDescriptionOutput): ReplicaInfo {
-  return { ...rest, standing: roleStateOf({ leader, follower }), error: errorFromDetail(error) };
+function replicaInfo({ error, leader, follower, tiers, ...rest }: ReplicaDescriptionOutput): ReplicaInfo {
+  return {
+    ...rest,
+    ...(tiers && { tiers }),
+    standing: roleStateOf({ leader, follower }),
+    error: errorFromDetail(error),
+  };
 }
 
 function roleStateOf({

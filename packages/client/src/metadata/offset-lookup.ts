@@ -40,18 +40,28 @@ export function checkPosition(at: TopicPartition, position: OffsetSpec): void {
   if (wrong !== undefined) throw wrong;
 }
 
-const END = -1;
-const START = -2;
-const MAX_TIMESTAMP = -3;
+/**
+ * With tiered storage, 'local-start' is the first offset on the leader's disk, 'last-uploaded' the last record in the object store, and
+ * 'next-upload' the first record that waits for its upload. The last two find offset -1 if there is no such record.
+ */
+export type LookupSpec =
+  | Exclude<OffsetSpec, number>
+  | 'max-timestamp'
+  | 'local-start'
+  | 'last-uploaded'
+  | 'next-upload';
 
-export type LookupSpec = Exclude<OffsetSpec, number> | 'max-timestamp';
+const SPECIAL_TIMESTAMPS = {
+  end: -1,
+  start: -2,
+  'max-timestamp': -3,
+  'local-start': -4,
+  'last-uploaded': -5,
+  'next-upload': -6,
+} as const;
 
-function wireTimestamp(spec: LookupSpec): number {
-  if (spec === 'end') return END;
-  if (spec === 'start') return START;
-  if (spec === 'max-timestamp') return MAX_TIMESTAMP;
-  return spec.timestampMs;
-}
+const wireTimestamp = (spec: LookupSpec): number =>
+  typeof spec === 'string' ? SPECIAL_TIMESTAMPS[spec] : spec.timestampMs;
 
 export const wireIsolationLevel = (level: IsolationLevel): IsolationLevelWire =>
   level === 'read_committed' ? 'ISOLATION_LEVEL_READ_COMMITTED' : 'ISOLATION_LEVEL_READ_UNCOMMITTED';

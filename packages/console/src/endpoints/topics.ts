@@ -25,7 +25,7 @@ const topicRow = z.object({
   leaderless: z.int(),
   underReplicated: z.int(),
   isComplete: z.boolean().describe('All leaders have responded. Otherwise, sizeBytes and offsets are -1.'),
-  sizeBytes: z.number().describe('Of all replicas.'),
+  sizeBytes: z.number().describe('Of all replicas, without the object store.'),
   offsets: z.number().describe('An upper bound for the number of records.'),
   groupCount: z.int(),
   consumers: z.int(),
@@ -42,6 +42,17 @@ const partitionRow = z.object({
   logStartOffset: int64Output,
   highWatermark: int64Output,
   sizeBytes: z.number(),
+  tiers: z
+    .object({
+      localStartOffset: int64Output,
+      remoteEndOffset: int64Output,
+      remoteBytes: z.number(),
+      uploadLagBytes: z.number(),
+      uploadLagMs: z.number(),
+      uploadOverdue: z.boolean(),
+    })
+    .optional()
+    .describe('Set if the topic is tiered.'),
   hold: z
     .object({ groupId: z.string(), heldBytes: z.number() })
     .optional()

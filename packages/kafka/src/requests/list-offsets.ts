@@ -47,20 +47,6 @@ export const listOffsets = defineApi({
   },
 });
 
-/** Special timestamps for tiered storage, which this broker does not have. All data is local. */
-const EARLIEST_LOCAL = -4;
-const LATEST_TIERED = -5;
-const EARLIEST_PENDING_UPLOAD = -6;
-const EARLIEST = -2;
-const LATEST = -1;
-
-const isTiered = (timestamp: number): boolean =>
-  timestamp === LATEST_TIERED || timestamp === EARLIEST_PENDING_UPLOAD;
-
-/** The partition's existence and leader are checked even if the offset is known to be missing. */
-const queryOf = (timestamp: number): number =>
-  timestamp === EARLIEST_LOCAL ? EARLIEST : isTiered(timestamp) ? LATEST : timestamp;
-
 export const listOffsetsHandler = defineHandler(listOffsets, {
   async handle({ run }, { topics, isolationLevel: level }) {
     const partitions = topics.flatMap(({ name, partitions: wanted }) =>
@@ -69,21 +55,17 @@ export const listOffsetsHandler = defineHandler(listOffsets, {
         topicId: '',
         partition: partitionIndex,
         currentLeaderEpoch: Math.max(-1, currentLeaderEpoch),
-        timestampMs: queryOf(timestamp),
+        timestampMs: timestamp,
       })),
     );
-    const timestamps = topics.flatMap((topic) => topic.partitions.map(({ timestamp }) => timestamp));
     const { results = [] } = await run(requests.listOffsets, {
       partitions,
       isolationLevel: isolationLevel(level),
     });
-    const found = results.map((result, at) =>
-      isTiered(timestamps[at]!) ? { ...result, offset: -1, leaderEpoch: -1 } : result,
-    );
     return {
       topics: groupByTopic(
         // As in Kafka, a partition that is named twice gets one error.
-        dedupeKeepingLast(found, ({ topic = '', partition = 0 }) => partitionKey({ topic, partition })),
+        dedupeKeepingLast(results, ({ topic = '', partition = 0 }) => partitionKey({ topic, partition })),
         ({ topic = '' }) => topic,
         ({ partition = 0, offset = -1, timestampMs = -1, leaderEpoch = -1, ...result }) => ({
           partitionIndex: partition,

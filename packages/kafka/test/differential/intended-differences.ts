@@ -110,7 +110,9 @@ const records: readonly IntendedDifference[] = [
       ),
     ],
   },
-  { text: 'There is no tiered storage. ListOffsets finds no offset in it.' },
+  {
+    text: 'Tiered storage is built in and has [its own format](../operations/tiered-storage.md#differences-from-kafka). It also uploads from the active segment.',
+  },
 ];
 
 const REASSIGNS = /^ConsumerGroupHeartbeat\/member (rackId|serverAssignor)=/;
@@ -312,12 +314,12 @@ const administration: readonly IntendedDifference[] = [
     ],
   },
   {
-    text: 'Topics also have the settings `access.mode`, `flush.policy`, `search.index.enable`, `share.record.ttl.ms`, `share.retention.groups` and `unroutable.*`. `min.insync.replicas` has a plain default instead of a dynamic one, and `log.retention.ms` is listed as a synonym even if it is not set.',
+    text: 'Topics also have the settings `access.mode`, `flush.policy`, `remote.upload.interval.ms`, `search.index.enable`, `share.record.ttl.ms`, `share.retention.groups` and `unroutable.*`. `min.insync.replicas` has a plain default instead of a dynamic one, and `log.retention.ms` is listed as a synonym even if it is not set.',
     matches: [
       match(
         CONFIGS,
         'missing',
-        /access.mode|unroutable.policy|unroutable.topic.name|flush.policy|search.index.enable|share.record.ttl.ms|share.retention.groups/,
+        /access.mode|unroutable.policy|unroutable.topic.name|flush.policy|remote.upload.interval.ms|search.index.enable|share.record.ttl.ms|share.retention.groups/,
         /^(CreateTopics|DescribeConfigs)/,
       ),
       match(

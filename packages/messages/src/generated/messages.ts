@@ -4172,6 +4172,7 @@ export interface ReplicaDescription {
   'follower'?: (FollowerStanding | null);
   'damage'?: (string);
   'retentionGroups'?: (RetentionGroup)[];
+  'tiers'?: (ReplicaTiers | null);
 }
 
 export interface ReplicaDescriptionOutput {
@@ -4195,6 +4196,25 @@ export interface ReplicaDescriptionOutput {
   'follower': (FollowerStandingOutput | null);
   'damage': (string);
   'retentionGroups': (RetentionGroupOutput)[];
+  'tiers': (ReplicaTiersOutput | null);
+}
+
+export interface ReplicaTiers {
+  'localStartOffset'?: (number);
+  'remoteEndOffset'?: (number);
+  'remoteBytes'?: (number);
+  'uploadLagBytes'?: (number);
+  'uploadLagMs'?: (number);
+  'uploadOverdue'?: (boolean);
+}
+
+export interface ReplicaTiersOutput {
+  'localStartOffset': (number);
+  'remoteEndOffset': (number);
+  'remoteBytes': (number);
+  'uploadLagBytes': (number);
+  'uploadLagMs': (number);
+  'uploadOverdue': (boolean);
 }
 
 export interface RescheduleRecordsRequest {

@@ -2,7 +2,7 @@
 import { brokerConfigWith } from '@tidemark/config';
 import { brokerConfigsChanged, type MetadataImage } from '@tidemark/controller';
 import { ObjectStoreError, type ObjectStore } from '@tidemark/core';
-import { RemoteLogManager, type TieredStorageSettings } from '@tidemark/tiering';
+import { RemoteLogManager, serveTieringProblems, type TieredStorageSettings } from '@tidemark/tiering';
 import type { Feature, FeatureContext } from './feature.ts';
 
 export interface TieredStorageServices {
@@ -47,6 +47,7 @@ export function openTieredStorage(
   });
   replicas.useRemoteTier(remoteLogs.tier);
   replicas.followLeaderships(remoteLogs);
+  serveTieringProblems(calls, () => remoteLogs.problems());
   const follow = (image: MetadataImage, previous?: MetadataImage): void => {
     if (image.usesObjectStore) remoteLogs.start();
     if (previous !== undefined && !brokerConfigsChanged(image, previous)) return;

@@ -31,6 +31,11 @@ const RULES: readonly (readonly [setting: string, Condition, warning: string])[]
     adds('compact'),
     'Compaction permanently deletes all but the latest record of each key.',
   ],
+  [
+    'remote.storage.enable',
+    adds(false),
+    'Records that are only in the object store are permanently deleted.',
+  ],
   ['min.compaction.lag.ms', lowers, 'Compaction deletes replaced records sooner.'],
   [
     'delete.retention.ms',

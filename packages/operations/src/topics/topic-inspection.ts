@@ -9,7 +9,7 @@ import type {
   UnreachableBroker,
 } from '@tidemark/client';
 
-export interface PartitionRow extends PartitionDescription {
+export interface PartitionRow extends PartitionDescription, Pick<ReplicaInfo, 'tiers'> {
   readonly logStartOffset: number;
   readonly highWatermark: number;
   readonly logEndOffset: number;
@@ -26,6 +26,7 @@ export function partitionRow(partition: PartitionDescription, leader: ReplicaInf
     logEndOffset: leader?.logEndOffset ?? -1,
     sizeBytes: leader?.sizeBytes ?? -1,
     segments: leader?.segmentCount ?? -1,
+    ...(leader?.tiers && { tiers: leader.tiers }),
   };
 }
 

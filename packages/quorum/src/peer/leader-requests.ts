@@ -57,6 +57,7 @@ export const requestKinds = {
   namespaceUsage: 73,
   namespaceContents: 74,
   consumerLag: 75,
+  tieringProblems: 77,
 } as const;
 
 const offsetCodec = integer<Offset>(Number.MAX_SAFE_INTEGER);

@@ -82,9 +82,10 @@ export class BrokerCalls<Request, Response> {
 /** Serves a kind of request on this broker, and returns the means to send it. Each call is one message. */
 export function brokerCalls<Request, Response>(
   context: CallContext,
-  { kind, timeoutMs, request: codec, response, handle }: CallKind<Request, Response>,
+  call: CallKind<Request, Response>,
 ): BrokerCalls<Request, Response> {
   const { self, clock, requests } = context;
+  const { kind, timeoutMs, request: codec, response, handle } = call;
   requests.serve(kind, async (_from, body, { deadlineMs }) => {
     const request = decode(codec, body);
     if (isFailure(request)) throw TidemarkError.from(request);
@@ -92,11 +93,21 @@ export function brokerCalls<Request, Response>(
     if (isFailure(result)) throw TidemarkError.from(result);
     return encode(response(request), result);
   });
-  return new BrokerCalls(context, async (to, request) => {
-    if (to === self) return handle(request, timeoutMs);
-    const result = await requests.call(to as number as NodeId, kind, encode(codec, request), timeoutMs);
-    return result.ok ? decode(response(request), result.body) : result;
-  });
+  const callSelf = async (request: Request) => handle(request, timeoutMs);
+  return new BrokerCalls(context, (to, request) =>
+    to === self ? callSelf(request) : callPeer(requests, call, to, request),
+  );
+}
+
+/** Calls another broker. The caller need not serve this kind of request. */
+export async function callPeer<Request, Response>(
+  requests: CallContext['requests'],
+  { kind, timeoutMs, request: codec, response }: Omit<CallKind<Request, Response>, 'handle'>,
+  to: BrokerId,
+  request: Request,
+): Promise<Response | Failure> {
+  const result = await requests.call(to as number as NodeId, kind, encode(codec, request), timeoutMs);
+  return result.ok ? decode(response(request), result.body) : result;
 }
 
 /** LEADER_NOT_AVAILABLE if the partition does not exist or has no leader. */

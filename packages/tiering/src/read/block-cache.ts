@@ -2,10 +2,11 @@
 // need no manifest for it.
 
 import { Semaphore } from '@tidemark/async';
-import { ObjectStoreError, type Clock, type ObjectStore } from '@tidemark/core';
+import type { Clock, ObjectStore } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
 import type { TransferQuota } from '../transfer-quota.ts';
 import { DownloadCache } from './download-cache.ts';
+import { DamagedObjectError } from './read-errors.ts';
 import type { LocatedBlock } from './remote-catalog.ts';
 
 export interface LoadedBlock extends LocatedBlock {
@@ -81,8 +82,8 @@ export class BlockCache {
     await this.#quota.acquire(sizeBytes);
     const bytes = await this.#store.get(key, position, sizeBytes);
     if (crc32c(bytes) !== crc) {
-      const detail = `the object is damaged: offsets ${block.baseOffset} to ${block.endOffset - 1} do not match their CRC`;
-      throw new ObjectStoreError('unavailable', 'get', key, detail);
+      const detail = `offsets ${block.baseOffset} to ${block.endOffset - 1} do not match their CRC`;
+      throw new DamagedObjectError(key, detail);
     }
     const loaded = { ...block, logId, bytes, hasPrefetched: false };
     this.#byLog.set(logId, (this.#byLog.get(logId) ?? new Set<LoadedBlock>()).add(loaded));

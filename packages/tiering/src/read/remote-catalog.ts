@@ -13,6 +13,7 @@ import {
   type Manifest,
 } from '../format/object-formats.ts';
 import { DownloadCache } from './download-cache.ts';
+import { DamagedObjectError } from './read-errors.ts';
 
 export interface ObjectReference {
   readonly key: string;
@@ -86,7 +87,7 @@ export class RemoteCatalog {
         return decodeObject(codec, bytes);
       } catch (cause) {
         if (!(cause instanceof MalformedRecord)) throw cause;
-        throw new ObjectStoreError('unavailable', 'get', key, `the object is damaged: ${cause.message}`);
+        throw new DamagedObjectError(key, cause.message);
       }
     }) as Promise<T>;
   }

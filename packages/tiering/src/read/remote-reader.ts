@@ -24,6 +24,7 @@ import { fetchedBatches, type PendingRead } from '@tidemark/replica';
 import type { Block, Extent } from '../format/object-formats.ts';
 import type { BlockCache, LoadedBlock } from './block-cache.ts';
 import { emptyRead, readBlock } from './block-read.ts';
+import { readFailure } from './read-errors.ts';
 import { ignoreStoreError, type LocatedBlock, type RemoteCatalog } from './remote-catalog.ts';
 
 export interface RemoteReaderOptions {
@@ -234,11 +235,7 @@ export class RemoteReader {
       if (!(cause instanceof ObjectStoreError)) throw cause;
       this.#options.onError(cause);
       await this.#options.sleeper.sleep(ERROR_DELAY_MS);
-      return storageFailure(
-        cause.code === 'not_found'
-          ? `the object ${cause.key} is missing in the store: restore it, or skip its records`
-          : `the records cannot be read from the object store: ${cause.message}`,
-      );
+      return readFailure(cause);
     } finally {
       this.#pendingReads -= 1;
     }

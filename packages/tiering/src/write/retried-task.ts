@@ -15,6 +15,8 @@ export interface RetriedTaskOptions {
 }
 
 const MAX_BACKOFF_INTERVALS = 15;
+/** Stores fail a request from time to time. */
+const TOLERATED_FAILURES = 2;
 
 export class RetriedTask {
   readonly #context: WriterContext;
@@ -22,6 +24,7 @@ export class RetriedTask {
   readonly #backoff: Backoff;
   /** Monotonic. Infinity during a run. */
   #nextRunMs = -Infinity;
+  #consecutiveFailures = 0;
   /** Of the last run. */
   error: Error | undefined;
 
@@ -33,6 +36,12 @@ export class RetriedTask {
       { firstMs: taskIntervalMs / 2, maxMs: MAX_BACKOFF_INTERVALS * taskIntervalMs },
       jitterFrom(context.prng),
     );
+  }
+
+  /** The error of the last run, if it has repeated itself or needs an operator. */
+  get persistentError(): Error | undefined {
+    const isRejected = this.error instanceof ObjectStoreError && this.error.code === 'rejected';
+    return isRejected || this.#consecutiveFailures > TOLERATED_FAILURES ? this.error : undefined;
   }
 
   /** Starts a run if one is due. */
@@ -54,6 +63,7 @@ export class RetriedTask {
       if (hasProgressed === true) this.poll();
     } catch (cause) {
       if (!(cause instanceof ObjectStoreError || cause instanceof TidemarkError)) throw cause;
+      this.#consecutiveFailures = this.error === undefined ? 1 : this.#consecutiveFailures + 1;
       this.error = cause;
       this.#nextRunMs = this.#context.clock.monotonicMs() + this.#backoff.next();
       onError(cause);

@@ -7,6 +7,7 @@ import {
   type DescribeReplicasResponse,
   type FollowingState,
   type ReplicaDescription,
+  type ReplicaTiers,
   type RetentionGroup,
 } from '@tidemark/messages';
 import type { FollowingDescription, ReplicaDescription as HostedReplica } from '@tidemark/replica';
@@ -43,6 +44,7 @@ export const describeReplicas = defineRequest({
       leaderEpochs: each.leaderEpochs.map(({ epoch, startOffset }) => ({ leaderEpoch: epoch, startOffset })),
       damage: each.damage ?? '',
       retentionGroups: retentionOf(context, each),
+      tiers: tiersOf(context, each),
       ...roleStateOf(each),
     }));
     for (const unopened of context.replicas?.unopenedReplicas(wanted) ?? []) {
@@ -72,6 +74,22 @@ function retentionOf(context: NodeContext, { topic, partition: index }: HostedRe
       reason: hold?.error?.message ?? '',
     };
   });
+}
+
+/** Without the error of the store, which can name its address and needs more than DESCRIBE on a topic. */
+function tiersOf(context: NodeContext, { topic, partition: index }: HostedReplica): ReplicaTiers | null {
+  const partition = context.replicas?.partition(topic, index);
+  if (partition?.settings.tiering === undefined || !isBrokerContext(context)) return null;
+  const { log } = partition;
+  const status = context.remoteLogs.uploadStatus(partition);
+  return {
+    localStartOffset: log.localLogStartOffset,
+    remoteEndOffset: log.remoteEndOffset,
+    remoteBytes: log.remote?.state.sizeBytes ?? 0,
+    uploadLagBytes: Math.round(status?.lagBytes ?? 0),
+    uploadLagMs: Math.round(status?.lagMs ?? 0),
+    uploadOverdue: status?.isOverdue === true,
+  };
 }
 
 function roleStateOf({ roleState }: HostedReplica): Pick<ReplicaDescription, 'leader' | 'follower'> {

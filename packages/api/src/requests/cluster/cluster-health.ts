@@ -5,6 +5,7 @@ import type { BrokerConfig } from '@tidemark/config';
 import type { MetadataImage, ReportedReplica } from '@tidemark/controller';
 import { hostLookup, partitionName, type BrokerId, type NodeId } from '@tidemark/core';
 import { isSameReplica, majorityOf, type ReplicaKey } from '@tidemark/raft';
+import type { TieringReport } from '@tidemark/tiering';
 import type { QuorumStatus, ReplicaProgress } from '../quorum/quorum-context.ts';
 import { partitionHealth, type UnhealthyPartitionCount } from './partition-health.ts';
 
@@ -20,7 +21,10 @@ export type HealthProblem =
   | 'silent-voters'
   | 'quorum-at-risk'
   | 'voters-share-host'
-  | 'lagging-observers';
+  | 'lagging-observers'
+  | 'overdue-uploads'
+  | 'failed-remote-reads'
+  | 'failed-remote-deletions';
 
 export interface HealthReason {
   readonly severity: 'warning' | 'critical';
@@ -42,6 +46,7 @@ export interface HealthInputs {
   readonly damaged?: readonly ReportedReplica[] | undefined;
   /** Nodes that report a hanging disk. */
   readonly hanging?: readonly NodeId[] | undefined;
+  readonly tiering?: readonly TieringReport[] | undefined;
 }
 
 /** An observer more than this many offsets behind the leader is reported as lagging. */
@@ -58,6 +63,7 @@ export function healthReasons(inputs: HealthInputs): readonly HealthReason[] {
     ...quorumReasons(inputs),
     ...hostReasons(inputs),
     ...partitionReasons(inputs),
+    ...tieringReasons(inputs),
   ];
   const rank = ({ what, severity }: HealthReason): number =>
     (CAUSES.has(what) ? 0 : 2) + (severity === 'critical' ? 0 : 1);
@@ -256,6 +262,49 @@ function reportedReasons(
       command: `tidemark partition explain ${image.topicById(first.topicId)?.name ?? ''}:${first.partition}`,
     },
   ];
+}
+
+const TIERING_REASONS = [
+  {
+    activity: 'upload',
+    what: 'overdue-uploads',
+    summary: (count: number) => `${counted(count, 'partition')} with overdue uploads`,
+    remedy:
+      'check the object store, the settings remote.log.storage.* and the upload quota; until then, records stay on the disks and can fill them',
+  },
+  {
+    activity: 'read',
+    what: 'failed-remote-reads',
+    summary: () => 'reads from the object store have failed in the last minute',
+    remedy:
+      'check the object store; put a missing or damaged object back, or skip its records (docs/operations/tiered-storage.md)',
+  },
+  {
+    activity: 'deletion',
+    what: 'failed-remote-deletions',
+    summary: () => 'objects that are no longer needed cannot be deleted',
+    remedy: 'check the object store, and the permissions to list and delete objects; brokers keep retrying',
+  },
+] as const;
+
+/** Only warnings, because writes and local reads continue. */
+function tieringReasons({ tiering = [] }: HealthInputs): HealthReason[] {
+  return TIERING_REASONS.flatMap(({ activity, summary, ...reason }) => {
+    const reports = tiering.filter((each) => each.activity === activity);
+    const [first] = reports;
+    if (first === undefined) return [];
+    const count = reports.reduce((sum, each) => sum + each.count, 0);
+    const brokers = named(
+      reports.slice(0, MAX_NAMED).map(({ brokerId }) => String(brokerId)),
+      reports.length,
+    );
+    return {
+      severity: 'warning',
+      ...reason,
+      detail: `${summary(count)} on ${reports.length === 1 ? 'broker' : 'brokers'} ${brokers}: ${first.cause}`,
+      command: first.topic === '' ? 'tidemark cluster info' : `tidemark topic describe ${first.topic}`,
+    };
+  });
 }
 
 function brokerReasons({ image }: HealthInputs): HealthReason[] {

@@ -1,7 +1,9 @@
 // ClusterService.DescribeClusterHealth. Only the active controller has the complete view. If no controller is known, any node responds with
 // what it knows.
 
+import type { BrokerId } from '@tidemark/core';
 import type { DescribeClusterHealthRequestOutput, DescribeClusterHealthResponse } from '@tidemark/messages';
+import { collectTieringProblems, type TieringReport } from '@tidemark/tiering';
 import { onCluster } from '../../access/access-rule.ts';
 import { forwardToController, defineRequest } from '../../request.ts';
 import { waitForReadBarrier } from '../linearizable-reads.ts';
@@ -19,6 +21,7 @@ export const describeClusterHealth = defineRequest({
     request: DescribeClusterHealthRequestOutput,
   ): Promise<DescribeClusterHealthResponse> {
     if (!mayRespond(context, request)) return { error: notControllerError(context) };
+    const tiering = await tieringReports(context);
     // The read barrier detects a leader that has lost its majority without noticing. It then has either stepped down or returns the error.
     if (isQuorumLeader(context)) {
       const error = await waitForReadBarrier(context, request);
@@ -30,7 +33,7 @@ export const describeClusterHealth = defineRequest({
     const unopened = isQuorumLeader(context) ? metadata.sessions?.offlineReplicas(image) : undefined;
     const damaged = isQuorumLeader(context) ? metadata.sessions?.damagedReplicas(image) : undefined;
     const hanging = context.disk?.hangingNodes;
-    const reasons = healthReasons({ self, image, quorum, config, unopened, damaged, hanging });
+    const reasons = healthReasons({ self, image, quorum, config, unopened, damaged, hanging, tiering });
     return {
       healthy: reasons.length === 0,
       reasons: reasons.map(({ severity, ...rest }) => ({
@@ -44,6 +47,16 @@ export const describeClusterHealth = defineRequest({
     };
   },
 });
+
+async function tieringReports({ metadata, remoteLogs }: QuorumContext): Promise<readonly TieringReport[]> {
+  const requests = metadata.peerRequests;
+  if (requests === undefined) return [];
+  const self = metadata.self.nodeId as number as BrokerId;
+  return collectTieringProblems(
+    { self, requests, image: () => metadata.image },
+    remoteLogs?.problems() ?? [],
+  );
+}
 
 function mayRespond(context: QuorumContext, { allowStale }: { readonly allowStale: boolean }): boolean {
   return allowStale || isQuorumLeader(context) || context.metadata.quorum.leader === undefined;

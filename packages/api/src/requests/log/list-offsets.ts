@@ -18,12 +18,18 @@ function query(timestampMs: number): OffsetQuery | Failure {
       return { kind: 'start' };
     case -3:
       return { kind: 'max-timestamp' };
+    case -4:
+      return { kind: 'local-start' };
+    case -5:
+      return { kind: 'last-uploaded' };
+    case -6:
+      return { kind: 'next-upload' };
     default:
       return timestampMs >= 0 && Number.isSafeInteger(timestampMs)
         ? { kind: 'timestamp', timestampMs }
         : failure(
             'INVALID_REQUEST',
-            `timestamp_ms ${timestampMs} is neither a time in milliseconds nor -1 (end), -2 (start), -3 (largest timestamp)`,
+            `timestamp_ms ${timestampMs} is neither a time in milliseconds nor -1 (end), -2 (start), -3 (largest timestamp), -4 (local start), -5 (last uploaded), -6 (next upload)`,
           );
   }
 }

@@ -3,7 +3,7 @@
 
 import type { BrokerConfig, ListenerKind } from '@tidemark/config';
 import type { Clock } from '@tidemark/core';
-import type { DiskStatus } from '@tidemark/node';
+import type { BrokerServices, DiskStatus } from '@tidemark/node';
 import type { MetadataNode, QuorumStatus as NodeQuorumStatus } from '@tidemark/quorum';
 
 export type { ReplicaStatus as ReplicaProgress, VoterChange } from '@tidemark/raft';
@@ -23,8 +23,8 @@ export type ClusterMetadataNode = Pick<
   | 'addressOf'
   | 'forward'
 > &
-  // Broker sessions, known only to the active controller.
-  Partial<Pick<MetadataNode, 'sessions'>> & { readonly quorum: QuorumStatus };
+  // Broker sessions are known only to the active controller.
+  Partial<Pick<MetadataNode, 'peerRequests' | 'sessions'>> & { readonly quorum: QuorumStatus };
 
 export interface QuorumContext {
   /** The listener on which the call arrived. Responses contain addresses for this listener. */
@@ -37,4 +37,6 @@ export interface QuorumContext {
   readonly clock: Clock;
   readonly metadata: ClusterMetadataNode;
   readonly disk?: Pick<DiskStatus, 'hangingNodes'> | undefined;
+  /** Only on brokers. */
+  readonly remoteLogs?: BrokerServices['remoteLogs'];
 }

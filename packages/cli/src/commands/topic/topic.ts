@@ -23,6 +23,7 @@ import { hangingIndent } from '../../output/wrap.ts';
 import { configChanges, configColumns } from '../config-changes.ts';
 import { confirm } from '../confirmation.ts';
 import { lagText } from '../group/lag-text.ts';
+import { renderTiers } from './tiers-view.ts';
 
 interface Outcome {
   readonly topic: string;
@@ -195,6 +196,7 @@ export async function describeTopic(
         ...(accessMode === undefined ? [] : [['access', accessMode] as const]),
       ]) + holds.map((hold) => hangingIndent('RETENTION   ', holdText(hold))).join(''),
       renderTable(rows, partitionColumns, { wide }),
+      renderTiers(rows),
       shownConfigs.length === 0 ? '' : renderTable(shownConfigs, configColumns, { wide }),
     ]),
   );

@@ -8,7 +8,7 @@ import { TextField } from '../../components/form.tsx';
 import { Facts } from '../../components/layout.tsx';
 import { PagedTable, paging, type Column } from '../../components/table.tsx';
 import { GroupLink } from '../../components/values.tsx';
-import { counted, formatBytes, UNKNOWN } from '../../format.ts';
+import { counted, formatBytes, formatDuration, UNKNOWN } from '../../format.ts';
 import type { Topic } from './topic-figures.tsx';
 
 type Partition = Output<'topic/partitions'>['rows'][number];
@@ -36,6 +36,23 @@ const columns: readonly Column<Partition>[] = [
             {formatBytes(hold.heldBytes)} kept for <GroupLink name={hold.groupId} />
           </small>
         )}
+      </>
+    ),
+  },
+];
+
+const tieredColumns: readonly Column<Partition>[] = [
+  ...columns,
+  { title: 'Local start', kind: 'number', cell: ({ tiers }) => tiers?.localStartOffset ?? UNKNOWN },
+  { title: 'Remote end', kind: 'number', cell: ({ tiers }) => tiers?.remoteEndOffset ?? UNKNOWN },
+  { title: 'Remote size', kind: 'number', cell: ({ tiers }) => formatBytes(tiers?.remoteBytes) },
+  {
+    title: 'Upload lag',
+    kind: 'number',
+    cell: ({ tiers }) => (
+      <>
+        {tiers?.uploadOverdue && <Badge tone="warning">overdue</Badge>} {formatBytes(tiers?.uploadLagBytes)}
+        {tiers && tiers.uploadLagMs > 0 && <small>for {formatDuration(tiers.uploadLagMs)}</small>}
       </>
     ),
   },
@@ -73,7 +90,7 @@ export function TopicPartitions({ topic }: { topic: Topic }) {
           <PagedTable
             label="Partitions"
             data={data}
-            columns={columns}
+            columns={data.rows.some(({ tiers }) => tiers) ? tieredColumns : columns}
             keyOf={({ partition }) => partition}
             empty={null}
           />

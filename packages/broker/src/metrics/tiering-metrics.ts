@@ -1,0 +1,53 @@
+// Metrics of tiered storage. Each broker reports the partitions that it leads, so that sums over all nodes are correct.
+
+import { isBrokerContext, type NodeContext } from '@tidemark/api';
+import type { PrometheusWriter } from './prometheus-writer.ts';
+
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+export function writeTieringMetrics(page: PrometheusWriter, context: NodeContext): void {
+  const gauge = (name: string, help: string, value: number | undefined): void =>
+    page.family(name, 'gauge', help, value === undefined ? [] : [`${name} ${value}`]);
+  const { metadata } = context;
+  gauge(
+    'tidemark_remote_pending_topic_deletions',
+    'Number of deleted or no longer tiered topics whose objects may still be in the store.',
+    metadata.isActive ? metadata.image.retiredPrefixes().length : undefined,
+  );
+  if (!isBrokerContext(context)) return;
+  const { remoteLogs } = context;
+  const led = [...remoteLogs.uploadStatuses()];
+  gauge(
+    'tidemark_remote_size_bytes',
+    'Size of the uploaded records of the partitions that this broker leads.',
+    sum(led.map(([{ log }]) => log.remote?.state.sizeBytes ?? 0)),
+  );
+  gauge(
+    'tidemark_remote_upload_lag_bytes',
+    'Estimated size of the records that this broker has yet to upload.',
+    sum(led.map(([, { lagBytes }]) => lagBytes)),
+  );
+  gauge(
+    'tidemark_remote_upload_lag_seconds',
+    'For how long the oldest record has waited for its upload by this broker.',
+    led.reduce((longest, [, { lagMs }]) => Math.max(longest, lagMs), 0) / 1_000,
+  );
+  gauge(
+    'tidemark_remote_upload_overdue_partitions',
+    'Number of led partitions whose uploads keep failing or are more than a minute late.',
+    led.filter(([, { isOverdue }]) => isOverdue).length,
+  );
+  gauge(
+    'tidemark_remote_cache_bytes',
+    'Memory in use for downloads from the object store.',
+    remoteLogs.cachedBytes,
+  );
+  page.family(
+    'tidemark_remote_read_errors_total',
+    'counter',
+    'Number of failed reads of uploaded records.',
+    Object.entries(remoteLogs.readErrors.counts).map(
+      ([reason, count]) => `tidemark_remote_read_errors_total{reason="${reason}"} ${count}`,
+    ),
+  );
+}
