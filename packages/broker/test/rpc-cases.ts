@@ -215,6 +215,8 @@ export const cases: Readonly<Record<string, Case>> = {
   'AdminService/ListConnections': ofCluster(adminService.ListConnections, 'describe'),
   'AdminService/CloseConnection': ofCluster(adminService.CloseConnection, 'alter', { id: 'none' }),
   'AdminService/DescribeLogDirs': ofCluster(adminService.DescribeLogDirs, 'describe'),
+  'AdminService/ListStoredTopics': ofCluster(adminService.ListStoredTopics, 'alter'),
+  'AdminService/RestoreTopic': ofCluster(adminService.RestoreTopic, 'alter'),
   'AdminService/UnregisterBroker': ofCluster(adminService.UnregisterBroker, 'alter', { brokerId: 77 }),
   'AdminService/UpgradeMetadataVersion': ofCluster(adminService.UpgradeMetadataVersion, 'alter', {
     validateOnly: true,

@@ -107,6 +107,7 @@ export type { AdminOptions, ChangeOptions } from './admin/admin.ts';
 export type * from './admin/schedules.ts';
 export type { CancelJobOutcome, JobIdCalls, LocatedJob } from './admin/job-ids.ts';
 export type * from './admin/namespaces.ts';
+export type * from './admin/restores.ts';
 export type * from './admin/security.ts';
 export type * from './admin/admin-types.ts';
 export type * from './admin/usage-types.ts';

@@ -104,8 +104,12 @@ export {
 } from './bindings/binding-table.ts';
 export { textMap } from './field-codecs.ts';
 export {
+  borrowedPrefixesOf,
   EMPTY_REMOTE_LOG,
   type RemoteLogState,
   type RemotePartition,
   type RemoteTopic,
+  type RestoreSource,
 } from './tiering/remote-tables.ts';
+export { clusterFolderOf } from './tiering/tiering-rules.ts';
+export { checkNotOwned } from './commands/restore-topic.ts';

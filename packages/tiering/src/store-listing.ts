@@ -17,3 +17,13 @@ export async function deleteObjects(store: ObjectStore, keys: readonly string[])
   for (let at = 0; at < keys.length; at += CONCURRENT_DELETES)
     await Promise.all(keys.slice(at, at + CONCURRENT_DELETES).map((key) => store.delete(key)));
 }
+
+/** The names of the folders in `folder`, sorted. */
+export async function listFolderNames(store: ObjectStore, folder: string): Promise<readonly string[]> {
+  const names: string[] = [];
+  for await (const page of listPages(store, folder)) names.push(...folderNames(folder, page));
+  return names.sort();
+}
+
+export const folderNames = (folder: string, { folders }: ObjectPage): string[] =>
+  folders.map((child) => child.slice(folder.length, -1));

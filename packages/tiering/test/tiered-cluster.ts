@@ -71,21 +71,26 @@ const entries = (settings: Settings) =>
   Object.entries(settings).map(([name, value]) => [name, String(value)] as const);
 
 export class TieredCluster {
-  readonly clock = new SimClock();
-  readonly store = new SimObjectStore({ clock: this.clock, prng: new SimPrng(1), timeoutMs: 3_000 });
-  readonly network = new SimNetwork({ clock: this.clock, prng: new SimPrng(2) });
+  readonly clock: SimClock;
+  readonly store: SimObjectStore;
+  readonly network: SimNetwork;
   readonly nodes = new Map<number, OpenNode>();
   readonly #disks = new Map<number, { readonly disk: SimDisk; readonly metadata: SimKeyValueStore }>();
   readonly #settings: Settings;
-  #starts = 0;
+  #starts: number;
 
-  private constructor(settings: Settings) {
+  private constructor(settings: Settings, beside?: TieredCluster) {
+    const clock = (this.clock = beside?.clock ?? new SimClock());
+    this.store = beside?.store ?? new SimObjectStore({ clock, prng: new SimPrng(1), timeoutMs: 3_000 });
+    this.network = new SimNetwork({ clock, prng: new SimPrng(2) });
+    // Each cluster needs its own random numbers.
+    this.#starts = Math.floor(beside?.clock.monotonicMs() ?? 0);
     this.#settings = settings;
   }
 
-  /** Node 1 is the only controller. */
-  static async start(count = 1, settings: Settings = {}): Promise<TieredCluster> {
-    const cluster = new TieredCluster(settings);
+  /** Node 1 is the only controller. The cluster shares the clock and the bucket of `beside`. */
+  static async start(count = 1, settings: Settings = {}, beside?: TieredCluster): Promise<TieredCluster> {
+    const cluster = new TieredCluster(settings, beside);
     for (const id of range(1, count + 1)) await cluster.startNode(id);
     return cluster;
   }
@@ -133,6 +138,14 @@ export class TieredCluster {
     this.nodes.delete(id);
     const { disk, metadata } = this.#disks.get(id)!;
     this.#disks.set(id, { disk, metadata: metadata.fork('all', new SimPrng(1), { clock: this.clock }) });
+  }
+
+  /** Copies the volumes of a stopped node. The result puts the copy back. */
+  backUp(id: number): () => void {
+    const { disk, metadata } = this.#disks.get(id)!;
+    const how = ['all', new SimPrng(1), { clock: this.clock }] as const;
+    const copy = { disk: disk.fork(...how), metadata: metadata.fork(...how) };
+    return () => void this.#disks.set(id, copy);
   }
 
   get controller(): OpenNode['metadata'] {

@@ -16,6 +16,7 @@ import { declareQueueCommands } from './queue.ts';
 import { declareQuorumCommands } from './quorum.ts';
 import { declareReassignCommands } from './reassign.ts';
 import { declareRecordsCommands } from './records.ts';
+import { declareRestoreCommand } from './restore.ts';
 import { declareScheduleCommands } from './schedule.ts';
 import { declareSecurityCommands } from './security.ts';
 import { declareServerCommands } from './server.ts';
@@ -55,6 +56,7 @@ export function makeProgram(host: ProgramHost): Command {
   declarePartitionCommands(host, program);
   declareReassignCommands(host, program);
   declareQuorumCommands(host, program);
+  declareRestoreCommand(host, program);
   declareSecurityCommands(host, program);
   declareNamespaceCommands(host, program);
   declareBenchCommands(host, program);

@@ -79,6 +79,7 @@ import { QuorumCalls } from './quorum.ts';
 import { countRecordsOf, type RecordCount, type RecordsToCount } from './record-counts.ts';
 import { searchRecordsOf, type FoundRecords, type RecordSearchOptions } from './record-search.ts';
 import { describeReplicasOf } from './replica-descriptions.ts';
+import { RestoreCalls } from './restores.ts';
 import { ScheduleCalls } from './schedules.ts';
 import { SecurityCalls } from './security.ts';
 import { describeShareRecordOf, type RecordReference, type ShareRecordInfo } from './share-records.ts';
@@ -138,6 +139,8 @@ export class Admin {
   readonly connections: ConnectionCalls;
   /** Namespaces with their users, defaults and limits. */
   readonly namespaces: NamespaceCalls;
+  /** Restores tiered topics from the object store. */
+  readonly restores: RestoreCalls;
   /** Records that are delivered later. */
   readonly schedules: ScheduleCalls;
   /** Moves groups while their members keep running. */
@@ -161,6 +164,7 @@ export class Admin {
     this.#groups = new GroupCalls(this.#wiring, this.#settings);
     this.#transactions = new TransactionCalls(this.#wiring, this.#settings);
     this.security = new SecurityCalls(this.#any);
+    this.restores = new RestoreCalls(this.#any, this.#settings.requestTimeoutMs);
     this.namespaces = new NamespaceCalls(this.#any, options.namespace);
     const { apiTimeoutMs } = this.#settings;
     const brokers = async () => (await this.describeCluster({ allowStale: true })).brokers;

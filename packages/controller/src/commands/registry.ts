@@ -31,3 +31,4 @@ export { alterClientQuotas, type QuotaAlteration } from './alter-client-quotas.t
 export { addBindings, endBindings, pruneBindings, removeBindings } from './alter-bindings.ts';
 export { deleteGroupBindings } from './alter-bindings.ts';
 export { alterRemoteLogs, forgetRetiredPrefix, type RemoteLogChange } from './alter-remote-logs.ts';
+export { detachRemoteTopic, restoreTopic, takeOverSource } from './restore-topic.ts';

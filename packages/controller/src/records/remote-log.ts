@@ -1,6 +1,6 @@
 // Records about tiered storage.
 
-import { listOf, text, uuid } from '@tidemark/codec';
+import { listOf, optional, text, uuid } from '@tidemark/codec';
 import type { TopicId } from '@tidemark/core';
 import { partitionId } from '../field-codecs.ts';
 import {
@@ -8,6 +8,7 @@ import {
   remoteLogStateCodec,
   remoteLogTable,
   remoteTopicTable,
+  restoreSourceCodec,
   retiredPrefixTable,
 } from '../tiering/remote-tables.ts';
 import { defineRecord } from './record.ts';
@@ -19,9 +20,9 @@ export const remoteTopic = defineRecord({
   code: 80,
   format,
   key: { topicId: uuid<TopicId>() },
-  fields: { prefix: text, adoptedPrefixes: listOf(text) },
-  apply: ({ parts }, { topicId, prefix, adoptedPrefixes }) =>
-    remoteTopicTable.put(parts, { topicId, prefix, adoptedPrefixes }),
+  fields: { prefix: text, adoptedPrefixes: listOf(text), source: optional(restoreSourceCodec) },
+  apply: ({ parts }, { topicId, prefix, adoptedPrefixes, source }) =>
+    remoteTopicTable.put(parts, { topicId, prefix, adoptedPrefixes, source }),
   stored: (now, before) =>
     remoteTopicTable.changes(now, before).map(([{ topicId }, after]) => [{ topicId }, after]),
 });

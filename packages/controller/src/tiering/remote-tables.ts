@@ -5,6 +5,17 @@ import type { PartitionIndex, TopicId } from '@tidemark/core';
 import { int32, int64 } from '../field-codecs.ts';
 import { ImageTable } from '../image/image-table.ts';
 
+export const restoreSourceCodec = struct({
+  /** The prefix of the source, and then its adopted ones. */
+  prefixes: listOf(text),
+  /** The prefixes that the source read without owning them. */
+  borrowedPrefixes: listOf(text),
+  /** A checksum of the keys of its newest manifests. */
+  fingerprint: int64<number>(),
+});
+/** The topic in the bucket from which a topic was restored, as it was at that time. */
+export type RestoreSource = CodecValue<typeof restoreSourceCodec>;
+
 /** Exists while `remote.storage.enable` is true. The cluster deletes objects only below these prefixes, which end with `/`. */
 export interface RemoteTopic {
   readonly topicId: TopicId;
@@ -12,6 +23,13 @@ export interface RemoteTopic {
   readonly prefix: string;
   /** The prefixes that a restore has taken over from another cluster. */
   readonly adoptedPrefixes: readonly string[];
+  readonly source?: RestoreSource | undefined;
+}
+
+/** The prefixes below which a restored topic reads objects, but must not delete any. */
+export function borrowedPrefixesOf({ source, adoptedPrefixes }: RemoteTopic): readonly string[] {
+  if (source === undefined) return [];
+  return [...source.prefixes, ...source.borrowedPrefixes].filter((each) => !adoptedPrefixes.includes(each));
 }
 
 export const remoteLogStateCodec = struct({

@@ -71,12 +71,23 @@ export function tieringRecords(
   name: string,
   overrides: Overrides,
 ): readonly MetadataRecord[] {
-  const { image, prng } = context;
+  const { image } = context;
   if (!isTiered(context, overrides)) return retirementRecords(image, topicId);
   if (image.remoteTopic(topicId) !== undefined) return [];
-  const cluster = image.clusterId.replaceAll(/[^\w-]/g, '_').slice(0, MAX_CLUSTER_FOLDER_LENGTH);
-  const prefix = `${cluster}/${name}/${topicIdFromBytes(prng.bytes(16))}/`;
-  return [{ type: 'remoteTopic', topicId, prefix, adoptedPrefixes: [] }];
+  return [newRemoteTopicRecord(context, topicId, name)];
+}
+
+/** The first folder in the keys of a cluster. */
+export const clusterFolderOf = (clusterId: string): string =>
+  clusterId.replaceAll(/[^\w-]/g, '_').slice(0, MAX_CLUSTER_FOLDER_LENGTH);
+
+export function newRemoteTopicRecord(
+  { image, prng }: CommandContext,
+  topicId: TopicId,
+  name: string,
+): MetadataRecord {
+  const prefix = `${clusterFolderOf(image.clusterId)}/${name}/${topicIdFromBytes(prng.bytes(16))}/`;
+  return { type: 'remoteTopic', topicId, prefix, adoptedPrefixes: [], source: undefined };
 }
 
 /** The records that end the remote logs of a topic, if it has any, and have its objects deleted. */

@@ -3060,6 +3060,30 @@ export interface ListSchedulesResponseOutput {
   'waitingCount': (number);
 }
 
+export interface ListStoredTopicsRequest {
+  'sourceCluster'?: (string);
+  'token'?: (string);
+}
+
+export interface ListStoredTopicsRequestOutput {
+  'sourceCluster': (string);
+  'token': (string);
+}
+
+export interface ListStoredTopicsResponse {
+  'error'?: (ErrorDetail | null);
+  'sourceCluster'?: (string);
+  'storedTopics'?: (string)[];
+  'token'?: (string);
+}
+
+export interface ListStoredTopicsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'sourceCluster': (string);
+  'storedTopics': (string)[];
+  'token': (string);
+}
+
 export interface ListTopicGroupsRequest {
   'topics'?: (string)[];
 }
@@ -4247,6 +4271,80 @@ export interface RescheduledRecordOutput {
   'partition': (number);
   'offset': (number);
   'deliverAtMs': (number);
+}
+
+export interface RestoreTopicRequest {
+  'requestId'?: (string);
+  'sourceCluster'?: (string);
+  'storedTopic'?: (string);
+  'generation'?: (string);
+  'topic'?: (string);
+  'replicationFactor'?: (number);
+  'configs'?: ({[key: string]: string});
+  'takeOver'?: (boolean);
+  'allowIncomplete'?: (boolean);
+  'detach'?: (boolean);
+  'validateOnly'?: (boolean);
+  'maxWaitMs'?: (number);
+}
+
+export interface RestoreTopicRequestOutput {
+  'requestId': (string);
+  'sourceCluster': (string);
+  'storedTopic': (string);
+  'generation': (string);
+  'topic': (string);
+  'replicationFactor': (number);
+  'configs': ({[key: string]: string});
+  'takeOver': (boolean);
+  'allowIncomplete': (boolean);
+  'detach': (boolean);
+  'validateOnly': (boolean);
+  'maxWaitMs': (number);
+}
+
+export interface RestoreTopicResponse {
+  'error'?: (ErrorDetail | null);
+  'result'?: (string);
+  'prefix'?: (string);
+  'ownsObjects'?: (boolean);
+  'warnings'?: (string)[];
+  'partitions'?: (RestoredPartition)[];
+}
+
+export interface RestoreTopicResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'result': (string);
+  'prefix': (string);
+  'ownsObjects': (boolean);
+  'warnings': (string)[];
+  'partitions': (RestoredPartitionOutput)[];
+}
+
+export interface RestoredPartition {
+  'partition'?: (number);
+  'startOffset'?: (number);
+  'endOffset'?: (number);
+  'sizeBytes'?: (number);
+  'maxTimestampMs'?: (number);
+  'writtenMs'?: (number);
+  'notUploadedOffsets'?: (number);
+  'unreadableOffsets'?: (number);
+  'expiredOffsets'?: (number);
+  'damage'?: (string);
+}
+
+export interface RestoredPartitionOutput {
+  'partition': (number);
+  'startOffset': (number);
+  'endOffset': (number);
+  'sizeBytes': (number);
+  'maxTimestampMs': (number);
+  'writtenMs': (number);
+  'notUploadedOffsets': (number);
+  'unreadableOffsets': (number);
+  'expiredOffsets': (number);
+  'damage': (string);
 }
 
 export interface RetentionGroup {

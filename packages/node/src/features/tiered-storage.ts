@@ -2,11 +2,17 @@
 import { brokerConfigWith } from '@tidemark/config';
 import { brokerConfigsChanged, type MetadataImage } from '@tidemark/controller';
 import { ObjectStoreError, type ObjectStore } from '@tidemark/core';
-import { RemoteLogManager, serveTieringProblems, type TieredStorageSettings } from '@tidemark/tiering';
+import {
+  RemoteLogManager,
+  RestoreManager,
+  serveTieringProblems,
+  type TieredStorageSettings,
+} from '@tidemark/tiering';
 import type { Feature, FeatureContext } from './feature.ts';
 
 export interface TieredStorageServices {
   readonly remoteLogs: RemoteLogManager;
+  readonly restores: RestoreManager;
 }
 
 const reject = (operation: keyof ObjectStore) => (key: string) =>
@@ -33,6 +39,7 @@ export function openTieredStorage(
   settings: TieredStorageSettings,
 ): Feature<TieredStorageServices> {
   const { calls, clock, codecs, config, metadata, onError, prng, replicas } = context;
+  const store = context.objectStore ?? NO_STORE;
   const remoteLogs = new RemoteLogManager({
     self: calls.self,
     clock,
@@ -41,7 +48,7 @@ export function openTieredStorage(
     settings,
     replicas,
     onError,
-    store: context.objectStore ?? NO_STORE,
+    store,
     controller: metadata,
     onFatal: context.fatalIn('tiered storage'),
   });
@@ -58,7 +65,7 @@ export function openTieredStorage(
   follow(metadata.image);
   const stopListening = metadata.onImage(follow);
   return {
-    services: { remoteLogs },
+    services: { remoteLogs, restores: new RestoreManager(clock, store, metadata) },
     close: () => {
       stopListening();
       remoteLogs.close();

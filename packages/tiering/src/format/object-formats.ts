@@ -63,6 +63,8 @@ export const topicDescriptionCodec = struct({
   retention: textMap,
   /** The prefix of the topic, and then its adopted ones. */
   prefixes: listOf(text),
+  /** A restored topic also lists objects below these prefixes, which it does not own. */
+  borrowedPrefixes: listOf(text),
 });
 /** What a restore needs to create the topic. */
 export type TopicDescription = CodecValue<typeof topicDescriptionCodec>;

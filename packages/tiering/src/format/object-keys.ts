@@ -37,3 +37,8 @@ export function parseObjectKey(key: string): ObjectName | undefined {
     ? undefined
     : { version: Number(match[1]), leaderEpoch: Number(match[2]), sequence: Number(match[3]) };
 }
+
+export const isBelow = (prefixes: readonly string[], key: string): boolean =>
+  prefixes.some((prefix) => key.startsWith(prefix));
+
+export const isClusterFolder = (name: string): boolean => /^[\w-]{1,64}$/.test(name);

@@ -22,12 +22,13 @@ export class ManifestDraft {
   constructor(state: RemoteLogState, committed: readonly Extent[], uploaded: readonly UploadedSegment[]) {
     this.#extents = [...committed, ...uploaded.map(({ extent }) => extent)];
     this.#epochs = new LeaderEpochCache([...state.epochs, ...uploaded.flatMap(({ epochs }) => epochs)]);
-    this.#startOffset = state.startOffset;
+    // The owner of borrowed objects may have deleted them all.
+    this.#startOffset = committed.length === 0 ? state.endOffset : state.startOffset;
   }
 
   /** Drops deleted and expired extents from the start. `remainingBytes` is the size of the extent and all later ones. */
   async trim(
-    catalog: RemoteCatalog,
+    catalog: Pick<RemoteCatalog, 'page'>,
     isExpired: (extent: Extent, remainingBytes: number) => Promise<boolean>,
   ): Promise<void> {
     const extents = this.#extents;

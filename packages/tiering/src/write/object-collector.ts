@@ -5,7 +5,7 @@
 
 import { EMPTY_REMOTE_LOG, type RemoteLogState } from '@tidemark/controller';
 import type { Partition } from '@tidemark/replica';
-import { folderOf, OBJECT_KINDS, parseObjectKey } from '../format/object-keys.ts';
+import { folderOf, isBelow, OBJECT_KINDS, parseObjectKey } from '../format/object-keys.ts';
 import { deleteObjects, listPages } from '../store-listing.ts';
 import type { WriterContext } from './writer-context.ts';
 
@@ -74,7 +74,7 @@ export class ObjectCollector {
     const { topicId, index, leaderEpoch } = this.#partition;
     // Both from the same image.
     const [prefixes, state] = [this.#ownedPrefixes(), image().remoteLog(topicId, index) ?? EMPTY_REMOTE_LOG];
-    const listed = await this.#listedKeys(state);
+    const listed = await this.#listedKeys(state, prefixes);
     const isGarbage = (key: string): boolean => {
       const name = parseObjectKey(key);
       if (name === undefined || listed.has(key) || this.#queued.has(key)) return false;
@@ -93,11 +93,13 @@ export class ObjectCollector {
     }
   }
 
-  async #listedKeys({ manifest }: RemoteLogState): Promise<ReadonlySet<string>> {
-    if (manifest === undefined) return new Set();
+  /** A borrowed manifest or page lists no owned objects, and may be gone. */
+  async #listedKeys({ manifest }: RemoteLogState, owned: readonly string[]): Promise<ReadonlySet<string>> {
+    if (manifest === undefined || !isBelow(owned, manifest.key)) return new Set();
     const { catalog } = this.#context;
     const keys = new Set([manifest.key]);
-    for await (const { key } of catalog.walk((await catalog.manifest(manifest)).extents)) keys.add(key);
+    const { extents } = await catalog.manifest(manifest);
+    for await (const { key } of catalog.walk(extents, (extent) => isBelow(owned, extent.key))) keys.add(key);
     return keys;
   }
 

@@ -3,6 +3,7 @@
 // either tier, before the commit.
 
 import {
+  borrowedPrefixesOf,
   EMPTY_REMOTE_LOG,
   type RemoteLogChange,
   type RemoteLogState,
@@ -18,8 +19,9 @@ import {
 } from '@tidemark/replica';
 import { remoteLogStateOf } from '../format/extents.ts';
 import { encodeObject, manifestCodec, type Extent, type Manifest } from '../format/object-formats.ts';
-import { folderOf, objectKey, parseObjectKey, type ObjectKind } from '../format/object-keys.ts';
-import { listPages } from '../store-listing.ts';
+import { folderOf, isBelow, objectKey, type ObjectKind } from '../format/object-keys.ts';
+import { isOutdated, listManifests } from '../read/stored-manifests.ts';
+import { BorrowedObjects } from './borrowed-objects.ts';
 import { ManifestDraft } from './manifest-draft.ts';
 import { ObjectCollector } from './object-collector.ts';
 import { SegmentBuilder, type UploadedSegment } from './segment-builder.ts';
@@ -109,7 +111,7 @@ export class RemoteLogWriter {
     return (
       first !== undefined &&
       nowMs - atMs >= settings.retentionCheckMs &&
-      this.#exceedsRetention(first, state.sizeBytes)
+      (this.#exceedsRetention(first, state.sizeBytes) || isBelow(this.#borrowedPrefixes, first.key))
     );
   }
 
@@ -133,6 +135,11 @@ export class RemoteLogWriter {
 
   get #state(): RemoteLogState {
     return this.#partition.log.remote?.state ?? EMPTY_REMOTE_LOG;
+  }
+
+  get #borrowedPrefixes(): readonly string[] {
+    this.#assertCurrent();
+    return borrowedPrefixesOf(this.#context.image().remoteTopic(this.#partition.topicId)!);
   }
 
   get #tiering(): TieringSettings {
@@ -165,11 +172,11 @@ export class RemoteLogWriter {
 
   /** A cluster that runs on a copy of older volumes would take the newer objects for leftovers. */
   async #checkBucket(): Promise<void> {
-    const { version } = this.#state;
-    for await (const { objects } of listPages(this.#context.store, this.#folder('manifests'))) {
-      const newer = objects.find(({ key }) => (parseObjectKey(key)?.version ?? 0) > version + 1);
-      if (newer === undefined) continue;
-      const message = `The store has ${newer.key}, but this cluster knows only version ${version}, so its volumes are an older copy. Restore the topic from the bucket with "tidemark restore".`;
+    const state = this.#state;
+    const { topic, index } = this.#partition;
+    const listed = await listManifests(this.#context.store, this.#prefix, index);
+    if (isOutdated(state, this.#prefix, listed)) {
+      const message = `The store has ${listed[0]!.key}, but this cluster knows only version ${state.version}, so its volumes are an older copy. Deleting the topic now would delete the newer objects. Run "tidemark restore ${topic} --detach" first.`;
       throw new TidemarkError('KAFKA_STORAGE_ERROR', message);
     }
     this.#isBucketChecked = true;
@@ -193,14 +200,15 @@ export class RemoteLogWriter {
 
   /** Undefined if the committed manifest is up to date. */
   async #prepare(): Promise<Proposal | undefined> {
-    const { catalog, clock, image, settings } = this.#context;
+    const { clock, image, settings } = this.#context;
     const partition = this.#partition;
-    const committed = this.#state.manifest && (await catalog.manifest(this.#state.manifest));
+    const borrowed = new BorrowedObjects(this.#context, this.#borrowedPrefixes, partition.index);
+    const committed = await borrowed.manifest(this.#state);
     while (this.#uploaded.length < SEGMENTS_PER_ROUND && this.#isUploadDue())
       if (!(await this.#uploadSegment())) break;
 
     const draft = new ManifestDraft(this.#state, committed?.extents ?? [], this.#uploaded);
-    await this.#trim(draft);
+    await this.#trim(draft, borrowed);
     await draft.paginate(settings.extentsPerPage, (bytes) => this.#put(this.#newKey('pages'), [bytes]));
     this.#assertLeading();
     const manifest: Manifest = {
@@ -271,10 +279,11 @@ export class RemoteLogWriter {
     return builder;
   }
 
-  #trim(draft: ManifestDraft): Promise<void> {
-    const { catalog, floors } = this.#context;
+  #trim(draft: ManifestDraft, borrowed: BorrowedObjects): Promise<void> {
+    const { floors } = this.#context;
     let updating: Promise<unknown> | undefined;
-    return draft.trim(catalog, async (extent, remainingBytes) => {
+    return draft.trim(borrowed, async (extent, remainingBytes) => {
+      if (await borrowed.isDeleted(extent)) return true;
       if (!this.#exceedsRetention(extent, remainingBytes)) return false;
       await (updating ??= floors.update(this.#partition, 'remoteRetention'));
       return extent.endOffset <= floors.removableEnd(this.#partition, 'remoteRetention');

@@ -1,7 +1,7 @@
 // What each manifest says about its topic.
 
 import { NO_LIMIT } from '@tidemark/config';
-import type { MetadataImage } from '@tidemark/controller';
+import { borrowedPrefixesOf, type MetadataImage } from '@tidemark/controller';
 import type { Partition } from '@tidemark/replica';
 import { encodeObject, topicDescriptionCodec, type TopicDescription } from '../format/object-formats.ts';
 
@@ -15,7 +15,7 @@ export function describeTopic(
   { topicId, index, settings }: Partition,
 ): TopicDescription {
   const { name, partitions, configs } = image.topicById(topicId)!;
-  const { prefix, adoptedPrefixes } = image.remoteTopic(topicId)!;
+  const remote = image.remoteTopic(topicId)!;
   const { replicas, removingReplicas } = partitions[index]!;
   return {
     clusterId: image.clusterId,
@@ -29,7 +29,8 @@ export function describeTopic(
       ['retention.bytes', limitText(settings.tiering!.retentionBytes)],
       ['retention.ms', limitText(settings.tiering!.retentionMs)],
     ]),
-    prefixes: [prefix, ...adoptedPrefixes],
+    prefixes: [remote.prefix, ...remote.adoptedPrefixes],
+    borrowedPrefixes: borrowedPrefixesOf(remote),
   };
 }
 

@@ -32,10 +32,14 @@ import type { ListConnectionsRequest as _tidemark_v1_ListConnectionsRequest, Lis
 import type { ListConnectionsResponse as _tidemark_v1_ListConnectionsResponse, ListConnectionsResponseOutput as _tidemark_v1_ListConnectionsResponseOutput } from '@tidemark/messages';
 import type { ListPartitionReassignmentsRequest as _tidemark_v1_ListPartitionReassignmentsRequest, ListPartitionReassignmentsRequestOutput as _tidemark_v1_ListPartitionReassignmentsRequestOutput } from '@tidemark/messages';
 import type { ListPartitionReassignmentsResponse as _tidemark_v1_ListPartitionReassignmentsResponse, ListPartitionReassignmentsResponseOutput as _tidemark_v1_ListPartitionReassignmentsResponseOutput } from '@tidemark/messages';
+import type { ListStoredTopicsRequest as _tidemark_v1_ListStoredTopicsRequest, ListStoredTopicsRequestOutput as _tidemark_v1_ListStoredTopicsRequestOutput } from '@tidemark/messages';
+import type { ListStoredTopicsResponse as _tidemark_v1_ListStoredTopicsResponse, ListStoredTopicsResponseOutput as _tidemark_v1_ListStoredTopicsResponseOutput } from '@tidemark/messages';
 import type { ListTopicNamesRequest as _tidemark_v1_ListTopicNamesRequest, ListTopicNamesRequestOutput as _tidemark_v1_ListTopicNamesRequestOutput } from '@tidemark/messages';
 import type { ListTopicNamesResponse as _tidemark_v1_ListTopicNamesResponse, ListTopicNamesResponseOutput as _tidemark_v1_ListTopicNamesResponseOutput } from '@tidemark/messages';
 import type { ReassignPartitionsRequest as _tidemark_v1_ReassignPartitionsRequest, ReassignPartitionsRequestOutput as _tidemark_v1_ReassignPartitionsRequestOutput } from '@tidemark/messages';
 import type { ReassignPartitionsResponse as _tidemark_v1_ReassignPartitionsResponse, ReassignPartitionsResponseOutput as _tidemark_v1_ReassignPartitionsResponseOutput } from '@tidemark/messages';
+import type { RestoreTopicRequest as _tidemark_v1_RestoreTopicRequest, RestoreTopicRequestOutput as _tidemark_v1_RestoreTopicRequestOutput } from '@tidemark/messages';
+import type { RestoreTopicResponse as _tidemark_v1_RestoreTopicResponse, RestoreTopicResponseOutput as _tidemark_v1_RestoreTopicResponseOutput } from '@tidemark/messages';
 import type { UnregisterBrokerRequest as _tidemark_v1_UnregisterBrokerRequest, UnregisterBrokerRequestOutput as _tidemark_v1_UnregisterBrokerRequestOutput } from '@tidemark/messages';
 import type { UnregisterBrokerResponse as _tidemark_v1_UnregisterBrokerResponse, UnregisterBrokerResponseOutput as _tidemark_v1_UnregisterBrokerResponseOutput } from '@tidemark/messages';
 import type { UpgradeMetadataVersionRequest as _tidemark_v1_UpgradeMetadataVersionRequest, UpgradeMetadataVersionRequestOutput as _tidemark_v1_UpgradeMetadataVersionRequestOutput } from '@tidemark/messages';
@@ -72,9 +76,13 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   
   ListPartitionReassignments: grpc.handleUnaryCall<_tidemark_v1_ListPartitionReassignmentsRequestOutput, _tidemark_v1_ListPartitionReassignmentsResponse>;
   
+  ListStoredTopics: grpc.handleUnaryCall<_tidemark_v1_ListStoredTopicsRequestOutput, _tidemark_v1_ListStoredTopicsResponse>;
+  
   ListTopicNames: grpc.handleUnaryCall<_tidemark_v1_ListTopicNamesRequestOutput, _tidemark_v1_ListTopicNamesResponse>;
   
   ReassignPartitions: grpc.handleUnaryCall<_tidemark_v1_ReassignPartitionsRequestOutput, _tidemark_v1_ReassignPartitionsResponse>;
+  
+  RestoreTopic: grpc.handleUnaryCall<_tidemark_v1_RestoreTopicRequestOutput, _tidemark_v1_RestoreTopicResponse>;
   
   UnregisterBroker: grpc.handleUnaryCall<_tidemark_v1_UnregisterBrokerRequestOutput, _tidemark_v1_UnregisterBrokerResponse>;
   
@@ -98,8 +106,10 @@ export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   ListConfiguredGroups: MethodDefinition<_tidemark_v1_ListConfiguredGroupsRequest, _tidemark_v1_ListConfiguredGroupsResponse, _tidemark_v1_ListConfiguredGroupsRequestOutput, _tidemark_v1_ListConfiguredGroupsResponseOutput>
   ListConnections: MethodDefinition<_tidemark_v1_ListConnectionsRequest, _tidemark_v1_ListConnectionsResponse, _tidemark_v1_ListConnectionsRequestOutput, _tidemark_v1_ListConnectionsResponseOutput>
   ListPartitionReassignments: MethodDefinition<_tidemark_v1_ListPartitionReassignmentsRequest, _tidemark_v1_ListPartitionReassignmentsResponse, _tidemark_v1_ListPartitionReassignmentsRequestOutput, _tidemark_v1_ListPartitionReassignmentsResponseOutput>
+  ListStoredTopics: MethodDefinition<_tidemark_v1_ListStoredTopicsRequest, _tidemark_v1_ListStoredTopicsResponse, _tidemark_v1_ListStoredTopicsRequestOutput, _tidemark_v1_ListStoredTopicsResponseOutput>
   ListTopicNames: MethodDefinition<_tidemark_v1_ListTopicNamesRequest, _tidemark_v1_ListTopicNamesResponse, _tidemark_v1_ListTopicNamesRequestOutput, _tidemark_v1_ListTopicNamesResponseOutput>
   ReassignPartitions: MethodDefinition<_tidemark_v1_ReassignPartitionsRequest, _tidemark_v1_ReassignPartitionsResponse, _tidemark_v1_ReassignPartitionsRequestOutput, _tidemark_v1_ReassignPartitionsResponseOutput>
+  RestoreTopic: MethodDefinition<_tidemark_v1_RestoreTopicRequest, _tidemark_v1_RestoreTopicResponse, _tidemark_v1_RestoreTopicRequestOutput, _tidemark_v1_RestoreTopicResponseOutput>
   UnregisterBroker: MethodDefinition<_tidemark_v1_UnregisterBrokerRequest, _tidemark_v1_UnregisterBrokerResponse, _tidemark_v1_UnregisterBrokerRequestOutput, _tidemark_v1_UnregisterBrokerResponseOutput>
   UpgradeMetadataVersion: MethodDefinition<_tidemark_v1_UpgradeMetadataVersionRequest, _tidemark_v1_UpgradeMetadataVersionResponse, _tidemark_v1_UpgradeMetadataVersionRequestOutput, _tidemark_v1_UpgradeMetadataVersionResponseOutput>
 }

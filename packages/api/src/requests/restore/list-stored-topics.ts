@@ -1,0 +1,26 @@
+// AdminService.ListStoredTopics. It needs the permission of a restore, because no ACL covers the topics of other clusters.
+
+import { isFailure } from '@tidemark/core';
+import {
+  failureDetail,
+  type ListStoredTopicsRequestOutput,
+  type ListStoredTopicsResponse,
+} from '@tidemark/messages';
+import { onCluster } from '../../access/access-rule.ts';
+import { isBrokerContext, type NodeContext } from '../../node-context.ts';
+import { defineRequest } from '../../request.ts';
+import { NOT_A_BROKER } from './restore-topic.ts';
+
+export const listStoredTopics = defineRequest({
+  name: 'ListStoredTopics',
+  allow: onCluster('alter'),
+  async handle(
+    context: NodeContext,
+    { sourceCluster, token }: ListStoredTopicsRequestOutput,
+  ): Promise<ListStoredTopicsResponse> {
+    const page = isBrokerContext(context)
+      ? await context.restores.listTopics(sourceCluster, token)
+      : NOT_A_BROKER;
+    return isFailure(page) ? { error: failureDetail(page) } : page;
+  },
+});

@@ -1,0 +1,32 @@
+// AdminService.RestoreTopic. It gives access to any topic in the bucket, so it needs the same permission as a change of ACLs.
+
+import { failure, isFailure } from '@tidemark/core';
+import { failureDetail, type RestoreTopicRequestOutput, type RestoreTopicResponse } from '@tidemark/messages';
+import { onCluster } from '../../access/access-rule.ts';
+import { isBrokerContext, type NodeContext } from '../../node-context.ts';
+import { defineRequest } from '../../request.ts';
+
+const MAX_WAIT_MS = 10_000;
+
+export const NOT_A_BROKER = failure(
+  'INVALID_REQUEST',
+  'Controllers do not read the bucket. Send the request to a broker.',
+);
+
+export const restoreTopic = defineRequest({
+  name: 'RestoreTopic',
+  allow: onCluster('alter'),
+  async handle(
+    context: NodeContext,
+    { maxWaitMs, ...request }: RestoreTopicRequestOutput,
+  ): Promise<RestoreTopicResponse> {
+    if (!isBrokerContext(context)) return { error: failureDetail(NOT_A_BROKER) };
+    if (request.requestId === '')
+      return {
+        error: failureDetail(failure('INVALID_REQUEST', 'request_id is empty. Set it to a unique value.')),
+      };
+    const waitMs = Math.min(Math.max(maxWaitMs, 1), MAX_WAIT_MS);
+    const outcome = await context.restores.restore(request.requestId, request, waitMs);
+    return isFailure(outcome) ? { error: failureDetail(outcome) } : (outcome ?? { result: 'running' });
+  },
+});

@@ -1,0 +1,111 @@
+// The report of `tidemark restore`: how far each partition reaches, what is missing, and the next steps.
+import type { RestoredPartition, RestoredTopic } from '@tidemark/client';
+import { formatBytes } from '../../output/quantity.ts';
+import { renderDocument, renderTable, type Column, type OutputFormat } from '../../output/report.ts';
+
+export interface RestoreRow extends Omit<RestoredTopic, 'result'> {
+  readonly topic: string;
+  readonly storedTopic: string;
+  readonly result: RestoredTopic['result'] | 'failed' | 'not-found';
+  readonly error?: string;
+}
+
+interface RestoreOutcome {
+  readonly sourceCluster: string;
+  readonly dryRun: boolean;
+  readonly topics: readonly RestoreRow[];
+}
+
+interface Invocation {
+  /** Whether the command named topics. */
+  readonly isSelection: boolean;
+  readonly detach: boolean;
+}
+
+const NOT_RESTORED = [
+  'records that were not uploaded, and topics without tiered storage',
+  'offsets, settings and bindings of groups',
+  'schedules, delayed jobs, and the states and IDs of jobs',
+  'users, ACLs, quotas and namespaces',
+];
+
+const timeText = (ms: number): string => {
+  const time = new Date(ms);
+  return ms < 0 || Number.isNaN(time.getTime()) ? '-' : time.toISOString().replace(/\.\d+/, '');
+};
+const lines = (texts: readonly string[]): string => texts.map((text) => `${text}\n`).join('');
+
+const topicColumns: readonly Column<RestoreRow>[] = [
+  { header: 'topic', cell: ({ topic }) => topic },
+  { header: 'result', cell: ({ result }) => result },
+  { header: 'source', cell: ({ prefix }) => prefix || '-' },
+];
+
+const partitionColumns: readonly Column<RestoredPartition & { readonly topic: string }>[] = [
+  { header: 'topic', cell: ({ topic }) => topic },
+  { header: 'partition', cell: ({ partition }) => partition, align: 'right' },
+  { header: 'start', cell: ({ startOffset }) => startOffset, align: 'right' },
+  { header: 'end', cell: ({ endOffset }) => endOffset, align: 'right' },
+  { header: 'size', cell: ({ sizeBytes }) => formatBytes(sizeBytes), align: 'right' },
+  { header: 'last-record', cell: ({ maxTimestampMs }) => timeText(maxTimestampMs) },
+  { header: 'written', cell: ({ writtenMs }) => timeText(writtenMs) },
+  { header: 'not-uploaded', cell: ({ notUploadedOffsets }) => notUploadedOffsets, align: 'right' },
+  { header: 'unreadable', cell: ({ unreadableOffsets }) => unreadableOffsets, align: 'right' },
+];
+
+export function renderRestore(format: OutputFormat, outcome: RestoreOutcome, invocation: Invocation): string {
+  const { topics, dryRun } = outcome;
+  const partitions = topics.flatMap((row) => row.partitions.map((each) => ({ ...each, topic: row.topic })));
+  const isRestored = topics.some(({ result }) => result === 'restored');
+  return renderDocument(format, { ...outcome, notRestored: NOT_RESTORED }, () => [
+    partitions.length > 0 ? renderTable(partitions, partitionColumns) : '',
+    renderTable(topics, topicColumns),
+    lines(topics.flatMap((row) => notesOf(row, invocation).map((note) => `${row.topic}: ${note}`))),
+    isRestored ? lines(['Not restored:', ...NOT_RESTORED.map((each) => `  ${each}`)]) : '',
+    lines(dryRun ? ['Dry run: nothing was changed.'] : nextSteps(outcome, invocation)),
+  ]);
+}
+
+function notesOf(
+  { result, error, warnings, partitions }: RestoreRow,
+  { detach }: Invocation,
+): readonly string[] {
+  const notes = partitions.flatMap(({ partition, damage }) =>
+    damage === '' ? [] : [`partition ${partition}: ${damage}`],
+  );
+  if (error !== undefined) notes.push(error);
+  if (result === 'incomplete')
+    notes.push('Not restored. Put the objects back, or accept the loss with --allow-incomplete.');
+  if (result === 'exists')
+    notes.push(
+      detach
+        ? 'Unchanged, because it is not outdated.'
+        : 'Not restored, because a topic has this name. Choose another name with --as.',
+    );
+  return [...notes, ...warnings];
+}
+
+function nextSteps(
+  { sourceCluster, topics }: RestoreOutcome,
+  { isSelection }: Invocation,
+): readonly string[] {
+  const command = `tidemark restore --from-cluster=${sourceCluster}`;
+  if (topics.some(({ result }) => result === 'detached')) {
+    return [
+      'A detached topic has only the records on the disks. To get those in the bucket, restore them beside it:',
+      `  ${command} TOPIC --as NAME`,
+      'Or delete the topic, and restore it under its own name.',
+    ];
+  }
+  const borrowing = topics.filter(
+    ({ result, ownsObjects }) => !ownsObjects && (result === 'restored' || result === 'already-restored'),
+  );
+  if (borrowing.length === 0) return [];
+  const names = borrowing.map(({ topic, storedTopic }) =>
+    topic === storedTopic ? topic : `${storedTopic} --as ${topic}`,
+  );
+  return [
+    "This cluster reads the source's objects, but never deletes them. If the source will never run again:",
+    `  ${[command, ...(isSelection ? names : []), '--take-over'].join(' ')}`,
+  ];
+}

@@ -1,0 +1,62 @@
+// Declares `tidemark restore`.
+import { Option, type Command } from 'commander';
+import {
+  collectRepeatedOption,
+  countArgument,
+  setLazyAction,
+  withClusterOptions,
+  type ProgramHost,
+} from './command.ts';
+
+export function declareRestoreCommand(host: ProgramHost, program: Command): void {
+  setLazyAction(
+    host,
+    withClusterOptions(program.command('restore'))
+      .description('Restore tiered topics from the object store')
+      .argument('[topic...]', 'names in the bucket (default: all)')
+      .option('--dry-run', 'check the bucket and report, without changing anything')
+      .option('--from-cluster <id>', 'the source cluster, if the bucket has several')
+      .option('--generation <id>', 'one of several topics that had the same name (default: the latest)')
+      .option('--as <name>', 'restore one topic under another name')
+      .option(
+        '-r, --replication-factor <count>',
+        "default: the source's, but at most the number of hosts",
+        countArgument('--replication-factor', 1),
+      )
+      .option(
+        '-c, --topic-config <name=value>',
+        'override a topic setting, e.g. retention.ms=-1; repeat for more',
+        collectRepeatedOption,
+      )
+      .option('--allow-incomplete', 'also restore topics with missing or damaged objects')
+      .option('--take-over', "let this cluster delete the source's objects; the source must never run again")
+      .addOption(
+        new Option(
+          '--detach',
+          'after a start from older volumes: separate outdated topics from their newer objects',
+        ).conflicts([
+          'fromCluster',
+          'generation',
+          'as',
+          'replicationFactor',
+          'topicConfig',
+          'allowIncomplete',
+          'takeOver',
+        ]),
+      )
+      .option('-y, --yes', 'do not ask for confirmation')
+      .addHelpText(
+        'after',
+        `
+The brokers read the bucket in remote.log.storage.url. A restore copies no records,
+skips existing topics, and can be repeated. Without --take-over, it is safe while
+the source is running.
+
+Examples:
+  tidemark restore --dry-run
+  tidemark restore orders --as orders-drill
+  tidemark restore --take-over`,
+      ),
+    async () => (await import('../commands/topic/restore.ts')).restore,
+  );
+}

@@ -1,0 +1,147 @@
+// Restores tiered topics from the object store. A broker reads the bucket, so the client needs no credentials for it.
+import { randomUUID } from 'node:crypto';
+import { TidemarkError } from '@tidemark/core';
+import { adminService, clusterService, errorFromDetail } from '@tidemark/grpc';
+import type { AnyBroker } from './any-broker.ts';
+
+/** The topics of one cluster in the bucket. */
+export interface StoredTopics {
+  /** The folder of the cluster. */
+  readonly sourceCluster: string;
+  /** Sorted. Some stores still list a topic whose objects are all deleted. */
+  readonly topics: readonly string[];
+}
+
+/** How a topic is restored. */
+export interface RestoreOptions {
+  /** From `list`. */
+  readonly sourceCluster: string;
+  /** The name in this cluster. Default: the same as in the bucket. */
+  readonly as?: string | undefined;
+  /** The last folder of the prefix `CLUSTER/TOPIC/GENERATION/`. Default: the latest. */
+  readonly generation?: string | undefined;
+  /** Default: that of the source, but at most the number of active hosts. */
+  readonly replicationFactor?: number | undefined;
+  /** Override the settings of the source. */
+  readonly configs?: Readonly<Record<string, string>> | undefined;
+  /** Lets this cluster delete the objects of the source, which must never run again. Also for a topic that is already restored. */
+  readonly takeOver?: boolean | undefined;
+  /** Restores the topic although manifests or objects are missing. */
+  readonly allowIncomplete?: boolean | undefined;
+  /** Instead of a restore: if the bucket is newer than the metadata of the existing topic, the topic gives up its objects without deleting them. */
+  readonly detach?: boolean | undefined;
+  /** Reports the outcome without changing anything. */
+  readonly validateOnly?: boolean | undefined;
+}
+
+/** How far a restored partition reaches. */
+export interface RestoredPartition {
+  /** Its index. */
+  readonly partition: number;
+  /** The first offset. */
+  readonly startOffset: number;
+  /** The offset of the next new record. */
+  readonly endOffset: number;
+  /** Of its records in the store. */
+  readonly sizeBytes: number;
+  /** The latest timestamp of a record, or -1. */
+  readonly maxTimestampMs: number;
+  /** When the source wrote the manifest, or -1. */
+  readonly writtenMs: number;
+  /** Committed but not uploaded at that time. Later records are missing, too. */
+  readonly notUploadedOffsets: number;
+  /** In missing or damaged objects. */
+  readonly unreadableOffsets: number;
+  /** Already older than `retention.ms`. */
+  readonly expiredOffsets: number;
+  /** Names the last missing or damaged object. Empty if there is none. */
+  readonly damage: string;
+}
+
+/** The outcome of a restore. */
+export interface RestoredTopic {
+  /** Nothing was changed for `already-restored`, `exists` (another topic has the name) and `incomplete` (see `allowIncomplete`). */
+  readonly result: 'already-restored' | 'detached' | 'exists' | 'incomplete' | 'restored' | 'taken-over';
+  /** Of the source in the bucket. */
+  readonly prefix: string;
+  /** Whether the topic has taken over the objects of the source. */
+  readonly ownsObjects: boolean;
+  /** For the operator, each with its next step. */
+  readonly warnings: readonly string[];
+  /** Only for `restored` and `incomplete`. */
+  readonly partitions: readonly RestoredPartition[];
+}
+
+/**
+ * Restores tiered topics from the object store. All calls need permission to alter the cluster.
+ *
+ * @example
+ * const { sourceCluster, topics } = await admin.restores.list();
+ * for (const name of topics) await admin.restores.restore(name, { sourceCluster });
+ */
+export class RestoreCalls {
+  readonly #any: AnyBroker;
+  readonly #maxWaitMs: number;
+
+  /** @internal */
+  constructor(any: AnyBroker, requestTimeoutMs: number) {
+    this.#any = any;
+    this.#maxWaitMs = Math.ceil(requestTimeoutMs / 2);
+  }
+
+  /** Lists the topics of a cluster in the bucket. Without `clusterId`, throws INVALID_REQUEST if there are several possible sources. */
+  async list(clusterId = ''): Promise<StoredTopics> {
+    const brokerId = await this.#chooseBroker();
+    const topics: string[] = [];
+    let [sourceCluster, token] = [clusterId, ''];
+    do {
+      const page = await this.#any.readFromBroker(brokerId, adminService.ListStoredTopics, {
+        sourceCluster,
+        token,
+      });
+      if (page.error !== null) throw errorFromDetail(page.error)!;
+      topics.push(...page.storedTopics);
+      ({ sourceCluster, token } = page);
+    } while (token !== '');
+    return { sourceCluster, topics: topics.sort() };
+  }
+
+  /**
+   * Creates the topic with its settings and offsets, and waits as long as the broker checks its objects. It can be repeated after any error.
+   * Throws RESOURCE_NOT_FOUND if there is nothing to restore, POLICY_VIOLATION for an unsafe take-over, and the errors of `createTopic`.
+   */
+  async restore(storedTopic: string, options: RestoreOptions): Promise<RestoredTopic> {
+    const brokerId = await this.#chooseBroker();
+    const request = {
+      requestId: randomUUID(),
+      maxWaitMs: this.#maxWaitMs,
+      sourceCluster: options.sourceCluster,
+      storedTopic,
+      topic: options.as ?? storedTopic,
+      generation: options.generation ?? '',
+      replicationFactor: options.replicationFactor ?? 0,
+      configs: options.configs ?? {},
+      takeOver: options.takeOver ?? false,
+      allowIncomplete: options.allowIncomplete ?? false,
+      detach: options.detach ?? false,
+      validateOnly: options.validateOnly ?? false,
+    };
+    for (;;) {
+      const { error, result, ...report } = await this.#any.readFromBroker(
+        brokerId,
+        adminService.RestoreTopic,
+        request,
+      );
+      if (error !== null) throw errorFromDetail(error)!;
+      if (result !== 'running') return { result: result as RestoredTopic['result'], ...report };
+    }
+  }
+
+  async #chooseBroker(): Promise<number> {
+    const { brokers } = await this.#any.read(clusterService.GetMetadata, {});
+    const broker = brokers.find(({ fenced }) => !fenced);
+    if (broker === undefined)
+      throw new TidemarkError('BROKER_NOT_AVAILABLE', 'the cluster has no active broker');
+    return broker.id;
+  }
+}

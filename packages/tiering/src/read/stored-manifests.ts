@@ -1,0 +1,70 @@
+// Finds the manifests of a partition by listing them, for logs that the controller does not know. Functions reject with ObjectStoreError.
+
+import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
+import type { RemoteLogState } from '@tidemark/controller';
+import { ObjectStoreError, type ObjectStore } from '@tidemark/core';
+import { decodeObject, manifestCodec, type Manifest } from '../format/object-formats.ts';
+import { folderOf, parseObjectKey } from '../format/object-keys.ts';
+import { listPages } from '../store-listing.ts';
+import type { ObjectReference } from './remote-catalog.ts';
+
+export interface StoredManifest {
+  readonly reference: ObjectReference;
+  readonly manifest: Manifest;
+}
+
+/** Far above the size of any manifest or page. */
+const MAX_OBJECT_BYTES = 4 * 1024 * 1024;
+
+/** Newest first. */
+export async function listManifests(
+  store: ObjectStore,
+  prefix: string,
+  partition: number,
+): Promise<readonly ObjectReference[]> {
+  const found: ObjectReference[] = [];
+  for await (const { objects } of listPages(store, folderOf(prefix, partition, 'manifests')))
+    found.push(...objects.filter(({ key }) => parseObjectKey(key) !== undefined));
+  return found.sort((one, other) => (one.key < other.key ? 1 : -1));
+}
+
+/** The first intact one. It may be uncommitted, but has only committed records even then. */
+export async function firstValidManifest(
+  store: ObjectStore,
+  listed: readonly ObjectReference[],
+): Promise<StoredManifest | undefined> {
+  for (const reference of listed) {
+    const manifest = await readIfIntact(store, manifestCodec, reference);
+    if (manifest !== undefined) return { reference, manifest };
+  }
+  return undefined;
+}
+
+/** Undefined if the object is missing or damaged. An outage is never taken for that. */
+export async function readIfIntact<T>(
+  store: ObjectStore,
+  codec: FieldCodec<T>,
+  { key, sizeBytes }: ObjectReference,
+): Promise<T | undefined> {
+  if (sizeBytes === 0 || sizeBytes > MAX_OBJECT_BYTES) return undefined;
+  try {
+    return decodeObject(codec, await store.get(key, 0, sizeBytes));
+  } catch (cause) {
+    if (cause instanceof MalformedRecord || isNotFound(cause)) return undefined;
+    throw cause;
+  }
+}
+
+export const isNotFound = (cause: unknown): boolean =>
+  cause instanceof ObjectStoreError && cause.code === 'not_found';
+
+/** Whether the manifests below `prefix` prove a commit after `state`: a manifest is succeeded, or its predecessor deleted, only after its commit. */
+export function isOutdated(
+  { version, manifest }: RemoteLogState,
+  prefix: string,
+  listed: readonly ObjectReference[],
+): boolean {
+  const newest = listed[0] === undefined ? 0 : parseObjectKey(listed[0].key)!.version;
+  if (newest !== version + 1) return newest > version;
+  return manifest?.key.startsWith(prefix) === true && !listed.some(({ key }) => key === manifest.key);
+}

@@ -1,0 +1,85 @@
+// Reads the generations of topics from the bucket. A generation is the content of one prefix. Methods reject with ObjectStoreError.
+
+import { Semaphore } from '@tidemark/async';
+import { encodeUtf8, type ObjectStore } from '@tidemark/core';
+import { crc32cOfParts } from '@tidemark/record';
+import type { TopicDescription } from '../format/object-formats.ts';
+import type { ObjectReference } from '../read/remote-catalog.ts';
+import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';
+import { listFolderNames } from '../store-listing.ts';
+
+export interface Generation {
+  readonly prefix: string;
+  /** From the latest manifest of any partition. */
+  readonly topic: TopicDescription;
+  readonly writtenMs: number;
+  readonly partitionCount: number;
+  /** Changes with each new manifest. */
+  readonly fingerprint: number;
+}
+
+const CONCURRENT_PARTITIONS = 16;
+
+export class BucketScanner {
+  readonly store: ObjectStore;
+  readonly #slots = new Semaphore(CONCURRENT_PARTITIONS);
+
+  constructor(store: ObjectStore) {
+    this.store = store;
+  }
+
+  async prefixes(cluster: string, topic: string): Promise<readonly string[]> {
+    const folder = `${cluster}/${topic}/`;
+    return (await listFolderNames(this.store, folder)).map((name) => `${folder}${name}/`);
+  }
+
+  /** Latest first, without prefixes that have no valid manifest. */
+  async generations(prefixes: readonly string[]): Promise<readonly Generation[]> {
+    const found: Generation[] = [];
+    for (const prefix of prefixes) {
+      const generation = await this.#generation(prefix);
+      if (generation !== undefined) found.push(generation);
+    }
+    return found.sort((one, other) => other.writtenMs - one.writtenMs);
+  }
+
+  /** Calls `visit` with the manifests of each partition that has a folder. */
+  async mapManifests<T>(
+    prefix: string,
+    visit: (listed: readonly ObjectReference[], partition: number) => T | Promise<T>,
+  ): Promise<T[]> {
+    const partitions = (await listFolderNames(this.store, prefix)).filter((name) => /^\d+$/.test(name));
+    return this.mapPartitions(partitions.map(Number), async (partition) =>
+      visit(await listManifests(this.store, prefix, partition), partition),
+    );
+  }
+
+  /** All scans of the broker share one limit of concurrency. No further partition is visited after an error. */
+  async mapPartitions<T>(
+    partitions: readonly number[],
+    visit: (partition: number) => Promise<T>,
+  ): Promise<T[]> {
+    const results: T[] = [];
+    for (let at = 0; at < partitions.length; at += CONCURRENT_PARTITIONS) {
+      const batch = partitions.slice(at, at + CONCURRENT_PARTITIONS);
+      results.push(...(await Promise.all(batch.map((each) => this.#slots.run(() => visit(each))))));
+    }
+    return results;
+  }
+
+  async #generation(prefix: string): Promise<Generation | undefined> {
+    let latest: Pick<Generation, 'topic' | 'writtenMs'> | undefined;
+    let partitionCount = 0;
+    const keys = await this.mapManifests(prefix, async (listed) => {
+      const manifest = (await firstValidManifest(this.store, listed))?.manifest;
+      // The keys in a folder that was moved within the bucket still name the old place.
+      if (manifest?.topic.prefixes[0] === prefix) {
+        const { topic, writtenMs } = manifest;
+        partitionCount = Math.max(partitionCount, topic.partitionCount);
+        if (writtenMs > (latest?.writtenMs ?? -1)) latest = { topic, writtenMs };
+      }
+      return encodeUtf8(listed[0]?.key ?? '');
+    });
+    return latest && { ...latest, prefix, partitionCount, fingerprint: crc32cOfParts(keys) };
+  }
+}

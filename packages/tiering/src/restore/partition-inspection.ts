@@ -1,0 +1,103 @@
+// Finds the newest manifest of a partition, and checks by listing that its objects exist with their sizes. No segment is downloaded.
+
+import { EMPTY_REMOTE_LOG, type RemoteLogState } from '@tidemark/controller';
+import type { LeaderEpoch, ObjectStore } from '@tidemark/core';
+import { remoteLogStateOf } from '../format/extents.ts';
+import { pageCodec, type Extent } from '../format/object-formats.ts';
+import { firstValidManifest, listManifests, readIfIntact } from '../read/stored-manifests.ts';
+import { listPages } from '../store-listing.ts';
+import type { PartitionReport } from './restore-types.ts';
+
+export interface InspectedPartition {
+  /** Above the epochs of all records. */
+  readonly leaderEpoch: LeaderEpoch;
+  readonly state: RemoteLogState;
+  readonly report: PartitionReport;
+}
+
+const WITHOUT_MANIFEST: Omit<PartitionReport, 'partition'> = {
+  startOffset: 0,
+  endOffset: 0,
+  sizeBytes: 0,
+  maxTimestampMs: -1,
+  writtenMs: -1,
+  notUploadedOffsets: 0,
+  unreadableOffsets: 0,
+  expiredOffsets: 0,
+  damage: 'there is no valid manifest',
+};
+
+/** Retention deletes segments that are older than `expiryMs`. Rejects with ObjectStoreError. */
+export async function inspectPartition(
+  store: ObjectStore,
+  prefix: string,
+  partition: number,
+  expiryMs: number,
+): Promise<InspectedPartition> {
+  const listed = await listManifests(store, prefix, partition);
+  const stored = await firstValidManifest(store, listed);
+  if (stored === undefined)
+    return {
+      leaderEpoch: 0 as LeaderEpoch,
+      state: EMPTY_REMOTE_LOG,
+      report: { partition, ...WITHOUT_MANIFEST },
+    };
+  const { manifest, reference } = stored;
+  let damage = reference === listed[0] ? '' : `the newest manifest, ${listed[0]!.key}, is damaged`;
+  let { startOffset } = manifest;
+  let expiredEnd = startOffset;
+  let unreadableOffsets = 0;
+  for await (const { extent, isIntact } of checkExtents(store, manifest.extents, new Map())) {
+    const from = Math.max(extent.baseOffset, startOffset);
+    if (from <= Math.max(expiredEnd, startOffset) && extent.newestMs < expiryMs)
+      expiredEnd = extent.endOffset;
+    if (isIntact) continue;
+    unreadableOffsets += extent.endOffset - from;
+    damage = `${extent.key}, with offsets ${from} to ${extent.endOffset - 1}, is missing or damaged`;
+    // Skipping a later gap would delete the intact records before it.
+    if (from === startOffset) startOffset = extent.endOffset;
+  }
+  const state = { ...remoteLogStateOf(manifest, reference), startOffset };
+  const { endOffset, sizeBytes, maxTimestampMs } = state;
+  return {
+    leaderEpoch: (manifest.leaderEpoch + 1) as LeaderEpoch,
+    state,
+    report: {
+      partition,
+      startOffset,
+      endOffset,
+      sizeBytes,
+      maxTimestampMs,
+      writtenMs: manifest.writtenMs,
+      notUploadedOffsets: Math.max(0, manifest.highWatermark - endOffset),
+      unreadableOffsets,
+      expiredOffsets: Math.max(0, expiredEnd - startOffset),
+      damage,
+    },
+  };
+}
+
+/** Yields the segments and the unreadable pages, in order. `folders` caches the sizes of listed objects. */
+async function* checkExtents(
+  store: ObjectStore,
+  extents: readonly Extent[],
+  folders: Map<string, ReadonlyMap<string, number>>,
+): AsyncGenerator<{ readonly extent: Extent; readonly isIntact: boolean }> {
+  for (const extent of extents) {
+    const { key, level, indexBytes } = extent;
+    const folder = key.slice(0, key.lastIndexOf('/') + 1);
+    if (!folders.has(folder)) folders.set(folder, await listSizes(store, folder));
+    const sizeBytes = indexBytes + (level === 0 ? extent.sizeBytes : 0);
+    const exists = folders.get(folder)!.get(key) === sizeBytes;
+    const page = exists && level > 0 ? await readIfIntact(store, pageCodec, { key, sizeBytes }) : undefined;
+    if (page === undefined) yield { extent, isIntact: exists && level === 0 };
+    else yield* checkExtents(store, page, folders);
+  }
+}
+
+async function listSizes(store: ObjectStore, folder: string): Promise<ReadonlyMap<string, number>> {
+  const sizes = new Map<string, number>();
+  for await (const { objects } of listPages(store, folder))
+    for (const { key, sizeBytes } of objects) sizes.set(key, sizeBytes);
+  return sizes;
+}

@@ -1,0 +1,35 @@
+// The request and the report of a restore. `proto/tidemark/v1/restore.proto` describes their fields.
+
+export interface RestoreRequest {
+  readonly sourceCluster: string;
+  readonly storedTopic: string;
+  readonly generation: string;
+  readonly topic: string;
+  readonly replicationFactor: number;
+  readonly configs: Readonly<Record<string, string>>;
+  readonly takeOver: boolean;
+  readonly allowIncomplete: boolean;
+  readonly detach: boolean;
+  readonly validateOnly: boolean;
+}
+
+export interface PartitionReport {
+  readonly partition: number;
+  readonly startOffset: number;
+  readonly endOffset: number;
+  readonly sizeBytes: number;
+  readonly maxTimestampMs: number;
+  readonly writtenMs: number;
+  readonly notUploadedOffsets: number;
+  readonly unreadableOffsets: number;
+  readonly expiredOffsets: number;
+  readonly damage: string;
+}
+
+export interface RestoreReport {
+  readonly result: 'already-restored' | 'detached' | 'exists' | 'incomplete' | 'restored' | 'taken-over';
+  readonly prefix: string;
+  readonly ownsObjects: boolean;
+  readonly warnings: string[];
+  readonly partitions: PartitionReport[];
+}

@@ -1,0 +1,74 @@
+// The settings of a restored topic: those of the source, adapted to a cluster with other defaults and brokers, and without groups.
+
+import {
+  brokerConfigs,
+  checkTopicOverrides,
+  Config,
+  describeProblems,
+  REMOTE_STORAGE_CONFIG,
+  RETENTION_GROUPS_CONFIG,
+  retentionGroupsOf,
+  topicConfigOf,
+  UNROUTABLE_POLICY_CONFIG,
+  UNROUTABLE_TOPIC_CONFIG,
+} from '@tidemark/config';
+import type { MetadataImage } from '@tidemark/controller';
+import { failure, hostCount, type Failure } from '@tidemark/core';
+import type { TopicDescription } from '../format/object-formats.ts';
+import type { RestoreRequest } from './restore-types.ts';
+
+export interface RestoredSettings {
+  readonly configs: ReadonlyMap<string, string>;
+  readonly replicationFactor: number;
+  readonly retentionMs: number;
+  readonly warnings: readonly string[];
+}
+
+/** Bindings are not restored, so these settings would reject or move every new record. */
+const ROUTING_CONFIGS = [UNROUTABLE_POLICY_CONFIG, UNROUTABLE_TOPIC_CONFIG];
+
+export function restoredSettings(
+  image: MetadataImage,
+  source: TopicDescription,
+  request: RestoreRequest,
+): RestoredSettings | Failure {
+  const { topic } = request;
+  const fixed = [REMOTE_STORAGE_CONFIG, ...ROUTING_CONFIGS].find((name) => name in request.configs);
+  if (fixed !== undefined)
+    return failure('INVALID_CONFIG', `A restore cannot set ${fixed}. Use "tidemark topic alter" afterwards.`);
+
+  const warnings: string[] = [];
+  const configs = new Map([['cleanup.policy', 'delete'], ...source.configs, ...source.retention]);
+  for (const name of ROUTING_CONFIGS.filter((each) => configs.has(each))) {
+    warnings.push(
+      `${name} is left out, because bindings are not restored. Create them, then run "tidemark topic alter ${topic} --set ${name}=${configs.get(name)}".`,
+    );
+    configs.delete(name);
+  }
+  // The group of a queue has the name of its topic.
+  const groups = retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG)).map((group) =>
+    group === source.name ? topic : group,
+  );
+  if (groups.length > 0 && !(RETENTION_GROUPS_CONFIG in request.configs)) {
+    configs.set(RETENTION_GROUPS_CONFIG, groups.join());
+    warnings.push(
+      `The progress of ${groups.join(', ')} (${RETENTION_GROUPS_CONFIG}) is not restored, so finished jobs can run again, and retention waits for them. Set the offsets of these groups before you start workers.`,
+    );
+  }
+  for (const [name, value] of Object.entries(request.configs)) configs.set(name, value);
+  const problems = checkTopicOverrides(configs);
+  if (problems.length > 0) return failure('INVALID_CONFIG', describeProblems(problems));
+
+  const hosts = Math.max(1, hostCount(image.brokers().filter(({ id }) => image.isActive(id))));
+  const replicationFactor = request.replicationFactor || Math.min(source.replicationFactor, hosts);
+  if (request.replicationFactor === 0 && hosts < source.replicationFactor)
+    warnings.push(
+      `The replication factor is ${hosts} instead of ${source.replicationFactor}, because this cluster has no more active hosts.`,
+    );
+  return {
+    configs,
+    replicationFactor,
+    retentionMs: topicConfigOf(new Config(brokerConfigs, new Map()), configs).get('retention.ms'),
+    warnings,
+  };
+}
