@@ -95,3 +95,20 @@ tests:
             exp_annotations:
               summary: 'a finds missing objects in the store'
               description: 'Readers cannot continue. `tidemark cluster health` names the object (docs/operations/tiered-storage.md).'
+  # The certificate of one listener has six days left at the first evaluation, and is renewed after twenty minutes.
+  - interval: 1m
+    input_series:
+      - series: 'tidemark_certificate_expiry_timestamp_seconds{instance="a",listener="PEER"}'
+        values: '519000x20 7776000x20'
+      - series: 'tidemark_certificate_expiry_timestamp_seconds{instance="a",listener="CLIENT"}'
+        values: '7776000x40'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: TidemarkCertificateExpires
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: 'a certificate of a expires in 6d 0h 0m 0s'
+              description: 'Renew it; no restart is needed. If it has been renewed, the log of the node says why the new files were not loaded.'
+      - eval_time: 30m
+        alertname: TidemarkCertificateExpires

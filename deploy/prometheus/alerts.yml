@@ -204,6 +204,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} finds {{ $labels.reason }} objects in the store'
           description: 'Readers cannot continue. `tidemark cluster health` names the object (docs/operations/tiered-storage.md).'
+      - alert: TidemarkCertificateExpires
+        expr: min by (instance) (tidemark_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'a certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
+          description: 'Renew it; no restart is needed. If it has been renewed, the log of the node says why the new files were not loaded.'
       - alert: TidemarkFilesLow
         expr: process_open_fds / process_max_fds > 0.8
         for: 5m

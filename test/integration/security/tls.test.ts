@@ -119,6 +119,7 @@ describe('a cluster with TLS', function () {
         'ssl.reload.interval.ms': '50',
       },
       credentials: credentialsOf(authority, client),
+      hasHttp: true,
     });
   });
 
@@ -261,12 +262,16 @@ describe('a cluster with TLS', function () {
     const send = () => channel.unary(clusterService.DescribeCluster, { allowStale: true });
     await send();
     const { leaderId, term } = await cluster.quorum();
-    authority.issue({ commonName: 'node-1', names: LOCAL });
+    authority.issue({ commonName: 'node-1', names: LOCAL, validToDays: 20 });
     const after = await eventually('the new certificate', 10_000, async () => {
       const shown = await shownBy(node.address, client, authority);
       return shown.serialNumber === before.serialNumber ? undefined : shown;
     });
     expect(after.subject.CN).to.equal('node-1');
+    const metrics = await fetch(`http://${node.server.listeners.HTTP!}/metrics`);
+    expect(await metrics.text()).to.include(
+      `tidemark_certificate_expiry_timestamp_seconds{listener="CLIENT"} ${Date.parse(after.valid_to) / 1_000}\n`,
+    );
     await send();
     channel.close();
     const now = await cluster.quorum();

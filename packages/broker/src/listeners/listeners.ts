@@ -281,6 +281,7 @@ async function bindOne(
     log,
     onReplaced: (each) => server.replaceTls(each),
   });
+  if (tls !== undefined) options.metrics.watchCertificates(listener.name, tls);
   const protocol = protocolOf(listener, options, received, fetchSessions, {
     tls: tls && tlsOptions(listener, tls, options),
     onNotAccepted,

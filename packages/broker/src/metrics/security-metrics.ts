@@ -1,5 +1,7 @@
 // Counts authentications, rejected calls and throttled calls. Each rejection reason is reported from the start, even if its count is 0.
+// Also reports when the certificates in use expire.
 
+import type { TlsMaterial } from '@tidemark/net';
 import type { PrometheusWriter } from './prometheus-writer.ts';
 
 export type CallRejectionReason = 'unauthenticated' | 'denied' | 'not-a-node';
@@ -11,6 +13,7 @@ export class SecurityMetrics {
     'not-a-node': 0,
   };
   readonly #throttled = new Map<string, number>();
+  readonly #tls = new Map<string, { readonly material: TlsMaterial }>();
   readonly authentications = { succeeded: 0, failed: 0 };
   /** Connections whose TLS handshake was aborted by either side. */
   rejectedHandshakes = 0;
@@ -22,6 +25,10 @@ export class SecurityMetrics {
   /** Counts a call or stream that a quota has delayed or rejected. */
   throttled(quota: string): void {
     this.#throttled.set(quota, (this.#throttled.get(quota) ?? 0) + 1);
+  }
+
+  watchCertificates(listener: string, tls: { readonly material: TlsMaterial }): void {
+    this.#tls.set(listener, tls);
   }
 
   write(page: PrometheusWriter): void {
@@ -54,5 +61,22 @@ export class SecurityMetrics {
     page.family(handshakes, 'counter', 'Number of failed TLS handshakes.', [
       `${handshakes} ${this.rejectedHandshakes}`,
     ]);
+    const expiry = 'tidemark_certificate_expiry_timestamp_seconds';
+    page.family(
+      expiry,
+      'gauge',
+      'Unix time at which the certificate that a listener uses expires.',
+      [...this.#tls].flatMap(
+        ([
+          listener,
+          {
+            material: { certificate },
+          },
+        ]) =>
+          certificate === undefined
+            ? []
+            : [`${expiry}{listener="${listener}"} ${Date.parse(certificate.validTo) / 1_000}`],
+      ),
+    );
   }
 }
