@@ -13,6 +13,7 @@ export { healthWithDrained, type HealthWithDrained } from './cluster/health.ts';
 export { quorumOverview, observerToAdd } from './cluster/quorum.ts';
 export { nodesOf, checkRestart, awaitRestartable } from './cluster/restart-check.ts';
 export { restartRows, type RestartRow } from './cluster/restart-rules.ts';
+export { emptyBrokers, fillNewBrokers, type ScalingOptions } from './cluster/scaling.ts';
 export {
   latestDeadLetters,
   deadLetterTopics,
@@ -108,7 +109,12 @@ export {
 } from './moves/reassignment.ts';
 export { type BrokerLocation, type WeightedPartition } from './moves/rebalance-plan.ts';
 export { planRebalance, planEvacuation, planReplacement } from './moves/replica-rebalance.ts';
-export { RESPONSE_TIMEOUT_MS, type ClientConfig, type OperationContext } from './operation-context.ts';
+export {
+  RESPONSE_TIMEOUT_MS,
+  undefinedOnError,
+  type ClientConfig,
+  type OperationContext,
+} from './operation-context.ts';
 export { OperationError, type OperationProblem } from './operation-error.ts';
 export {
   startingOffset,
@@ -202,7 +208,7 @@ export { type RecordTransaction } from './records/transaction-outcome.ts';
 export { requireRecurring, rescheduleRecurring, runRecurring } from './schedules/recurring-records.ts';
 export { formatAccessReason } from './security/access-reason.ts';
 export { namespaceContents, type NamespaceContents } from './security/namespace-contents.ts';
-export { generatePasswords, type GeneratedPassword } from './security/passwords.ts';
+export { generatePasswords, setPasswords, type GeneratedPassword } from './security/passwords.ts';
 export { describeSettings, planSettingChange } from './settings/settings.ts';
 export { planRecordDeletion, type PlannedRecordDeletion } from './topics/record-deletion.ts';
 export { prepareTopicCopy, copyRecords, type RecordCopyOptions } from './topics/topic-copy.ts';

@@ -6,6 +6,7 @@ import { proposeReassignment } from '../src/moves/reassignment-plan.ts';
 import {
   balanceReplicaPlan,
   evacuationPlan,
+  expansionPlan,
   replacementPlan,
   type WeightedPartition,
 } from '../src/moves/rebalance-plan.ts';
@@ -118,5 +119,28 @@ describe('plan to empty a broker', () => {
   it('reports a partition without enough other brokers', () => {
     const others = [{ id: 2, rack: '' }];
     expect(() => evacuationPlan([partition(0, [1, 2])], 1, others)).to.throw('orders:0 has 2 replicas');
+  });
+});
+
+describe('expansion plan', () => {
+  const zoned = [1, 2, 3, 4, 5].map((id) => ({ id, rack: `zone-${id % 3}` }));
+  const before = Array.from({ length: 312 }, (_, at) => ({
+    ...partition(at, [1, 2, 3]),
+    topic: at < 300 ? 'large' : 'small',
+  }));
+
+  it('gives new brokers a share of each topic, and keeps a replica in each rack', () => {
+    const plan = expansionPlan(before, zoned);
+    for (const id of [4, 5]) {
+      const received = plan.filter(({ replicas }) => replicas.includes(id));
+      expect(received).to.have.length(156);
+      expect(received.filter(({ topic }) => topic === 'small').length).to.be.within(5, 7);
+    }
+    for (const { replicas } of plan) expect(replicas.map((id) => id % 3)).to.have.members([0, 1, 2]);
+  });
+
+  it('keeps an uneven placement if no broker is new', () => {
+    const uneven = [1, 1, 1, 1, 2, 3, 4].map((id, at) => partition(at, [id]));
+    expect(expansionPlan(uneven, brokers)).to.deep.equal([]);
   });
 });

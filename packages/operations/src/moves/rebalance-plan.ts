@@ -15,7 +15,10 @@ export interface WeightedPartition extends PlannedPartition {
   readonly weight: number;
 }
 
-/** Minimum weight of a move, as a fraction of the difference between the two brokers. Smaller moves would copy data for little effect. */
+/**
+ * Minimum weight of a move, as a fraction of the difference between the two brokers. Smaller moves would copy data for little effect.
+ * Half the mean weight is always enough, because among hundreds of similar partitions none reaches this fraction.
+ */
 const MIN_GAIN = 0.01;
 
 /**
@@ -38,6 +41,7 @@ export function balanceReplicaPlan(
   const now = new Map(partitions.map((partition) => [partition, partition.replicas]));
   const moved = new Set<WeightedPartition>();
   const byWeight = partitions.toSorted((a, b) => b.weight - a.weight);
+  const meanWeight = partitions.reduce((sum, { weight }) => sum + weight, 0) / partitions.length;
 
   const step = (): boolean => {
     const order = [...loads].sort((a, b) => b[1] - a[1] || a[0] - b[0]);
@@ -49,7 +53,7 @@ export function balanceReplicaPlan(
           const replicas = now.get(each)!;
           return (
             each.weight < difference &&
-            each.weight >= difference * MIN_GAIN &&
+            each.weight >= Math.min(difference * MIN_GAIN, meanWeight / 2) &&
             replicas.includes(from) &&
             canMove(replicas, from, to, hostOf) &&
             rackCount(swap(replicas, from, to), racks) >= rackCount(replicas, racks)
@@ -75,6 +79,27 @@ export function balanceReplicaPlan(
     }))
     .filter(({ replicas, before }) => replicas.join() !== before.join())
     .map(({ topic, partition, replicas }) => ({ topic, partition, replicas }));
+}
+
+const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
+
+/**
+ * Evens out the number of replicas if a broker is new, which means that it has less than a quarter of the mean. Otherwise the plan is empty, so
+ * that a placement by size or by hand is kept. `partitions` are grouped by topic.
+ */
+export function expansionPlan(
+  partitions: readonly PlannedPartition[],
+  brokers: readonly BrokerLocation[],
+  hostOf: HostLookup = hostLookup([]),
+): readonly PlannedPartition[] {
+  const counts = brokers.map(({ id }) => partitions.filter(({ replicas }) => replicas.includes(id)).length);
+  const mean = counts.reduce((sum, count) => sum + count, 0) / counts.length;
+  if (counts.every((count) => count >= mean / 4)) return [];
+  // The first partitions move. In this order, each prefix has about the same fraction of every topic.
+  const interleaved = partitions
+    .map((partition, index) => ({ ...partition, weight: 1, rank: (index * GOLDEN_RATIO) % 1 }))
+    .sort((a, b) => a.rank - b.rank);
+  return balanceReplicaPlan(interleaved, brokers, Infinity, hostOf);
 }
 
 /**

@@ -11,6 +11,7 @@ import {
   type MovePlan,
   type SizedPartition,
 } from './partition-moves.ts';
+import type { PlannedPartition } from './reassignment-plan.ts';
 import { balanceReplicaPlan, evacuationPlan, replacementPlan } from './rebalance-plan.ts';
 
 /** Measurement period in ms, long enough to distinguish busy partitions from idle ones. */
@@ -56,13 +57,26 @@ export async function planRebalance(
   return { places: placements, plan };
 }
 
-/** Plans to move all replicas away from a broker. */
-export async function planEvacuation(admin: Admin, id: number, timeoutMs: number): Promise<MovePlan> {
+/** Plans to move all replicas away from these brokers. */
+export async function planEvacuation(
+  admin: Admin,
+  ids: readonly number[],
+  timeoutMs: number,
+): Promise<MovePlan> {
   const cluster = await admin.describeCluster();
-  const others = availableBrokers(cluster).filter((each) => each.id !== id);
+  const others = availableBrokers(cluster).filter(({ id }) => !ids.includes(id));
   const placements = await fetchPartitionPlacements(admin, timeoutMs);
-  const plan = evacuationPlan(placements.map(weightBySize), id, others, hostLookup(cluster.nodes));
-  return { places: placements, plan };
+  const planned = new Map<string, PlannedPartition>();
+  for (const id of ids) {
+    const current = placements.map((each) => ({
+      ...weightBySize(each),
+      ...planned.get(formatPartition(each)),
+    }));
+    for (const move of evacuationPlan(current, id, others, hostLookup(cluster.nodes))) {
+      planned.set(formatPartition(move), move);
+    }
+  }
+  return { places: placements, plan: [...planned.values()] };
 }
 
 /** Plans to move all replicas from `old` to `next`. */

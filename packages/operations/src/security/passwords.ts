@@ -1,6 +1,7 @@
-// Generates the passwords of new users.
+// Generates and sets the passwords of users.
 import { randomBytes } from 'node:crypto';
 import type { Admin } from '@tidemark/client';
+import { scramMechanisms } from '@tidemark/core';
 
 export interface GeneratedPassword {
   readonly user: string;
@@ -19,5 +20,24 @@ export async function generatePasswords(
     const credential = { user, password: randomBytes(20).toString('hex') };
     await security.upsertCredential(credential);
     onStored(credential);
+  }
+}
+
+/** Sets the passwords of users for all mechanisms. Sessions with an unchanged password continue, and so does the overlap of a rotation. */
+export async function setPasswords(
+  { security }: Admin,
+  passwords: ReadonlyMap<string, string>,
+): Promise<void> {
+  for (const [user, password] of passwords) {
+    const credentials = await security.describeCredentials([user]);
+    for (const mechanism of scramMechanisms) {
+      const current = credentials.find((each) => each.mechanism === mechanism);
+      if (current === undefined) await security.upsertCredential({ user, password, mechanism });
+      else {
+        // A rotation keeps the salt, so the same password results in the same keys.
+        const overlapMs = Math.max(0, (current.previousExpiresAtMs ?? 0) - Date.now());
+        await security.rotatePassword({ user, password, mechanism, overlapMs });
+      }
+    }
   }
 }

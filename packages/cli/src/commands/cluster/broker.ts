@@ -63,7 +63,7 @@ export async function drainBroker(
   return withAdmin(context.cluster, async (admin) => {
     const { id } = await knownBroker(admin, name!);
     if (options.replicas === true) {
-      const { places, plan } = await planEvacuation(admin, id, responseTimeoutMs(context.cluster));
+      const { places, plan } = await planEvacuation(admin, [id], responseTimeoutMs(context.cluster));
       return exitCodeOf(await evacuate(context, admin, id, { places, plan, options }), options);
     }
     return showLeaders(context, id, 'drained', await drainLeaders(admin, id));

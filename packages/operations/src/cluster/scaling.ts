@@ -1,0 +1,62 @@
+// Adapts a cluster to more or fewer brokers. Each function starts from the state of the cluster, so it can be repeated after an interruption.
+import type { Admin } from '@tidemark/client';
+import { hostLookup } from '@tidemark/core';
+import { changeLeaders, planLeaderRebalance } from '../moves/leader-rebalance.ts';
+import {
+  executeMoves,
+  fetchPartitionPlacements,
+  followMoves,
+  type MoveOptions,
+} from '../moves/partition-moves.ts';
+import { hasThrottle, removeThrottle } from '../moves/reassignment-throttle.ts';
+import { expansionPlan } from '../moves/rebalance-plan.ts';
+import { planEvacuation } from '../moves/replica-rebalance.ts';
+import { describeLatestTopics } from '../partitions/partition-selection.ts';
+import { availableBrokers, setDrained } from './brokers.ts';
+
+export interface ScalingOptions extends MoveOptions {
+  readonly brokerTimeoutMs: number;
+}
+
+/**
+ * Drains the brokers and returns when they have no replicas. If the other brokers cannot take all replicas, it throws before it changes
+ * anything. Also throws when it is aborted.
+ */
+export async function emptyBrokers(
+  admin: Admin,
+  ids: readonly number[],
+  options: ScalingOptions,
+): Promise<void> {
+  const plan = () => planEvacuation(admin, ids, options.brokerTimeoutMs);
+  await plan();
+  for (const id of ids) await setDrained(admin, id, true);
+  // Repeats because an operator can cancel a move or start another one.
+  for (;;) {
+    await finishMoves(admin, options);
+    const moves = await plan();
+    if (moves.plan.length === 0) return;
+    await executeMoves(admin, moves, options);
+  }
+}
+
+/** Gives new brokers their share of the replicas and leaders. Throws when it is aborted. */
+export async function fillNewBrokers(admin: Admin, options: ScalingOptions): Promise<void> {
+  await finishMoves(admin, options);
+  const cluster = await admin.describeCluster();
+  const places = await fetchPartitionPlacements(admin, options.brokerTimeoutMs);
+  const plan = expansionPlan(places, availableBrokers(cluster), hostLookup(cluster.nodes));
+  if (plan.length === 0) return;
+  await executeMoves(admin, { places, plan }, options);
+  options.signal.throwIfAborted();
+  // The controller repeats failed elections of preferred leaders by itself.
+  await changeLeaders(admin, (await planLeaderRebalance(admin)).changes, options.signal);
+}
+
+/** Waits for the moves of an interrupted run, and removes their throttle. */
+async function finishMoves(admin: Admin, options: MoveOptions): Promise<void> {
+  const { length } = await admin.listPartitionReassignments();
+  if (length > 0) await followMoves(admin, length, options);
+  options.signal.throwIfAborted();
+  const topics = (await describeLatestTopics(admin)).map(({ name }) => name);
+  if (await hasThrottle(admin, topics)) await removeThrottle(admin, topics);
+}
