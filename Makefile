@@ -1,6 +1,6 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
 .DEFAULT_GOAL := help
-.PHONY: help build generate verify test test-fast suite sim mutants chaos bench demo pack publish clean
+.PHONY: help build generate verify test test-fast test-kubernetes suite sim mutants chaos bench demo pack publish clean
 # The steps of `verify` and `test`, which run in parallel.
 .PHONY: check-format check-build check-lint check-types run-tests
 BIN := node_modules/.bin
@@ -16,7 +16,7 @@ UNKNOWN := $(filter-out $(KNOWN),$(foreach each,$(.VARIABLES),$(if $(findstring 
 $(if $(UNKNOWN),$(error Unknown variable $(UNKNOWN). Use one of $(KNOWN). Other options go in ARGS, see `make help`))
 
 help:
-	@awk -F ':.* ## ' '/^[a-z-]+:.* ## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.* ## ' '/^[a-z-]+:.* ## / { printf "  make %-16s %s\n", $$1, $$2 }' Makefile
 	@echo
 	@echo "NAME=help lists the names. ARGS='...' passes options; ARGS=--help lists those of a suite, chaos test or benchmark."
 
@@ -32,6 +32,7 @@ build: node_modules/.package-lock.json ## Compile all packages
 generate: node_modules/.package-lock.json ## Regenerate files from the protos, the package table and the settings
 	node tools/build/sync-layers.js
 	node tools/build/sync-requests.js
+	node tools/build/sync-chart.js
 	node packages/grpc/generate.js
 	$(TSC) -b --stopBuildOnErrors packages/config
 	node packages/config/generate-config-docs.js
@@ -46,6 +47,7 @@ check-format:
 check-build:
 	node tools/build/sync-layers.js --check
 	node tools/build/sync-requests.js --check
+	node tools/build/sync-chart.js --check
 	$(BIN)/buf lint proto
 	node packages/grpc/generate.js --check
 	$(TSC) -b --stopBuildOnErrors
@@ -74,6 +76,9 @@ test-fast: build ## Run the quick tests on simulated time
 
 suite: build ## Run a test that needs other programs or takes minutes: NAME=compose
 	$(TSX) test/suites.js $(NAME) $(ARGS)
+
+test-kubernetes: build ## Test the Helm chart under load on the cluster in KUBECONFIG
+	$(TSX) test/suites.js kubernetes $(ARGS)
 
 SIM_seeds = --seeds $(or $(SEEDS),100) --from $(or $(FROM),1) $(if $(EVENTS),--events $(EVENTS))
 SIM_regressions = --replay tools/simulation/test/regressions

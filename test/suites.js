@@ -9,6 +9,7 @@ await runProgram({
     compose: () => import('./deploy/compose/scenario.js'),
     differential: () => import('../packages/kafka/test/differential/suite.ts'),
     fuzz: () => import('../packages/kafka/test/fuzz.ts'),
+    kubernetes: () => import('./deploy/kubernetes/scenario.js'),
     monitoring: () => import('./deploy/monitoring/scenario.js'),
     'rolling-restart': () => import('./deploy/rolling-restart/scenario.js'),
     upgrade: () => import('./upgrade/scenario.js'),

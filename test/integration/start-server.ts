@@ -110,12 +110,13 @@ export function runCommand(...parameters: Parameters<typeof startCommand>): Prom
 export async function runInProcess(
   args: readonly string[],
   input: string | Uint8Array = '',
+  environment: Readonly<Record<string, string>> = {},
 ): Promise<CommandResult> {
   const { Interruption, runCommandLine } = await import('@tidemark/cli');
   const stdin = Readable.from([Buffer.from(input)], { objectMode: false });
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
   const [out, errors] = [text(stdout), text(stderr)];
-  const code = await runCommandLine(args, { stdin, stdout, stderr, environment: {} }, new Interruption());
+  const code = await runCommandLine(args, { stdin, stdout, stderr, environment }, new Interruption());
   stdout.end();
   stderr.end();
   return { code, stdout: await out, stderr: await errors };

@@ -199,7 +199,7 @@ export const layers = {
   launcher: { kind: 'edge', imports: [], libraries: [] },
   cli: {
     kind: 'edge',
-    imports: ['core', 'config', 'record', 'async', 'client', 'operations', 'broker', 'launcher'],
+    imports: ['core', 'config', 'record', 'async', 'net', 'client', 'operations', 'broker', 'launcher'],
     libraries: ['commander', 'picocolors', 'yaml'],
   },
   testing: { kind: 'edge', imports: ['launcher'], libraries: [] },

@@ -22,9 +22,9 @@ export class Load {
   /** The longest time from a send to its acknowledgement. */
   slowestMs = 0;
 
-  constructor(brokers, topic, perSecond) {
+  constructor(brokers, topic, perSecond, config = {}) {
     this.#topic = topic;
-    this.#producer = new Producer({ brokers });
+    this.#producer = new Producer({ brokers, config });
     const begunMs = performance.now();
     // Use the clock instead of counting ticks, because ticks are late on a busy machine.
     this.#timer = setInterval(() => {
@@ -84,8 +84,8 @@ export class Load {
 }
 
 /** Reads the whole topic. Returns the values by `partition:offset`. */
-export async function readAll(brokers, topic, partitions) {
-  const consumer = new Consumer({ brokers });
+export async function readAll(brokers, topic, partitions, config = {}) {
+  const consumer = new Consumer({ brokers, config });
   try {
     const places = Array.from({ length: partitions }, (_, partition) => ({ topic, partition }));
     const ends = await consumer.endOffsets(places);
@@ -94,6 +94,8 @@ export async function readAll(brokers, topic, partitions) {
     consumer.assign(places.map((place) => ({ ...place, position: 'start' })));
     if (left === 0) return read;
     for await (const record of consumer.records()) {
+      // The topic may still be written to.
+      if (record.offset >= ends.find(({ partition }) => partition === record.partition).offset) continue;
       read.set(`${record.partition}:${record.offset}`, Buffer.from(record.valueBytes).toString('utf8'));
       if (--left === 0) break;
     }

@@ -9,6 +9,7 @@ import { declareCompletionCommands } from './completion.ts';
 import { declareConnectionCommands } from './connection.ts';
 import { declareDlqCommands } from './dlq.ts';
 import { declareGroupCommands } from './group.ts';
+import { declareKubernetesCommands } from './kubernetes.ts';
 import { declareMessageCommands } from './message.ts';
 import { declareNamespaceCommands } from './namespace.ts';
 import { declarePartitionCommands } from './partition.ts';
@@ -60,6 +61,7 @@ export function makeProgram(host: ProgramHost): Command {
   declareSecurityCommands(host, program);
   declareNamespaceCommands(host, program);
   declareBenchCommands(host, program);
+  declareKubernetesCommands(host, program);
   declareCompletionCommands(host, program);
   for (const command of program.commands) {
     if (IN_NAMESPACE.includes(command.name())) addNamespaceOption(host, command);

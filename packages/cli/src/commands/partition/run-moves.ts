@@ -107,7 +107,7 @@ export async function watchMoves(context: CommandContext, admin: Admin, total: n
 const MOVES_CONTINUE =
   'The moves continue without this command. To follow them, and to remove the throttle at the end: tidemark reassign status --wait\n';
 
-const printProgress =
+export const printProgress =
   ({ io }: CommandContext) =>
   (moved: number, total: number): void => {
     io.stderr.write(`moved ${moved} of ${total} partitions\n`);

@@ -1,0 +1,221 @@
+# Written by `make generate`. Do not edit.
+# Alerts for operators. Each one describes the problem and what to do.
+groups:
+  - name: tidemark-cluster
+    rules:
+      - alert: TidemarkNodeDown
+        expr: 'up{job="tidemark"} == 0'
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} does not answer its metrics'
+          description: 'Look at its log and at `tidemark cluster health`. Partitions go on as long as enough in-sync replicas are left.'
+      - alert: TidemarkNodeNotReady
+        expr: tidemark_ready == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is not ready'
+          description: 'Its /readyz says why: starting, not heard by the controller, catching up, draining, or its disk hangs.'
+      - alert: TidemarkNoActiveController
+        expr: sum(tidemark_active_controller) < 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: 'no node is the active controller'
+          description: 'No topic can be created and no leader elected: a majority of the voters must be up. `tidemark quorum status` on any node.'
+      - alert: TidemarkTwoActiveControllers
+        expr: sum(tidemark_active_controller) > 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} nodes say that they are the active controller'
+          description: 'One of them is cut off and will resign within controller.quorum.fetch.timeout.ms; if this stays, two clusters share one Prometheus job.'
+      - alert: TidemarkOfflinePartitions
+        expr: max(tidemark_offline_partitions) > 0
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} partitions have no leader'
+          description: 'They can be neither written nor read. `tidemark partition explain` says who may lead and what that would lose (docs/operations/partitions.md).'
+      - alert: TidemarkUnderMinIsr
+        expr: max(tidemark_under_min_isr_partitions) > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} partitions have too few in-sync replicas for acks=all'
+          description: 'Producers are refused with NOT_ENOUGH_REPLICAS until brokers are back.'
+      - alert: TidemarkUnderReplicated
+        expr: max(tidemark_under_replicated_partitions) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} partitions lack replicas'
+          description: 'One more failure may stop writes. `tidemark cluster health` names brokers and partitions.'
+      - alert: TidemarkBrokerFenced
+        expr: max(tidemark_fenced_brokers) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} brokers are fenced'
+          description: 'They are registered but not heard: start them, or drain and remove them for good (docs/operations/maintenance.md).'
+  - name: tidemark-replication
+    rules:
+      - alert: TidemarkIsrFlaps
+        expr: sum by (instance) (increase(tidemark_isr_shrinks_total[10m])) > 10
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'in-sync replicas of what {{ $labels.instance }} leads come and go'
+          description: 'A follower or the network between is overloaded: compare fsync, event-loop delay and follower lag of the nodes.'
+      - alert: TidemarkFollowerLag
+        expr: max by (instance) (tidemark_max_follower_lag_records) > 100000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'a follower of {{ $labels.instance }} is {{ $value }} records behind'
+          description: 'It will leave the in-sync replicas, or does not get back among them.'
+  - name: tidemark-groups
+    rules:
+      - alert: TidemarkGroupStalled
+        expr: >-
+          sum by (consumergroup, topic) (clamp_min(max by (topic, partition) (kafka_topic_partition_current_offset) - on (topic, partition) group_right max by (consumergroup, topic, partition) (kafka_consumergroup_current_offset), 0)) > 0
+          and sum by (consumergroup, topic) (max by (consumergroup, topic, partition) (kafka_consumergroup_current_offset))
+          == sum by (consumergroup, topic) (max by (consumergroup, topic, partition) (kafka_consumergroup_current_offset offset 10m))
+          and on (consumergroup) max by (consumergroup) (max_over_time(kafka_consumergroup_members[1h])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'group {{ $labels.consumergroup }} has {{ $value }} records of {{ $labels.topic }} to read and commits nothing'
+          description: 'Its members have stopped, hang, or fail on the same record again and again. `tidemark group explain` shows which. A group that was stopped on purpose is reported for an hour.'
+      - alert: TidemarkGroupRebalancing
+        expr: 'max by (consumergroup) (tidemark_group_state{state=~"PreparingRebalance|CompletingRebalance"}) == 1'
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'group {{ $labels.consumergroup }} rebalances and does not come to an end'
+          description: 'Members come and go, or exceed max.poll.interval.ms. `tidemark group describe` says why it last rebalanced.'
+      - alert: TidemarkGroupPartitionsFailed
+        expr: 'tidemark_group_partitions{state="failed"} > 0'
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} cannot serve {{ $value }} partitions of __consumer_offsets'
+          description: 'Groups kept there can neither join nor commit; the log of the node says why.'
+  - name: tidemark-quorum
+    rules:
+      - alert: TidemarkElections
+        expr: max(changes(tidemark_quorum_term[10m])) > 5
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'the quorum elects again and again'
+          description: 'Slow disks or a bad network between controllers, or an election timeout that is too short for them.'
+      - alert: TidemarkMetadataLag
+        expr: tidemark_metadata_lag_records > 1000
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} does not keep up with the metadata'
+          description: 'Its disk or its event loop is too slow.'
+      - alert: TidemarkQuorumReplicaLag
+        expr: 'max by (node) (tidemark_quorum_replica_lag_records{votes="true"}) > 1000'
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'voter {{ $labels.node }} is {{ $value }} metadata records behind'
+          description: 'It counts little towards a majority; see `tidemark quorum status`.'
+  - name: tidemark-latency
+    rules:
+      - alert: TidemarkProduceSlow
+        expr: 'histogram_quantile(0.99, sum by (instance, le) (rate(tidemark_produce_stage_latency_seconds_bucket{stage="high_watermark"}[5m]))) > 1'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'one in a hundred produces on {{ $labels.instance }} takes over a second'
+          description: 'Compare the stages: append and fsync speak of this disk, replicate of the followers.'
+      - alert: TidemarkFsyncSlow
+        expr: histogram_quantile(0.99, sum by (instance, le) (rate(tidemark_log_fsync_latency_seconds_bucket[5m]))) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'the disk of {{ $labels.instance }} takes over half a second for an fsync'
+          description: 'Every acks=all waits for it.'
+      - alert: TidemarkEventLoopDelay
+        expr: 'tidemark_event_loop_delay_seconds{percentile="p99"} > 0.2'
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'the event loop of {{ $labels.instance }} is {{ $value }} s late'
+          description: 'The process is short of CPU, or something blocks it.'
+      - alert: TidemarkRequestErrors
+        expr: sum by (instance, rpc) (rate(tidemark_request_errors_total[5m])) / sum by (instance, rpc) (rate(tidemark_request_latency_seconds_count[5m])) > 0.05
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of {{ $labels.rpc }} on {{ $labels.instance }} fail'
+          description: "The client's errors say which; `tidemark cluster health` says why."
+  - name: tidemark-resources
+    rules:
+      - alert: TidemarkRequestMemoryFull
+        expr: tidemark_request_bytes_in_flight / tidemark_request_bytes_limit > 0.9
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has its produce memory full'
+          description: 'Producers are held back until answers have gone out.'
+      - alert: TidemarkResponseMemoryFull
+        expr: tidemark_response_bytes_in_flight / tidemark_response_bytes_limit > 0.9
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has its fetch memory full'
+          description: 'Consumers that read too slowly hold it.'
+      - alert: TidemarkDiskHangs
+        expr: tidemark_disk_hanging == 1
+        labels: { severity: critical }
+        annotations:
+          summary: 'the disk of {{ $labels.instance }} does not respond'
+          description: 'Check its storage. Other nodes take over if they can, and the node returns when its disk works again (docs/operations/disk-failures.md).'
+      - alert: TidemarkDiskLow
+        expr: tidemark_disk_free_bytes / tidemark_disk_size_bytes < 0.1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left'
+          description: 'A full disk refuses appends and serves reads. Lower retention, or move partitions away (docs/operations/disk-failures.md).'
+      - alert: TidemarkDiskFills
+        expr: predict_linear(tidemark_disk_free_bytes[6h], 86400) < 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: 'the disk of {{ $labels.instance }} is full within a day'
+          description: 'Lower retention, or move partitions away (docs/operations/disk-failures.md).'
+      - alert: TidemarkUploadsOverdue
+        expr: tidemark_remote_upload_overdue_partitions > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value }} partitions with overdue uploads'
+          description: 'Records stay on the disks and can fill them. `tidemark cluster health` has the cause.'
+      - alert: TidemarkRemoteObjectsLost
+        expr: rate(tidemark_remote_read_errors_total{reason=~"missing|damaged"}[2m]) > 0
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} finds {{ $labels.reason }} objects in the store'
+          description: 'Readers cannot continue. `tidemark cluster health` names the object (docs/operations/tiered-storage.md).'
+      - alert: TidemarkCertificateExpires
+        expr: min by (instance) (tidemark_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'a certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
+          description: 'Renew it; no restart is needed. If it has been renewed, the log of the node says why the new files were not loaded.'
+      - alert: TidemarkFilesLow
+        expr: process_open_fds / process_max_fds > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file descriptors open'
+          description: 'Raise the limit (ulimit -n), or spread the partitions over more brokers.'

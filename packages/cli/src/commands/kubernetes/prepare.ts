@@ -1,0 +1,66 @@
+// Implements `tidemark kubernetes prepare`, the hook before an install, upgrade or rollback. If it fails, Helm changes nothing.
+// Only a scale-down needs a working cluster, so that an upgrade can repair a broken one.
+import { existsSync } from 'node:fs';
+import type { Admin } from '@tidemark/client';
+import { awaitRestartable, checkRestart, emptyBrokers, undefinedOnError } from '@tidemark/operations';
+import { responseTimeoutMs } from '../../broker-responses.ts';
+import { withAdmin } from '../../cluster-access.ts';
+import type { CommandContext } from '../../command-context.ts';
+import { CommandFailure, exitCodes } from '../../exit.ts';
+import { repeatUntilDone, scalingOptions } from './hook.ts';
+import { checkChange, checkRelease } from './release-checks.ts';
+import { brokerIds, readRelease, type Release } from './release.ts';
+
+export async function prepareRelease(
+  context: CommandContext,
+  [nextFile, installedFile]: readonly string[],
+): Promise<undefined> {
+  const next = await readRelease(nextFile!);
+  await checkRelease(next, context.io);
+  if (!existsSync(installedFile!)) return;
+  const installed = await readRelease(installedFile!);
+  checkChange(installed, next);
+  if (next.isOffline) return;
+  await withAdmin(context.cluster, async (admin) => {
+    if (next.brokers < installed.brokers) {
+      await repeatUntilDone(context, async () => {
+        const { brokers } = await admin.describeCluster();
+        const leaving = brokers.map(({ id }) => id).filter((id) => id > next.brokers);
+        await emptyBrokers(admin, leaving, scalingOptions(context, next));
+      });
+      context.io.stderr.write(`the brokers above ${next.brokers} have no replicas\n`);
+    }
+    if (next.requireHealthy && next.podChecksum !== installed.podChecksum) {
+      await requireSafeRoll(context, admin, next);
+    }
+  });
+}
+
+/**
+ * A StatefulSet replaces its pods from the highest ordinal down, even while a lower one is unavailable. So all nodes before the first
+ * unavailable one must be restartable now. The roll then waits for that one.
+ */
+async function requireSafeRoll(context: CommandContext, admin: Admin, release: Release): Promise<void> {
+  const { io, cluster, interruption } = context;
+  if ((await undefinedOnError(admin.describeQuorum())) === undefined) {
+    io.stderr.write('the cluster has no active controller; continuing, because the upgrade may repair it\n');
+    return;
+  }
+  const check = async () => {
+    const { brokers } = await admin.describeCluster();
+    const remaining = brokers.filter(({ id }) => id <= release.brokers);
+    const lastFenced = Math.max(0, ...remaining.filter(({ fenced }) => fenced).map(({ id }) => id));
+    const restarted = brokerIds(release).filter((id) => id >= lastFenced);
+    // If the highest controller can be stopped, so can each of the others when it is back.
+    if (release.node.hasSeparateControllers) restarted.push(Math.max(...release.node.voters));
+    const rows = await checkRestart(admin, responseTimeoutMs(cluster), true);
+    return rows.filter(({ nodeId }) => restarted.includes(nodeId));
+  };
+  const signal = AbortSignal.any([interruption.signal, AbortSignal.timeout(cluster.timeoutMs)]);
+  const { awaited } = await awaitRestartable(check, { signal });
+  if (awaited === undefined) return;
+  throw new CommandFailure(`the pods cannot be restarted safely: ${awaited}`, {
+    exitCode: exitCodes.unhealthy,
+    hint: 'repair the cluster first (`tidemark cluster health`), or accept the downtime with requireHealthy=false',
+  });
+}

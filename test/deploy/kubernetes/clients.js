@@ -1,0 +1,151 @@
+// The load of the test. Each client has a topic, and `report()` returns its figures since the previous call.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { clearInterval, setInterval } from 'node:timers';
+import { fileURLToPath } from 'node:url';
+import { run } from '../compose/steps.js';
+
+export const PARTITIONS = 6;
+
+/** kcat reads its input in blocks of 1 KiB, so shorter lines would wait. */
+const KCAT_LINE_BYTES = 1_024;
+
+const pathOf = (file) => fileURLToPath(new URL(`../${file}`, import.meta.url));
+
+export const saslConfig = (password) => ({
+  'security.protocol': 'SASL_SSL',
+  'sasl.mechanism': 'SCRAM-SHA-512',
+  'sasl.username': 'app',
+  'sasl.password': password,
+});
+
+async function startProcess([program, ...args], options) {
+  const child = spawn(program, [...args, JSON.stringify({ partitions: PARTITIONS, ...options })], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  const closed = once(child, 'close');
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  // It prints a line when it has started.
+  await lines.next();
+  return {
+    name: options.topic,
+    async report() {
+      child.stdin.write('\n');
+      const { value, done } = await lines.next();
+      if (done) throw new Error(`the client of ${options.topic} has exited`);
+      return JSON.parse(value);
+    },
+    async stop() {
+      child.stdin.end();
+      await closed;
+    },
+  };
+}
+
+export const startOutsideClient = (options) =>
+  startProcess([process.execPath, pathOf('kubernetes/client-process.js')], {
+    ...options,
+    topic: 'load-outside',
+  });
+
+/** Uses the client library of the image. The authority is in /tls/ca.crt. */
+export async function startInsideClient(release, options) {
+  const items = ['kubernetes/client-process.js', 'compose/load.js', 'compose/steps.js'].map((path) => ({
+    key: path.split('/')[1],
+    path,
+  }));
+  const data = Object.fromEntries(items.map(({ key, path }) => [key, readFileSync(pathOf(path), 'utf8')]));
+  await release.apply('ConfigMap', 'load', { data });
+  const [{ spec }] = await release.pods();
+  const { image, securityContext } = spec.containers[0];
+  const volumeMounts = [
+    { name: 'load', mountPath: '/app/load' },
+    { name: 'tls', mountPath: '/tls' },
+  ];
+  await release.apply('Pod', 'load', {
+    spec: {
+      securityContext: spec.securityContext,
+      terminationGracePeriodSeconds: 1,
+      containers: [
+        {
+          name: 'load',
+          image,
+          securityContext,
+          command: ['sleep', 'infinity'],
+          resources: { requests: { cpu: '250m' } },
+          volumeMounts,
+        },
+      ],
+      volumes: [
+        { name: 'load', configMap: { name: 'load', items } },
+        { name: 'tls', secret: { secretName: 'tls', optional: true } },
+      ],
+    },
+  });
+  await release.kubectl('wait pod/load --for=condition=Ready --timeout=2m');
+  const command = `kubectl -n ${release.namespace} exec -i load -- node /app/load/${items[0].path}`;
+  const brokers = [`tidemark.${release.namespace}.svc.cluster.local:9290`];
+  return startProcess(command.split(' '), { ...options, brokers, topic: 'load-inside' });
+}
+
+/** An idempotent producer of librdkafka. Its topic has the broker's timestamps, from which the pauses follow. */
+export class KafkaClient {
+  name = 'load-kafka';
+  #args;
+  #perSecond;
+  #sent = [];
+  #finish;
+
+  constructor({ brokers, config, perSecond }) {
+    const settings = Object.entries(config).flatMap(([name, value]) => ['-X', `${name}=${value}`]);
+    this.#args = ['-b', brokers.join(), '-t', this.name, ...settings];
+    this.#perSecond = perSecond;
+    this.#start();
+  }
+
+  #start() {
+    const child = spawn('kcat', ['-P', '-E', '-X', 'enable.idempotence=true', ...this.#args]);
+    const closed = once(child, 'close');
+    const first = this.#sent.length;
+    let log = '';
+    child.stderr.on('data', (chunk) => (log = (log + chunk).slice(-1_000)));
+    const timer = setInterval(() => {
+      child.stdin.write(`${`${this.#sent.length}`.padEnd(KCAT_LINE_BYTES - 1)}\n`);
+      this.#sent.push(Date.now());
+    }, 1_000 / this.#perSecond);
+    this.#finish = async () => {
+      clearInterval(timer);
+      child.stdin.end();
+      // The exit code is 0 only if every record was acknowledged.
+      const [code] = await closed;
+      return { first, errors: code === 0 ? [] : [log] };
+    };
+  }
+
+  async report() {
+    const { first, errors } = await this.#finish();
+    const { stdout } = await run(['kcat', '-C', '-e', '-q', '-f', '%s %T\n', ...this.#args]);
+    const records = stdout
+      .trim()
+      .split('\n')
+      .map((line) => line.split(/ +/).map(Number));
+    const appendedMs = new Map(records);
+    const delays = records
+      .filter(([index]) => index >= first)
+      .map(([index, timeMs]) => timeMs - this.#sent[index]);
+    this.#start();
+    return {
+      acknowledged: this.#sent.length - first,
+      lost: this.#sent.filter((_, index) => !appendedMs.has(index)).length,
+      duplicated: records.length - appendedMs.size,
+      errors,
+      pauseMs: delays.reduce((a, b) => Math.max(a, b), 0),
+    };
+  }
+
+  async stop() {
+    await this.#finish();
+  }
+}

@@ -1,0 +1,114 @@
+// A release of the chart in a namespace of its own.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { REPOSITORY, run, until } from '../compose/steps.js';
+
+export class Release {
+  #signal;
+
+  /** `signal` ends all commands. */
+  constructor(namespace, values, { folder, signal }) {
+    this.namespace = namespace;
+    this.values = values;
+    this.valuesFile = join(folder, `${namespace}.json`);
+    this.#signal = signal;
+    writeFileSync(this.valuesFile, JSON.stringify(values));
+  }
+
+  /** Arguments are separated by spaces, as in the other methods. */
+  async kubectl(args, input) {
+    return (await run(['kubectl', '-n', this.namespace, ...args.split(' ')], { signal: this.#signal, input }))
+      .stdout;
+  }
+
+  helm(args) {
+    return run(['helm', '-n', this.namespace, ...args.split(' ')], { signal: this.#signal, cwd: REPOSITORY });
+  }
+
+  apply(kind, name, fields) {
+    return this.kubectl(
+      'apply -f -',
+      JSON.stringify({ apiVersion: 'v1', kind, metadata: { name }, ...fields }),
+    );
+  }
+
+  /** Kubernetes rejects pods in it that have any privileges. */
+  async createNamespace() {
+    await this.kubectl(`create namespace ${this.namespace}`);
+    await this.kubectl(`label namespace ${this.namespace} pod-security.kubernetes.io/enforce=restricted`);
+  }
+
+  /** Issues a certificate, and stores it in the Secret `tls`. */
+  storeCertificate(authority, hostIps, validToDays) {
+    const names = [`*.${this.namespace}.svc.cluster.local`, ...hostIps];
+    const { certificate, key } = authority.issue({
+      commonName: 'tidemark',
+      names,
+      validToDays,
+      ownKey: true,
+    });
+    const read = (file) => readFileSync(file, 'utf8');
+    const stringData = { 'tls.crt': read(certificate), 'tls.key': read(key), 'ca.crt': read(authority.file) };
+    return this.apply('Secret', 'tls', { stringData });
+  }
+
+  /** Installs or upgrades. Keeps the changed values if that succeeds. */
+  async upgrade(changes = {}, { wait = true } = {}) {
+    const values = { ...this.values, ...changes };
+    writeFileSync(this.valuesFile, JSON.stringify(values));
+    try {
+      await this.helm(`upgrade --install tidemark deploy/helm -f ${this.valuesFile}${wait ? ' --wait' : ''}`);
+      this.values = values;
+    } finally {
+      writeFileSync(this.valuesFile, JSON.stringify(this.values));
+    }
+    await this.settled();
+  }
+
+  uninstall() {
+    return this.helm('uninstall tidemark --cascade foreground --wait');
+  }
+
+  /** Also deletes the volumes. Works after the signal was aborted. */
+  async remove() {
+    await run(['helm', '-n', this.namespace, 'uninstall', 'tidemark', '--ignore-not-found']);
+    await run(['kubectl', 'delete', 'namespace', this.namespace, '--ignore-not-found']);
+  }
+
+  async list(args) {
+    return JSON.parse(await this.kubectl(`get ${args} -o json`)).items;
+  }
+
+  pods() {
+    return this.list('pods -l apps.kubernetes.io/pod-index');
+  }
+
+  /** Changes when a node is restarted. */
+  async containerIds() {
+    return (await this.pods()).map(({ status }) => status.containerStatuses[0].containerID);
+  }
+
+  /** Waits until all pods are up to date and have been ready for `minReadySeconds`. */
+  async settled() {
+    await this.kubectl('rollout status statefulset');
+    for (const { metadata, spec } of await this.list('statefulsets')) {
+      await this.kubectl(
+        `wait statefulset/${metadata.name} --for=jsonpath={.status.availableReplicas}=${spec.replicas} --timeout=5m`,
+      );
+    }
+  }
+
+  until(what, probe) {
+    return until(what, this.#signal, probe);
+  }
+
+  /** Runs a `tidemark` command in the first broker, and returns its result. */
+  async tidemark(args) {
+    return JSON.parse(await this.kubectl(`exec tidemark-1 -- tidemark ${args} -o json`));
+  }
+
+  /** Requests a page of a pod through the API server. */
+  page(pod, port, path) {
+    return this.kubectl(`get --raw /api/v1/namespaces/${this.namespace}/pods/${pod}:${port}/proxy${path}`);
+  }
+}

@@ -1,0 +1,121 @@
+// Lints and renders the Helm chart, and checks that it agrees with the server. Skipped without Helm. `make test-kubernetes` installs it.
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
+import { parseAllDocuments } from 'yaml';
+import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/config';
+import { nodeProperties } from '../../../packages/cli/src/commands/kubernetes/node-settings.ts';
+import type { Release } from '../../../packages/cli/src/commands/kubernetes/release.ts';
+import { SAMPLE_RELEASE } from './sample-release.ts';
+
+const CHART = fileURLToPath(new URL('../../../deploy/helm', import.meta.url));
+
+const ALL_OPTIONS = {
+  controllers: { separate: true },
+  config: { 'log.retention.bytes': 10_000_000_000, 'listener.name.kafka.ssl.client.auth': 'required' },
+  tls: { secretName: 'tls' },
+  auth: { usersSecret: 'users', superUsers: ['ann', 'bob'] },
+  external: { enabled: true, host: 'broker-{id}.example.com' },
+  console: { enabled: true, ingress: { host: 'console.example.com' } },
+  monitoring: { podMonitor: true, alerts: true, labels: { release: 'prometheus' } },
+  podAnnotations: { team: 'shop' },
+  extraEnv: [{ name: 'TIDEMARK_NUM_PARTITIONS', value: '3' }],
+};
+
+interface Resource {
+  readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly data: Readonly<Record<string, string>>;
+  readonly spec: {
+    readonly template: { readonly spec: { containers: { ports: { containerPort: number }[] }[] } };
+    readonly ports: readonly { readonly name: string; readonly nodePort: number }[];
+    readonly groups: readonly { readonly rules: readonly { readonly expr: string }[] }[];
+  };
+}
+
+const helm = (command: readonly string[], values: object) =>
+  spawnSync('helm', [...command, CHART, '-n', 'shop', '-f', '-'], {
+    input: JSON.stringify({ image: { repository: 'tidemark' }, ...values }),
+    encoding: 'utf8',
+  });
+
+function render(values: object) {
+  const { status, stdout, stderr } = helm(['template', 'tidemark'], values);
+  expect(status, stderr).to.equal(0);
+  const resources = parseAllDocuments(stdout).map((document) => document.toJS() as Resource);
+  const find = (kind: string, name = 'tidemark'): Resource =>
+    resources.find((each) => each.kind === kind && each.metadata.name === name)!;
+  return { find, release: JSON.parse(find('ConfigMap').data['release.json']!) as Release };
+}
+
+function configOf({ node }: Release, nodeId: number): BrokerConfig {
+  const pod = { nodeId, podIp: 'fd00::1', hostIp: 'fd00::2', rack: '', subject: 'CN=node' };
+  const resolved = resolveConfig(brokerConfigs, { file: nodeProperties(node, pod) });
+  return resolved.ok ? resolved.config : expect.fail(describeProblems(resolved.problems));
+}
+
+describe('the Helm chart', () => {
+  let full: ReturnType<typeof render>;
+
+  before(function () {
+    if (spawnSync('helm', ['version']).error !== undefined) this.skip();
+    full = render(ALL_OPTIONS);
+  });
+
+  it('passes lint', () => {
+    const { status, stdout } = helm(['lint', '--strict'], ALL_OPTIONS);
+    expect(status, stdout).to.equal(0);
+  });
+
+  it('describes the release as the commands expect it', () => {
+    expect({ ...render({}).release, podChecksum: '' }).to.deep.equal(SAMPLE_RELEASE);
+    const config = configOf(full.release, 1);
+    expect(config.get('log.retention.bytes')).to.equal(10_000_000_000);
+    expect(config.get('super.users')).to.equal('User:CN=node;User:ann;User:bob');
+    expect(config.get('console.allowed.hosts')).to.include('console.example.com');
+  });
+
+  it('exposes the ports that nodes listen on and advertise', () => {
+    for (const [name, id] of [
+      ['tidemark', 2],
+      ['tidemark-controller', 1001],
+    ] as const) {
+      const { ports } = full.find('StatefulSet', name).spec.template.spec.containers[0]!;
+      const listening = configOf(full.release, id)
+        .get('listeners')
+        .map((listener) => Number(listener.split(':').at(-1)));
+      expect(ports.map(({ containerPort }) => containerPort)).to.have.members(listening);
+    }
+    const { ports } = full.find('Service', 'tidemark-external-2').spec;
+    expect(configOf(full.release, 2).get('advertised.listeners')).to.include.members(
+      ports.map(({ name, nodePort }) => `${name.toUpperCase()}_EXTERNAL://broker-2.example.com:${nodePort}`),
+    );
+  });
+
+  it('restarts no pod for more brokers or other definitions', () => {
+    const scaled = render({ ...ALL_OPTIONS, replicas: 5, definitions: { topics: [{ name: 'orders' }] } });
+    expect(scaled.find('StatefulSet').spec.template).to.deep.equal(full.find('StatefulSet').spec.template);
+    expect(scaled.release.podChecksum).to.equal(full.release.podChecksum);
+  });
+
+  it('restricts the alerts to its own pods', () => {
+    const { groups } = full.find('PrometheusRule').spec;
+    for (const { expr } of groups.flatMap(({ rules }) => rules)) {
+      expect(expr)
+        .to.include('{job="shop/tidemark"')
+        .and.not.match(/\b(tidemark|kafka)_\w+\b(?!\{job="shop)/);
+    }
+  });
+
+  it('rejects mistakes', () => {
+    for (const [values, message] of [
+      [{ storage: { class: 'ssd' } }, /class.* not allowed/],
+      [{ replicas: 2 }, /the first 3 brokers are the controllers/],
+      [{ auth: { usersSecret: 'users' } }, /needs tls.secretName/],
+      [{ external: ALL_OPTIONS.external }, /could administer the cluster/],
+      [{ ...ALL_OPTIONS, external: { enabled: true } }, /external.host is empty/],
+    ] as const) {
+      expect(helm(['template', 'tidemark'], values).stderr).to.match(message);
+    }
+  });
+});
