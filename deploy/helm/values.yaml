@@ -105,6 +105,15 @@ monitoring:
   # The labels by which your Prometheus selects them.
   labels: {}
 
+tieredStorage:
+  # Enables it: s3://bucket/prefix. Use a prefix of its own for each cluster.
+  url: ''
+  # For stores other than Amazon S3.
+  endpoint: ''
+  region: ''
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Not needed if the service account has a role.
+  credentialsSecret: ''
+
 serviceAccount:
   # For example eks.amazonaws.com/role-arn.
   annotations: {}

@@ -46,7 +46,8 @@ securityContext:
 metadata:
   labels: {{ merge (dict) $selector $.Values.podLabels | toJson }}
   annotations:
-    checksum/settings: {{ include "tidemark.node" $ | sha256sum | quote }}
+    {{- /* A cloud role in the annotations of the service account applies only to new pods. */}}
+    checksum/settings: {{ print (include "tidemark.node" $) (toJson $.Values.serviceAccount) | sha256sum | quote }}
     kubectl.kubernetes.io/default-container: tidemark
     {{- with $.Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
@@ -123,6 +124,11 @@ spec:
         {{- end }}
       env:
         {{- include "tidemark.commandEnv" $ | nindent 8 }}
+        {{- if and (eq $pool.component "broker") $.Values.tieredStorage.credentialsSecret }}
+        {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" }}
+        - { name: {{ . }}, valueFrom: { secretKeyRef: { name: {{ quote $.Values.tieredStorage.credentialsSecret }}, key: {{ . }} } } }
+        {{- end }}
+        {{- end }}
         {{- with $.Values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
       volumeMounts:
         - { name: data, mountPath: /var/lib/tidemark }

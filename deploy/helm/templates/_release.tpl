@@ -11,6 +11,11 @@
   {{- $hosts := list (print $name "-console") $short (print $short ".svc") (print $short ".svc." .Values.clusterDomain) .Values.console.ingress.host }}
   {{- $_ := set $config "console.allowed.hosts" (concat $hosts .Values.console.allowedHosts | compact | join ",") }}
 {{- end }}
+{{- with .Values.tieredStorage }}
+  {{- range $setting, $value := dict "url" .url "s3.endpoint" .endpoint "s3.region" .region }}
+    {{- if $value }}{{ $_ := set $config (print "remote.log.storage." $setting) $value }}{{ end }}
+  {{- end }}
+{{- end }}
 {{- range $setting, $value := .Values.config }}
   {{- if hasKey $config $setting }}
     {{- fail (printf "config has %s, which the chart derives from other values. Remove it from config." $setting) }}

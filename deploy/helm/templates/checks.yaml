@@ -30,6 +30,9 @@
 {{- if and .monitoring.alerts (not .monitoring.podMonitor) }}
   {{- fail "monitoring.alerts needs monitoring.podMonitor=true, because the alerts select its job label." }}
 {{- end }}
+{{- if and (values .tieredStorage | compact) (not .tieredStorage.url) }}
+  {{- fail "tieredStorage.url is empty. Set it to s3://bucket/prefix." }}
+{{- end }}
 {{- if .external.enabled }}
   {{- if not .external.host }}
     {{- fail "external.host is empty. Set the host at which clients reach a broker, such as broker-{id}.example.com or {hostIP}." }}

@@ -28,6 +28,8 @@ spec:
     rules:
       - { action: Ignore, onPodConditions: [{ type: DisruptionTarget, status: 'True' }] }
       - { action: FailJob, onExitCodes: { containerName: {{ $hook }}, operator: In, values: [1, 2, 3, 4] } }
+  {{- /* Helm leaves the Job running after its timeout, and even after an uninstall. */}}
+  activeDeadlineSeconds: 86400
   ttlSecondsAfterFinished: 86400
   template:
     metadata:

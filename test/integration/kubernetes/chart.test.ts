@@ -18,6 +18,12 @@ const ALL_OPTIONS = {
   external: { enabled: true, host: 'broker-{id}.example.com' },
   console: { enabled: true, ingress: { host: 'console.example.com' } },
   monitoring: { podMonitor: true, alerts: true, labels: { release: 'prometheus' } },
+  tieredStorage: {
+    url: 's3://bucket/shop',
+    endpoint: 'https://store:9000',
+    region: 'west',
+    credentialsSecret: 's3',
+  },
   podAnnotations: { team: 'shop' },
   extraEnv: [{ name: 'TIDEMARK_NUM_PARTITIONS', value: '3' }],
 };
@@ -71,6 +77,7 @@ describe('the Helm chart', () => {
     expect({ ...render({}).release, podChecksum: '' }).to.deep.equal(SAMPLE_RELEASE);
     const config = configOf(full.release, 1);
     expect(config.get('log.retention.bytes')).to.equal(10_000_000_000);
+    expect(config.get('remote.log.storage.system.enable')).to.equal(true);
     expect(config.get('super.users')).to.equal('User:CN=node;User:ann;User:bob');
     expect(config.get('console.allowed.hosts')).to.include('console.example.com');
   });

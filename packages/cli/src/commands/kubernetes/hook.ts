@@ -17,7 +17,7 @@ export const scalingOptions = (context: CommandContext, { throttle }: Release): 
   onProgress: printProgress(context),
 });
 
-/** Repeats `step` while it returns what it is waiting for, or fails with a retriable error. Helm's `--timeout` is the only time limit. */
+/** Repeats `step` while it returns what it is waiting for, or fails with a retriable error. The Job has the time limit. */
 export async function repeatUntilDone(
   { io, interruption: { signal } }: CommandContext,
   step: () => Promise<string | undefined> | Promise<void>,
