@@ -79,7 +79,8 @@ export class FolderTree {
       }
       // If the file is there, the folder is new, or a deletion has just pruned it.
       await stat(temporary);
-      await unless(['ENOENT'], mkdir(dirname(path), { recursive: true }));
+      // Node reports ENOTDIR if a parent disappears meanwhile. A file in the way fails the rename.
+      await unless(['ENOENT', 'ENOTDIR'], mkdir(dirname(path), { recursive: true }));
     }
     // Another process may have created a parent without having synced it yet.
     await syncParents(path, this.root);
