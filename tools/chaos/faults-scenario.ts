@@ -3,10 +3,11 @@ import { spawnSync } from 'node:child_process';
 import {
   defineScenario,
   option,
+  type OptionValues,
   print,
   progress,
-  type OptionValues,
   type RunContext,
+  S3Server,
   type Verdict,
 } from '@tidemark/harness';
 import type { HistoryReport } from '@tidemark/simulation';
@@ -23,6 +24,7 @@ const OPTIONS = {
   profile: profileOption,
   rate: option.positive('records per second of all producers together').default(400),
   faults: option.text('name', 'inject only these faults').list(),
+  tiered: option.flag('use tiered topics, and also kill and freeze their store; needs minio'),
   privateMounts: option.flag('the process has its own mount namespace, so it can fill a disk'),
   plantedLosses: option
     .nonNegative('acknowledge records that were never sent, to test the checks')
@@ -38,7 +40,9 @@ export const scenario = defineScenario({
 
 async function run(values: Options, { folder, defer }: RunContext): Promise<Verdict> {
   const forMs = values.minutes * 60_000;
+  const store = values.tiered ? await S3Server.start() : undefined;
   const report = await runChaos({
+    store,
     seed: values.seed,
     forMs,
     acks: values.acks,

@@ -7,6 +7,7 @@ import { appendFile, readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Admin } from '@tidemark/client';
+import type { S3Server } from '@tidemark/harness';
 import { PeerProxies } from '@tidemark/launcher';
 import { HistoryChecker, SimPrng, type HistoryReport } from '@tidemark/simulation';
 import { Cluster, type ClusterNode } from '../../test/integration/cluster.ts';
@@ -19,6 +20,7 @@ import { committedToTheEnd, fullIsr, notInSync } from './in-sync.ts';
 import type { Profile } from './profile.ts';
 import { RecordedHistory } from './recorded-history.ts';
 import { SmallDisk } from './small-disk.ts';
+import { StoreFaults, TIERED_BROKER, TIERED_TOPIC } from './store-faults.ts';
 
 export interface ChaosOptions {
   readonly seed: number;
@@ -28,6 +30,8 @@ export interface ChaosOptions {
   /** Directory for the history and, after a failure, the logs and data of the nodes. */
   readonly folder: string;
   readonly acks?: 'all' | '1';
+  /** The topics are tiered to this store, which has faults of its own. */
+  readonly store?: S3Server | undefined;
   readonly only?: readonly string[];
   readonly recordsPerSecond?: number;
   readonly plantedLosses?: number;
@@ -70,7 +74,7 @@ const SILENT_MS = 30_000;
 const DISK_NODE = 3;
 
 export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
-  const { folder, say } = options;
+  const { folder, say, store } = options;
   const chosen = chosenFaults(options.only);
   const checker = new HistoryChecker({
     acks: options.acks === '1' ? 1 : 'all',
@@ -83,6 +87,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     options.only?.includes('hang-disk') === false ? 'not chosen' : hangingDiskEnvironment(folder);
   let cluster: Cluster | undefined;
   let clients: ChaosClients | undefined;
+  let storeFaults: StoreFaults | undefined;
   const dataOf = (node: ClusterNode): string =>
     node.id === DISK_NODE && typeof small !== 'string' ? small.path : node.server.dataDirectory;
   let hasPassed = false;
@@ -90,13 +95,18 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     const onSmall = typeof small === 'string' ? {} : { settings: { 'log.dirs': small.path } };
     cluster = await Cluster.start({
       nodes: NODES.map((id) => ({ id, ...(id === DISK_NODE ? onSmall : {}) })),
-      settings: options.profile.settings,
+      settings: { ...options.profile.settings, ...(store && { ...store.settings, ...TIERED_BROKER }) },
       environment: typeof hanging === 'string' ? undefined : hanging,
       votersSeenBy: (id, ports) => links.votersSeenBy(id, ports),
     });
     const admin = cluster.admin();
     await admin.createTopics(
-      TOPICS.map((name) => ({ name, partitions: NODES.length, replicationFactor: 3 })),
+      TOPICS.map((name) => ({
+        name,
+        partitions: NODES.length,
+        replicationFactor: 3,
+        configs: store === undefined ? {} : TIERED_TOPIC,
+      })),
     );
     await fullIsr(admin, TOPICS, NODES.length, ISR_MS);
     const load: Workload = {
@@ -109,6 +119,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     const watch = new AckWatch(NAMES);
     clients = new ChaosClients(load, history, watch);
     clients.start();
+    storeFaults = store && new StoreFaults(store, load, history, options.seed);
 
     const prng = new SimPrng(options.seed);
     const draw = (bound: number): number => prng.uint32() % bound;
@@ -151,13 +162,17 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     } while (log.elapsedMs < options.forMs);
 
     links.heal();
+    await storeFaults?.stop();
     await inSync(admin, history);
     await clients.settle();
     await committedToTheEnd(admin, TOPICS, NODES.length, ISR_MS);
     await clients.finish(UNSEEN_MS);
     const tookMs = log.elapsedMs;
+    await storeFaults?.expectUploaded(admin);
     await readAll(load, history, 60_000);
-    await stopAndCompare(cluster, dataOf, history);
+    await storeFaults?.expectNoLeftovers(admin);
+    if (storeFaults === undefined) await stopAndCompare(cluster, dataOf, history);
+    else say(storeFaults.summary);
     const report = checker.report();
     hasPassed = report.passed;
     return {
@@ -170,6 +185,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       clientErrors: clients.errors,
     };
   } finally {
+    await storeFaults?.stop();
     await clients?.close();
     history.close();
     if (!hasPassed && cluster !== undefined) await keep(cluster, dataOf, folder);

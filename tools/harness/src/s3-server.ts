@@ -3,9 +3,9 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '@tidemark/launcher';
 import { Skipped } from './scenario.ts';
@@ -103,6 +103,12 @@ export class S3Server {
       if (this.pid === undefined || signal.aborted) throw new Error(`minio did not start:\n${log}`);
       await setTimeout(25);
     }
+  }
+
+  /** The keys of all objects, from the files of the store. Rejects if a folder is removed meanwhile. */
+  async keys(): Promise<string[]> {
+    const files = await readdir(join(this.#folder, 'data', this.bucket), { recursive: true });
+    return files.filter((file) => basename(file) === 'xl.meta').map((file) => dirname(file));
   }
 
   /** The store accepts connections, but does not respond until `resume`. */
