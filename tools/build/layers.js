@@ -229,7 +229,11 @@ export const layers = {
     libraries: ['@grpc/grpc-js'],
   },
   harness: { kind: 'dev', imports: ['launcher'], libraries: ['commander'] },
-  bench: { kind: 'dev', imports: ['client', 'cli', 'launcher', 'harness'], libraries: ['playwright-core'] },
+  bench: {
+    kind: 'dev',
+    imports: ['config', 'object-store', 'client', 'cli', 'launcher', 'harness'],
+    libraries: ['playwright-core'],
+  },
 };
 
 /** The folder of a package, from the root of the repository. */

@@ -16,6 +16,8 @@ await runProgram({
     scaling: () => import('./scaling/scenario.ts'),
     transactions: () => import('./transactions/scenario.ts'),
     console: () => import('./console/scenario.ts'),
+    tiering: () => import('./tiering/scenario.ts'),
+    'tiered-volume': () => import('./tiering/volume-scenario.ts'),
     groups: () => import('./groups/scenario.ts'),
   },
 });
