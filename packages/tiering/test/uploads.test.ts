@@ -15,7 +15,13 @@ describe('uploads and deletions', () => {
     expect(status().overdueMs).to.be.closeTo(5_000, 500);
     cluster.store.clearFaults();
     await cluster.clock.advance(3_000);
-    expect(status()).to.deep.equal({ lagBytes: 0, lagMs: 0, overdueMs: 0, error: undefined });
+    expect(status()).to.deep.equal({
+      lagBytes: 0,
+      lagMs: 0,
+      overdueMs: 0,
+      isOverdue: false,
+      error: undefined,
+    });
     expect(await cluster.consume()).to.deep.equal(range(0, 100));
   });
 
