@@ -52,4 +52,5 @@ export {
   UNROUTABLE_TOPIC_CONFIG,
 } from './topic/unroutable-configs.ts';
 export { SAME_AS_TOTAL } from './broker/tiering-configs.ts';
+export { inheritedTopicDefaults } from './topic/inherited-defaults.ts';
 export { REMOTE_STORAGE_CONFIG } from './topic/remote-storage-configs.ts';

@@ -132,7 +132,7 @@ export const errorTable = {
     false,
     'The operation was not attempted, because the rest of the request reached the limit.',
   ),
-  KAFKA_STORAGE_ERROR: spec(56, true, 'The disk failed; the log directory is offline.'),
+  KAFKA_STORAGE_ERROR: spec(56, true, 'The disk or the object store has failed.'),
   LOG_DIR_NOT_FOUND: spec(57, false, 'The broker has no such log directory.'),
   SASL_AUTHENTICATION_FAILED: spec(58, false, 'The credentials are not valid.'),
   UNKNOWN_PRODUCER_ID: spec(59, false, 'The broker does not know this producer ID.'),

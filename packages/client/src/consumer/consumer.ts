@@ -66,8 +66,8 @@ export interface ConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientO
    */
   readonly bindings?: readonly Binding[] | undefined;
   /**
-   * Receives errors that no call can throw: failed automatic commits, and partition errors during `run`. Default: emits a process warning
-   * for partition errors and ignores the others.
+   * Receives errors that no call can throw: failed automatic commits, partition errors during `run`, and a KAFKA_STORAGE_ERROR that
+   * has lasted for 5 s and is still retried. Default: emits a process warning for partition errors and ignores the others.
    */
   readonly onError?: ((error: unknown) => void) | undefined;
   /**
@@ -159,6 +159,7 @@ export class Consumer<K = Uint8Array, V = Uint8Array> implements OffsetSource {
       onUpdate: () => this.#reads.wakeReaders(),
       onTruncation: options.onTruncation ?? warnOfTruncation,
       onDeletion: options.onDeletion ?? warnOfDeletion,
+      onStall: options.onError ?? warnOfPartitionError,
     });
     this.#reader = new RecordReader(this.#fetcher, deserializersOf(options));
     this.#reads = new ConsumerPoller({

@@ -1,7 +1,7 @@
 // Fetches all assigned partitions and hands out the batches. Event-driven: each `reconcile` pass moves every partition
 // one step ahead, such as finding its position, validating it after a leader change (KIP-320) or fetching from a replica. After any
 // failure, fetching resumes after the last record that arrived.
-import { DeadlineTimer, partitionName, TidemarkError, type Clock } from '@tidemark/core';
+import { DeadlineTimer, partitionName, TidemarkError } from '@tidemark/core';
 import { failureFromDetail } from '@tidemark/grpc';
 import type { FetchPartitionResultOutput } from '@tidemark/messages';
 import {
@@ -34,10 +34,10 @@ import { PartitionErrors, isTopicLevelError } from './partition-errors.ts';
 import { PositionManager, type CommittedOffsetLookup } from './position-manager.ts';
 import { PrefetchWindow } from './prefetch-window.ts';
 import { ReadReplicas } from './read-replicas.ts';
+import { StorageStalls, type StorageStallOptions } from './storage-stalls.ts';
 
-export interface FetcherOptions {
+export interface FetcherOptions extends StorageStallOptions {
   readonly settings: ConsumerSettings;
-  readonly clock: Clock;
   readonly random: () => number;
   readonly metadata: ClusterMetadata;
   readonly connections: Connections;
@@ -85,6 +85,7 @@ export class Fetcher {
   readonly #positions: PositionManager;
   readonly #replicas: ReadReplicas;
   readonly #errors: PartitionErrors;
+  readonly #stalls: StorageStalls;
   readonly #stopListening: () => void;
   #scheduled = false;
   readonly #timer: DeadlineTimer;
@@ -93,6 +94,7 @@ export class Fetcher {
   constructor(options: FetcherOptions) {
     this.#options = options;
     this.#errors = new PartitionErrors(options.metrics);
+    this.#stalls = new StorageStalls(options);
     // Only the leader reports whether a reader with an ID is still there.
     const rack = options.readerId === undefined ? options.settings.rack : undefined;
     this.#replicas = new ReadReplicas(rack, options.metadata, options.clock);
@@ -562,6 +564,7 @@ export class Fetcher {
     partition.backoff.begin(settings.retryBackoff, this.#options);
     if (isStaleMetadataError(error.error)) metadata.refreshSoon();
     this.schedule();
+    this.#stalls.failed(partition, error);
   }
 
   #report(partition: ConsumerPartition, error: TidemarkError): void {

@@ -6,6 +6,7 @@ import {
   checkTopicOverrides,
   defaultReplicationFactor,
   describeProblems,
+  inheritedTopicDefaults,
   topicConfigs,
   UNROUTABLE_TOPIC_CONFIG,
 } from '@tidemark/config';
@@ -156,7 +157,11 @@ export type CreateTopicsResponse = ResponseOf<typeof createTopics>;
 
 function withNamespaceDefaults(topic: NewTopic, image: MetadataImage): NewTopic {
   const defaults = image.namespaceOf(topic.name)?.topicDefaults;
-  return defaults === undefined ? topic : { ...topic, configs: new Map([...defaults, ...topic.configs]) };
+  if (defaults === undefined) return topic;
+  return {
+    ...topic,
+    configs: new Map([...inheritedTopicDefaults(defaults, topic.configs), ...topic.configs]),
+  };
 }
 
 /** The topic was already created by an earlier attempt whose response was lost. */

@@ -38,6 +38,7 @@ export class BacklogIndexer {
   #unread: { from: number; to: number; atMs: number };
   /** The highest timestamp that was read from the log. */
   #readMs = 0;
+  #hasRemoteReadFailed = false;
   #isClosed = false;
 
   constructor(options: BacklogIndexerOptions) {
@@ -50,6 +51,11 @@ export class BacklogIndexer {
 
   get isComplete(): boolean {
     return this.#readFrom >= this.#unread.to;
+  }
+
+  /** Earlier records cannot be read from the object store, but new ones are counted. */
+  get awaitsStore(): boolean {
+    return this.#hasRemoteReadFailed && this.#usedMemory < 1 / 2;
   }
 
   /** Returns what the batch adds to the backlog. */
@@ -102,6 +108,8 @@ export class BacklogIndexer {
       Math.min(this.records.jobs.next(undefined, this.#readFrom), this.#unread.to - 1),
     );
     const read = await readLog(partition, from, READ_BYTES);
+    this.#hasRemoteReadFailed =
+      read.failure?.error === 'KAFKA_STORAGE_ERROR' && from < partition.log.localLogStartOffset;
     if (read.failure !== undefined || this.#isClosed) return read.failure;
     if (read.nextOffset <= from)
       return failure('OFFSET_NOT_AVAILABLE', `offset ${from} is not committed yet`);

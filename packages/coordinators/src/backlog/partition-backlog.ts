@@ -67,9 +67,10 @@ export class PartitionBacklog {
     this.#run().catch(onFatal);
   }
 
-  /** False while `size` is only a lower bound. */
+  /** False while `size` is only a lower bound. An outage of the object store must not stop writes, so the lower bound counts then. */
   get isCounted(): boolean {
-    return this.#indexer?.isComplete === true;
+    const indexer = this.#indexer;
+    return indexer !== undefined && (indexer.isComplete || indexer.awaitsStore);
   }
 
   /** Why the count makes no progress. */

@@ -102,6 +102,11 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     for (const partition of this.#led.keys()) this.ended(partition);
   }
 
+  /** Loads the IDs of a led partition in the background, unless they are loaded. */
+  load(partition: Partition): void {
+    this.#jobsOf(partition).catch(this.#options.onFatal);
+  }
+
   /** Why these IDs cannot be used in the topic of the partition. */
   checkIds({ topic, settings }: Partition, ids: Iterable<string>): Failure | undefined {
     const image = this.#options.image();

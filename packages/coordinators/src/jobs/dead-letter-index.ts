@@ -148,7 +148,13 @@ export class DeadLetterIndex {
   async list(query: DeadLetterQuery): Promise<DeadLetterPage | Failure> {
     const { topic, fromOffset, maxCount, withContent, deadlineMs } = query;
     const page = await this.#mutex.run(async (): Promise<DeadLetterPage | Failure> => {
-      const unread = await this.#catchUp(this.#partition.highWatermark, deadlineMs);
+      const { highWatermark, log } = this.#partition;
+      let unread = await this.#catchUp(highWatermark, deadlineMs);
+      const needsStore =
+        isFailure(unread) &&
+        unread.error === 'KAFKA_STORAGE_ERROR' &&
+        this.#scan.endOffset < log.localLogStartOffset;
+      if (needsStore && maxCount === 0) unread = highWatermark - this.#scan.endOffset;
       if (isFailure(unread)) return unread;
       if (unread > 0 && maxCount > 0) return this.#loading;
       const { open, endOffset } = this.#scan;

@@ -1,5 +1,6 @@
 // What the log of a dead-letter topic says about the dead letters of one group. Each call reads only what was appended since the last one.
 
+import { withTimeout } from '@tidemark/async';
 import type { Clock, Failure } from '@tidemark/core';
 import { OpenDeadLetters } from '@tidemark/queue';
 import { batchIsTransactional, RecordCursor, type Codecs } from '@tidemark/record';
@@ -67,8 +68,18 @@ export class DeadLetterScan {
       this.#endOffset = Math.max(this.#endOffset, log.logStartOffset);
       if (this.#endOffset >= endOffset || (reads > 0 && this.#clock.monotonicMs() >= deadlineMs))
         return undefined;
-      const outcome = await readLog(this.#partition, this.#endOffset, READ_BYTES);
+      const outcome = await readLog(this.#partition, this.#endOffset, READ_BYTES, { mayDefer: true });
       if (outcome.failure !== undefined) return outcome.failure;
+      if (outcome.download !== undefined) {
+        const leftMs = Math.max(0, Math.ceil(deadlineMs - this.#clock.monotonicMs()));
+        await withTimeout(
+          this.#clock,
+          leftMs,
+          () => outcome.download,
+          () => undefined,
+        );
+        continue;
+      }
       pace.begin();
       for (const batch of fetchedBatches(outcome)) {
         // Brokers do not write dead letters in transactions.

@@ -29,7 +29,7 @@ export async function readJobBatches(
   maxBytes: number,
 ): Promise<JobBatches | Failure> {
   const isFinal = !isCommitted || offset < partition.lastStableOffset;
-  const outcome = await readLog(partition, offset, maxBytes, isCommitted && isFinal);
+  const outcome = await readLog(partition, offset, maxBytes, { isCommitted: isCommitted && isFinal });
   if (outcome.failure !== undefined) return outcome.failure;
   const { nextOffset, sizeBytes } = outcome;
   if (isFinal) return { ok: true, batches: deliverableBatches(outcome), nextOffset, sizeBytes, isFinal };
@@ -53,7 +53,7 @@ export async function readLog(
   partition: Partition,
   offset: number,
   maxBytes: number,
-  isCommitted = false,
+  { isCommitted = false, mayDefer = false } = {},
 ): Promise<FetchOutcome> {
   const outcome = await readPartition(partition, {
     offset: offset as Offset,
@@ -61,6 +61,7 @@ export async function readLog(
     isolationLevel: isCommitted ? 'read_committed' : 'read_uncommitted',
     maxBytes,
     atLeastOne: true,
+    mayDefer,
   });
   if (outcome.failure?.error !== 'OFFSET_OUT_OF_RANGE') return outcome;
   return { ...outcome, failure: failure('OFFSET_NOT_AVAILABLE', outcome.failure.message) };

@@ -54,12 +54,13 @@ export async function readJobPage(
   let sizeBytes = 0;
   const page = (nextOffset?: number): JobPage => ({ ok: true, jobs, nextOffset, sizeBytes });
   for (let at = fromOffset; ;) {
-    pace.begin();
     at = states.next(state, Math.max(at, partition.log.logStartOffset));
     if (at >= end) return page();
     const read = await readJobBatches(partition, isCommitted, at, READ_BYTES);
     if (isFailure(read)) return read;
     if (read.nextOffset <= at) return page();
+    // After the read, because a download is no work.
+    pace.begin();
     for (const { part, from, to } of read.batches) {
       cursor.load(part.subarray(from, to), at);
       while (cursor.next() && cursor.offset < end) {

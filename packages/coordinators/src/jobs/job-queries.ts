@@ -1,7 +1,8 @@
 // Counts and lists the jobs of share groups in the partitions that this broker leads.
 //
 // Contract: all counts of a partition are from the same moment, so a job is in exactly one of them. A partition that the group has never read counts
-// as a queue would read it: from its beginning or the first binding, and only committed records.
+// as a queue would read it: from its beginning or the first binding, and only committed records. Metrics count all the time, so a count does
+// not read the backlog in the object store: each of its offsets counts as a job.
 
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { JobStates } from '@tidemark/queue';
@@ -32,7 +33,7 @@ export interface PartitionJobCounts {
   readonly dead: number;
   /** `waiting` may be too high. */
   readonly isUpperBound: boolean;
-  /** The timestamp of the first waiting job. */
+  /** The timestamp of the first waiting job, or of a later record if that job is only in the object store. */
   readonly oldestWaitingMs: number | undefined;
 }
 
@@ -71,16 +72,27 @@ export class JobQueries {
     const { waiting, active, retrying, dead } = jobs.count();
     const { cancelledCount } = jobs;
     const delayed = scheduled === undefined ? 0 : undelivered(partition, scheduled);
-    const from = Math.max(jobs.endOffset, partition.log.logStartOffset);
+    const { logStartOffset, localLogStartOffset, remote } = partition.log;
+    const from = Math.max(jobs.endOffset, localLogStartOffset);
+    const remoteCount = from - Math.max(jobs.endOffset, logStartOffset);
+    const isOldestRemote =
+      localLogStartOffset > logStartOffset && jobs.next('waiting', logStartOffset) < localLogStartOffset;
     const range = { isCommitted, filter, from, to: partition.highWatermark, deadlineMs };
     const backlog = await this.#counterOf(view).count(range);
     if (isFailure(backlog)) return backlog;
     // A cancelled job may also be filtered out.
     const subtracted = filter === undefined ? cancelledCount : 0;
-    const waitingCount = waiting + backlog.count - subtracted;
-    const oldest = { state: 'waiting', fromOffset: 0, endOffset: range.to, maxCount: 1 } as const;
+    const waitingCount = waiting + remoteCount + backlog.count - subtracted;
+    const oldest = {
+      state: 'waiting',
+      fromOffset: localLogStartOffset,
+      endOffset: range.to,
+      maxCount: 1,
+    } as const;
     const first = waitingCount === 0 ? undefined : await readJobPage(this.#options, view, oldest);
     if (isFailure(first)) return first;
+    const timestamps = first?.jobs.map(({ record }) => record.timestampMs) ?? [];
+    if (isOldestRemote && waitingCount > 0) timestamps.push(remote!.state.maxTimestampMs);
     return {
       ok: true,
       waiting: waitingCount,
@@ -88,8 +100,9 @@ export class JobQueries {
       active: view.hasPausedDeadLetters ? active : active + dead,
       retrying,
       dead: view.hasPausedDeadLetters ? dead : 0,
-      isUpperBound: backlog.isUpperBound || !view.isInspected || subtracted < cancelledCount,
-      oldestWaitingMs: first?.jobs.map(({ record }) => record.timestampMs).find((ms) => ms >= 0),
+      isUpperBound:
+        remoteCount > 0 || backlog.isUpperBound || !view.isInspected || subtracted < cancelledCount,
+      oldestWaitingMs: timestamps.find((ms) => ms >= 0),
     };
   }
 

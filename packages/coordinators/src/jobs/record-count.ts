@@ -1,6 +1,6 @@
 // Counts the committed records from an offset to the end of a partition: the lag of a consumer group.
 //
-// Contract: keeps no state and reads a limited part of the log. Each offset after that part counts as a record.
+// Contract: keeps no state and reads a limited part of the log, never from the object store. Each offset after that part counts as a record.
 
 import { isFailure, type Failure } from '@tidemark/core';
 import { RecordCursor, type Codecs } from '@tidemark/record';
@@ -34,7 +34,7 @@ export async function countCommittedRecords(
   let at = Math.min(Math.max(fromOffset, log.logStartOffset), highWatermark);
   let [count, readBytes] = [0, 0];
   let first: RecordCount['first'];
-  while (at < highWatermark && readBytes < maxBytes) {
+  while (at >= log.localLogStartOffset && at < highWatermark && readBytes < maxBytes) {
     const read = await readJobBatches(partition, true, at, maxBytes - readBytes);
     if (isFailure(read)) return read;
     readBytes += Math.max(read.sizeBytes, MIN_READ_BYTES);

@@ -96,12 +96,13 @@ export class SharePartitionLeader implements PartitionWatcher {
       settings: () => this.#settings,
       end: (why) => this.end(why),
     });
-    this.#reader = new ShareRecordReader({ ...options, settings: () => this.#groupSettings });
-    this.#throttle = new DeliveryThrottle({
+    const onChange = (): void => this.#available();
+    this.#reader = new ShareRecordReader({
       ...options,
-      groupId: options.id.groupId,
-      onChange: () => this.#available(),
+      settings: () => this.#groupSettings,
+      onDownloaded: onChange,
     });
+    this.#throttle = new DeliveryThrottle({ ...options, groupId: options.id.groupId, onChange });
     this.#usedAtMs = clock.monotonicMs();
     this.#timer = new DeadlineTimer(clock, () => {
       this.#records?.tick(this.#time);
@@ -273,7 +274,8 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (this.#isActivating) return;
     this.#isActivating = true;
     await this.#loaded;
-    while (this.#ended === undefined && (await this.#serialize(() => this.#inspect('inspectInBackground'))))
+    const inspect = (): Promise<boolean> => this.#serialize(() => this.#inspect('inspectInBackground'));
+    while (this.#ended === undefined && ((await inspect()) || (await this.#reader.awaitDownload())))
       await this.#sleeper.sleep(1);
     this.#isActivating = false;
   }
@@ -399,8 +401,7 @@ export class SharePartitionLeader implements PartitionWatcher {
 
   get #hasRecords(): boolean {
     if (this.#records === undefined) return false;
-    const { nextOffset } = this.#records;
-    return this.#hasNewRules || (nextOffset !== undefined && nextOffset < this.#reader.endOffset);
+    return this.#hasNewRules || this.#reader.canRead(this.#records.nextOffset);
   }
 
   /** The group may get other records now. */
@@ -536,14 +537,14 @@ export class SharePartitionLeader implements PartitionWatcher {
     await this.#reader.lookAhead(records, acquireOptions.maxBytes, acquireOptions.meter);
     while (this.#ended === undefined) {
       const firstOffset = records.nextOffset;
-      if (firstOffset === undefined || firstOffset >= this.#reader.endOffset) return NOTHING;
+      if (!this.#reader.canRead(firstOffset)) return NOTHING;
       const wantedCount = acquireOptions.maxRecords * (1 + this.#waiting.size);
       if (!this.#throttle.admit(wantedCount, this.#reader.endOffset - records.startOffset)) return NOTHING;
-      const outcome = await this.#reader.read(firstOffset, acquireOptions.maxBytes);
+      const outcome = await this.#reader.tryRead(firstOffset, acquireOptions.maxBytes);
       records.logStartMoved(partition.log.logStartOffset);
       // The records were deleted while they were read.
       if (outcome.failure !== undefined && records.startOffset > firstOffset) continue;
-      if (outcome.failure !== undefined) return outcome.failure;
+      if (outcome.failure !== undefined || outcome.download !== undefined) return outcome.failure ?? NOTHING;
       // The group may have got its first binding since the request began, before these records were written.
       if (this.#hasNewRules) records.settings = this.#settings;
       const batches = deliverableBatches(

@@ -1,4 +1,6 @@
 // Reads the log of a partition for one share group, and inspects the records if the group needs that.
+//
+// Contract: only `read` waits for the object store. A download must not delay other partitions of a fetch, or other requests of the group.
 
 import type { Clock, Failure, Offset } from '@tidemark/core';
 import type { SharePartition } from '@tidemark/queue';
@@ -20,6 +22,8 @@ export interface ShareRecordReaderOptions {
   readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
   /** The current settings of the group. */
   readonly settings: () => ShareGroupSettings;
+  /** A read that was deferred will now return records or an error. */
+  readonly onDownloaded: () => void;
 }
 
 /** With priorities, each request also looks for urgent records for this time, in ms. */
@@ -27,6 +31,8 @@ const LOOK_AHEAD_MS = 20;
 
 export class ShareRecordReader {
   readonly #options: ShareRecordReaderOptions;
+  /** By the offset of the deferred read. */
+  readonly #downloads = new Map<number, Promise<void>>();
   /** Number of records that the filter of the group passed over. */
   filteredCount = 0;
 
@@ -44,7 +50,27 @@ export class ShareRecordReader {
     return this.isCommitted ? partition.lastStableOffset : partition.highWatermark;
   }
 
-  read(firstOffset: number, maxBytes: number): FetchOutcome | Promise<FetchOutcome> {
+  /** Whether the group may get the record, and no read of it is waiting for a download. */
+  canRead(offset: number | undefined): offset is number {
+    return offset !== undefined && offset < this.endOffset && !this.#downloads.has(offset);
+  }
+
+  /** Waits for the download of a deferred read. Resolves with false if there is none. */
+  async awaitDownload(): Promise<boolean> {
+    if (this.#downloads.size === 0) return false;
+    await Promise.race(this.#downloads.values());
+    return true;
+  }
+
+  /** Returns an empty outcome with `download` instead of waiting for it. */
+  tryRead(firstOffset: number, maxBytes: number): FetchOutcome | Promise<FetchOutcome> {
+    const reading = this.read(firstOffset, maxBytes, true);
+    return reading instanceof Promise
+      ? reading.then((outcome) => this.#track(firstOffset, outcome))
+      : this.#track(firstOffset, reading);
+  }
+
+  read(firstOffset: number, maxBytes: number, mayDefer = false): FetchOutcome | Promise<FetchOutcome> {
     const { partition, settings } = this.#options;
     return readPartition(partition, {
       offset: firstOffset as Offset,
@@ -52,6 +78,7 @@ export class ShareRecordReader {
       isolationLevel: settings().isolationLevel,
       maxBytes,
       atLeastOne: true,
+      mayDefer,
     });
   }
 
@@ -99,6 +126,15 @@ export class ShareRecordReader {
     return this.#inspectWhile(() => (records.inspectFrom ?? Infinity) < endOffset, records, maxBytes);
   }
 
+  #track(offset: number, outcome: FetchOutcome): FetchOutcome {
+    const downloaded = outcome.download?.then(() => {
+      this.#downloads.delete(offset);
+      this.#options.onDownloaded();
+    });
+    if (downloaded !== undefined) this.#downloads.set(offset, downloaded);
+    return outcome;
+  }
+
   async #inspectWhile(
     isNeeded: () => boolean,
     records: SharePartition,
@@ -109,10 +145,10 @@ export class ShareRecordReader {
     const endMs = clock.monotonicMs() + LOOK_AHEAD_MS;
     while (isNeeded() && clock.monotonicMs() < endMs) {
       const offset = records.inspectFrom;
-      if (offset === undefined || offset >= this.endOffset) return;
-      const outcome = await this.read(offset, maxBytes);
+      if (!this.canRead(offset)) return;
+      const outcome = await this.tryRead(offset, maxBytes);
       records.logStartMoved(partition.log.logStartOffset);
-      if (outcome.failure !== undefined) return;
+      if (outcome.failure !== undefined || outcome.download !== undefined) return;
       const batches = deliverableBatches(outcome);
       await this.inspect(records, { firstOffset: offset, endOffset: outcome.nextOffset, batches }, meter);
       if (records.inspectFrom === offset) return;

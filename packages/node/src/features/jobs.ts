@@ -3,6 +3,7 @@
 import {
   DeadLetterIndexes,
   JobIdMemory,
+  JobIdRetention,
   JobIds,
   JobMetrics,
   JobQueries,
@@ -53,6 +54,7 @@ export function openJobs(
   });
   sharePartitions.cancelledJobs = (partition) => jobIds.cancelled(partition);
   replicas.followLeaderships(jobIds);
+  replicas.floors.add(new JobIdRetention({ clock, states: shareStates, jobIds }));
   replicas.useJobAdmission(new JobAdmission({ clock, codecs, jobIds }));
 
   const options = { ...sources, jobIds, onError, onFatal: context.fatalIn('counting or resending jobs') };

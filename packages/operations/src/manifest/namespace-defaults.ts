@@ -1,4 +1,5 @@
 // Brokers report the defaults of a namespace as settings of its topics and groups. A file need not repeat them, so they are no differences.
+import { inheritedTopicDefaults } from '@tidemark/config';
 import { namespacePart } from '@tidemark/core';
 import type { GroupManifest, Manifest, NamespaceManifest } from './manifest.ts';
 
@@ -7,6 +8,8 @@ type NamespaceLookup = (name: string) => NamespaceManifest | undefined;
 
 const filtered = (configs: Configs | undefined, isKept: (name: string, value: string) => boolean): Configs =>
   Object.fromEntries(Object.entries(configs ?? {}).filter(([name, value]) => isKept(name, value)));
+
+const mapOf = (configs: Configs = {}): ReadonlyMap<string, string> => new Map(Object.entries(configs));
 
 /** Finds the namespace of a topic or group. `scope` is that of the client, whose names have no prefix. Later entries override earlier ones. */
 function lookupIn(
@@ -48,10 +51,9 @@ export function withNamespaceDefaults(
     topics: wanted.topics.map((topic) => {
       const now = topics.get(topic.name);
       if (now !== undefined && topic.configs === undefined) return topic;
-      const copied = filtered(
-        namespaceOf(topic.name)?.topicDefaults,
-        (key) => now === undefined || key in now,
-      );
+      const defaults = namespaceOf(topic.name)?.topicDefaults;
+      const inherited = inheritedTopicDefaults(mapOf(defaults), mapOf(topic.configs));
+      const copied = filtered(defaults, (key) => (now === undefined ? inherited.has(key) : key in now));
       return { ...topic, configs: { ...copied, ...topic.configs } };
     }),
     groups: (wanted.groups ?? []).map(({ name, configs }) => {

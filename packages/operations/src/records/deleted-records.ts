@@ -13,12 +13,13 @@ const RETENTION = ['cleanup.policy', 'retention.ms', 'retention.bytes'] as const
 export async function deletionNote(admin: Admin, starts: readonly PartitionStart[]): Promise<string> {
   const [first] = starts;
   const { topic, partition, startOffset } = first!;
-  const [[oldest], retention] = await Promise.all([
+  const [found, retention] = await Promise.all([
     // Only records without a timestamp are older.
-    admin.listOffsets([{ topic, partition, spec: { timestampMs: 0 } }]),
+    undefinedOnError(admin.listOffsets([{ topic, partition, spec: { timestampMs: 0 } }])),
     retentionOf(admin, topic),
   ]);
-  const time = oldest!.offset === -1 ? '' : ` (${timeText(oldest!.timestampMs)})`;
+  const oldest = found?.[0];
+  const time = oldest === undefined || oldest.offset === -1 ? '' : ` (${timeText(oldest.timestampMs)})`;
   const others =
     starts.length === 1
       ? ''

@@ -1,5 +1,5 @@
 // Reads a single record by its offset, or finds out why it cannot be read.
-import { Consumer, type ConsumerBatch } from '@tidemark/client';
+import { Consumer, type ConsumerBatch, type ConsumerOptions } from '@tidemark/client';
 import type { IsolationLevel } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
@@ -38,7 +38,8 @@ export async function readRecord(
     partitions.map((each) => each.partition),
     [partition],
   );
-  const consumer = new Consumer(context.clientOptions(ONE_BATCH, { 'isolation.level': isolationLevel }));
+  const reader = openReader(context.clientOptions(ONE_BATCH, { 'isolation.level': isolationLevel }));
+  const { consumer } = reader;
   try {
     const [[start], [end]] = await Promise.all([
       consumer.beginningOffsets([place]),
@@ -57,7 +58,7 @@ export async function readRecord(
         `${formatPartition(place)}:${offset} does not exist yet: the next offset of ${formatPartition(place)} is ${end!.offset}`,
       );
     }
-    return await fetchRecord(context, consumer, name);
+    return await fetchRecord(context, reader, name);
   } finally {
     await consumer.close();
   }
@@ -70,21 +71,37 @@ export async function isRecordForGroup(
   groupId: string,
 ): Promise<boolean> {
   const required = { 'enable.auto.commit': false, 'isolation.level': 'read_uncommitted' };
-  const consumer = new Consumer({ ...context.clientOptions(ONE_BATCH, required), groupId });
+  const reader = openReader({ ...context.clientOptions(ONE_BATCH, required), groupId });
   try {
-    return (await fetchRecord(context, consumer, name)) !== undefined;
+    return (await fetchRecord(context, reader, name)) !== undefined;
   } finally {
-    await consumer.close();
+    await reader.consumer.close();
   }
 }
 
+interface Reader {
+  readonly consumer: Consumer;
+  /** Aborted with an error that the consumer would retry without end. */
+  readonly stalled: AbortSignal;
+}
+
+function openReader(options: ConsumerOptions): Reader {
+  const stall = new AbortController();
+  return {
+    consumer: new Consumer({ ...options, onError: (error) => stall.abort(error) }),
+    stalled: stall.signal,
+  };
+}
+
 async function fetchRecord(
-  { signal }: OperationContext,
-  consumer: Consumer,
+  context: OperationContext,
+  { consumer, stalled }: Reader,
   { topic, partition, offset }: RecordAddress,
 ): Promise<StoredRecord | undefined> {
+  const signal = AbortSignal.any([context.signal, stalled]);
   consumer.assign([{ topic, partition, position: offset }]);
   for await (const batch of consumer.batches({ signal, withEmpty: true })) return recordIn(batch, offset);
+  stalled.throwIfAborted();
   throw new OperationError(
     { type: 'aborted' },
     `interrupted while reading ${formatPartition({ topic, partition })}:${offset}`,

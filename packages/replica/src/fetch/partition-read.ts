@@ -25,8 +25,10 @@ export interface ReadRange extends ReadPosition {
   readonly maxBytes: number;
   /** Return at least one batch, even if it is larger than `maxBytes`. */
   readonly atLeastOne: boolean;
-  /** The records are sent to a client, so `access.mode` applies. The read does not wait for the object store: see `FetchOutcome.download`. */
+  /** The records are sent to a client, so `access.mode` applies. */
   readonly isForClient?: boolean;
+  /** The read does not wait for the object store: see `FetchOutcome.download`. Default: `isForClient`. */
+  readonly mayDefer?: boolean;
   /** See `ReadOptions`. */
   readonly lease?: BufferLease | undefined;
 }
@@ -118,7 +120,7 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     upTo: endOffset,
     atLeastOne: range.atLeastOne,
     lease: range.lease,
-    mayDefer: range.isForClient,
+    mayDefer: range.mayDefer ?? range.isForClient,
   };
   const response = isCommitted ? log.readCommitted(range.offset, options) : log.read(range.offset, options);
   const outcomeOf = (read: ReadResult | CommittedResult | PendingRead): FetchOutcome => {
@@ -151,6 +153,8 @@ export async function sizeOfBatchesAt(partition: Partition, offsets: readonly nu
       maxBytes: 1,
       atLeastOne: true,
     });
+    // Each further offset could wait for the object store again.
+    if (read.failure?.error === 'KAFKA_STORAGE_ERROR') break;
     sizeBytes += read.sizeBytes;
     endOffset = read.nextOffset;
   }

@@ -2,9 +2,9 @@
 //
 // Contract: searches wait for each other and take at most half of the event loop's time. Each one ends after a limited time, and the client
 // continues at `nextOffset`. Search indexes change only how much is read. The caller gives `foundBytes` back to the budget when the response
-// was sent.
+// was sent. A search gives up its turn while it waits for the object store.
 
-import { type ByteBudget, Mutex } from '@tidemark/async';
+import { type ByteBudget, Mutex, withTimeout } from '@tidemark/async';
 import {
   failure,
   isFailure,
@@ -52,6 +52,16 @@ const READ_BYTES = 1024 * 1024;
 const SEARCH_MS = 500;
 /** Takes about a millisecond. */
 const RECORDS_PER_STEP = 5_000;
+/** Below the request timeouts of clients, in ms. */
+const DOWNLOAD_WAIT_MS = 10_000;
+const SLOW_DOWNLOAD = failure(
+  'KAFKA_STORAGE_ERROR',
+  `the download from the object store takes more than ${DOWNLOAD_WAIT_MS} ms and continues: try again`,
+);
+
+interface PendingDownload {
+  readonly download: Promise<void>;
+}
 
 export class RecordSearch {
   readonly #options: RecordSearchOptions;
@@ -67,11 +77,11 @@ export class RecordSearch {
    * INVALID_REQUEST for an invalid selector. OFFSET_NOT_AVAILABLE if the range begins after the last record that can be read, for example on a
    * new leader.
    */
-  search(request: RecordSearchRequest): Promise<SearchPage | Failure> {
+  async search(request: RecordSearchRequest): Promise<SearchPage | Failure> {
     const filters: RecordFilter[] = [];
     for (const selector of request.selectors) {
       const parsed = parseSelector(selector);
-      if (!parsed.ok) return Promise.resolve(failure('INVALID_REQUEST', parsed.message));
+      if (!parsed.ok) return failure('INVALID_REQUEST', parsed.message);
       if (parsed.filter !== undefined) filters.push(parsed.filter);
     }
     const page = new SearchPage(filters, request.fromOffset, {
@@ -79,15 +89,30 @@ export class RecordSearch {
       maxRecords: request.maxRecords,
       maxBytes: MAX_FOUND_BYTES,
     });
-    return this.#mutex.run(() => this.#found(request, page));
+    const { clock } = this.#options;
+    for (const endMs = clock.monotonicMs() + DOWNLOAD_WAIT_MS; ;) {
+      const result = await this.#mutex.run(() => this.#found(request, page));
+      if (!('download' in result)) return result;
+      const leftMs = endMs - clock.monotonicMs();
+      if (leftMs <= 0) return SLOW_DOWNLOAD;
+      await withTimeout(
+        clock,
+        Math.ceil(leftMs),
+        () => result.download,
+        () => undefined,
+      );
+    }
   }
 
-  async #found(request: RecordSearchRequest, page: SearchPage): Promise<SearchPage | Failure> {
+  async #found(
+    request: RecordSearchRequest,
+    page: SearchPage,
+  ): Promise<SearchPage | Failure | PendingDownload> {
     const pace = new CpuThrottle(this.#options.clock);
-    const failed = await this.#run(request, page, pace);
-    page.workedMs = pace.workedMs;
-    // The client gets the error when it continues.
-    if (failed !== undefined && page.nextOffset === request.fromOffset) return failed;
+    const obstacle = await this.#run(request, page, pace);
+    page.workedMs += pace.workedMs;
+    // The client gets the error, or waits for the download, when it continues.
+    if (obstacle !== undefined && page.nextOffset === request.fromOffset) return obstacle;
     const { responseBudget } = this.#options.replicas;
     if (page.foundBytes === 0 || (await responseBudget.acquire(page.foundBytes))) return page;
     return failure('THROTTLING_QUOTA_EXCEEDED', 'too many responses are waiting for memory: try again later');
@@ -98,7 +123,7 @@ export class RecordSearch {
     request: RecordSearchRequest,
     page: SearchPage,
     pace: CpuThrottle,
-  ): Promise<Failure | undefined> {
+  ): Promise<Failure | PendingDownload | undefined> {
     const { clock, codecs } = this.#options;
     const endMs = clock.monotonicMs() + SEARCH_MS;
     // The log has checked the batches.
@@ -116,6 +141,7 @@ export class RecordSearch {
       if (maxBytes === 0 || page.isDone()) continue;
       const outcome = await this.#read(partition, request.isolationLevel, page.nextOffset, maxBytes);
       if (isFailure(outcome)) return outcome;
+      if (outcome.download !== undefined) return { download: outcome.download };
       pace.begin();
       for (const { part, from, to, lastOffset } of deliverableBatches(outcome)) {
         cursor.load(part.subarray(from, to), page.nextOffset);
@@ -160,9 +186,9 @@ export class RecordSearch {
     maxBytes: number,
   ): Promise<FetchOutcome | Failure> {
     const range = { offset, currentLeaderEpoch: undefined, isolationLevel, maxBytes, atLeastOne: true };
-    const outcome = await readPartition(partition, range);
+    const outcome = await readPartition(partition, { ...range, mayDefer: true });
     if (outcome.failure !== undefined) return outcome.failure;
-    if (outcome.sizeBytes > 0) return outcome;
+    if (outcome.sizeBytes > 0 || outcome.download !== undefined) return outcome;
     const name = partitionName(partition.topic, partition.index);
     return failure('OFFSET_NOT_AVAILABLE', `offset ${offset} of ${name} cannot be read yet`);
   }

@@ -66,7 +66,11 @@ export async function consume(
   const { signal } = context.interruption;
   const known = await requireTopic(context.cluster, topic!);
   const chosen = choosePartitions(known, options.partition, topic!);
-  const consumer = new Consumer(clientOptions(context.cluster, { 'auto.offset.reset': 'none' }));
+  const consumer = new Consumer({
+    ...clientOptions(context.cluster, { 'auto.offset.reset': 'none' }),
+    onError: (error) =>
+      context.io.stderr.write(`${error instanceof Error ? error.message : String(error)}; retrying\n`),
+  });
   try {
     const partitions = chosen.map((partition) => ({ topic: topic!, partition }));
     const spans = await resolveReadRanges(consumer, partitions, {
