@@ -71,6 +71,13 @@ describe('the cache of fetch sessions', () => {
     expect(updatesIn(poll(cache, [id, 4]))).to.deep.equal([]);
   });
 
+  it('returns a redirect even if the offsets are the same', () => {
+    const cache = new FetchSessionCache(1);
+    const id = idOf(poll(cache, [0, 0], partitionsUpTo(1)));
+    const change = (response: FetchPartitionResponse) => ({ ...response, preferredReadReplica: 0 });
+    expect(updatesIn(poll(cache, [id, 1], [], { change }))).to.deep.equal([0]);
+  });
+
   it('reads the partitions that have returned records last the next time', () => {
     const cache = new FetchSessionCache(1);
     const recordsOf = (served: number) => ({

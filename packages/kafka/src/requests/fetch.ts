@@ -11,6 +11,7 @@ import { checkDivergingEpochs, hasLastFetchedEpoch, OUT_OF_RANGE_OFFSET } from '
 import { dedupeKeepingLast, partitionKey } from './duplicate-items.ts';
 import { isolationLevel } from './isolation-level.ts';
 import { leaderEndpoints } from './leaders.ts';
+import { needsNewBrokerNotice, withNewBrokerNotice } from './new-broker-notice.ts';
 import { partitionError } from './partition-error.ts';
 
 const { array, int16, int32, int64, int8, records, string, struct, uuid } = kafkaTypes;
@@ -154,7 +155,7 @@ function partitionsOf({ topics }: RequestOf<typeof fetch>): FetchedPartition[] {
 const NOTHING = { errorCode: 0, sessionId: 0, responses: [], nodeEndpoints: [] };
 
 export const fetchHandler = defineHandler(fetch, {
-  async handle({ context, run, version, fetchSessions, caller }, request) {
+  async handle({ context, run, version, fetchSessions, caller, knownBrokers }, request) {
     const { sessionId, sessionEpoch, maxWaitMs, minBytes, maxBytes, rackId } = request;
     const now = (): number => context.clock.monotonicMs();
     const partitions = partitionsOf(request);
@@ -187,7 +188,10 @@ export const fetchHandler = defineHandler(fetch, {
       isolationLevel: isolationLevel(request.isolationLevel),
       partitions: (checked ?? fetching).partitions as FetchPartitionOutput[],
     };
-    const { results, throttleMs } = await run(requests.fetch, requested);
+    const { results: read, throttleMs } = await run(requests.fetch, requested);
+    const results = needsNewBrokerNotice(requested)
+      ? await withNewBrokerNotice({ context, knownBrokers }, read)
+      : read;
     const response = fetching.finish(checked?.complete(results) ?? results, now());
     const topics = groupByTopic(
       response.results,

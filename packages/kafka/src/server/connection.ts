@@ -28,6 +28,7 @@ import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import { FrameDecoder } from './frame-decoder.ts';
 import type { Handler, KafkaCall } from './handler.ts';
+import { KnownBrokers } from './known-brokers.ts';
 import { itemLimit } from './item-limit.ts';
 import type { LargeRequestScheduler } from './large-request-scheduler.ts';
 import { ProducerStream } from './producer-stream.ts';
@@ -100,6 +101,7 @@ export class Connection implements ReceiveAllocation {
   readonly #options: ConnectionOptions;
   readonly #stream: ByteStream;
   readonly #frames: FrameDecoder;
+  readonly #knownBrokers = new KnownBrokers();
   readonly #slots: Slot[] = [];
   readonly #endListeners = new Set<() => void>();
   /** The last request that was passed to a handler. */
@@ -384,6 +386,7 @@ export class Connection implements ReceiveAllocation {
       fetchSessions,
       shareSessions,
       connection: this,
+      knownBrokers: this.#knownBrokers,
       caller: call.caller,
       version: apiVersion,
       run: (definition, request) => runRequest(context, definition, request, call, onDenied),

@@ -5,6 +5,7 @@ import { errorTable, type ErrorName } from '@tidemark/core';
 import type { ResponseError } from '@tidemark/messages';
 import type { Api } from '../wire/api.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
+import type { KnownBrokers } from './known-brokers.ts';
 import type { SaslSession } from './sasl.ts';
 import type { ShareSessionCache } from './share-session-cache.ts';
 
@@ -16,6 +17,7 @@ export interface KafkaCall {
   readonly shareSessions: ShareSessionCache;
   /** Identifies the connection. */
   readonly connection: object;
+  readonly knownBrokers: KnownBrokers;
   /** Undefined if the listener has no SASL. */
   readonly sasl: SaslSession | undefined;
   /** The version of the request, which is also that of the response. */
