@@ -2,6 +2,7 @@
 // callbacks are bugs.
 
 import { type ClientOptions } from '@tidemark/client';
+import { drawClientRack } from '../cluster/nodes/racks.ts';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { NodeSimClock } from '../ports/node-sim-clock.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
@@ -11,9 +12,12 @@ export class ClientProcess {
   readonly name: string;
   readonly clock: NodeSimClock;
   readonly options: ClientOptions;
+  /** For `client.rack`. */
+  readonly rack: string;
 
   constructor(world: SimWorld, network: ClientNetwork, name: string, prng: SimPrng) {
     this.name = name;
+    this.rack = drawClientRack(world, prng);
     this.clock = new NodeSimClock(world.clock, {
       onError: (cause) => {
         const what = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);

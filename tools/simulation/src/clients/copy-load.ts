@@ -137,6 +137,7 @@ export class CopyLoad {
       valueDeserializer: stringDeserializer,
       config: {
         'isolation.level': 'read_committed',
+        'client.rack': process.rack,
         'auto.offset.reset': 'earliest',
         'request.timeout.ms': 1_000,
       },

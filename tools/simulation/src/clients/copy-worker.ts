@@ -77,6 +77,7 @@ export class CopyWorker {
       valueDeserializer: stringDeserializer,
       config: {
         'group.id': GROUP,
+        'client.rack': this.#process.rack,
         ...groupProtocolConfig(protocol, prng),
         'isolation.level': 'read_committed',
         'enable.auto.commit': false,

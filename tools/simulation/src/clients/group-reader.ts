@@ -91,7 +91,12 @@ export class GroupReader {
     const consumer = new Consumer<Uint8Array, string>({
       ...process.options,
       valueDeserializer: stringDeserializer,
-      config: { 'request.timeout.ms': 1_000, 'auto.offset.reset': reset, ...groupConfig },
+      config: {
+        'request.timeout.ms': 1_000,
+        'auto.offset.reset': reset,
+        'client.rack': process.rack,
+        ...groupConfig,
+      },
       onTruncation: ({ topic, partition }) => this.#spans.delete(partitionName(topic, partition)),
     });
     this.#consumer = consumer;

@@ -176,7 +176,12 @@ export class RoutingLoad {
       receiver === UNROUTABLE ? [UNROUTABLE_TOPIC, 'earliest' as const] : [TOPIC, 'latest' as const];
     const consumer = new Consumer({
       ...options,
-      config: { ...READER_CONFIG, 'group.protocol': 'consumer', 'auto.offset.reset': reset },
+      config: {
+        ...READER_CONFIG,
+        'group.protocol': 'consumer',
+        'auto.offset.reset': reset,
+        'client.rack': process.rack,
+      },
     });
     consumer.subscribe([topic]);
     return this.#retried(process, () => consumer.run({ eachMessage: receive }));

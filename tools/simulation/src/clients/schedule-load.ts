@@ -229,6 +229,7 @@ export class ScheduleLoad {
       valueDeserializer: stringDeserializer,
       config: {
         'isolation.level': 'read_committed',
+        'client.rack': process.rack,
         'auto.offset.reset': 'earliest',
         'request.timeout.ms': 1_000,
       },

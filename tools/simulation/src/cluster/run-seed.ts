@@ -127,7 +127,13 @@ class SeedRun {
     const nodes = options.loads?.nodes;
     this.#voters = options.voters ?? nodes?.voters ?? (seed % 2 === 0 ? 3 : 5);
     const observers = nodes?.observers ?? (seed % 3 === 0 ? 2 : 1);
-    this.#world = new SimWorld({ seed, voters: this.#voters, observers, factory });
+    this.#world = new SimWorld({
+      seed,
+      voters: this.#voters,
+      observers,
+      factory,
+      hasRacks: options.loads?.hasRacks,
+    });
     this.#history = new ClientHistory(this.#world.violations.report);
     this.#records = new RecordHistory(this.#world.violations.report);
     this.#groups = new GroupHistory(this.#world.violations.report);
@@ -409,6 +415,10 @@ export function scenarioForSeed(
   clients: ClientWorkloadSelection = 'never',
   profile: Profile = 'metadata',
 ): { readonly schedule: FaultSchedule; readonly loads: Workloads } {
+  if (profile === 'kafka-racks' || profile === 'clients-racks') {
+    const plain = scenarioForSeed(seed, clients, profile === 'kafka-racks' ? 'kafka' : 'clients');
+    return { ...plain, loads: { ...plain.loads, hasRacks: true } };
+  }
   const own = new SimPrng(seed);
   const schedule = randomProfileSchedule(own.fork('schedule'), profile);
   const loads = randomWorkloads(

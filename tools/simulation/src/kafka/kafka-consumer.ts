@@ -1,10 +1,11 @@
-// A Kafka consumer with assigned partitions, like Java's Fetcher. It has one Fetch in flight per leader, and moves partitions that returned
-// records to the end of its list. It reads each partition from offset 0.
+// A Kafka consumer with assigned partitions, like Java's Fetcher. It has one Fetch in flight per broker, and moves partitions that returned
+// records to the end of its list. It reads each partition from offset 0, and follows redirects to other replicas.
 
 import { type ErrorName, partitionName } from '@tidemark/core';
 import { kafkaApis, type ResponseOf } from '@tidemark/kafka';
 import { AbortedFilter, RecordCursor } from '@tidemark/record';
 import { FetchFairness, type PartitionFetchSample } from '../cluster/checkers/fetch-fairness.ts';
+import { drawClientRack } from '../cluster/nodes/racks.ts';
 import { simCodecs } from '../ports/sim-codecs.ts';
 import { ClientFetchSession, type FetchPosition } from './client-fetch-session.ts';
 import {
@@ -36,8 +37,10 @@ type PartitionResponse = DecodedResponse<
 interface Assigned extends TopicPartition {
   readonly name: string;
   offset: number;
-  /** The end of the readable records, according to the leader of this epoch. */
+  /** The end of the readable records, according to the replica that was read in this epoch. */
   end: { readonly offset: number; readonly epoch: number } | undefined;
+  /** The replica that a broker has named. As in sarama, it outlasts a change of the leader, which tests more than Java's rule. */
+  preferredReplica?: number | undefined;
   /** It is part of a request in flight, or backs off. */
   isBusy: boolean;
 }
@@ -52,6 +55,7 @@ interface Source {
 
 /** The first with zstd, the first with tagged fields, and one with topic IDs. */
 const FETCH_VERSIONS = [10, 12, 17];
+const RACK_FETCH_VERSIONS = [11, 12, 17];
 const MAX_WAIT_MS = 200;
 /** A fault that has just ended can still delay a few responses. */
 const MAX_DELAYS = 3;
@@ -73,6 +77,7 @@ export class KafkaConsumer {
   readonly #client: KafkaClient;
   readonly #options: ConsumerOptions;
   readonly #version: number;
+  readonly #rack: string;
   readonly #cursor = new RecordCursor({ codecs: simCodecs });
   /** In the order of the next request. */
   readonly #assigned = new Map<string, Assigned>();
@@ -84,7 +89,8 @@ export class KafkaConsumer {
   constructor(client: KafkaClient, options: ConsumerOptions) {
     this.#client = client;
     this.#options = options;
-    this.#version = client.prng.pick(FETCH_VERSIONS);
+    this.#rack = drawClientRack(client.world, client.prng);
+    this.#version = client.prng.pick(this.#rack === '' ? FETCH_VERSIONS : RACK_FETCH_VERSIONS);
   }
 
   assign({ topic, partition }: TopicPartition): void {
@@ -113,13 +119,14 @@ export class KafkaConsumer {
     for (const assigned of this.#assigned.values()) {
       if (assigned.isBusy) continue;
       const leader = this.#client.leaderOf(assigned);
-      if (leader === undefined) this.#backOff(assigned);
-      if (leader === undefined || this.#sources.get(leader.broker)?.isBusy === true) continue;
+      if (leader === undefined) {
+        this.#backOff(assigned);
+        continue;
+      }
+      const broker = assigned.preferredReplica ?? leader.broker;
+      if (this.#sources.get(broker)?.isBusy === true) continue;
       const { topic, partition, name, offset } = assigned;
-      requests.set(leader.broker, [
-        ...(requests.get(leader.broker) ?? []),
-        { topic, partition, name, leader, offset },
-      ]);
+      requests.set(broker, [...(requests.get(broker) ?? []), { topic, partition, name, leader, offset }]);
       assigned.isBusy = true;
     }
     for (const [broker, positions] of requests) void this.#fetch(broker, positions);
@@ -165,6 +172,7 @@ export class KafkaConsumer {
     } else {
       this.lastError = errorOf(response?.errorCode ?? 0) ?? `no response from broker ${broker}`;
       source.session.failed();
+      for (const { name } of positions) this.#prefer(this.#assigned.get(name)!, undefined);
       source.fairness.response([]);
       await client.refresh();
     }
@@ -179,6 +187,7 @@ export class KafkaConsumer {
       sessionId,
       sessionEpoch,
       maxWaitMs: MAX_WAIT_MS,
+      rackId: this.#rack,
       minBytes,
       maxBytes,
       isolationLevel: isCommittedOnly ? 1 : 0,
@@ -199,6 +208,10 @@ export class KafkaConsumer {
   /** `result` is undefined if the session has no news for the partition. */
   #take({ name, leader }: FetchPosition, result: PartitionResponse | undefined): PartitionFetchSample {
     const assigned = this.#assigned.get(name)!;
+    if (result !== undefined && result.preferredReadReplica >= 0) {
+      this.#prefer(assigned, result.preferredReadReplica);
+      return { partition: name, hasBacklog: false, isServed: false };
+    }
     const { offset, end } = assigned;
     const error = errorOf(result?.errorCode ?? 0);
     const hasBacklog = error === undefined && end?.epoch === leader.epoch && offset < end.offset;
@@ -209,6 +222,11 @@ export class KafkaConsumer {
       this.#read(assigned, result);
     }
     return { partition: name, hasBacklog, isServed: assigned.offset > offset };
+  }
+
+  #prefer(assigned: Assigned, replica: number | undefined): void {
+    if (replica !== assigned.preferredReplica) assigned.end = undefined;
+    assigned.preferredReplica = replica;
   }
 
   #read(assigned: Assigned, { records, abortedTransactions }: PartitionResponse): void {
@@ -230,6 +248,7 @@ export class KafkaConsumer {
     const client = this.#client;
     const where = `${assigned.name} at ${assigned.offset}`;
     assigned.end = undefined;
+    if (error !== 'FENCED_LEADER_EPOCH') this.#prefer(assigned, undefined);
     this.lastError = `${error} for ${where}`;
     // No records are deleted, so the consumer has read beyond the committed ones.
     if (error === 'OFFSET_OUT_OF_RANGE') client.world.violations.report('precommitted-read', this.lastError);

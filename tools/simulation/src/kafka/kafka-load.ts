@@ -6,6 +6,7 @@ import { partitionName } from '@tidemark/core';
 import { kafkaApis } from '@tidemark/kafka';
 import { COPY_TARGET_TOPICS, CopyHistory } from '../clients/copy-history.ts';
 import { CLIENT_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
+import { CommittedReads } from '../cluster/checkers/committed-reads.ts';
 import type { RecordHistory } from '../cluster/checkers/record-history.ts';
 import { openReplicas, partitionStatesOf, RECORD_TOPIC } from '../cluster/checkers/replica-checks.ts';
 import { BACKLOG_TRIAL_MS } from '../cluster/faults/backlog-trial.ts';
@@ -57,6 +58,7 @@ export class KafkaLoad {
   readonly #prng: SimPrng;
   readonly #history: RecordHistory;
   readonly #copies: CopyHistory;
+  readonly #committedReads: CommittedReads | undefined;
   readonly #network: KafkaNetwork;
   readonly #admin: KafkaClient;
   readonly #producers: readonly KafkaProducer[];
@@ -75,6 +77,7 @@ export class KafkaLoad {
     this.#options = options;
     this.#prng = prng;
     this.#copies = new CopyHistory(world.violations.report);
+    this.#committedReads = world.hasRacks ? new CommittedReads(world) : undefined;
     this.#network = new KafkaNetwork(world, prng.fork('network'));
     this.#admin = this.#client('admin');
     this.#producers = Array.from(
@@ -179,6 +182,7 @@ export class KafkaLoad {
       if (offset !== next)
         this.#world.violations.report('poll-skip', `${from}: ${name} got ${offset} instead of ${next}`);
       expected.set(from, offset + 1);
+      this.#committedReads?.read(name, topic, partition, offset);
       this.#history.polled(from, offset, [value]);
       const values = this.#read.get(from) ?? [];
       values[offset] = value;

@@ -6,6 +6,7 @@ import { cleanupMutants } from './cleanup-mutants.ts';
 import { clientMutants } from './client-mutants.ts';
 import { diskReplacementMutants } from './disk-replacement-mutants.ts';
 import { fileMutants } from './file-mutants.ts';
+import { followerReadMutants } from './follower-read-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
 import { hangingDiskMutants } from './hanging-disk-mutants.ts';
 import { kafkaMutants } from './kafka-mutants.ts';
@@ -127,6 +128,7 @@ export const mutants: readonly Mutant[] = [
   ...diskReplacementMutants,
   ...recordMutants,
   ...readMutants,
+  ...followerReadMutants,
   ...bufferMutants,
   ...kafkaMutants,
   ...groupMutants,

@@ -17,6 +17,8 @@ export interface FixtureOptions {
   readonly hasOutages?: boolean;
   /** The cluster stays at `metadata.version` 1. */
   readonly isLevel1?: boolean;
+  /** Each broker is in its own rack; see `rackOfNode`. */
+  readonly hasRacks?: boolean;
 }
 
 export class ClientFixture {
@@ -26,13 +28,19 @@ export class ClientFixture {
   readonly main: ClientProcess;
   readonly admin: Admin;
 
-  private constructor({ hasCleanup = false, hasOutages = false, isLevel1 = false }: FixtureOptions) {
+  private constructor({
+    hasCleanup = false,
+    hasOutages = false,
+    isLevel1 = false,
+    hasRacks = false,
+  }: FixtureOptions) {
     const { commands, records, groups } = scenarioForSeed(SEED).loads;
     const variant = clusterVariantOf(SEED, { commands, records, groups });
     const factory = nodeFactoryFor({
       ...variant,
       hasCleanup,
       hasOutages,
+      hasRacks,
       initialLevel: isLevel1 ? 1 : variant.initialLevel,
     });
     this.#world = new SimWorld({ seed: SEED, voters: 3, observers: 0, factory });

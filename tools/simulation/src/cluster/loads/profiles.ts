@@ -14,8 +14,17 @@ import { drawRouting, type Workloads } from './workloads.ts';
  * - `kafka`: clients of the Kafka listener.
  * - `clients`: production clients.
  * - `outages`: compacted topics, and outages that outlast every retention and expiry time.
+ * - `kafka-racks`, `clients-racks`: like `kafka` and `clients`, with consumers that read from followers.
  */
-export const profiles = ['metadata', 'records', 'kafka', 'clients', 'outages'] as const;
+export const profiles = [
+  'metadata',
+  'records',
+  'kafka',
+  'clients',
+  'outages',
+  'kafka-racks',
+  'clients-racks',
+] as const;
 export type Profile = (typeof profiles)[number];
 
 /** Its length is a prime, because the size of the cluster and the trials also depend on remainders of the seed. */
@@ -28,11 +37,11 @@ const ROTATION: readonly Profile[] = [
   'records',
   'kafka',
   'records',
-  'clients',
+  'clients-racks',
   'kafka',
   'records',
   'outages',
-  'kafka',
+  'kafka-racks',
 ];
 
 export const profileOf = (seed: number): Profile => ROTATION[seed % ROTATION.length]!;

@@ -30,6 +30,8 @@ export interface Workloads {
   readonly nodes?: { readonly voters: number; readonly observers: number } | undefined;
   /** The nodes do less idle work and recover sooner; see `leanVariant`. Such a run has no trial that depends on their timeouts. */
   readonly isLean?: boolean | undefined;
+  /** Brokers and consumers are in racks, so that consumers read from followers. */
+  readonly hasRacks?: boolean | undefined;
   /** The run ends with `runBacklogTrial`. */
   readonly hasBacklogTrial?: boolean | undefined;
   /** The cluster starts at `metadata.version` 1, and `MetadataVersionUpgrade` begins at this time. Undefined: it starts at the highest level. */

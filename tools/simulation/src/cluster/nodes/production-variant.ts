@@ -42,6 +42,8 @@ export interface ClusterVariant {
   readonly hasJobRetention: boolean;
   /** Whether brokers advertise a Kafka listener. */
   readonly hasKafkaListener: boolean;
+  /** Whether brokers have a `broker.rack`. */
+  readonly hasRacks: boolean;
   /** Whether everything expires as quickly as `OutageLoad` needs it. */
   readonly hasOutages: boolean;
   /** The workload of scheduled records, which needs some settings. */
@@ -105,6 +107,7 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
     hasJobRetention: loads.clients?.queue?.hasRetention === true,
     later: loads.clients?.later,
     hasOutages: loads.outages !== undefined,
+    hasRacks: loads.hasRacks === true,
     hasKafkaListener: loads.kafka !== undefined,
     initialLevel: loads.upgradeAtMs === undefined ? METADATA_VERSION_LEVEL : 1,
     settings: new Map(),

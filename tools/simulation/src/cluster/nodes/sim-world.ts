@@ -20,6 +20,8 @@ export interface SimWorldOptions {
   /** Nodes that are not voters initially. */
   readonly observers: number;
   readonly factory: NodeFactory;
+  /** See `Workloads`. */
+  readonly hasRacks?: boolean | undefined;
   readonly timing?: ClusterTiming;
   /** Number of recent events in a violation report. Default: 200. */
   readonly keptEvents?: number;
@@ -42,9 +44,19 @@ export class SimWorld {
   readonly images: ImageChecks;
   readonly initialVoters: VoterSet;
   readonly hosts: readonly SimHost[];
+  readonly hasRacks: boolean;
   readonly work = emptyRunStats();
 
-  constructor({ seed, voters, observers, factory, timing, keptEvents = 200 }: SimWorldOptions) {
+  constructor({
+    seed,
+    voters,
+    observers,
+    factory,
+    timing,
+    keptEvents = 200,
+    hasRacks = false,
+  }: SimWorldOptions) {
+    this.hasRacks = hasRacks;
     this.prng = new SimPrng(seed);
     this.clock = new SimClock({ trace: new Trace(keptEvents) });
     this.network = new SimNetwork({

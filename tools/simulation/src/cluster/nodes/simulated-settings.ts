@@ -18,6 +18,7 @@ import { JOB_TOPIC, JOB_GROUP, SCHEDULE_TOPIC_PREFIX } from '../checkers/client-
 import { cleanupConfig, cleanupIntervals } from '../loads/cleanup-load.ts';
 import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
 import type { ClusterVariant } from './production-variant.ts';
+import { rackOfNode } from './racks.ts';
 import type { NodeEnv } from './simulated-node.ts';
 
 export const DISK_HANG_TIMEOUT_MS = 800;
@@ -121,7 +122,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
 /** Enforces ACLs. Resources without ACLs are open to everyone. */
 function configOf(
   { self, initialVoters }: NodeEnv,
-  { unreachableMs, initialLevel, configs, later }: ClusterVariant,
+  { unreachableMs, initialLevel, configs, later, hasRacks }: ClusterVariant,
 ): BrokerConfig {
   let config = configs.get(self.nodeId);
   if (config !== undefined) return config;
@@ -138,6 +139,7 @@ function configOf(
     'transaction.state.log.num.partitions=2',
     'share.coordinator.state.topic.num.partitions=2',
     'schedules.topic.num.partitions=2',
+    ...(hasRacks ? [`broker.rack=${rackOfNode(self.nodeId)}`] : []),
     ...(later?.maxWaiting === undefined ? [] : [`schedules.max.records.per.partition=${later.maxWaiting}`]),
   ].join('\n');
   const resolved = resolveConfig(brokerConfigs, { file });
