@@ -8,6 +8,7 @@ await runProgram({
     clients: () => import('./clients/scenario.ts'),
     compose: () => import('./deploy/compose/scenario.js'),
     differential: () => import('../packages/kafka/test/differential/suite.ts'),
+    'follower-reads': () => import('./follower-reads/scenario.ts'),
     fuzz: () => import('../packages/kafka/test/fuzz.ts'),
     kubernetes: () => import('./deploy/kubernetes/scenario.js'),
     monitoring: () => import('./deploy/monitoring/scenario.js'),

@@ -23,40 +23,53 @@ const pomWith = (artifact: string): string => `<project xmlns="http://maven.apac
 `;
 
 /** Returns the command that starts the client. */
-type Install = (folder: string) => Promise<readonly string[]>;
+export type Install = (folder: string) => Promise<readonly string[]>;
 
 export const clients: Readonly<Record<string, Install>> = {
   kafkajs: () => Promise.resolve([process.execPath, '--import=tsx', source('client.ts')]),
-
-  async librdkafka(folder) {
-    requirePrograms('python3');
-    await run('python3', ['-m', 'venv', folder]);
-    await run(join(folder, 'bin/pip'), ['install', '-q', 'confluent-kafka==2.16.2']);
-    return [join(folder, 'bin/python'), source('client.py')];
-  },
-
-  java: (folder) => installJava(folder, 'kafka-clients', 'Client.java'),
-
-  async 'franz-go'(folder) {
-    requirePrograms('go');
-    await copyFile(source('client.go'), join(folder, 'main.go'));
-    const go = (...args: string[]) => run('go', args, { cwd: folder });
-    await go('mod', 'init', 'client').catch(() => undefined);
-    await go('get', 'github.com/twmb/franz-go/pkg/kgo@v1.22.4');
-    await go('build', '-o', 'client');
-    return [join(folder, 'client')];
-  },
+  librdkafka: (folder) => installPython(folder, 'confluent-kafka==2.16.2', source('client.py')),
+  java: (folder) => installJava(folder, 'kafka-clients', source('Client.java')),
+  'franz-go': (folder) => installGo(folder, 'github.com/twmb/franz-go/pkg/kgo@v1.22.4', source('client.go')),
 };
 
 /** A Kafka Streams application. */
-export const wordCount: Install = (folder) => installJava(folder, 'kafka-streams', 'WordCount.java');
+export const wordCount: Install = (folder) => installJava(folder, 'kafka-streams', source('WordCount.java'));
 
-async function installJava(folder: string, artifact: string, program: string): Promise<readonly string[]> {
+export async function installPython(
+  folder: string,
+  requirement: string,
+  program: string,
+): Promise<readonly string[]> {
+  requirePrograms('python3');
+  await run('python3', ['-m', 'venv', folder]);
+  await run(join(folder, 'bin/pip'), ['install', '-q', requirement]);
+  return [join(folder, 'bin/python'), program];
+}
+
+export async function installGo(
+  folder: string,
+  dependency: string,
+  program: string,
+): Promise<readonly string[]> {
+  requirePrograms('go');
+  await copyFile(program, join(folder, 'main.go'));
+  const go = (...args: string[]) => run('go', args, { cwd: folder });
+  await go('mod', 'init', 'client').catch(() => undefined);
+  await go('get', dependency);
+  await go('build', '-o', 'client');
+  return [join(folder, 'client')];
+}
+
+export async function installJava(
+  folder: string,
+  artifact: string,
+  program: string,
+): Promise<readonly string[]> {
   requirePrograms('java', 'mvn');
   const pom = join(folder, 'pom.xml');
   await writeFile(pom, pomWith(artifact));
   await run('mvn', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', '-DoutputDirectory=libs']);
-  return ['java', '-cp', join(folder, 'libs/*'), source(program)];
+  return ['java', '-cp', join(folder, 'libs/*'), program];
 }
 
 export async function install(name: string, found = clients[name]): Promise<readonly string[]> {

@@ -75,6 +75,8 @@ Conditions compare key, value, header.NAME or json.PATH (a field of a JSON value
 Records of open and aborted transactions are printed, too. To leave them out: -X isolation.level=read_committed. This stops at the first
 record of the oldest open transaction.
 
+To read from replicas in your own zone: -X client.rack=ZONE, with the broker.rack of that zone.
+
 With -g, reading starts at the group's committed offsets, or at --from (start or end) if it has none. The offsets of printed records are
 committed at every interval and at the end. To show the members and the lag: tidemark group describe GROUP.
 

@@ -100,7 +100,7 @@ const records: readonly IntendedDifference[] = [
     ],
   },
   {
-    text: "Consumers always read from the leader, whatever their rack. Replication has its own protocol, so a Fetch with a replica ID is handled like a consumer's.",
+    text: "Reads from followers are enabled by default, and a follower serves only consumers in its rack. If it cannot, it redirects them to the leader. Replication has its own protocol, so a Fetch with a replica ID is handled like a consumer's.",
     matches: [
       match(
         `${FETCHED}.errorCode`,
