@@ -99,6 +99,7 @@ export class TieredCluster {
     const { clock } = this;
     const own = {
       'node.id': id,
+      'broker.rack': `zone-${id}`,
       'controller.quorum.voters': '1@node-1:9291',
       'process.roles': id === 1 ? 'broker,controller' : 'broker',
     };

@@ -3,7 +3,7 @@
 // Contract: only the leader selects a follower. A follower that cannot serve a consumer names the leader instead of returning an error, because
 // clients differ in how they handle errors of followers: some keep the follower, and some reset their position.
 
-import { isFailure, type BrokerId, type Failure } from '@tidemark/core';
+import { isFailure, type BrokerId, type Failure, type Offset } from '@tidemark/core';
 import { findTopicIn } from '../hosted-partitions.ts';
 import type { Partition } from '../partition.ts';
 import type { ReplicaContext } from '../replication/replica-context.ts';
@@ -83,8 +83,10 @@ export class RackAwareReader {
     if (leading.isIsolated || partition.checkEpoch(range.currentLeaderEpoch) !== undefined) return undefined;
     if (range.offset < log.logStartOffset || settings.accessMode === 'write-only') return undefined;
     const image = this.#context.image();
+    // A follower reads the records before that from the object store.
+    const localOffset = Math.max(range.offset, log.remoteEndOffset) as Offset;
     const near = leading
-      .readableFollowers(range.offset)
+      .readableFollowers(localOffset)
       .filter((id) => image.broker(id)?.rack === location.rack);
     if (near.length === 0 || !this.#redirects.tryAdd(partition, location, range.offset)) return undefined;
     return near[partition.index % near.length];
