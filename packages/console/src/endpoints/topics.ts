@@ -26,6 +26,7 @@ const topicRow = z.object({
   underReplicated: z.int(),
   isComplete: z.boolean().describe('All leaders have responded. Otherwise, sizeBytes and offsets are -1.'),
   sizeBytes: z.number().describe('Of all replicas, without the object store.'),
+  remoteBytes: z.number().describe('In the object store, as far as the leaders have responded.'),
   offsets: z.number().describe('An upper bound for the number of records.'),
   groupCount: z.int(),
   consumers: z.int(),
@@ -63,6 +64,7 @@ const brokerErrors = z.array(z.object({ brokerId: z.int(), error: errorOutput })
 
 const rowOf = ({ groups, ...topic }: TopicSummary) => ({
   ...topic,
+  remoteBytes: topic.partitions.reduce((sum, { tiers }) => sum + (tiers?.remoteBytes ?? 0), 0),
   groupCount: groups.length,
   consumers: groups.reduce((sum, { consumers }) => sum + consumers, 0),
   slowest: groups[0],

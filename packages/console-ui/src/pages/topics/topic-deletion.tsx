@@ -89,6 +89,7 @@ function DeleteForm({ topic }: { topic: Topic }) {
           Records: recordsText(topic.offsets),
           Partitions: formatCount(topic.partitionCount),
           Size: formatBytes(topic.sizeBytes),
+          ...(topic.remoteBytes > 0 && { 'In the object store': formatBytes(topic.remoteBytes) }),
         }}
       />
       <AffectedGroups name={name} groups={groups} />

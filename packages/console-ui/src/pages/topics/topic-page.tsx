@@ -71,7 +71,7 @@ export function TopicPage() {
 }
 
 const TopicStats = ({
-  topic: { name, partitionCount, replicationFactor, sizeBytes, consumers, groupCount, slowest },
+  topic: { name, partitionCount, replicationFactor, sizeBytes, remoteBytes, consumers, groupCount, slowest },
 }: {
   topic: Topic;
 }) => (
@@ -82,7 +82,11 @@ const TopicStats = ({
         value: formatCount(partitionCount),
         note: `${counted(replicationFactor, 'replica')} each`,
       },
-      { label: 'Size', value: formatBytes(sizeBytes), note: 'of all replicas' },
+      {
+        label: 'Size',
+        value: formatBytes(sizeBytes),
+        note: remoteBytes > 0 ? `and ${formatBytes(remoteBytes)} in the object store` : 'of all replicas',
+      },
       { label: 'Consumers', value: formatCount(consumers), note: `in ${counted(groupCount, 'group')}` },
       {
         label: 'Largest backlog',

@@ -44,8 +44,16 @@ const columns: readonly Column<Partition>[] = [
 const tieredColumns: readonly Column<Partition>[] = [
   ...columns,
   { title: 'Local start', kind: 'number', cell: ({ tiers }) => tiers?.localStartOffset ?? UNKNOWN },
-  { title: 'Remote end', kind: 'number', cell: ({ tiers }) => tiers?.remoteEndOffset ?? UNKNOWN },
-  { title: 'Remote size', kind: 'number', cell: ({ tiers }) => formatBytes(tiers?.remoteBytes) },
+  {
+    title: 'Remote end',
+    kind: 'number',
+    cell: ({ tiers }) => (
+      <>
+        {tiers?.remoteEndOffset ?? UNKNOWN}
+        {tiers && <small>{formatBytes(tiers.remoteBytes)}</small>}
+      </>
+    ),
+  },
   {
     title: 'Upload lag',
     kind: 'number',
