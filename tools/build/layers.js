@@ -217,6 +217,7 @@ export const layers = {
       'log',
       'quorum',
       'replica',
+      'tiering',
       'coordinators',
       'node',
       'compression',

@@ -4,6 +4,7 @@
 import type { ClientLoad, ClientLoadOptions } from '../clients/client-load.ts';
 import type { KafkaLoad, KafkaLoadOptions } from '../kafka/kafka-load.ts';
 import { SimPrng } from '../ports/sim-prng.ts';
+import { TieringLoad } from '../tiering/tiering-load.ts';
 import { ClientHistory } from './checkers/client-history.ts';
 import { GroupHistory } from './checkers/group-history.ts';
 import { RecordHistory } from './checkers/record-history.ts';
@@ -23,7 +24,7 @@ import { CleanupLoad } from './loads/cleanup-load.ts';
 import { GroupLoad } from './loads/group-load.ts';
 import { MetadataLoad } from './loads/metadata-load.ts';
 import { OutageLoad } from './loads/outage-load.ts';
-import { randomProfileSchedule, type Profile, withProfile } from './loads/profiles.ts';
+import { randomProfileSchedule, type Profile, untieredProfile, withProfile } from './loads/profiles.ts';
 import { RecordLoad } from './loads/record-load.ts';
 import { type ClientWorkloadSelection, randomWorkloads, type Workloads } from './loads/workloads.ts';
 import { SimWorld } from './nodes/sim-world.ts';
@@ -119,6 +120,7 @@ class SeedRun {
   readonly #schedule: FaultSchedule;
   readonly #loads: Workloads;
   readonly #voters: number;
+  readonly #tiering: TieringLoad | undefined;
   #deliveries = 0;
 
   constructor(options: SeedOptions) {
@@ -140,6 +142,8 @@ class SeedRun {
     const drawn = scenarioForSeed(seed);
     this.#schedule = options.schedule ?? drawn.schedule;
     this.#loads = options.loads ?? drawn.loads;
+    const { tiering } = this.#loads;
+    this.#tiering = tiering && new TieringLoad(this.#world, tiering, new SimPrng(seed).fork('tiering'));
   }
 
   async run(): Promise<SeedResult> {
@@ -210,6 +214,7 @@ class SeedRun {
     groups.start();
     cleanup?.start();
     outages?.start();
+    this.#tiering?.start();
     // Created last, so that its random numbers do not affect runs without it.
     const clients =
       loads.clients === undefined
@@ -233,6 +238,7 @@ class SeedRun {
     while (!isDone()) {
       await clock.advance(SLICE_MS);
       replicas.observe();
+      this.#tiering?.observe();
     }
     if (this.#hasFailed) return;
     workload.stop();
@@ -240,6 +246,7 @@ class SeedRun {
     groups.stopFaults();
     cleanup?.stop();
     outages?.stop();
+    this.#tiering?.stop();
     nemesis.heal();
     clients?.stopFaults();
     kafka?.stopFaults();
@@ -276,6 +283,7 @@ class SeedRun {
     for (;;) {
       await clock.advance(SLICE_MS);
       replicas.observe();
+      this.#tiering?.observe();
       if (this.#hasFailed) return;
       probe.send();
       const others = nemesis.areDisksReplaced
@@ -286,11 +294,12 @@ class SeedRun {
             groups.missing ??
             outages?.missing ??
             clients?.missing ??
-            kafka?.missing)
+            kafka?.missing ??
+            this.#tiering?.missing)
           : 'a command'
         : 'nodes with a new disk to vote and be ready';
       // Check this last: if nothing else is missing, compaction or retention has failed to remove records.
-      const missing = others ?? upkeep?.missing;
+      const missing = others ?? upkeep?.missing ?? this.#tiering?.leftover;
       if (missing === undefined) break;
       if (clock.monotonicMs() < endMs) continue;
       const what = `${HEALING_MS} ms after all faults ended, the run still waits for: ${missing}`;
@@ -420,10 +429,10 @@ export function scenarioForSeed(
     return { ...plain, loads: { ...plain.loads, hasRacks: true } };
   }
   const own = new SimPrng(seed);
-  const schedule = randomProfileSchedule(own.fork('schedule'), profile);
+  const schedule = randomProfileSchedule(own.fork('schedule'), untieredProfile(profile));
   const loads = randomWorkloads(
     own.fork('loads'),
-    profile === 'clients' && clients === 'never' ? 'always' : clients,
+    untieredProfile(profile) === 'clients' && clients === 'never' ? 'always' : clients,
   );
   const upgrade = new SimPrng(seed).fork('upgrade');
   const upgradeAtMs = upgrade.chance(UPGRADE_ONE_IN) ? upgrade.below(schedule.durationMs) : undefined;

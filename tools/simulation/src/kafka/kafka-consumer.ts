@@ -156,7 +156,8 @@ export class KafkaConsumer {
           .find(({ partitionIndex }) => partitionIndex === position.partition);
         return this.#take(position, result);
       });
-      source.fairness.response(progressList);
+      // A partition that waits for a download is passed over on purpose.
+      if (client.world.objectStore.requests.get === 0) source.fairness.response(progressList);
       const hasLeftBacklog = progressList.some(
         ({ partition, hasBacklog, isServed }, at) =>
           hasBacklog && isServed && this.#assigned.get(partition)!.offset < ends[at]!,

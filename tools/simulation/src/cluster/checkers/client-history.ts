@@ -3,6 +3,7 @@
 // outcomes.
 
 import { isInternalTopic } from '@tidemark/core';
+import { TIERED_TOPIC, UNCLEAN_TOPIC } from '../../tiering/tiering-options.ts';
 import { isCleanupTopic } from '../loads/cleanup-load.ts';
 import type { ImageView } from '../nodes/simulated-node.ts';
 import { RECORD_TOPIC } from './replica-checks.ts';
@@ -128,7 +129,7 @@ export class ClientHistory {
     for (const topic of this.#topics.values()) this.#checkTopic(topic, image);
     for (const name of image.topicNames()) {
       const isOfLoad =
-        [RECORD_TOPIC, TABLE_TOPIC, EXPIRING_TABLE_TOPIC].includes(name) ||
+        [RECORD_TOPIC, TABLE_TOPIC, EXPIRING_TABLE_TOPIC, TIERED_TOPIC, UNCLEAN_TOPIC].includes(name) ||
         isCleanupTopic(name) ||
         isClientTopic(name) ||
         isInternalTopic(name);

@@ -5,6 +5,7 @@
 
 import { OFFSETS_TOPIC, partitionName, type Offset, type PartitionIndex } from '@tidemark/core';
 import { isCompacted, type PartitionLog } from '@tidemark/log';
+import type { Partition } from '@tidemark/replica';
 import { type PartitionMetadata } from '../nodes/simulated-node.ts';
 import { type RecordHistory } from './record-history.ts';
 import { type SimWorld } from '../nodes/sim-world.ts';
@@ -17,7 +18,7 @@ export interface OpenReplica {
   /** Changes when the disk is replaced. */
   readonly directoryId: string;
   /** Identifies the replica while it is open. */
-  readonly replica: object;
+  readonly replica: Partition;
   readonly log: PartitionLog;
   readonly highWatermark: Offset;
   readonly isLeader: boolean;

@@ -56,7 +56,7 @@ export const checkerNames = [
   'hanging-disk',
   /** A broker was fenced although it was only slow, or unreachable for only one other broker. */
   'healthy-broker-fenced',
-  /** Compaction or retention did not remove records, readers still get them, or a lookup by time stops at a removed record. */
+  /** Compaction or retention did not remove records, readers still get them, a lookup by time stops at one, or the bucket has leftovers. */
   'removed-record-kept',
   /** Compaction changed the timestamp of a record. */
   'timestamp-changed',
@@ -106,6 +106,16 @@ export const checkerNames = [
   'unreadable-batch',
   /** A response of the Kafka listener is out of order or incomplete. */
   'protocol-error',
+  /** A replica has deleted a record that was neither uploaded nor removed from its topic. */
+  'deleted-before-upload',
+  /** The controller has accepted a manifest of an earlier version, leader epoch or prefix. */
+  'stale-remote-commit',
+  /** The segments of a committed manifest overlap or leave a gap. */
+  'remote-log-gap',
+  /** The committed manifest of a partition, or its newest one in the bucket, lacks an object. */
+  'remote-object-missing',
+  /** An object was overwritten, or its key is not valid in every store. */
+  'object-key-reused',
   'liveness',
   /** A node threw an error: a violated invariant or an unhandled rejection. */
   'node-failed',

@@ -7,6 +7,7 @@ import { isInternalTopic, OFFSETS_TOPIC, type NodeId } from '@tidemark/core';
 import type { ReplicaKey } from '@tidemark/raft';
 import { noNetworkFaults } from '../../ports/sim-network.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
+import { TIERED_TOPIC } from '../../tiering/tiering-options.ts';
 import { isClientTopic } from '../checkers/client-history.ts';
 import { RECORD_TOPIC } from '../checkers/replica-checks.ts';
 import { EXPIRING_TABLE_TOPIC, TABLE_TOPIC } from '../checkers/table-checks.ts';
@@ -331,7 +332,7 @@ function isRegistered(node: SimulatedNode, { nodeId, directoryId }: ReplicaKey):
 }
 
 function partitionStatesIn(node: SimulatedNode): readonly PartitionMetadata[] {
-  return [RECORD_TOPIC, OFFSETS_TOPIC, TABLE_TOPIC, EXPIRING_TABLE_TOPIC].flatMap((topic) =>
+  return [RECORD_TOPIC, OFFSETS_TOPIC, TABLE_TOPIC, EXPIRING_TABLE_TOPIC, TIERED_TOPIC].flatMap((topic) =>
     node.partitionsOf(topic),
   );
 }

@@ -4,6 +4,7 @@
 import type { FetchOptions } from '../../kafka/kafka-consumer.ts';
 import type { KafkaLoadOptions } from '../../kafka/kafka-load.ts';
 import type { SimPrng } from '../../ports/sim-prng.ts';
+import { drawTiering } from '../../tiering/tiering-options.ts';
 import { randomFaultSchedule, type FaultSchedule } from '../faults/faults.ts';
 import { withLongOutages } from '../faults/long-outage.ts';
 import { drawRouting, type Workloads } from './workloads.ts';
@@ -15,6 +16,8 @@ import { drawRouting, type Workloads } from './workloads.ts';
  * - `clients`: production clients.
  * - `outages`: compacted topics, and outages that outlast every retention and expiry time.
  * - `kafka-racks`, `clients-racks`: like `kafka` and `clients`, with consumers that read from followers.
+ * - `tiering`: tiered topics whose settings change, and a small `records` workload on a tiered topic.
+ * - `tiered-clients`, `tiered-kafka`: `clients` and `kafka` on tiered topics.
  */
 export const profiles = [
   'metadata',
@@ -24,6 +27,9 @@ export const profiles = [
   'outages',
   'kafka-racks',
   'clients-racks',
+  'tiering',
+  'tiered-clients',
+  'tiered-kafka',
 ] as const;
 export type Profile = (typeof profiles)[number];
 
@@ -42,7 +48,20 @@ const ROTATION: readonly Profile[] = [
   'records',
   'outages',
   'kafka-racks',
+  'tiering',
+  'tiered-clients',
+  'tiering',
+  'tiered-kafka',
 ];
+
+const UNTIERED: Partial<Record<Profile, Profile>> = {
+  tiering: 'records',
+  'tiered-clients': 'clients',
+  'tiered-kafka': 'kafka',
+};
+
+/** The profile to which this one adds tiered storage, or else itself. */
+export const untieredProfile = (profile: Profile): Profile => UNTIERED[profile] ?? profile;
 
 export const profileOf = (seed: number): Profile => ROTATION[seed % ROTATION.length]!;
 
@@ -79,6 +98,9 @@ export function randomProfileSchedule(prng: SimPrng, profile: Profile): FaultSch
 /** Changes the workloads, which are those of `metadata`, for the profile. */
 export function withProfile(loads: Workloads, profile: Profile, prng: SimPrng): Workloads {
   if (profile === 'metadata') return loads;
+  const untiered = UNTIERED[profile];
+  if (untiered !== undefined)
+    return withTiering(withProfile(loads, untiered, prng), profile === 'tiering', prng);
   const quiet: Workloads = {
     ...loads,
     commands: { ...loads.commands, clients: 1, pauseMs: 300 + prng.below(600), topicReplicas: 1 },
@@ -126,6 +148,19 @@ export function withProfile(loads: Workloads, profile: Profile, prng: SimPrng): 
     deletePauseMs: undefined,
   };
   return { ...quiet, groups, records, clients: undefined, kafka: drawKafka(prng, batchRecords) };
+}
+
+function withTiering(loads: Workloads, hasOwnTopics: boolean, prng: SimPrng): Workloads {
+  // A partition that waits for a download is passed over, which the backlog trial would report.
+  const tiered = {
+    ...loads,
+    tiering: drawTiering(prng, hasOwnTopics),
+    upkeep: undefined,
+    hasBacklogTrial: false,
+  };
+  if (!hasOwnTopics) return tiered;
+  const records = { ...loads.records, partitions: 1, batchRecords: 4, pauseMs: 3 * loads.records.pauseMs };
+  return { ...tiered, records, groups: { ...loads.groups, groups: 0 } };
 }
 
 function drawKafka(prng: SimPrng, batchRecords: number): KafkaLoadOptions {

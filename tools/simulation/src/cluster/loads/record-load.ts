@@ -2,8 +2,8 @@
 // replicas must be identical and contain all records that must not be lost.
 
 import { partitionName, type Offset, type PartitionIndex } from '@tidemark/core';
-import type { PartitionLog } from '@tidemark/log';
 import { batchBaseOffset, batchLeaderEpoch, batchSizeBytes } from '@tidemark/record';
+import type { UnifiedLog } from '@tidemark/replica';
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import type { RecordHistory } from '../checkers/record-history.ts';
 import { openReplicas, partitionStatesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
@@ -160,7 +160,10 @@ export class RecordLoad {
       let first:
         | { readonly id: number; readonly bytes: string; readonly parts: readonly Uint8Array[] }
         | undefined;
-      const replicas = openReplicas(this.#world, partitionState);
+      const replicas = openReplicas(this.#world, partitionState).map(({ id, replica }) => ({
+        id,
+        log: replica.log,
+      }));
       // A failed leader's followers may have deleted records that its successor kept. That deletion was never acknowledged.
       const start = Math.max(...replicas.map(({ log }) => log.logStartOffset)) as Offset;
       // A duplicated request may still arrive and be appended during this read.
@@ -231,7 +234,7 @@ export class RecordLoad {
   }
 }
 
-async function readAll(log: PartitionLog, start: Offset, end: Offset): Promise<readonly Uint8Array[]> {
+async function readAll(log: UnifiedLog, start: Offset, end: Offset): Promise<readonly Uint8Array[]> {
   const parts: Uint8Array[] = [];
   for (let offset = start; offset < end;) {
     const read = await log.read(offset, { maxBytes: 1024 * 1024, upTo: end, atLeastOne: true });

@@ -8,6 +8,7 @@ import type { RoutingLoadOptions } from '../../clients/routing-load.ts';
 import type { ScheduleLoadOptions } from '../../clients/schedule-load.ts';
 import type { KafkaLoadOptions } from '../../kafka/kafka-load.ts';
 import type { SimPrng } from '../../ports/sim-prng.ts';
+import type { TieringLoadOptions } from '../../tiering/tiering-options.ts';
 import type { CleanupLoadOptions } from './cleanup-load.ts';
 import type { GroupLoadOptions } from './group-load.ts';
 import type { MetadataLoadOptions } from './metadata-load.ts';
@@ -22,6 +23,8 @@ export interface Workloads {
   readonly upkeep?: CleanupLoadOptions | undefined;
   /** Undefined: no outage is longer than a retention or expiry time. */
   readonly outages?: OutageLoadOptions | undefined;
+  /** Undefined: no topic is tiered. */
+  readonly tiering?: TieringLoadOptions | undefined;
   /** Workload of production clients. Undefined: none. */
   readonly clients?: ClientLoadOptions | undefined;
   /** Workload of Kafka clients, which includes the members of `groups`. Undefined: none. A run cannot have both kinds of clients. */

@@ -12,33 +12,33 @@ import { type ImageView, type TopicView } from './simulated-node.ts';
 export const VALUE_CONFIG = 'retention.ms';
 
 export class ProductionImageView implements ImageView {
-  readonly #image: MetadataImage;
+  readonly image: MetadataImage;
   readonly #digester: ImageDigester;
 
   constructor(image: MetadataImage, digester: ImageDigester) {
-    this.#image = image;
+    this.image = image;
     this.#digester = digester;
   }
 
   get offset(): number {
-    return this.#image.offset;
+    return this.image.offset;
   }
 
   topic(name: string): TopicView | undefined {
-    const topic = this.#image.topicByName(name);
+    const topic = this.image.topicByName(name);
     return topic && { id: topic.id, value: valueOf(topic) };
   }
 
   *topicNames(): Iterable<string> {
-    for (const { name } of this.#image.topics()) yield name;
+    for (const { name } of this.image.topics()) yield name;
   }
 
   digest(): string {
-    return this.#digester.digest(this.#image);
+    return this.#digester.digest(this.image);
   }
 
   problems(previous: ImageView | undefined): readonly string[] {
-    return previous instanceof ProductionImageView ? checkImageInvariants(this.#image, previous.#image) : [];
+    return previous instanceof ProductionImageView ? checkImageInvariants(this.image, previous.image) : [];
   }
 }
 

@@ -11,6 +11,7 @@ import {
   invariant,
   isFailure,
   METADATA_VERSION_LEVEL,
+  ObjectStoreError,
   TidemarkError,
 } from '@tidemark/core';
 import { DEFAULT_INLINE_BYTES } from '@tidemark/log';
@@ -64,6 +65,7 @@ function open(env: NodeEnv, variant: ClusterVariant): Promise<SimulatedNode> {
       batchWorker: new SimBatchWorker(clock, self.nodeId % 2 === 0 ? 256 : DEFAULT_INLINE_BYTES),
       directory: `node-${self.nodeId}`,
       buffers: env.buffers,
+      objectStore: env.objectStore,
       maxOpenFiles: variant.maxOpenFiles,
       openStore: () => Promise.resolve(store),
       openNetwork: () => pooledNetwork(network, env.buffers),
@@ -123,7 +125,7 @@ function failureOf({ onFenced, onFatal }: NodeEnv): FatalErrorHandler & { raise(
   };
 }
 
-/** Adds the process log to the trace. An error that does not come from the disk or the error table is a bug. */
+/** Adds the process log to the trace. An error that does not come from the disk, the object store or the error table is a bug. */
 function logOf({ clock, self, onFatal }: NodeEnv): NodeLogger {
   const note = (fields: object, message: string): void => {
     const { err } = fields as { readonly err?: unknown };
@@ -140,7 +142,11 @@ function logOf({ clock, self, onFatal }: NodeEnv): NodeLogger {
     error: (fields, message) => {
       note(fields, message);
       const { err } = fields as { readonly err?: unknown };
-      const isExpected = err instanceof TidemarkError || err instanceof DiskError || isFailure(err);
+      const isExpected =
+        err instanceof TidemarkError ||
+        err instanceof DiskError ||
+        err instanceof ObjectStoreError ||
+        isFailure(err);
       if (err !== undefined && !isExpected) onFatal(err);
     },
   };

@@ -10,6 +10,7 @@ import { defaultRaftLimits, type RaftLimits } from '@tidemark/raft';
 import type { ReplicationSettings, TopicSettings } from '@tidemark/replica';
 import type { ScheduleLoadOptions } from '../../clients/schedule-load.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
+import type { TieringLoadOptions } from '../../tiering/tiering-options.ts';
 import type { Workloads } from '../loads/workloads.ts';
 
 const simulatedLimits: RaftLimits = {
@@ -48,6 +49,8 @@ export interface ClusterVariant {
   readonly hasOutages: boolean;
   /** The workload of scheduled records, which needs some settings. */
   readonly later: ScheduleLoadOptions | undefined;
+  /** Undefined: the nodes have no object store. */
+  readonly tiering: TieringLoadOptions | undefined;
   /** `metadata.version.initial` */
   readonly initialLevel: number;
   /** Topic settings by their overrides as JSON. */
@@ -102,10 +105,12 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
     hasCleanup:
       loads.upkeep !== undefined ||
       loads.outages !== undefined ||
+      loads.tiering !== undefined ||
       loads.clients?.later?.hasRetention === true ||
       loads.clients?.queue?.hasRetention === true,
     hasJobRetention: loads.clients?.queue?.hasRetention === true,
     later: loads.clients?.later,
+    tiering: loads.tiering,
     hasOutages: loads.outages !== undefined,
     hasRacks: loads.hasRacks === true,
     hasKafkaListener: loads.kafka !== undefined,

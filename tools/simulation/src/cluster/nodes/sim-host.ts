@@ -167,6 +167,7 @@ export class SimHost {
       disk: this.#disk,
       store: this.#store,
       network: this.#watched(joined, incarnation),
+      objectStore: this.#world.objectStore.client(clock),
       buffers: incarnation.buffers,
       prng: prng.fork('node'),
       observer: { ...observer, snapshotInstalled },
@@ -175,7 +176,9 @@ export class SimHost {
       bootstrapNodes: this.#world.initialVoters.map(({ nodeId }) => nodeId),
       timing: this.#world.timing,
       onImage: (image) => {
-        if (incarnation.isAlive) images.changed(image);
+        if (!incarnation.isAlive) return;
+        images.changed(image);
+        this.#world.applied(image);
       },
       onCommitted: (topic, partition) => {
         if (incarnation.isAlive) this.#world.committed(topic, partition);

@@ -4,14 +4,16 @@ import type { NodeId } from '@tidemark/core';
 import type { Voter, VoterSet } from '@tidemark/raft';
 import { SimClock } from '../../ports/sim-clock.ts';
 import { SimNetwork } from '../../ports/sim-network.ts';
+import { SimObjectStore } from '../../ports/sim-object-store.ts';
 import { SimPrng } from '../../ports/sim-prng.ts';
 import { Trace } from '../../ports/trace.ts';
+import { STORE_TIMEOUT_MS } from '../../tiering/tiering-options.ts';
 import { ClusterChecks } from '../checkers/cluster-checks.ts';
 import { ImageChecks } from '../checkers/image-checks.ts';
 import { Violations } from '../checkers/violations.ts';
 import { emptyRunStats } from '../run-stats.ts';
 import { SimHost } from './sim-host.ts';
-import type { ClusterTiming, NodeFactory, SimulatedNode } from './simulated-node.ts';
+import type { ClusterTiming, ImageView, NodeFactory, SimulatedNode } from './simulated-node.ts';
 import type { WorldContext } from './world-context.ts';
 
 export interface SimWorldOptions {
@@ -38,6 +40,7 @@ export const simulatedTiming: ClusterTiming = {
 export class SimWorld {
   readonly clock: SimClock;
   readonly network: SimNetwork;
+  readonly objectStore: SimObjectStore;
   readonly prng: SimPrng;
   readonly violations: Violations;
   readonly checks: ClusterChecks;
@@ -66,6 +69,12 @@ export class SimWorld {
       outliveSender: true,
     });
     this.violations = new Violations(this.clock);
+    this.objectStore = new SimObjectStore({
+      clock: this.clock,
+      prng: new SimPrng(seed).fork('object store'),
+      timeoutMs: STORE_TIMEOUT_MS,
+      onViolation: (what) => this.violations.report('object-key-reused', what),
+    });
     const ids = Array.from({ length: voters + observers }, (_, at) => (at + 1) as NodeId);
     const founders: Voter[] = [];
     this.initialVoters = founders;
@@ -77,6 +86,7 @@ export class SimWorld {
     const parts: WorldContext = {
       clock: this.clock,
       network: this.network,
+      objectStore: this.objectStore,
       prng: this.prng,
       violations: this.violations,
       checks: this.checks,
@@ -87,6 +97,9 @@ export class SimWorld {
       factory,
       committed: (topic, partition) => {
         for (const listener of this.#commitListeners) listener(topic, partition);
+      },
+      applied: (image) => {
+        for (const listener of this.#imageListeners) listener(image);
       },
       sent: (node, type) => {
         for (const trap of this.#sendTraps) trap(this.host(node)!, type);
@@ -112,6 +125,13 @@ export class SimWorld {
   /** Calls `listener` whenever a node starts to lead a partition or advances its high watermark. */
   onCommitted(listener: (topic: string, partition: number) => void): void {
     this.#commitListeners.add(listener);
+  }
+
+  readonly #imageListeners = new Set<(image: ImageView) => void>();
+
+  /** Calls `listener` with every image of every node. */
+  onImage(listener: (image: ImageView) => void): void {
+    this.#imageListeners.add(listener);
   }
 
   host(id: NodeId): SimHost | undefined {

@@ -3,7 +3,16 @@
 
 import type { BrokerConfig, Listener } from '@tidemark/config';
 import type { GroupCoordinator } from '@tidemark/coordinators';
-import type { BufferPool, Failure, Network, NodeId, Offset, Term, PeerEndpoint } from '@tidemark/core';
+import type {
+  BufferPool,
+  Failure,
+  Network,
+  NodeId,
+  ObjectStore,
+  Offset,
+  Term,
+  PeerEndpoint,
+} from '@tidemark/core';
 import type { ClientFacingServer, OpenNode } from '@tidemark/node';
 import type { RaftObserver, ReplicaKey, Role, Voter, VoterSet } from '@tidemark/raft';
 import type { ReplicaManager } from '@tidemark/replica';
@@ -22,6 +31,7 @@ export interface NodeEnv {
   readonly disk: SimDisk;
   readonly store: SimKeyValueStore;
   readonly network: Network;
+  readonly objectStore: ObjectStore;
   readonly buffers: BufferPool;
   readonly prng: SimPrng;
   readonly observer: RaftObserver;

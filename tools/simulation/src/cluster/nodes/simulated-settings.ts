@@ -14,6 +14,7 @@ import type { LogConfig } from '@tidemark/log';
 import { nodeSettings, type NodeSettings } from '@tidemark/node';
 import { topicSettings, type TopicSettings } from '@tidemark/replica';
 import { STUCK_JOB_GROUP, STUCK_JOB_LIMITS } from '../../clients/stuck-job-group.ts';
+import { TIERED_TOPIC, tieringIntervals } from '../../tiering/tiering-options.ts';
 import { JOB_TOPIC, JOB_GROUP, SCHEDULE_TOPIC_PREFIX } from '../checkers/client-history.ts';
 import { cleanupConfig, cleanupIntervals } from '../loads/cleanup-load.ts';
 import { outageExpiry, outageLogConfig } from '../loads/outage-load.ts';
@@ -114,6 +115,12 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
       limits: { ...usual.schedules.limits, loadChunkBytes: 512, retryMs: 50 },
       commitTimeout: { ...usual.schedules.commitTimeout, ms: 400 },
     },
+    tiering: {
+      ...usual.tiering,
+      ...tieringIntervals,
+      ...variant.tiering?.sizes,
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+    },
     diskHangTimeoutMs: DISK_HANG_TIMEOUT_MS,
     controlledShutdownMs: 1_000,
   };
@@ -122,7 +129,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
 /** Enforces ACLs. Resources without ACLs are open to everyone. */
 function configOf(
   { self, initialVoters }: NodeEnv,
-  { unreachableMs, initialLevel, configs, later, hasRacks }: ClusterVariant,
+  { unreachableMs, initialLevel, configs, later, hasRacks, tiering }: ClusterVariant,
 ): BrokerConfig {
   let config = configs.get(self.nodeId);
   if (config !== undefined) return config;
@@ -140,6 +147,7 @@ function configOf(
     'share.coordinator.state.topic.num.partitions=2',
     'schedules.topic.num.partitions=2',
     ...(hasRacks ? [`broker.rack=${rackOfNode(self.nodeId)}`] : []),
+    ...(tiering === undefined ? [] : ['remote.log.storage.url=s3://simulated']),
     ...(later?.maxWaiting === undefined ? [] : [`schedules.max.records.per.partition=${later.maxWaiting}`]),
   ].join('\n');
   const resolved = resolveConfig(brokerConfigs, { file });
@@ -177,18 +185,26 @@ function topicSettingsOf(
     : variant.recordSegmentBytes;
   const outage = variant.hasOutages ? outageLogConfig(topic) : undefined;
   if (variant.later?.hasRetention === true && topic.startsWith(SCHEDULE_TOPIC_PREFIX)) {
-    return simulated(variant, settings, { segmentBytes: 1_024, retentionMs: NO_LIMIT, retentionBytes: 1 });
+    return keepingNothing(variant, settings);
   }
   if (variant.hasJobRetention && topic === JOB_TOPIC) {
-    const log = { segmentBytes: 1_024, retentionMs: NO_LIMIT, retentionBytes: 1 };
-    return simulated(variant, { ...settings, retentionGroups: [JOB_GROUP] }, log);
+    return keepingNothing(variant, { ...settings, retentionGroups: [JOB_GROUP] });
   }
+  if (settings.tiering !== undefined || topic === TIERED_TOPIC)
+    return simulated(variant, settings, { segmentBytes: 1_024 });
   return simulated(variant, settings, {
     segmentBytes,
     retentionMs: NO_LIMIT,
     minCleanableDirtyRatio: 1,
     ...outage,
   });
+}
+
+/** Retention removes records as soon as it may, from both tiers. */
+function keepingNothing(variant: ClusterVariant, settings: TopicSettings): TopicSettings {
+  const limits = { retentionMs: NO_LIMIT, retentionBytes: 1 };
+  const tiered = settings.tiering && { tiering: { ...settings.tiering, ...limits } };
+  return simulated(variant, { ...settings, ...tiered }, { segmentBytes: 1_024, ...limits });
 }
 
 function simulated(
