@@ -314,14 +314,14 @@ export class PartitionLog {
     }
   }
 
-  /** The first record below `upTo` with a timestamp at or after `timestampMs`. */
-  offsetForTimestamp(timestampMs: number, upTo: Offset): Promise<TimestampedOffset | undefined> {
-    return this.#times.atOrAfter(timestampMs, upTo);
+  /** The first record in [`from`, `upTo`) with a timestamp at or after `timestampMs`. */
+  offsetForTimestamp(timestampMs: number, upTo: Offset, from = 0): Promise<TimestampedOffset | undefined> {
+    return this.#times.atOrAfter(timestampMs, upTo, from);
   }
 
-  /** The first record with the largest timestamp below `upTo` (KIP-734). */
-  maxTimestamp(upTo: Offset = this.logEndOffset): Promise<TimestampedOffset | undefined> {
-    return this.#times.maximum(upTo);
+  /** The first record with the largest timestamp in [`from`, `upTo`) (KIP-734). */
+  maxTimestamp(upTo: Offset = this.logEndOffset, from = 0): Promise<TimestampedOffset | undefined> {
+    return this.#times.maximum(upTo, from);
   }
 
   /** The largest epoch at or below the requested one, with its end offset (KIP-101, KIP-320); undefined if unknown. */

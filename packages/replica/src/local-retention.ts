@@ -31,5 +31,6 @@ function keptForUpload({ settings: { tiering }, isLeader, localLog, log }: Parti
   // Followers delete what their leader has deleted. Their own metadata may describe a remote log that no longer exists.
   if (!isLeader) return localLog.logStartOffset;
   // Without uploads, the local limits are the total ones. Records expire in order, so the remote ones go first.
-  return tiering.isCopyDisabled && !log.hasRemoteRecords ? Infinity : log.remoteEndOffset;
+  const mayHaveRemoteRecords = log.hasRemoteRecords || log.proposed !== undefined;
+  return tiering.isCopyDisabled && !mayHaveRemoteRecords ? Infinity : log.remoteEndOffset;
 }

@@ -1,7 +1,7 @@
 // The records of a partition in both tiers, for all readers except followers (Kafka's UnifiedLog). The methods are those of `PartitionLog`.
 // Contract: a record that is on the disk is read from there, and one read never spans both tiers.
 
-import type { RemotePartition } from '@tidemark/controller';
+import type { RemoteLogState, RemotePartition } from '@tidemark/controller';
 import { failure, TidemarkError, type LeaderEpoch, type Offset } from '@tidemark/core';
 import {
   LeaderEpochCache,
@@ -42,6 +42,8 @@ export class UnifiedLog {
   readonly search: PartitionLog['search'];
   /** The committed state of the remote tier, from the metadata. */
   remote: RemotePartition | undefined;
+  /** The state that this leader has sent to the controller, until the outcome is known. Valid while it leads a tiered partition. */
+  proposed: RemoteLogState | undefined;
   readonly #local: PartitionLog;
   readonly #host: UnifiedLogHost;
   #merged: { readonly sources: readonly unknown[]; readonly epochs: LeaderEpochCache } | undefined;
@@ -92,7 +94,10 @@ export class UnifiedLog {
   }
 
   lastStableOffset(highWatermark: Offset): Offset {
-    return this.#local.lastStableOffset(highWatermark);
+    const local = this.#local.lastStableOffset(highWatermark);
+    if (this.remote === undefined) return local;
+    // A new start offset is committed before the local log gets it.
+    return Math.max(local, Math.min(this.remote.state.startOffset, highWatermark)) as Offset;
   }
 
   read(offset: Offset, options: UnifiedReadOptions): Reading<ReadResult> {
@@ -124,7 +129,7 @@ export class UnifiedLog {
   }
 
   async offsetForTimestamp(timestampMs: number, upTo: Offset): Promise<TimestampedOffset | undefined> {
-    const local = await this.#local.offsetForTimestamp(timestampMs, upTo);
+    const local = await this.#local.offsetForTimestamp(timestampMs, upTo, this.logStartOffset);
     if (this.remote === undefined) return local;
     return (
       (await this.#host.tier().offsetForTimestamp(this.remote, timestampMs, this.#remoteOnlyEnd(upTo))) ??
@@ -133,7 +138,7 @@ export class UnifiedLog {
   }
 
   async maxTimestamp(upTo: Offset): Promise<TimestampedOffset | undefined> {
-    const local = await this.#local.maxTimestamp(upTo);
+    const local = await this.#local.maxTimestamp(upTo, this.logStartOffset);
     if (this.remote === undefined) return local;
     const remoteMs = await this.#host
       .tier()

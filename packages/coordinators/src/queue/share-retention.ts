@@ -79,14 +79,21 @@ export class ShareRetention implements RetentionHolder {
     return this.#stateOf(partition).holds.filter(({ groupId }) => groups.includes(groupId));
   }
 
-  /** Keeps the finished records from `offset` on while `resend` makes them unfinished again. */
+  /** Keeps the finished records from `offset` on while `resend` makes them unfinished again. OFFSET_NOT_AVAILABLE: it is too late. */
   async during<T>(
     partition: Partition,
     groupId: string,
     offset: number,
     resend: () => Promise<T>,
-  ): Promise<T> {
+  ): Promise<T | Failure> {
     if (!partition.settings.retentionGroups.includes(groupId)) return resend();
+    const { log, settings } = partition;
+    const expiringEnd = (settings.tiering && log.proposed?.startOffset) ?? 0;
+    if (Math.max(offset, log.logStartOffset) < expiringEnd)
+      return failure(
+        'OFFSET_NOT_AVAILABLE',
+        `retention is deleting the records of ${log.name} below offset ${expiringEnd}: try again`,
+      );
     const led = this.#stateOf(partition);
     led.startOffsets.set(groupId, Math.min(offset, led.startOffsets.get(groupId) ?? 0));
     led.runningResends += 1;

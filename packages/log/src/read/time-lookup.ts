@@ -32,25 +32,25 @@ export class TimeLookup {
     this.#state = state;
   }
 
-  /** The first record below `upTo` with a timestamp at or after `timestampMs`. */
-  atOrAfter(timestampMs: number, upTo: number): Promise<TimestampedOffset | undefined> {
-    return this.#settled(() => this.#atOrAfter(timestampMs, upTo));
+  /** The first record in [`from`, `upTo`) with a timestamp at or after `timestampMs`. */
+  atOrAfter(timestampMs: number, upTo: number, from: number): Promise<TimestampedOffset | undefined> {
+    return this.#settled(() => this.#atOrAfter(timestampMs, upTo, from));
   }
 
-  async #atOrAfter(timestampMs: number, upTo: number): Promise<TimestampedOffset | undefined> {
+  async #atOrAfter(timestampMs: number, upTo: number, first: number): Promise<TimestampedOffset | undefined> {
     const limit = Math.min(upTo, this.#state.writtenOffset);
     const isCandidate = (batch: Uint8Array): boolean => batchMaxTimestamp(batch) >= timestampMs;
     for (const segment of this.#state.segments.all()) {
       if (segment.baseOffset >= limit) break;
       const endOffset = this.#endOffsetOf(segment);
-      if (endOffset <= this.#state.logStartOffset) continue;
+      if (endOffset <= this.#startFrom(first)) continue;
       if ((await this.largestTimestamp(segment)) < timestampMs) continue;
       const { times } = await this.#context.indexes.load(segment, endOffset);
-      let from = Math.max(times.lookup(timestampMs), this.#state.logStartOffset);
+      let from = Math.max(times.lookup(timestampMs), this.#startFrom(first));
       for (;;) {
         const batch = await this.#scan(segment, from, limit, isCandidate);
         if (batch === undefined) break;
-        const record = findRecordByTime(batch, timestampMs, this.#state.logStartOffset, this.#context.codecs);
+        const record = findRecordByTime(batch, timestampMs, this.#startFrom(first), this.#context.codecs);
         if (record !== undefined) return record.offset < upTo ? record : undefined;
         // If the log starts inside this batch, the matching record may be below the log start offset.
         from = batchLastOffset(batch) + 1;
@@ -59,19 +59,19 @@ export class TimeLookup {
     return undefined;
   }
 
-  /** The first record with the largest timestamp below `upTo` (KIP-734). */
-  maximum(upTo: number): Promise<TimestampedOffset | undefined> {
-    return this.#settled(() => this.#maximum(upTo));
+  /** The first record with the largest timestamp in [`from`, `upTo`) (KIP-734). */
+  maximum(upTo: number, from: number): Promise<TimestampedOffset | undefined> {
+    return this.#settled(() => this.#maximum(upTo, from));
   }
 
-  async #maximum(upTo: number): Promise<TimestampedOffset | undefined> {
+  async #maximum(upTo: number, from: number): Promise<TimestampedOffset | undefined> {
     const limit = Math.min(upTo, this.#state.writtenOffset);
     let largest = -1;
     for (const segment of this.#state.segments.all()) {
-      if (segment.baseOffset >= limit || this.#endOffsetOf(segment) <= this.#state.logStartOffset) continue;
-      largest = Math.max(largest, await this.#largestBelow(segment, limit));
+      if (segment.baseOffset >= limit || this.#endOffsetOf(segment) <= this.#startFrom(from)) continue;
+      largest = Math.max(largest, await this.#largestBelow(segment, limit, from));
     }
-    return largest < 0 ? undefined : this.#atOrAfter(largest, limit);
+    return largest < 0 ? undefined : this.#atOrAfter(largest, limit, from);
   }
 
   /**
@@ -149,13 +149,17 @@ export class TimeLookup {
     }
   }
 
+  #startFrom(offset: number): number {
+    return Math.max(offset, this.#state.logStartOffset);
+  }
+
   #isLeft({ offset }: TimestampedOffset): boolean {
     return offset >= this.#state.logStartOffset;
   }
 
-  /** The largest timestamp of records at or above the log start offset in batches that end below `limit`; -1 if there is none. */
-  async #largestBelow(segment: Segment, limit: number): Promise<number> {
-    const start = this.#state.logStartOffset;
+  /** The largest timestamp of records at or above `from` and the log start offset in batches that end below `limit`; -1 if there is none. */
+  async #largestBelow(segment: Segment, limit: number, from = 0): Promise<number> {
+    const start = this.#startFrom(from);
     const largest = await this.largestTimestamp(segment);
     const lastOffset = segment.maxTimestampOffset;
     if (largest < 0) return -1;

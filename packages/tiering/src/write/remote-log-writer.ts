@@ -75,6 +75,7 @@ export class RemoteLogWriter {
     this.#leaderEpoch = partition.leaderEpoch;
     this.#inheritedEnd = partition.leading!.epochStartOffset;
     this.collector = new ObjectCollector(context, partition, prefix);
+    partition.log.proposed = undefined;
   }
 
   /** False for good after a leader change, a shutdown, or when tiering was switched off. */
@@ -309,6 +310,17 @@ export class RemoteLogWriter {
     const stored = { key: await this.#put(this.#newKey('manifests'), [bytes]), sizeBytes: bytes.length };
     this.#context.catalog.remember(stored, manifest, previous);
     const next = remoteLogStateOf(manifest, stored);
+    this.#assertCurrent();
+    const { log } = this.#partition;
+    if (
+      next.startOffset >
+      Math.max(log.logStartOffset, this.#context.floors.removableEnd(this.#partition, 'remoteRetention'))
+    )
+      throw new TidemarkError(
+        'OFFSET_NOT_AVAILABLE',
+        `The expired records of ${log.name} are needed again, and are kept.`,
+      );
+    log.proposed = next;
     return {
       change: {
         topicId,
@@ -316,7 +328,8 @@ export class RemoteLogWriter {
         leaderEpoch: this.#leaderEpoch,
         prefix: this.#prefix,
         next,
-        startOffset: 0,
+        // If uploads were disabled during the round, retention may have passed its segments.
+        startOffset: log.logStartOffset,
       },
       droppedKeys: previous === undefined ? droppedKeys : [previous, ...droppedKeys],
     };
@@ -326,6 +339,7 @@ export class RemoteLogWriter {
     const failed = await this.#context.commits.commit(change);
     if (failed?.error !== 'REQUEST_TIMED_OUT') {
       this.#proposal = undefined;
+      if (this.isCurrent) this.#partition.log.proposed = undefined;
       this.#uploaded = [];
     }
     if (failed !== undefined) throw TidemarkError.from(failed);
