@@ -18,6 +18,7 @@ import { readMutants } from './read-mutants.ts';
 import { DATA_LOSS_CHECKERS, recordMutants } from './record-mutants.ts';
 import { routingMutants } from './routing-mutants.ts';
 import { scheduleMutants } from './schedule-mutants.ts';
+import { tieringMutants } from './tiering-mutants.ts';
 import { transactionMutants } from './transaction-mutants.ts';
 
 const raftMutants: readonly Mutant[] = [
@@ -142,4 +143,5 @@ export const mutants: readonly Mutant[] = [
   ...queueMutants,
   ...routingMutants,
   ...scheduleMutants,
+  ...tieringMutants,
 ];

@@ -87,10 +87,10 @@ export class RemoteLogChecks {
     }
   }
 
-  /** An object that no committed manifest lists. */
-  get leftover(): string | undefined {
+  /** One of `keys` that is in the bucket, although no committed manifest lists it. */
+  leftoverOf(keys: readonly string[]): string | undefined {
     const listed = new Set(this.#logs.flatMap(({ state }) => this.#keysOf(state.manifest?.key)));
-    return this.#bucket.keys().find((key) => !listed.has(key));
+    return keys.find((key) => !listed.has(key) && this.#bucket.get(key) !== undefined);
   }
 
   #checkFence({ prefix, state }: RemoteLog, before: RemoteLog | undefined): void {

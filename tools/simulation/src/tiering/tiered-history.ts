@@ -100,6 +100,11 @@ export class TieredHistory {
     const what = `leader ${node} starts at ${log.logStartOffset} in epoch ${leaderEpoch}`;
     if (log.logStartOffset > this.#removableEnd)
       this.#report('lost-write', `${what}, but only records below ${this.#removableEnd} may be removed`);
+    if (replica.lastStableOffset < log.logStartOffset)
+      this.#report(
+        'removed-record-kept',
+        `${what}, above its last stable offset ${replica.lastStableOffset}`,
+      );
     const key = `${leaderEpoch} ${prefix}`;
     const deletedBefore = leaderEpoch >= this.#deleted.leaderEpoch ? this.#deleted.before : 0;
     const earlier = Math.max(this.#leaderStarts.get(key) ?? 0, deletedBefore);

@@ -1,6 +1,6 @@
 // The clients of one partition of the tiering workload. They call the replica managers directly, and never repeat a batch.
 
-import type { Offset, ProducerEpoch, ProducerId, TimestampMs } from '@tidemark/core';
+import type { Offset, ProducerEpoch, ProducerId } from '@tidemark/core';
 import { BatchBuilder, type BuildOptions, readBatchHeader } from '@tidemark/record';
 import type { Partition, ReplicaManager, TransactionPartition } from '@tidemark/replica';
 import type { SimHost } from '../cluster/nodes/sim-host.ts';
@@ -117,8 +117,7 @@ export class TieredPartition {
     const leader = this.#leader();
     if (leader === undefined) return;
     const { clock } = this.#world;
-    const timestampMs = (Math.floor(clock.wallMs()) -
-      this.#prng.below(Math.ceil(clock.monotonicMs()))) as TimestampMs;
+    const timestampMs = Math.floor(clock.wallMs()) - this.#prng.below(Math.ceil(clock.monotonicMs()));
     const { logStartOffset } = leader.replica.log;
     const query = { kind: 'timestamp', timestampMs } as const;
     const listing = leader.replicas.listOffsets([

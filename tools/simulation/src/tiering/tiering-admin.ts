@@ -69,11 +69,7 @@ export class TieringAdmin {
   /** Late duplicates of earlier commits. The network rarely delays one for long enough. */
   repeatCommits(commits: readonly RemoteLog[]): void {
     if (commits.length === 0) return;
-    const repeated = [
-      ...commits.filter(({ state }) => state.version === 1).slice(-3),
-      this.#prng.pick(commits.slice(-10)),
-    ];
-    const changes = repeated.map((log) => ({ ...log, next: log.state, startOffset: 0 }));
+    const changes = commits.map((log) => ({ ...log, next: log.state, startOffset: 0 }));
     void this.#anyNode()?.submit({ type: 'alterRemoteLogs', changes }, TIMEOUT_MS);
   }
 

@@ -7,6 +7,7 @@ import { RECORD_TOPIC } from '../cluster/checkers/replica-checks.ts';
 import { ProductionImageView } from '../cluster/nodes/production-image.ts';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';
 import type { SimPrng } from '../ports/sim-prng.ts';
+import { AlternatingLeaders } from './alternating-leaders.ts';
 import { type RemoteLog, RemoteLogChecks, remoteLogsOf } from './remote-log-checks.ts';
 import { changeStoreFaults } from './store-faults.ts';
 import type { TieredHistory } from './tiered-history.ts';
@@ -27,6 +28,8 @@ export class TieringLoad {
   readonly #partitions = new Map<string, readonly TieredPartition[]>();
   /** The newest one that any node has had. */
   #image: MetadataImage | undefined;
+  /** The objects when the uploads had caught up. Recurring records keep replacing manifests after that. */
+  #keysAfterHealing: readonly string[] | undefined;
   #isStopped = false;
 
   constructor(world: SimWorld, options: TieringLoadOptions, prng: SimPrng) {
@@ -43,10 +46,13 @@ export class TieringLoad {
   }
 
   start(): void {
-    const { faultPauseMs, topics } = this.#options;
-    this.#repeat(faultPauseMs, () => changeStoreFaults(this.#world.objectStore, this.#prng));
+    const { faultPauseMs, swapPauseMs, topics } = this.#options;
+    const leaders = new AlternatingLeaders(this.#world);
+    this.#repeat(swapPauseMs, () => leaders.swap());
+    if (swapPauseMs === undefined)
+      this.#repeat(faultPauseMs, () => changeStoreFaults(this.#world.objectStore, this.#prng));
     this.#repeat(ADMIN_PAUSE_MS, () => this.#createAndEnable());
-    this.#repeat(REPEAT_PAUSE_MS, () => this.#admin.repeatCommits(this.#checks.commits));
+    this.#repeat(REPEAT_PAUSE_MS, () => this.#admin.repeatCommits(this.#checks.commits.slice(-5)));
     for (const topic of topics) this.#startClients(topic);
   }
 
@@ -70,8 +76,10 @@ export class TieringLoad {
 
   /** What has yet to be removed after healing. */
   get leftover(): string | undefined {
-    if (this.#world.objectStore.pendingWrites > 0) return 'the last write to the store';
-    const name = this.#checks.leftover ?? this.#image!.retiredPrefixes()[0];
+    const { bucket, pendingWrites } = this.#world.objectStore;
+    if (pendingWrites > 0) return 'the last write to the store';
+    this.#keysAfterHealing ??= bucket.keys();
+    const name = this.#checks.leftoverOf(this.#keysAfterHealing) ?? this.#image!.retiredPrefixes()[0];
     return name && `the removal of ${name}`;
   }
 
@@ -130,11 +138,17 @@ export class TieringLoad {
           new TieredPartition(this.#world, { topic, topicId, partition }, options, this.#prng.fork()),
       );
     this.#partitions.set(topicId, partitions);
-    for (const { history } of partitions) history.prefix = image.remoteTopic(topicId)?.prefix;
+    const prefix = image.remoteTopic(topicId)?.prefix;
+    if (prefix !== undefined && prefix !== partitions[0]!.history.prefix) {
+      // Only their prefix tells these from the first commits of the new one.
+      const firsts = this.#checks.commits.filter((log) => log.topicId === topicId && log.state.version === 1);
+      this.#world.clock.after(0, () => this.#admin.repeatCommits(firsts));
+    }
+    for (const { history } of partitions) history.prefix = prefix;
   }
 
   #historyOf({ topicId, partition }: RemoteLog): TieredHistory | undefined {
-    return this.#partitions.get(topicId)?.[partition]?.history;
+    return this.#partitions.get(topicId)?.at(partition)?.history;
   }
 
   #partitionsOf(topic: string): readonly TieredPartition[] {

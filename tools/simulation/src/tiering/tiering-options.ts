@@ -22,6 +22,8 @@ export interface TieringLoadOptions {
   readonly sizes: Pick<TieredStorageSettings, 'blockBytes' | 'cacheBytes' | 'extentsPerPage' | 'objectBytes'>;
   /** Average time between two changes of the store's faults, in ms. */
   readonly faultPauseMs: number;
+  /** Average time between two turns of `AlternatingLeaders`, in ms. They replace the other faults of the store. Undefined: none. */
+  readonly swapPauseMs: number | undefined;
   /** In addition to the topics of the other workloads, which are tiered, too. */
   readonly topics: readonly TieredTopicOptions[];
 }
@@ -56,5 +58,6 @@ export function drawTiering(prng: SimPrng, hasOwnTopics: boolean): TieringLoadOp
       deletePauseMs: prng.pick([undefined, 200, 1_500]),
       changePauseMs: name === UNCLEAN_TOPIC ? undefined : prng.pick([undefined, 300, 1_000]),
     })),
+    swapPauseMs: hasOwnTopics && names.includes(UNCLEAN_TOPIC) && prng.chance(2) ? 700 : undefined,
   };
 }

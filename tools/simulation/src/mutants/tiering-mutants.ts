@@ -1,0 +1,182 @@
+// Mistakes that break the numbered rules in docs/internals/tiered-storage.md. `find` refers to the compiled files.
+
+import type { Mutant } from './mutant.ts';
+
+const WRITER = 'tiering/dist/write/remote-log-writer.js';
+const COLLECTOR = 'tiering/dist/write/object-collector.js';
+const CONTROLLER = 'controller/dist/commands/alter-remote-logs.js';
+const UNIFIED_LOG = 'replica/dist/unified-log.js';
+const LOCAL_RETENTION = 'replica/dist/local-retention.js';
+
+const mistakes: readonly Mutant[] = [
+  {
+    name: 'tiering 1: open transactions are uploaded',
+    file: WRITER,
+    find: 'lastStableOffset: upTo',
+    replace: 'highWatermark: upTo',
+    expected: ['aborted-record-visible'],
+  },
+  {
+    name: 'tiering 1: blocks lack their aborted transactions',
+    file: 'tiering/dist/write/segment-builder.js',
+    find: 'crc32cOfParts(stored), aborted',
+    replace: 'crc32cOfParts(stored), aborted: []',
+    expected: ['aborted-record-visible'],
+  },
+  {
+    name: 'tiering 2: a leader deletes records before their upload',
+    file: LOCAL_RETENTION,
+    find: 'Infinity : log.remoteEndOffset',
+    replace: 'Infinity : Infinity',
+    expected: ['deleted-before-upload'],
+  },
+  {
+    name: 'tiering 2: a leader deletes records before the commit',
+    file: LOCAL_RETENTION,
+    find: 'Infinity : log.remoteEndOffset',
+    replace: 'Infinity : log.proposed?.endOffset ?? log.remoteEndOffset',
+    expected: ['deleted-before-upload'],
+  },
+  {
+    name: 'tiering 2: a follower applies the local limits',
+    file: LOCAL_RETENTION,
+    find: 'return localLog.logStartOffset;',
+    replace: 'return Infinity;',
+    expected: ['deleted-before-upload'],
+  },
+  {
+    name: 'tiering 3: a deposed leader can commit',
+    file: CONTROLLER,
+    find: 'current?.leaderEpoch !== leaderEpoch',
+    replace: 'current === undefined',
+    expected: ['stale-remote-commit'],
+  },
+  {
+    name: 'tiering 3: any version can be committed',
+    file: CONTROLLER,
+    find: 'after.version === before.version + 1 &&',
+    replace: '',
+    expected: ['stale-remote-commit'],
+  },
+  {
+    name: 'tiering 3: a retry reuses its key',
+    file: WRITER,
+    find: 'return objectKey(this.#folder(kind), name, this.#context.prng);',
+    replace:
+      "return objectKey(this.#folder(kind), kind === 'manifests' ? { ...name, sequence: 0 } : name, { bytes: (length) => new Uint8Array(length) });",
+    expected: ['object-key-reused'],
+  },
+  {
+    name: 'tiering 4: the segments of a round overlap',
+    file: WRITER,
+    find: 'new SegmentBuilder(this.#uploadedEnd)',
+    replace: 'new SegmentBuilder(this.#partition.log.remoteEndOffset)',
+    expected: ['remote-log-gap'],
+  },
+  {
+    name: 'tiering 4: a retry skips the first segment of its round',
+    file: WRITER,
+    find: 'this.#hasLeftovers = true;',
+    replace: 'this.#hasLeftovers = true; this.#uploaded.shift();',
+    expected: ['remote-log-gap', 'lost-write'],
+  },
+  {
+    name: 'tiering 5: a sweep deletes objects of the next version',
+    file: COLLECTOR,
+    find: 'name.version <= state.version ||',
+    replace: 'name.version <= state.version + 1 ||',
+    expected: ['remote-object-missing'],
+  },
+  {
+    name: 'tiering 5: a sweep does not open pages',
+    file: COLLECTOR,
+    find: 'catalog.walk(extents, (extent) => isBelow(owned, extent.key))',
+    replace: 'extents',
+    expected: ['remote-object-missing'],
+  },
+  {
+    name: 'tiering 5: dropped objects are deleted before the commit',
+    file: WRITER,
+    find: 'const failed = await this.#context.commits',
+    replace: 'this.collector.deleteLater(droppedKeys); const failed = await this.#context.commits',
+    expected: ['remote-object-missing'],
+  },
+  {
+    name: 'tiering 6: an upload undoes DeleteRecords',
+    file: CONTROLLER,
+    find: 'Math.max(startOffset, before.startOffset)',
+    replace: 'startOffset',
+    expected: ['deleted-record-back'],
+  },
+  {
+    name: 'tiering 6: DeleteRecords is not committed',
+    file: 'tiering/dist/remote-log-manager.js',
+    find: 'if (prefix === undefined ||',
+    replace: 'if (true ||',
+    expected: ['deleted-record-back'],
+  },
+  {
+    name: 'tiering 6: a lookup by time ignores the committed start',
+    file: UNIFIED_LOG,
+    find: 'timestampMs, upTo, this.logStartOffset',
+    replace: 'timestampMs, upTo',
+    expected: ['removed-record-kept'],
+  },
+  {
+    name: 'tiering 6: the last stable offset ignores the committed start',
+    file: UNIFIED_LOG,
+    find: 'Math.min(this.remote.state.startOffset, highWatermark)',
+    replace: '0',
+    expected: ['removed-record-kept'],
+  },
+  {
+    name: 'tiering 7: a leader keeps a log that is too short',
+    file: UNIFIED_LOG,
+    find: 'if (this.#local.nextOffset < endOffset)\n            return true;',
+    replace: 'if (this.#local.nextOffset < endOffset) return false;',
+    expected: ['inconsistent-offsets', 'duplicate', 'poll-skip', 'removed-record-kept'],
+  },
+  {
+    name: 'tiering 8: blocks are not checked',
+    file: 'tiering/dist/read/block-cache.js',
+    find: 'crc32c(bytes) !== crc',
+    replace: 'false',
+    expected: ['inconsistent-offsets', 'poll-skip'],
+  },
+  {
+    name: 'tiering 8: manifests, pages and indexes are not checked',
+    file: 'tiering/dist/format/object-formats.js',
+    find: 'viewOf(bytes).getUint32(end) !== crc32c(bytes, 0, end)',
+    replace: 'false',
+    expected: [
+      'remote-object-missing',
+      'remote-log-gap',
+      'aborted-record-visible',
+      'node-failed',
+      'liveness',
+    ],
+  },
+  {
+    name: 'tiering 8: a failed download stays in the cache',
+    file: 'tiering/dist/read/download-cache.js',
+    find: 'this.#remove(key, entry);\n            throw cause;',
+    replace: 'throw cause;',
+    expected: ['liveness'],
+  },
+  {
+    name: 'tiering 9: a new leader does not sweep',
+    file: COLLECTOR,
+    find: 'this.#prefix = prefix;\n        this.sweepLater();',
+    replace: 'this.#prefix = prefix;',
+    expected: ['removed-record-kept'],
+  },
+  {
+    name: 'tiering 9: a prefix is forgotten without a delay',
+    file: 'tiering/dist/write/prefix-remover.js',
+    find: 'clock.monotonicMs() + settings.cleanupDelayMs',
+    replace: 'clock.monotonicMs()',
+    expected: ['removed-record-kept'],
+  },
+];
+
+export const tieringMutants = mistakes.map((mutant): Mutant => ({ ...mutant, profile: 'tiering' }));
