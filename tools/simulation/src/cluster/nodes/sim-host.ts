@@ -229,7 +229,8 @@ export class SimHost {
       incarnation.node = undefined;
     });
     const { usedCount } = incarnation.buffers;
-    if (usedCount > 0 && incarnation.isAlive && node.serving !== undefined) {
+    // A read that hangs still has its buffer.
+    if (usedCount > 0 && !this.#diskHang.isActive && incarnation.isAlive && node.serving !== undefined) {
       this.#world.violations.report(
         'buffer-leak',
         `node ${this.id} has closed without releasing ${usedCount} buffers`,
