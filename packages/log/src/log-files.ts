@@ -1,14 +1,16 @@
 // Writes the partition's files besides the log itself in the background: leader epochs, indexes, producer snapshots and the manifest. Contract:
 // `checkpoint` persists everything that recovery needs to start at the given offset: log, indexes, epochs and producer state.
 
-import { invariant } from '@tidemark/core';
+import { invariant, TidemarkError } from '@tidemark/core';
 import type { RollSnapshot } from './append/commit-queue.ts';
 import { replaceFile } from './disk/atomic-file.ts';
 import { encodeEpochCheckpoint } from './disk/checkpoint-file.ts';
 import type { LogContext } from './log-context.ts';
 import type { LogState } from './log-state.ts';
+import { rebuildProducers } from './producer/producer-rebuild.ts';
 import { encodeProducerSnapshot } from './producer/producer-snapshot.ts';
-import { removeStraySnapshots, writeSnapshot } from './producer/snapshot-files.ts';
+import { ProducerState } from './producer/producer-state.ts';
+import { listSnapshots, removeStraySnapshots, writeSnapshot } from './producer/snapshot-files.ts';
 import { LEADER_EPOCH_FILE } from './segment/segment-files.ts';
 import { openForWriting } from './segment/segment-opening.ts';
 import type { Segment } from './segment/segment.ts';
@@ -103,6 +105,34 @@ export class LogFiles {
     await openForWriting(active, this.#state, this.#context);
     const bytes = encodeProducerSnapshot(producers.snapshot(nextOffset));
     await writeSnapshot(this.#context.disk, directory, active.baseOffset, bytes);
+  }
+
+  /**
+   * Call this before a higher log start offset is saved. Recovery drops the segments below it, so their producers must be in a snapshot.
+   * That of the roll may not be written yet, or was lost in a crash. Neither a full disk nor a damaged batch prevents the deletion.
+   */
+  async saveDeletedProducers(): Promise<void> {
+    const { disk, maxProducerIds } = this.#context;
+    const { segments, directory, logStartOffset, writtenOffset } = this.#state;
+    // The next append may begin a segment.
+    const offset =
+      logStartOffset === writtenOffset
+        ? writtenOffset
+        : segments.at(segments.floorIndex(logStartOffset))!.baseOffset;
+    if (this.#state.producers.size === 0 || offset === segments.first.baseOffset) return;
+    try {
+      if ((await listSnapshots(disk, directory)).includes(offset)) return;
+      const producers = new ProducerState(maxProducerIds);
+      await rebuildProducers(this.#context, { directory, segments, producers }, offset);
+      await writeSnapshot(disk, directory, offset, encodeProducerSnapshot(producers.snapshot(offset)));
+    } catch (error) {
+      if (!(error instanceof TidemarkError) && this.#context.handleDiskError(error) === 'offline')
+        throw error;
+      this.#context.warn(
+        `The producers of the deleted records of ${this.#state.name} could not be saved.`,
+        error,
+      );
+    }
   }
 
   /** Captures the current producer state for a `checkpoint` after the log is synced up to here, and the recovery point after it. */

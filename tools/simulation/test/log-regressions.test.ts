@@ -58,6 +58,21 @@ async function startsAfterCrashes(
 }
 
 describe('producer state', () => {
+  it('survives a crash during the roll after all records were deleted', async () => {
+    const [disk, config] = [new SimDisk(), { segmentBytes: 200 }];
+    const { log } = await openLog(disk, config);
+    append(log, 3, 0);
+    await log.flush();
+    await log.deleteRecordsBefore(3 as Offset);
+    const survivors: SimDisk[] = [];
+    const stop = disk.observe(() => void survivors.push(disk.fork('all', new SimPrng(1))));
+    append(log, 3);
+    await log.flush();
+    stop();
+    for (const survivor of survivors)
+      expect(append((await openLog(survivor, config)).log, 3, 0)).to.include({ duplicate: true });
+  });
+
   it('is not restored from an old checkpoint if the last batches are below the log start offset', async () => {
     const { log, logManager } = await openLog(new SimDisk());
     append(log, 3, 0);

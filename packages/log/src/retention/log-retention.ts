@@ -122,6 +122,7 @@ export class LogRetention {
     this.#state.logStartOffset = Math.max(this.#state.logStartOffset, logStartOffset);
     tail.dropRemoved(this.#state.logStartOffset);
     epochs.truncateFromStart(this.#state.logStartOffset);
+    await this.#files.saveDeletedProducers();
     let isDurable = true;
     try {
       await this.#saveStart();
