@@ -19,6 +19,8 @@ export interface LogConfig {
   readonly retentionBytes: number;
   /** Retention closes an active segment of this age, so that a trickle of appends cannot keep its records. Default: no limit. */
   readonly maxActiveMs?: number | undefined;
+  /** Removed records stay readable elsewhere, so a segment ages from its last write even if it has later timestamps. Default: false. */
+  readonly isOffloaded?: boolean | undefined;
   /** `ack`: data counts as persisted once it is synced. `os`: once it is in the page cache, as in Kafka. */
   readonly flushPolicy: 'ack' | 'os';
   /** `flush.messages`, with `os`: sync in the background after this many records. */

@@ -76,6 +76,7 @@ export function topicSettings(config: TopicConfig, producerIdExpirationMs: numbe
       retentionMs: localMs,
       retentionBytes: localBytes,
       maxActiveMs: localMs,
+      isOffloaded: !isCopyDisabled,
       segmentBytes: Math.min(segmentBytes, localSegmentBytes),
     },
     tiering: {

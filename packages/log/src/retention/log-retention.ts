@@ -99,7 +99,8 @@ export class LogRetention {
     for (const [index, segment] of segments.all().entries()) {
       const endOffset = segments.endOffsetOf(index, nextOffset);
       const isTimed = limits.retentionMs !== NO_LIMIT;
-      const newestMs = isTimed ? await this.#times.newestTime(segment) : nowMs;
+      const recordMs = isTimed ? await this.#times.newestTime(segment) : nowMs;
+      const newestMs = config.isOffloaded === true ? Math.min(recordMs, segment.writtenMs) : recordMs;
       const candidate = { sizeBytes: segment.sizeBytes, endOffset, newestMs };
       const now = { nowMs, logStartOffset, highWatermark, remainingBytes };
       // Compaction may have emptied a segment. It is removed together with the next expired one.
