@@ -116,7 +116,7 @@ export class RemoteLogWriter {
     );
   }
 
-  /** Runs one round. Resolves with whether it has committed anything. Rejects with ObjectStoreError or TidemarkError. */
+  /** Runs one round. Resolves with whether the next one should follow at once. Rejects with ObjectStoreError or TidemarkError. */
   async run(): Promise<boolean> {
     const { clock, floors } = this.#context;
     try {
@@ -131,7 +131,8 @@ export class RemoteLogWriter {
       throw cause;
     }
     await applyLocalRetention(this.#partition, floors, clock.wallMs());
-    return true;
+    // With a very short local retention, a small upload is always due.
+    return this.isCurrent && this.#hasFullObject;
   }
 
   get #state(): RemoteLogState {
@@ -157,6 +158,14 @@ export class RemoteLogWriter {
   get #uploadedEnd(): number {
     const last = this.#uploaded.at(-1)?.extent.endOffset ?? 0;
     return last > this.#state.startOffset ? last : this.#partition.log.remoteEndOffset;
+  }
+
+  get #hasFullObject(): boolean {
+    const { localLog, lastStableOffset } = this.#partition;
+    const stableBytes =
+      localLog.sizeFrom(this.#uploadedEnd).estimatedBytes -
+      localLog.sizeFrom(lastStableOffset).estimatedBytes;
+    return stableBytes >= this.#context.settings.objectBytes;
   }
 
   #assertCurrent(): void {
@@ -188,13 +197,7 @@ export class RemoteLogWriter {
     const { localLog, lastStableOffset } = this.#partition;
     const from = this.#uploadedEnd;
     if (isCopyDisabled || Math.max(from, localLog.logStartOffset) >= lastStableOffset) return false;
-    const { estimatedBytes, includesClosedSegment } = localLog.sizeFrom(from);
-    const stableBytes = estimatedBytes - localLog.sizeFrom(lastStableOffset).estimatedBytes;
-    if (
-      stableBytes >= this.#context.settings.objectBytes ||
-      includesClosedSegment ||
-      from < this.#inheritedEnd
-    )
+    if (this.#hasFullObject || localLog.sizeFrom(from).includesClosedSegment || from < this.#inheritedEnd)
       return true;
     return this.#uploaded.length === 0 && this.observeLagMs() >= uploadIntervalMs;
   }
