@@ -13,6 +13,8 @@ export class PrefixRemover {
   readonly #controller: ControllerClient;
   /** When to look at each emptied prefix again, on the monotonic clock. */
   readonly #recheckMs = new Map<string, number>();
+  /** When the latest attempt began, for each prefix whose attempt has not succeeded. */
+  readonly #attemptedMs = new Map<string, number>();
 
   constructor(context: WriterContext, self: BrokerId, controller: ControllerClient) {
     this.#context = context;
@@ -26,14 +28,21 @@ export class PrefixRemover {
     if (image.brokers().find(({ id }) => image.isActive(id))?.id === this.#self)
       return this.#duePrefixes(nowMs).length > 0;
     this.#recheckMs.clear();
+    this.#attemptedMs.clear();
     return false;
   }
 
   /** Rejects with ObjectStoreError or TidemarkError. */
   async run(): Promise<void> {
     const { clock, settings } = this.#context;
-    for (const prefix of this.#duePrefixes(clock.monotonicMs())) {
-      if ((await this.#empty(prefix)) > 0 || !this.#recheckMs.has(prefix)) {
+    // A failure ends the run. Failed prefixes go last, so that locked objects of one topic do not keep those of others.
+    const turnOf = (prefix: string): number => this.#attemptedMs.get(prefix) ?? -1;
+    const due = this.#duePrefixes(clock.monotonicMs()).toSorted((one, other) => turnOf(one) - turnOf(other));
+    for (const prefix of due) {
+      this.#attemptedMs.set(prefix, clock.monotonicMs());
+      const count = await this.#empty(prefix);
+      this.#attemptedMs.delete(prefix);
+      if (count > 0 || !this.#recheckMs.has(prefix)) {
         this.#recheckMs.set(prefix, clock.monotonicMs() + settings.cleanupDelayMs);
         continue;
       }
