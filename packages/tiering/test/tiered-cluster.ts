@@ -149,6 +149,10 @@ export class TieredCluster {
     return () => void this.#disks.set(id, copy);
   }
 
+  diskOf(id: number): SimDisk {
+    return this.#disks.get(id)!.disk;
+  }
+
   get controller(): OpenNode['metadata'] {
     return this.nodes.get(1)!.metadata;
   }
