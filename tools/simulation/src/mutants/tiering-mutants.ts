@@ -59,6 +59,13 @@ const mistakes: readonly Mutant[] = [
     expected: ['stale-remote-commit'],
   },
   {
+    name: 'tiering 3: a retired prefix can be committed',
+    file: CONTROLLER,
+    find: 'image.remoteTopic(topicId)?.prefix === prefix',
+    replace: 'image.remoteTopic(topicId) !== undefined',
+    expected: ['stale-remote-commit'],
+  },
+  {
     name: 'tiering 3: a retry reuses its key',
     file: WRITER,
     find: 'return objectKey(this.#folder(kind), name, this.#context.prng);',
