@@ -17,6 +17,8 @@ export interface TieringSettings {
   readonly retentionBytes: number;
   /** The longest time for which records wait for a full object. */
   readonly uploadIntervalMs: number;
+  /** `file.delete.delay.ms`, for objects. */
+  readonly deleteDelayMs: number;
   /** `remote.log.copy.disable` */
   readonly isCopyDisabled: boolean;
 }
@@ -24,6 +26,8 @@ export interface TieringSettings {
 /** Retention removes whole segments, so the local part of a tiered log has at least this many, unless they would be very small. */
 const LOCAL_SEGMENTS = 4;
 const MIN_LOCAL_SEGMENT_BYTES = 16 * 1024 * 1024;
+/** With the default delay, the disks would need room for a minute of writes beyond `local.retention.bytes`. */
+const MAX_LOCAL_DELETE_DELAY_MS = 1_000;
 
 export interface TopicSettings {
   /** For the local log. */
@@ -58,7 +62,7 @@ export function topicSettings(config: TopicConfig, producerIdExpirationMs: numbe
     return untieredSettings(config, producerIdExpirationMs, cleanupPolicyOf(config.get('cleanup.policy')));
   // Also if the default policy of the brokers has changed to compaction since.
   const settings = untieredSettings(config, producerIdExpirationMs, 'delete');
-  const { retentionMs, retentionBytes, segmentBytes } = settings.log;
+  const { retentionMs, retentionBytes, segmentBytes, fileDeleteDelayMs } = settings.log;
   const isCopyDisabled = config.get('remote.log.copy.disable');
   const localLimit = (local: number, total: number): number =>
     isCopyDisabled || local === SAME_AS_TOTAL ? total : Math.min(local, total);
@@ -77,12 +81,14 @@ export function topicSettings(config: TopicConfig, producerIdExpirationMs: numbe
       retentionBytes: localBytes,
       maxActiveMs: localMs,
       isOffloaded: !isCopyDisabled,
+      fileDeleteDelayMs: Math.min(fileDeleteDelayMs, MAX_LOCAL_DELETE_DELAY_MS),
       segmentBytes: Math.min(segmentBytes, localSegmentBytes),
     },
     tiering: {
       retentionMs,
       retentionBytes,
       isCopyDisabled,
+      deleteDelayMs: fileDeleteDelayMs,
       uploadIntervalMs: Math.min(config.get('remote.upload.interval.ms'), localMs),
     },
   };

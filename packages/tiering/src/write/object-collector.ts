@@ -35,7 +35,7 @@ export class ObjectCollector {
 
   /** For objects that a committed manifest has dropped. They stay for `file.delete.delay.ms`, for running reads. */
   deleteLater(keys: readonly string[]): void {
-    const dueMs = this.#context.clock.monotonicMs() + this.#partition.settings.log.fileDeleteDelayMs;
+    const dueMs = this.#context.clock.monotonicMs() + (this.#partition.settings.tiering?.deleteDelayMs ?? 0);
     const owned = this.#ownedPrefixes();
     for (const key of keys) {
       if (this.#queued.size >= MAX_QUEUED_KEYS) this.sweepLater();

@@ -213,5 +213,8 @@ function simulated(
   more: Partial<LogConfig>,
 ): TopicSettings {
   const small = { segmentBytes: variant.recordSegmentBytes, fileDeleteDelayMs: 500 };
-  return { ...settings, log: { ...settings.log, ...small, ...more } };
+  const tiered = settings.tiering && {
+    tiering: { ...settings.tiering, deleteDelayMs: small.fileDeleteDelayMs },
+  };
+  return { ...settings, ...tiered, log: { ...settings.log, ...small, ...more } };
 }
