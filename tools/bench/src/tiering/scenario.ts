@@ -20,6 +20,7 @@ import { GB, MB, PARTITIONS, SPARE_BROKER, TieredCluster, timed, waitFor } from 
 const OPTIONS = {
   gigabytes: option.decimal('data that each round adds to each topic').default(1),
   rounds: option.positive('measure everything this many times in turn').default(3),
+  batchSize: option.positive('batch.size of the producer').default(262_144),
   quota: option.positive('MB/s of all downloads together, for the limited read').default(30),
   parts: option.choice(['reads', 'latency', 'join'], 'what to measure after the writes').list(),
 };
@@ -189,7 +190,7 @@ async function run(options: Options, { defer }: RunContext): Promise<void> {
   // Includes the uploads of full objects, which a longer run could not postpone.
   const write = (topic: string) => () =>
     throughput(cluster, store, async () => {
-      await cluster.produce(topic, roundBytes, VALUE_BYTES);
+      await cluster.produce(topic, roundBytes, { valueBytes: VALUE_BYTES, batchBytes: options.batchSize });
       await cluster.waitForReplicas(topic, ({ tiers }) => (tiers?.uploadLagBytes ?? 0) < OBJECT_BYTES);
       return roundBytes;
     });

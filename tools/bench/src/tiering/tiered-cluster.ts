@@ -13,6 +13,12 @@ const WAIT_MS = 600_000;
 
 type OnValue = (partition: number, value: Uint8Array) => void;
 
+interface Load {
+  readonly valueBytes: number;
+  readonly batchBytes: number;
+  readonly onValue?: OnValue;
+}
+
 /** In seconds. */
 export async function timed(work: () => Promise<unknown>): Promise<number> {
   const startMs = performance.now();
@@ -67,8 +73,11 @@ export class TieredCluster {
   }
 
   /** Writes random values as fast as possible, with acks=all. */
-  async produce(topic: string, totalBytes: number, valueBytes: number, onValue?: OnValue): Promise<void> {
-    const producer = new Producer({ brokers: this.addresses('CLIENT') });
+  async produce(topic: string, totalBytes: number, { valueBytes, batchBytes, onValue }: Load): Promise<void> {
+    const producer = new Producer({
+      brokers: this.addresses('CLIENT'),
+      config: { 'batch.size': batchBytes },
+    });
     const random = randomBytes(16 * MB + valueBytes);
     const perWindow = Math.ceil((4 * MB) / valueBytes);
     const windows: Promise<unknown>[] = [];

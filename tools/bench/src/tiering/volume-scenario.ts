@@ -32,7 +32,6 @@ export const scenario = defineScenario({
 });
 
 const TOPIC = 'volume';
-const VALUE_BYTES = 10_000;
 const READ_MS = 3_600_000;
 
 type Hashes = readonly string[];
@@ -89,7 +88,9 @@ async function write(cluster: TieredCluster, totalBytes: number): Promise<Hashes
   }, 2_000);
   const requests = await cluster.requestsPerGb(totalBytes, async () => {
     const seconds = await timed(async () => {
-      written = await hashesOf((onValue) => cluster.produce(TOPIC, totalBytes, VALUE_BYTES, onValue));
+      written = await hashesOf((onValue) =>
+        cluster.produce(TOPIC, totalBytes, { valueBytes: 10_000, batchBytes: MB, onValue }),
+      );
       await cluster.finishUploads(TOPIC);
     });
     print(
