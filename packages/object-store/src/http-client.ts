@@ -10,6 +10,7 @@ import http, {
 import https from 'node:https';
 import { createSecureContext, rootCertificates } from 'node:tls';
 import { totalByteLength } from '@tidemark/core';
+import { ChunkDisposer } from './chunk-disposer.ts';
 import { PROGRESS_BYTES, type Call } from './deadlines.ts';
 import { slicesOf } from './slices.ts';
 import { StoreFailure } from './store-failure.ts';
@@ -21,12 +22,14 @@ export interface HttpRequest {
   readonly body?: readonly Uint8Array[];
   /** The limit of a successful response. Default, and limit of errors: 64 KiB. */
   readonly maxResponseBytes?: number;
+  /** Receives a successful response. It has `maxResponseBytes`. */
+  readonly into?: Uint8Array | undefined;
 }
 
 export interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** Shares its memory with no other buffer. */
+  /** Shares its memory with no other buffer except `into`. */
   readonly body: Buffer;
 }
 
@@ -41,6 +44,7 @@ export const isSuccess = (status: number): boolean => status >= 200 && status < 
 export class HttpClient {
   readonly #plain: http.Agent;
   readonly #secure: https.Agent;
+  readonly #chunks = new ChunkDisposer();
 
   /** `authorities` are PEM certificates to trust in addition to the public ones. */
   constructor(authorities?: string) {
@@ -79,11 +83,11 @@ export class HttpClient {
         const status = incoming.statusCode!;
         if (isSuccess(status) && !outgoing.writableEnded)
           throw new Error('the server reported success before it had the request');
-        const received = await readBody(
-          incoming,
-          isSuccess(status) ? maxResponseBytes : SMALL_RESPONSE_BYTES,
-          call,
-        );
+        const reading = isSuccess(status)
+          ? readBody(incoming, maxResponseBytes, call, request.into)
+          : readBody(incoming, SMALL_RESPONSE_BYTES, call);
+        this.#chunks.follow(incoming);
+        const received = await reading;
         if (!outgoing.writableEnded) outgoing.destroy();
         return { status, headers: incoming.headers, body: received };
       } catch (error) {
@@ -132,11 +136,18 @@ function writeBody(outgoing: ClientRequest, parts: readonly Uint8Array[], call: 
   writeNext();
 }
 
-function readBody(incoming: IncomingMessage, maxBytes: number, call: Call): Promise<Buffer> {
+function readBody(
+  incoming: IncomingMessage,
+  maxBytes: number,
+  call: Call,
+  into?: Uint8Array,
+): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    const body = Buffer.allocUnsafeSlow(
-      Math.min(maxBytes, Number(incoming.headers['content-length'] ?? maxBytes)),
-    );
+    const expectedBytes = Math.min(maxBytes, Number(incoming.headers['content-length'] ?? maxBytes));
+    const body =
+      into === undefined
+        ? Buffer.allocUnsafeSlow(expectedBytes)
+        : Buffer.from(into.buffer, into.byteOffset, expectedBytes);
     let length = 0;
     incoming.on('error', reject).on('end', () => resolve(body.subarray(0, length)));
     incoming.on('data', (chunk: Buffer) => {

@@ -4,10 +4,11 @@
 import { ByteBudget, Semaphore, Sleeper } from '@tidemark/async';
 import type { RemotePartition } from '@tidemark/controller';
 import {
-  failure,
   type BrokerId,
+  type BufferPool,
   type Clock,
   type Failure,
+  failure,
   type LeaderEpoch,
   type ObjectStore,
   type ObjectStoreError,
@@ -36,6 +37,7 @@ export interface RemoteLogManagerOptions {
   readonly prng: Prng;
   readonly codecs: Codecs;
   readonly store: ObjectStore;
+  readonly buffers: BufferPool;
   readonly settings: TieredStorageSettings;
   readonly controller: ControllerClient;
   readonly replicas: Pick<ReplicaManager, 'floors' | 'image'>;
@@ -98,7 +100,13 @@ export class RemoteLogManager implements LeadershipListener {
     this.readErrors = new ReadErrors(clock);
     this.uploadQuota = new TransferQuota(sleeper);
     this.downloadQuota = new TransferQuota(sleeper);
-    this.#blocks = new BlockCache(store, clock, settings.cacheBytes - catalogBytes, this.downloadQuota);
+    this.#blocks = new BlockCache(
+      store,
+      clock,
+      settings.cacheBytes - catalogBytes,
+      this.downloadQuota,
+      options.buffers,
+    );
     this.#context = {
       clock,
       prng,

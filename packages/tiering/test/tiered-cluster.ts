@@ -3,8 +3,9 @@
 import { expect } from 'chai';
 import { brokerConfigs, resolveConfig } from '@tidemark/config';
 import {
-  isFailure,
+  BufferPool,
   type Failure,
+  isFailure,
   type IsolationLevel,
   type NodeId,
   type Offset,
@@ -121,6 +122,7 @@ export class TieredCluster {
         codecs,
         prng: new SimPrng(++this.#starts),
         directory: '/data',
+        buffers: new BufferPool({ minPooledBytes: 16, poison: true }),
         objectStore: this.store.client(),
         openStore: () => Promise.resolve(metadata),
         openNetwork: () => this.network.join(id as NodeId),

@@ -41,8 +41,8 @@ export class MeteredObjectStore implements ObjectStore {
     return this.#metrics.put.measure(totalByteLength(parts), () => this.#store.put(key, parts));
   }
 
-  get(key: string, position: number, length: number): Promise<Uint8Array> {
-    return this.#metrics.get.measure(length, () => this.#store.get(key, position, length));
+  get(key: string, position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+    return this.#metrics.get.measure(length, () => this.#store.get(key, position, length, into));
   }
 
   list(folder: string, next?: string): Promise<ObjectPage> {

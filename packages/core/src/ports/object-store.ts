@@ -38,8 +38,11 @@ export interface ObjectStore {
    * same bytes. The caller does not change the parts until the call ends.
    */
   put(key: string, parts: readonly Uint8Array[]): Promise<void>;
-  /** Returns exactly `length` bytes (at least 1) from `position`, which the caller owns. An object that is too short is `unavailable`. */
-  get(key: string, position: number, length: number): Promise<Uint8Array>;
+  /**
+   * Returns exactly `length` bytes (at least 1) from `position`, which the caller owns. An object that is too short is `unavailable`.
+   * `into` has that length, and is used instead of a new buffer. After a failure, the store may still write to it.
+   */
+  get(key: string, position: number, length: number, into?: Uint8Array): Promise<Uint8Array>;
   /** Lists at most 1,000 direct children of `folder`, which is empty or ends with `/`. Listed objects may be deleted between two pages. */
   list(folder: string, next?: string): Promise<ObjectPage>;
   /** Succeeds if the object does not exist. */

@@ -5,7 +5,10 @@ import type { MetadataNode, ProducerIdManager } from '@tidemark/quorum';
 import type { CallContext, InternalProducer, ReplicaManager } from '@tidemark/replica';
 import type { NodePorts } from '../node-ports.ts';
 
-export interface FeatureContext extends Pick<NodePorts, 'clock' | 'codecs' | 'log' | 'objectStore' | 'prng'> {
+export interface FeatureContext extends Pick<
+  NodePorts,
+  'buffers' | 'clock' | 'codecs' | 'log' | 'objectStore' | 'prng'
+> {
   readonly config: BrokerConfig;
   readonly metadata: MetadataNode;
   /** Its partitions are opened after all features, so that these see every change of leadership. */

@@ -1,7 +1,7 @@
 // Tiered storage: uploads of led partitions, and reads of uploaded records.
 import { brokerConfigWith } from '@tidemark/config';
 import { brokerConfigsChanged, type MetadataImage } from '@tidemark/controller';
-import { ObjectStoreError, type ObjectStore } from '@tidemark/core';
+import { BufferPool, type ObjectStore, ObjectStoreError } from '@tidemark/core';
 import {
   RemoteLogManager,
   RestoreManager,
@@ -45,6 +45,7 @@ export function openTieredStorage(
     clock,
     prng,
     codecs,
+    buffers: context.buffers ?? new BufferPool(),
     settings,
     replicas,
     onError,

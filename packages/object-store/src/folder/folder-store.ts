@@ -49,10 +49,11 @@ export class FolderStore implements ObjectStore {
     });
   }
 
-  get(key: string, position: number, length: number): Promise<Uint8Array> {
+  get(key: string, position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     return this.#run('get', key, async (path, call) => {
       const file = await unless(['ENOENT'], open(path));
-      if (file !== undefined) return readRange(file, position, length, call).finally(() => file.close());
+      if (file !== undefined)
+        return readRange(file, position, length, into, call).finally(() => file.close());
       await this.#tree.requireRoot();
       throw new StoreFailure('not_found', `${path} does not exist; all brokers must share the folder`);
     });
@@ -126,12 +127,13 @@ async function readRange(
   file: FileHandle,
   position: number,
   length: number,
+  into: Uint8Array | undefined,
   call: Call,
 ): Promise<Uint8Array> {
   const { size } = await file.stat();
   if (position + length > size)
     throw new Error(`the object has ${size} bytes, fewer than ${position + length}`);
-  const bytes = new Uint8Array(length);
+  const bytes = into ?? new Uint8Array(length);
   for (let at = 0; at < length;) {
     call.signal.throwIfAborted();
     const { bytesRead } = await file.read(bytes, at, Math.min(length - at, PROGRESS_BYTES), position + at);

@@ -61,7 +61,7 @@ export class S3Store implements ObjectStore {
     });
   }
 
-  get(key: string, position: number, length: number): Promise<Uint8Array> {
+  get(key: string, position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     return this.#calls.run('get', key, async (call) => {
       const range = `${position}-${position + length - 1}`;
       const { headers, body } = await this.#send(
@@ -70,6 +70,7 @@ export class S3Store implements ObjectStore {
           url: this.#urlOf(key),
           headers: { Range: `bytes=${range}` },
           maxResponseBytes: length,
+          into,
         },
         call,
       );
@@ -79,7 +80,7 @@ export class S3Store implements ObjectStore {
         throw new Error(
           `the store returned ${body.length} bytes from position ${start} for the range ${range}`,
         );
-      return new Uint8Array(body.buffer, 0, length);
+      return into ?? new Uint8Array(body.buffer, 0, length);
     });
   }
 

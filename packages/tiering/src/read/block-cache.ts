@@ -2,7 +2,7 @@
 // need no manifest for it.
 
 import { Semaphore } from '@tidemark/async';
-import type { Clock, ObjectStore } from '@tidemark/core';
+import { type BufferPool, type Clock, type ObjectStore, releaseBytes, unpoolBytes } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
 import type { TransferQuota } from '../transfer-quota.ts';
 import { DownloadCache } from './download-cache.ts';
@@ -12,7 +12,9 @@ import type { LocatedBlock } from './remote-catalog.ts';
 export interface LoadedBlock extends LocatedBlock {
   /** Identifies the remote log. */
   readonly logId: string;
+  /** From the pool. Invalid once `isEvicted`, which another reader can cause between `load` and its continuation. */
   readonly bytes: Uint8Array;
+  isEvicted: boolean;
   hasPrefetched: boolean;
 }
 
@@ -25,6 +27,7 @@ const MAX_BLOCKS = 2_048;
 const keyOf = (logId: string, { key, position }: LocatedBlock): string => `${logId} ${key} ${position}`;
 
 export class BlockCache {
+  readonly buffers: BufferPool;
   readonly #store: ObjectStore;
   readonly #quota: TransferQuota;
   readonly #cache: DownloadCache<LoadedBlock>;
@@ -32,7 +35,8 @@ export class BlockCache {
   readonly #downloads = new Semaphore(CONCURRENT_DOWNLOADS);
   readonly #byLog = new Map<string, Set<LoadedBlock>>();
 
-  constructor(store: ObjectStore, clock: Clock, maxBytes: number, quota: TransferQuota) {
+  constructor(store: ObjectStore, clock: Clock, maxBytes: number, quota: TransferQuota, buffers: BufferPool) {
+    this.buffers = buffers;
     this.#store = store;
     this.#quota = quota;
     this.#minBlockBytes = Math.ceil(maxBytes / MAX_BLOCKS);
@@ -80,18 +84,27 @@ export class BlockCache {
   async #download(logId: string, block: LocatedBlock): Promise<LoadedBlock> {
     const { key, position, sizeBytes, crc } = block;
     await this.#quota.acquire(sizeBytes);
-    const bytes = await this.#store.get(key, position, sizeBytes);
-    if (crc32c(bytes) !== crc) {
-      const detail = `offsets ${block.baseOffset} to ${block.endOffset - 1} do not match their CRC`;
-      throw new DamagedObjectError(key, detail);
+    const bytes = this.buffers.acquireUnshared(sizeBytes);
+    try {
+      await this.#store.get(key, position, sizeBytes, bytes);
+      if (crc32c(bytes) !== crc) {
+        const detail = `offsets ${block.baseOffset} to ${block.endOffset - 1} do not match their CRC`;
+        throw new DamagedObjectError(key, detail);
+      }
+    } catch (cause) {
+      unpoolBytes(bytes);
+      releaseBytes(bytes);
+      throw cause;
     }
-    const loaded = { ...block, logId, bytes, hasPrefetched: false };
+    const loaded = { ...block, logId, bytes, isEvicted: false, hasPrefetched: false };
     this.#byLog.set(logId, (this.#byLog.get(logId) ?? new Set<LoadedBlock>()).add(loaded));
     return loaded;
   }
 
   #forget(block: LoadedBlock): void {
     const blocks = this.#byLog.get(block.logId)!;
+    block.isEvicted = true;
+    releaseBytes(block.bytes);
     blocks.delete(block);
     if (blocks.size === 0) this.#byLog.delete(block.logId);
   }

@@ -1,9 +1,12 @@
 // Selects the batches of a downloaded block, with the rules of a read from the local log.
 
-import { isSparseView, type Offset } from '@tidemark/core';
+import { type BufferLease, type BufferPool, type Offset, releaseBytes } from '@tidemark/core';
 import type { CommittedBatches, ReadOptions } from '@tidemark/log';
 import { batchLastOffset, batchSizeBytes } from '@tidemark/record';
 import type { LoadedBlock } from './block-cache.ts';
+
+/** Batches that are less than one part in this many of their block are copied, because a response keeps all of it in memory. */
+const MAX_SHARED_FRACTION = 8;
 
 export const emptyRead = (offset: Offset): CommittedBatches => ({
   ok: true,
@@ -17,7 +20,8 @@ export const emptyRead = (offset: Offset): CommittedBatches => ({
 export function readBlock(
   { bytes, aborted }: LoadedBlock,
   offset: Offset,
-  { maxBytes, upTo, atLeastOne }: ReadOptions,
+  { maxBytes, upTo, atLeastOne, lease }: ReadOptions,
+  buffers: BufferPool,
 ): CommittedBatches {
   let from = 0;
   while (batchLastOffset(bytes, from) < offset) from += batchSizeBytes(bytes, from);
@@ -32,12 +36,20 @@ export function readBlock(
   const batches = bytes.subarray(from, to);
   return {
     ok: true,
-    // A response would keep the whole block in memory after its eviction.
-    parts: [isSparseView(batches) ? new Uint8Array(batches) : batches],
+    parts: [lend(batches, lease, buffers)],
     sizeBytes: batches.length,
     nextOffset,
     aborted: aborted.filter(
       ({ firstOffset, lastOffset }) => firstOffset < nextOffset && lastOffset >= offset,
     ),
   };
+}
+
+function lend(batches: Uint8Array, lease: BufferLease | undefined, buffers: BufferPool): Uint8Array {
+  if (lease === undefined) return batches.slice();
+  const isShared = batches.length * MAX_SHARED_FRACTION >= batches.buffer.byteLength;
+  const lent = isShared ? batches : buffers.copy(batches);
+  lease.retain(lent);
+  if (!isShared) releaseBytes(lent);
+  return lent;
 }

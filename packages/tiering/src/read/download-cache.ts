@@ -86,7 +86,7 @@ export class DownloadCache<V> {
     this.#admit();
   }
 
-  /** Starts all waiting downloads, which fail because the store is closed. */
+  /** Starts all waiting downloads, which fail because the store is closed. Entries are evicted from now on. */
   close(): void {
     this.#isClosed = true;
     this.#admit();
@@ -100,6 +100,8 @@ export class DownloadCache<V> {
       start();
     }
     this.#timer?.cancel();
+    if (this.#isClosed)
+      for (const [key, entry] of this.#entries) if (entry.value !== undefined) this.#remove(key, entry);
     if (this.#waiting.length > 0 && holdMs > 0) this.#timer = clock.setTimer(holdMs / 4, () => this.#admit());
   }
 

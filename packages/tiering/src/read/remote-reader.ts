@@ -4,13 +4,14 @@
 import type { Sleeper } from '@tidemark/async';
 import type { MetadataImage, RemotePartition } from '@tidemark/controller';
 import {
+  type Failure,
   failure,
   invariant,
   isFailure,
   ObjectStoreError,
-  TidemarkError,
-  type Failure,
   type Offset,
+  TidemarkError,
+  unpoolBytes,
 } from '@tidemark/core';
 import {
   findRecordByTime,
@@ -71,8 +72,10 @@ export class RemoteReader {
     const block =
       blocks.find(logId, offset) ?? (await this.#withinDeadline(() => this.#load(logId, log, offset)));
     if (isFailure(block)) return block;
+    if (block.isEvicted) return this.read(log, offset, options);
+    const read = this.#serve(log, block, offset, options);
     blocks.release(block);
-    return this.#serve(log, block, offset, options);
+    return read;
   }
 
   tryRead(log: RemotePartition, offset: Offset, options: ReadOptions): CommittedResult | PendingRead {
@@ -131,7 +134,7 @@ export class RemoteReader {
 
   #serve(log: RemotePartition, block: LoadedBlock, offset: Offset, options: ReadOptions): CommittedResult {
     const { blocks, onFatal } = this.#options;
-    const read = readBlock(block, offset, options);
+    const read = readBlock(block, offset, options, blocks.buffers);
     const isFinished = read.nextOffset === block.endOffset;
     // A reader that only looks at a few records causes no further downloads.
     if (
@@ -188,7 +191,9 @@ export class RemoteReader {
       startOffset,
       (range) => range.baseOffset < upTo && isWanted(range),
     )) {
-      const block = await blocks.load(logId, located);
+      let block = await blocks.load(logId, located);
+      while (block.isEvicted) block = await blocks.load(logId, located);
+      unpoolBytes(block.bytes);
       blocks.release(block);
       yield [...fetchedBatches({ parts: [block.bytes] })].filter(
         (batch) => batchLastOffset(batch) >= startOffset && batchBaseOffset(batch) < upTo,

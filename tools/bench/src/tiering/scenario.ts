@@ -104,8 +104,9 @@ async function downloadAll(server: S3Server): Promise<number> {
   let bytes = 0;
   await Promise.all(
     [...folders].map(async (folder) => {
+      const buffer = new Uint8Array(2 * OBJECT_BYTES);
       for (const { key, sizeBytes } of (await store.list(folder)).objects) {
-        await store.get(key, 0, sizeBytes);
+        await store.get(key, 0, sizeBytes, buffer.subarray(0, sizeBytes));
         bytes += sizeBytes;
       }
     }),

@@ -67,6 +67,9 @@ export const objectStoreConformance: readonly ConformanceCase<ObjectStoreUnderTe
       [1_199_999, 1_200_000],
     ] as const)
       assertSameBytes(await reader.get('a/b', from, to - from), bytes.subarray(from, to), `${from} to ${to}`);
+    const into = new Uint8Array(100_000).subarray(3, 70_003);
+    await reader.get('a/b', 5, into.length, into);
+    assertSameBytes(into, bytes.subarray(5, 70_005), 'the buffer of the caller');
   }),
 
   withStore('stores an object of thousands of parts, and an empty one', async (store) => {

@@ -109,9 +109,11 @@ export class SimObjectStore {
         const bytes = new Uint8Array(Buffer.concat(parts));
         return call('put', key, () => this.bucket.put(key, bytes));
       },
-      get: (key, position, length) => {
+      get: (key, position, length, into) => {
         invariant(position >= 0 && length >= 1, 'invalid range', { key, position, length });
-        return call('get', key, (faults) => this.#read(key, position, length, faults));
+        return call('get', key, (faults) =>
+          this.#read(key, position, into ?? new Uint8Array(length), faults),
+        );
       },
       list: (folder, next) => {
         invariant(folder === '' || folder.endsWith('/'), 'invalid folder', { folder });
@@ -169,15 +171,15 @@ export class SimObjectStore {
   #read(
     key: string,
     position: number,
-    length: number,
+    bytes: Uint8Array,
     faults: ObjectStoreFaults,
   ): Uint8Array | ObjectStoreError {
-    const object = this.bucket.get(key);
+    const [object, { length }] = [this.bucket.get(key), bytes];
     if (object === undefined)
       return new ObjectStoreError('not_found', 'get', key, 'the object does not exist');
     if (position + length > object.length)
       return new ObjectStoreError('unavailable', 'get', key, `the object has only ${object.length} bytes`);
-    const bytes = new Uint8Array(object.subarray(position, position + length));
+    bytes.set(object.subarray(position, position + length));
     if (this.#prng.chance(faults.flippedBitOneIn))
       bytes[this.#prng.below(length)]! ^= 1 << this.#prng.below(8);
     return bytes;
