@@ -36,7 +36,7 @@ const SECURE = {
   },
 };
 
-const stopClients = (test) => Promise.all(test.clients.splice(0).map((client) => client.stop()));
+export const stopClients = (test) => Promise.all(test.clients.splice(0).map((client) => client.stop()));
 
 async function replaceRelease(test, suffix, values) {
   await stopClients(test);

@@ -62,6 +62,7 @@ export const scenario = defineScenario({
         return detail;
       });
     }
+    await installations.stopClients(test);
     for (const row of rows) print(`${row.step.padEnd(13)}${formatRow(row)}`);
     const failed = new Set(
       rows.filter((row) => !meetsTarget(row, options.maxPauseMs)).map((row) => row.step),
