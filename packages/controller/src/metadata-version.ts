@@ -60,7 +60,7 @@ export const formatLevels = {
   bindings: 2,
   /** The filter settings of a group also apply to consumer groups. */
   consumerFilters: 2,
-  /** Reads from followers: the redirects of consumers, and the mark on the subscriptions of followers that have consumers. */
+  /** Reads from followers: the redirects of consumers, the mark on the subscriptions of followers that have consumers, and missed deletions. */
   followerReads: 2,
   /** The `host.id` of a broker, in its registration. */
   hostIds: 2,

@@ -1,5 +1,6 @@
 // Offset requests for one partition: lookup by timestamp, end of a leader epoch, and DeleteRecords.
 
+import type { MetadataImage } from '@tidemark/controller';
 import {
   type Clock,
   failure,
@@ -12,6 +13,7 @@ import {
 } from '@tidemark/core';
 import type { Partition } from './partition.ts';
 import type { RemoteTier } from './remote-tier.ts';
+import type { ReplicaManagerOptions } from './replica-manager-options.ts';
 import type { LeadingReplica } from './replication/leading-replica.ts';
 import type {
   DeleteRecordsOutcome,
@@ -137,8 +139,8 @@ export function endOfEpoch(partition: Partition | Failure, request: EpochEndPart
     : { ...named(partition), leaderEpoch: end.epoch, endOffset: end.endOffset };
 }
 
-interface DeletionContext {
-  readonly clock: Clock;
+interface DeletionContext extends Pick<ReplicaManagerOptions, 'clock' | 'submit'> {
+  readonly image: () => MetadataImage;
   readonly timeoutMs: number;
   readonly floors: RetentionFloors;
   readonly tier: RemoteTier | undefined;
@@ -151,8 +153,9 @@ interface DeletionContext {
 export async function deleteRecords(
   partition: Partition | Failure,
   request: DeleteRecordsPartition,
-  { clock, timeoutMs, floors, tier }: DeletionContext,
+  context: DeletionContext,
 ): Promise<DeleteRecordsOutcome> {
+  const { clock, timeoutMs, floors, tier } = context;
   if (isFailure(partition)) return { ...request.address, logStartOffset: -1, failure: partition };
   const error = partition.checkLeader(undefined) ?? partition.isolation;
   if (error !== undefined) return { ...named(partition), logStartOffset: -1, failure: error };
@@ -187,7 +190,8 @@ export async function deleteRecords(
   }
   const failed =
     (await deleteOnLeader(partition, before, tier)) ??
-    (await goneEverywhere(leading, before, clock, timeoutMs));
+    (await goneEverywhere(leading, before, clock, timeoutMs)) ??
+    (await reportIfMissed(leading, before, context));
   return failed === undefined
     ? { ...named(partition), logStartOffset: log.logStartOffset }
     : { ...named(partition), logStartOffset: -1, failure: failed };
@@ -233,4 +237,24 @@ async function goneEverywhere(
   const failed = await Promise.race([deleted, late]);
   cancel();
   return failed;
+}
+
+/** A replica that is out of sync still has the records, and would return them while the partition has no leader. */
+async function reportIfMissed(
+  { topicId, index: partition, leaderEpoch, inSyncReplicas }: LeadingReplica,
+  beforeOffset: Offset,
+  { image, submit, timeoutMs }: DeletionContext,
+): Promise<Failure | undefined> {
+  const replicas = image().topicById(topicId)?.partitions.at(partition)?.replicas ?? [];
+  if (!image().allows('followerReads') || replicas.every((id) => inSyncReplicas.includes(id)))
+    return undefined;
+  const response = await submit(
+    { type: 'reportMissedDeletion', topicId, partition, leaderEpoch, beforeOffset },
+    timeoutMs,
+  );
+  if (!isFailure(response)) return undefined;
+  return failure(
+    response.error === 'FENCED_LEADER_EPOCH' ? 'NOT_LEADER_OR_FOLLOWER' : 'REQUEST_TIMED_OUT',
+    `records below ${beforeOffset} are deleted on the in-sync replicas, but the controller has not recorded that for the others (${response.error}): repeat the deletion`,
+  );
 }

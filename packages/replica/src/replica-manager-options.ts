@@ -4,6 +4,7 @@ import type { ReplicationThrottleRates } from '@tidemark/config';
 import type {
   AlterPartitionCommand,
   MetadataImage,
+  ReportMissedDeletionCommand,
   ReportOfflineReplicasCommand,
   ResponseTo,
 } from '@tidemark/controller';
@@ -61,7 +62,9 @@ export interface ReplicaManagerOptions {
   readonly requests: Pick<PeerRequests, 'call' | 'serve'>;
   readonly replication: ReplicationSettings;
   /** Sends a command to the active controller. */
-  readonly submit: <C extends AlterPartitionCommand | ReportOfflineReplicasCommand>(
+  readonly submit: <
+    C extends AlterPartitionCommand | ReportMissedDeletionCommand | ReportOfflineReplicasCommand,
+  >(
     command: C,
     timeoutMs: number,
   ) => Promise<ResponseTo<C> | Failure>;

@@ -375,7 +375,9 @@ export class ReplicaManager implements TransactionPartitions {
     requests: readonly DeleteRecordsPartition[],
     timeoutMs: number,
   ): Promise<readonly DeleteRecordsOutcome[]> {
-    const limit = { clock: this.#options.clock, timeoutMs, floors: this.floors, tier: this.#remoteTier };
+    const { clock, submit } = this.#options;
+    const image = () => this.image;
+    const limit = { clock, submit, image, timeoutMs, floors: this.floors, tier: this.#remoteTier };
     return Promise.all(requests.map((each) => deleteRecords(this.#hosted.find(each.address), each, limit)));
   }
 

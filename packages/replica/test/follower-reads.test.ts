@@ -104,6 +104,17 @@ describe('reads from followers', () => {
     expect((await waiting).aborted.map(({ firstOffset }) => firstOffset)).to.deep.equal([2]);
   });
 
+  it('continues after the records that compaction has removed', async () => {
+    await start({
+      configs: { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.cleanable.dirty.ratio': '0' },
+    });
+    await cluster.write('a', '3');
+    await cluster.work(5);
+    expect(await cluster.records(2)).to.deep.equal(['b=2', 'a=3']);
+    expect(await fetch(1, 0)).to.equal('go to 2');
+    expect(await fetch(2, 0, { maxBytes: 1 })).to.equal('read to 2');
+  });
+
   it('names the leader instead of an error', async () => {
     await start();
     expect(await fetch(2, 3), 'beyond the end').to.equal('go to 1');

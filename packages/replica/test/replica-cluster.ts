@@ -2,7 +2,12 @@
 // every change of the in-sync replicas.
 
 import { expect } from 'chai';
-import type { AlterPartitionCommand, MetadataRecord, PartitionImage } from '@tidemark/controller';
+import type {
+  AlterPartitionCommand,
+  MetadataRecord,
+  PartitionImage,
+  ReportMissedDeletionCommand,
+} from '@tidemark/controller';
 import {
   failure,
   METADATA_VERSION,
@@ -59,8 +64,10 @@ export class ReplicaCluster {
         replication: { ...REPLICATION, fetchMaxBytes: 1, backoffMs: 100, purgeWaitMs, readsFromLeaderOnly },
         intervals: { retentionMs: 500, cleanMs: 300, checkpointMs: 300, highWatermarkMs: 300 },
         throttle: () => ({ leaderBytesPerSecond: this.throttle, followerBytesPerSecond: Infinity }),
-        submit: ((command: AlterPartitionCommand) =>
-          Promise.resolve(this.#alter(command))) as ReplicaManagerOptions['submit'],
+        submit: ((command: AlterPartitionCommand | ReportMissedDeletionCommand) =>
+          Promise.resolve(
+            command.type === 'reportMissedDeletion' ? {} : this.#alter(command),
+          )) as ReplicaManagerOptions['submit'],
       });
       this.#nodes.set(self, new ReplicaNode({ self, clock, network, overrides }));
     }

@@ -11,6 +11,7 @@ export { alterPartition, type AlterPartition } from './alter-partition.ts';
 export { type AlterPartitionCommand, type AlterPartitionResponse } from './alter-partition.ts';
 export { reportOfflineReplicas } from './report-offline-replicas.ts';
 export { type ReportedOfflineReplicas } from './report-offline-replicas.ts';
+export { reportMissedDeletion, type ReportMissedDeletionCommand } from './report-missed-deletion.ts';
 export { type ReportOfflineReplicasCommand } from './report-offline-replicas.ts';
 export { electLeaders, type ElectLeadersCommand, type TopicPartitionResult } from './elect-leaders.ts';
 export { balanceLeaders } from './balance-leaders.ts';

@@ -27,6 +27,7 @@ import {
 import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
 import { deadLetterOwnerTable, type DeadLetterOwner, groupConfigTable } from './group-tables.ts';
 import type { ImageTables } from './image-table.ts';
+import { missedDeletionKey, missedDeletionTable } from './missed-deletions.ts';
 import type { PartitionImage } from './partition-image.ts';
 import { PersistentMap } from './persistent-map.ts';
 import {
@@ -258,6 +259,11 @@ export class MetadataImage {
 
   unroutableTarget(topicId: TopicId): UnroutableTarget | undefined {
     return unroutableTargetTable.of(this.parts).get(topicId);
+  }
+
+  /** Records below this offset are deleted, although a replica that is out of sync may have them. 0 if no replica has missed a deletion. */
+  missedDeletionOffset(topicId: TopicId, partition: number): number {
+    return missedDeletionTable.of(this.parts).get(missedDeletionKey(topicId, partition))?.beforeOffset ?? 0;
   }
 
   /** Undefined if the topic is not tiered. */

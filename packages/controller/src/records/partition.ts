@@ -1,9 +1,10 @@
 // Records about partitions.
 
 import { uuid } from '@tidemark/codec';
-import type { BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId } from '@tidemark/core';
-import { brokerIds, int32, leaderId, leaderRecoveryState, sortedInt32 } from '../field-codecs.ts';
+import type { BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionIndex, TopicId } from '@tidemark/core';
+import { brokerIds, int32, int64, leaderId, leaderRecoveryState, sortedInt32 } from '../field-codecs.ts';
 import type { ImageDraft } from '../image/image-draft.ts';
+import { missedDeletionTable } from '../image/missed-deletions.ts';
 import type { PartitionImage } from '../image/partition-image.ts';
 import { defineRecord, type RecordOf } from './record.ts';
 
@@ -115,6 +116,21 @@ export const partitionChange = defineRecord({
       draft.putBroker({ ...broker, controlledShutdownOffset: offset });
     }
   },
+});
+
+/** The records below `beforeOffset` are deleted, but a replica may still have them. */
+export const missedDeletion = defineRecord({
+  type: 'missedDeletion',
+  code: 90,
+  format: 'followerReads',
+  key,
+  fields: { beforeOffset: int64<Offset>() },
+  apply: ({ parts }, { topicId, partition: index, beforeOffset }) =>
+    missedDeletionTable.put(parts, { topicId, partition: index, beforeOffset }),
+  stored: (now, before) =>
+    missedDeletionTable
+      .changes(now, before)
+      .map(([{ topicId, partition: index }, after]) => [{ topicId, partition: index }, after]),
 });
 
 /** Returns the partition after a change. */

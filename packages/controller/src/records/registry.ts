@@ -5,7 +5,7 @@ export { brokerChange, brokerConfig, registerBroker, unregisterBroker } from './
 export { deletedTopic, removeDeletedTopic, removeTopic, topic, topicConfig } from './topic.ts';
 export { removeUnroutableTarget, unroutableTarget } from './topic.ts';
 export { deadLetterOwner, groupConfig, removeDeadLetterOwner } from './group.ts';
-export { partition, partitionChange } from './partition.ts';
+export { missedDeletion, partition, partitionChange } from './partition.ts';
 export { namespace, namespaceUser, removeNamespace, removeNamespaceUser } from './namespace.ts';
 export { producerIds } from './producer-ids.ts';
 export { previousScramCredential, removeScramCredential, scramCredential } from './access.ts';

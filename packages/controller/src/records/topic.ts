@@ -5,6 +5,7 @@ import type { ProducerId, TopicId } from '@tidemark/core';
 import { bindingTable } from '../bindings/binding-table.ts';
 import { int64 } from '../field-codecs.ts';
 import { deletedTopicTable } from '../image/deleted-topics.ts';
+import { missedDeletionKey, missedDeletionTable } from '../image/missed-deletions.ts';
 import { unroutableTargetTable } from '../image/unroutable-targets.ts';
 import { changedValues, defineRecord } from './record.ts';
 
@@ -47,6 +48,10 @@ export const removeTopic = defineRecord({
   key,
   fields: {},
   apply: (draft, { topicId }) => {
+    if (missedDeletionTable.of(draft.parts).size > 0) {
+      for (const { partition } of draft.partitions(topicId))
+        missedDeletionTable.delete(draft.parts, missedDeletionKey(topicId, partition));
+    }
     draft.removeTopic(topicId);
     for (const table of [unroutableTargetTable, bindingTable])
       if (table.of(draft.parts).get(topicId) !== undefined) table.delete(draft.parts, topicId);

@@ -37,7 +37,7 @@ export class RackAwareReader {
       this.#context.observer?.redirected('follower');
       return { ...emptyOutcome(partition, range.offset), preferredReadReplica: follower };
     }
-    const isAllowed = allowsFollowers && this.#mayServeAsFollower(partition, location);
+    const isAllowed = allowsFollowers && this.#mayServeAsFollower(partition, range.offset, location);
     const reading = this.#reader.read(
       partition,
       isAllowed ? range : { ...range, location: undefined },
@@ -92,8 +92,10 @@ export class RackAwareReader {
     return near[partition.index % near.length];
   }
 
-  #mayServeAsFollower(partition: Partition, { rack }: ReaderLocation): boolean {
-    if (!partition.hasLeader) return true;
+  #mayServeAsFollower(partition: Partition, offset: Offset, { rack }: ReaderLocation): boolean {
+    if (!partition.hasLeader) {
+      return offset >= this.#context.image().missedDeletionOffset(partition.topicId, partition.index);
+    }
     // The consumer may take this broker for the leader, which it was earlier.
     if (rack !== this.#rack) return false;
     // With outdated ACLs and settings, the follower must not keep serving new records.

@@ -22,7 +22,10 @@ async function setUp(fixture: ClientFixture) {
   const leader = hosts.findIndex((_, at) => replicaOn(at).isLeader);
   const follower = (leader + 1) % hosts.length;
   const seen: string[] = [];
+  const errors: string[] = [];
   return {
+    seen,
+    errors,
     fixture,
     send,
     leader,
@@ -30,15 +33,16 @@ async function setUp(fixture: ClientFixture) {
     replicaOn,
     cutFrom: (at: number) => network.cut('reader', network.addresses[at]!),
     receive: (keys: string) => fixture.until(() => seen.join('') === keys),
-    start: (options: Partial<ConsumerOptions> = {}) => {
+    start: (options: Partial<ConsumerOptions> = {}, position = 0) => {
       const config = {
         'client.rack': rackOfNode(hosts[follower]!.id),
         'auto.offset.reset': 'earliest',
       } as const;
-      const consumer = new Consumer({ ...fixture.process('reader').options, config, ...options });
-      if (options.groupId === undefined) consumer.assign([{ topic, partition: 0, position: 0 }]);
+      const onError = (error: unknown) => void errors.push(String(error));
+      const consumer = new Consumer({ ...fixture.process('reader').options, config, onError, ...options });
+      if (options.groupId === undefined) consumer.assign([{ topic, partition: 0, position }]);
       else consumer.subscribe([topic]);
-      void consumer.run({ eachMessage: ({ routingKey }) => void seen.push(`${routingKey}`) });
+      void consumer.run({ eachMessage: ({ routingKey }) => void seen.push(`${routingKey}`) }).catch(onError);
     },
   };
 }
@@ -94,6 +98,78 @@ describe('a consumer with client.rack', () => {
       await receive('a');
       host.start();
       await receive('ab');
+    }),
+  );
+
+  it(
+    'gets no deleted records from a replica that has missed the deletion',
+    scenario(async ({ fixture, start, send, seen, receive, replicaOn, leader, follower }) => {
+      const host = fixture.hosts[leader]!;
+      await send('b');
+      await fixture.pause(200);
+      fixture.stopReplicationFrom(host);
+      await send('c');
+      await fixture.admin.deleteRecords([{ topic, partition: 0, beforeOffset: 1 }]);
+      host.end('kill');
+      await fixture.until(() => !replicaOn(follower).hasLeader);
+      start();
+      await fixture.pause(1_000);
+      expect(seen).to.deep.equal([]);
+      start({}, 1);
+      await receive('b');
+    }),
+  );
+
+  it(
+    'gets no more records from the follower when its permission is revoked',
+    scenario(async ({ fixture, start, send, seen, errors, receive }) => {
+      const acl = {
+        resourceType: 'topic',
+        resourceName: topic,
+        patternType: 'literal',
+        principal: 'User:*',
+        host: '*',
+        permission: 'allow',
+      } as const;
+      await fixture.admin.security.createAcls([
+        { ...acl, operation: 'write' },
+        { ...acl, operation: 'read' },
+      ]);
+      start();
+      await receive('a');
+      await fixture.admin.security.deleteAcls({ ...acl, operation: 'read' });
+      await fixture.pause(100);
+      await send('b');
+      await fixture.until(() => errors.join().includes('TOPIC_AUTHORIZATION_FAILED'));
+      expect(seen).to.deep.equal(['a']);
+    }),
+  );
+
+  it(
+    'is throttled by the follower',
+    scenario(async ({ fixture, start, send, seen, receive }) => {
+      await fixture.admin.security.alterQuotas({ user: 'ANONYMOUS' }, { consumer_byte_rate: 50 });
+      start();
+      await receive('a');
+      const startedMs = fixture.nowMs;
+      for (let count = 2; count <= 4; count++) {
+        await send('b'.repeat(200));
+        await fixture.until(() => seen.length === count);
+      }
+      expect(fixture.nowMs - startedMs).to.be.above(1_000);
+    }),
+  );
+
+  it(
+    'reads a recreated topic from its beginning',
+    scenario(async ({ fixture, start, receive }) => {
+      start();
+      await receive('a');
+      await fixture.admin.deleteTopics([topic]);
+      await fixture.admin.createTopic({ name: topic, partitions: 1, replicationFactor: 3 });
+      const producer = new Producer(fixture.main.options);
+      for (const routingKey of 'bc') await producer.send({ topic, routingKey, value: '1' });
+      await receive('abc');
     }),
   );
 });
