@@ -32,6 +32,7 @@ export async function emptyBrokers(
   for (const id of ids) await setDrained(admin, id, true);
   // Repeats because an operator can cancel a move or start another one.
   for (;;) {
+    await cancelMovesTo(admin, ids);
     await finishMoves(admin, options);
     const moves = await plan();
     if (moves.plan.length === 0) return;
@@ -50,6 +51,14 @@ export async function fillNewBrokers(admin: Admin, options: ScalingOptions): Pro
   options.signal.throwIfAborted();
   // The controller repeats failed elections of preferred leaders by itself.
   await changeLeaders(admin, (await planLeaderRebalance(admin)).changes, options.signal);
+}
+
+/** Such a move never ends if its broker has failed. One that the controller cannot cancel safely continues. */
+async function cancelMovesTo(admin: Admin, ids: readonly number[]): Promise<void> {
+  for (const { topic, partition, addingReplicas } of await admin.listPartitionReassignments()) {
+    if (addingReplicas.some((id) => ids.includes(id)))
+      await admin.reassignPartitions([{ topic, partition, brokerIds: null }]);
+  }
 }
 
 /** Waits for the moves of an interrupted run, and removes their throttle. */
