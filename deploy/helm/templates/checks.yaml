@@ -15,6 +15,11 @@
     {{- fail (printf "The topic %s has %v replicas, but there are only %v brokers. Raise replicas." .name .replicas $.Values.replicas) }}
   {{- end }}
 {{- end }}
+{{- range $setting, $value := .config }}
+  {{- if and $value (regexMatch `\.(password|passphrase|secret|secret\.access\.key|jaas\.config)$` $setting) }}
+    {{- fail (printf "config has the secret %s, but is stored in a ConfigMap. Set TIDEMARK_%s in extraEnv with a secretKeyRef." $setting ($setting | replace "_" "__" | replace "-" "___" | replace "." "_" | upper)) }}
+  {{- end }}
+{{- end }}
 {{- if and .auth.usersSecret (not .tls.secretName) }}
   {{- fail "auth.usersSecret needs tls.secretName: without TLS, any pod could connect as a node and act as any user." }}
 {{- end }}

@@ -117,6 +117,10 @@ describe('the Helm chart', () => {
   it('rejects mistakes', () => {
     for (const [values, message] of [
       [{ storage: { class: 'ssd' } }, /class.* not allowed/],
+      [
+        { config: { 'remote.log.storage.s3.secret.access.key': 'x' } },
+        /TIDEMARK_REMOTE_LOG_STORAGE_S3_SECRET_ACCESS_KEY/,
+      ],
       [{ replicas: 2 }, /the first 3 brokers are the controllers/],
       [{ auth: { usersSecret: 'users' } }, /needs tls.secretName/],
       [{ external: ALL_OPTIONS.external }, /could administer the cluster/],
