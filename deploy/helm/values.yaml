@@ -73,6 +73,8 @@ definitions:
   quotas: []
 # Delete what `tidemark apply --prune` deletes, and users that are not in auth.usersSecret. Topics are never deleted.
 prune: false
+# The topics whose settings may change in a way that can lose records, such as a shorter retention. Empty it after that upgrade.
+allowDataLoss: []
 
 external:
   enabled: false

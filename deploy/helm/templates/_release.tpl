@@ -66,6 +66,7 @@ rebalance: {{ .Values.scaling.rebalance }}
 throttle: {{ .Values.scaling.throttle | quote }}
 definitions: {{ toJson .Values.definitions }}
 prune: {{ .Values.prune }}
+allowDataLoss: {{ toJson .Values.allowDataLoss }}
 {{- if .Values.auth.usersSecret }}
 usersDirectory: /etc/tidemark/users
 {{- end }}

@@ -177,6 +177,27 @@ describe('tidemark kubernetes', () => {
       expect(await replicas()).to.have.members([1, 2, 3]);
     });
 
+    it('keeps the partitions that were added before a rollback', async () => {
+      const definitions = { topics: [{ name: 'orders', partitions: 2 }] };
+      expect(await reconcile({ definitions })).to.include('the cluster matches the release');
+    });
+
+    it('shortens the retention of a topic only with consent, and applies the rest', async () => {
+      await admin.createTopic({ name: 'ledger', replicationFactor: 1, configs: { 'retention.ms': '-1' } });
+      const definitions = {
+        topics: [
+          { name: 'ledger', configs: {} },
+          { name: 'orders', configs: { 'retention.ms': '30d' } },
+        ],
+      };
+      expect(await reconcile({ definitions }))
+        .to.include('add topic orders retention.ms')
+        .and.include('allowDataLoss');
+      expect(await reconcile({ definitions, allowDataLoss: ['ledger'] })).to.include(
+        'remove topic ledger retention.ms',
+      );
+    });
+
     it('rejects a roll that would stop a second broker, but not one that begins with the failed broker', async () => {
       await admin.createTopic({ name: 'safe', replicationFactor: 3 });
       await cluster.node(2).server.stop();
@@ -185,6 +206,15 @@ describe('tidemark kubernetes', () => {
       expect((await prepare({})).code).to.equal(0);
       const twoBrokers = [releaseFile({ brokers: 2, podChecksum: 'new' }), releaseFile({ brokers: 2 })];
       expect((await cluster.cli(['kubernetes', 'prepare', ...twoBrokers])).code).to.equal(0);
+    });
+
+    it('scales down although a move to a failed broker cannot finish', async () => {
+      await admin.deleteTopics(['safe', 'orders', 'ledger']);
+      await admin.createTopic({ name: 'stuck', partitions: 1, replicationFactor: 1 });
+      await admin.reassignPartitions([{ topic: 'stuck', partition: 0, brokerIds: [2] }]);
+      expect(await admin.listPartitionReassignments()).to.have.length(1);
+      expect((await prepare({ brokers: 1 })).code).to.equal(0);
+      expect((await admin.describeTopic('stuck')).partitions[0]!.replicas).to.deep.equal([1]);
     });
   });
 });

@@ -23,4 +23,5 @@ export const SAMPLE_RELEASE: Release = {
   throttle: '50MiB',
   definitions: { topics: [], acls: [], quotas: [] },
   prune: false,
+  allowDataLoss: [],
 };

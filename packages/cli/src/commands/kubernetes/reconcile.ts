@@ -6,10 +6,10 @@ import {
   applyChanges,
   brokerOverview,
   fillNewBrokers,
-  manifestChanges,
   parseManifest,
   restoreLeaders,
   setPasswords,
+  unattendedChanges,
 } from '@tidemark/operations';
 import { responseTimeoutMs } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
@@ -24,6 +24,8 @@ interface Reconciliation {
   readonly admin: Admin;
   readonly release: Release;
   readonly report: (line: string) => void;
+  /** Changes that need `allowDataLoss`. They fail the hook only after all other steps. */
+  readonly withheld: Set<string>;
 }
 
 export async function reconcileRelease(
@@ -32,12 +34,21 @@ export async function reconcileRelease(
 ): Promise<undefined> {
   const release = await readRelease(file!);
   const report = (line: string): void => void context.io.stderr.write(`${line}\n`);
+  const withheld = new Set<string>();
   await withAdmin(context.cluster, async (admin) => {
     // Namespaces are defined before their users can log in.
     for (const step of [admitBrokers, unregisterBrokers, applyDefinitions, applyUsers, rebalance]) {
-      await repeatUntilDone(context, () => step({ context, admin, release, report }));
+      await repeatUntilDone(context, () => step({ context, admin, release, report, withheld }));
     }
   });
+  if (withheld.size > 0) {
+    throw new CommandFailure(
+      `these topics keep their settings, because the changes can lose records:\n${[...withheld].join('\n')}`,
+      {
+        hint: 'upgrade with the current values in definitions, or with the names of the topics in allowDataLoss',
+      },
+    );
+  }
   report('the cluster matches the release');
 }
 
@@ -90,9 +101,10 @@ async function unregisterBrokers({
   return undefined;
 }
 
-async function applyDefinitions({ admin, release, report }: Reconciliation): Promise<void> {
+async function applyDefinitions({ admin, release, report, withheld }: Reconciliation): Promise<void> {
   const wanted = await parseManifest(JSON.stringify(release.definitions), 'definitions');
-  const changes = await manifestChanges(admin, wanted, { prune: release.prune });
+  const { changes, withheld: risks } = await unattendedChanges(admin, wanted, release);
+  for (const risk of risks) withheld.add(risk);
   let applied = 0;
   await applyChanges(admin, changes, () => {
     const { kind, text } = changes[applied++]!;

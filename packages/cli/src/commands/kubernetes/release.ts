@@ -47,6 +47,8 @@ export interface Release {
   /** A manifest, as for `tidemark apply`. */
   readonly definitions: unknown;
   readonly prune: boolean;
+  /** The topics whose settings may change in a way that can lose records. */
+  readonly allowDataLoss: readonly string[];
 }
 
 export async function readRelease(path: string): Promise<Release> {
