@@ -1,6 +1,8 @@
+import { SimPrng } from '@tidemark/simulation';
 import { expect } from 'chai';
 import type { BrokerId, LeaderEpoch } from '@tidemark/core';
-import { range, withRemoteRecords } from './tiered-cluster.ts';
+import { folderOf, objectKey } from '../src/index.ts';
+import { CLEANUP_DELAY_MS, range, withRemoteRecords } from './tiered-cluster.ts';
 
 describe('the replicas of a tiered log', () => {
   it('join and lead while the store is down, and know the leader epochs of remote records', async () => {
@@ -54,6 +56,17 @@ describe('the replicas of a tiered log', () => {
     await cluster.startNode(2);
     await cluster.clock.advance(500);
     expect(await cluster.consume()).to.deep.equal(range(0, 20));
+  });
+
+  it('remove a late upload of an earlier leader, although the topic is idle', async () => {
+    const cluster = await withRemoteRecords(10, {}, [2, 3]);
+    const { topicId, leaderEpoch, log } = cluster.partition;
+    const folder = folderOf(cluster.controller.image.remoteTopic(topicId)!.prefix, 0, 'segments');
+    const name = { version: log.remote!.state.version + 1, leaderEpoch, sequence: 99 };
+    await cluster.stopNode(2);
+    cluster.store.bucket.put(objectKey(folder, name, new SimPrng(1)), new Uint8Array(1));
+    await cluster.clock.advance(3 * CLEANUP_DELAY_MS);
+    cluster.expectNoLeftovers();
   });
 
   it('cannot commit with an earlier epoch, version or prefix', async () => {
