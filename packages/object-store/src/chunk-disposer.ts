@@ -21,7 +21,7 @@ export class ChunkDisposer {
     // The parser copies the body out of the chunks of the socket.
     const onParsed = (chunk: Buffer): void => {
       if (response.complete) socket.off('data', onParsed);
-      else if (response.readableLength === 0) this.#dispose(chunk);
+      else this.#dispose(chunk);
     };
     if (!response.complete) socket.on('data', onParsed);
     response.on('data', (chunk: Buffer) => this.#dispose(chunk));

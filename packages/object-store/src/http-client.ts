@@ -12,6 +12,7 @@ import { createSecureContext, rootCertificates } from 'node:tls';
 import { totalByteLength } from '@tidemark/core';
 import { ChunkDisposer } from './chunk-disposer.ts';
 import { PROGRESS_BYTES, type Call } from './deadlines.ts';
+import { DownloadTurns } from './download-turns.ts';
 import { slicesOf } from './slices.ts';
 import { StoreFailure } from './store-failure.ts';
 
@@ -44,6 +45,7 @@ export const isSuccess = (status: number): boolean => status >= 200 && status < 
 export class HttpClient {
   readonly #plain: http.Agent;
   readonly #secure: https.Agent;
+  readonly #turns = new DownloadTurns();
   readonly #chunks = new ChunkDisposer();
 
   /** `authorities` are PEM certificates to trust in addition to the public ones. */
@@ -86,6 +88,7 @@ export class HttpClient {
         const reading = isSuccess(status)
           ? readBody(incoming, maxResponseBytes, call, request.into)
           : readBody(incoming, SMALL_RESPONSE_BYTES, call);
+        this.#turns.follow(incoming);
         this.#chunks.follow(incoming);
         const received = await reading;
         if (!outgoing.writableEnded) outgoing.destroy();
