@@ -1,6 +1,8 @@
 // What tiered storage costs and saves, each compared within the run: writes, remote reads, the latency of live traffic, and a new broker.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
+import { constants, setPriority } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { brokerConfigs, resolveConfig } from '@tidemark/config';
 import {
@@ -22,6 +24,9 @@ const OPTIONS = {
   rounds: option.positive('measure everything this many times in turn').default(3),
   batchSize: option.positive('batch.size of the producer').default(262_144),
   quota: option.positive('MB/s of all downloads together, for the limited read').default(30),
+  nice: option.flag(
+    'for the latency, give the store and the reader the lowest priority, as if on other machines (Linux)',
+  ),
   parts: option.choice(['reads', 'latency', 'join'], 'what to measure after the writes').list(),
 };
 type Options = OptionValues<typeof OPTIONS>;
@@ -121,7 +126,11 @@ async function read(cluster: TieredCluster, topic: string, forMs = Infinity): Pr
   return bytes;
 }
 
-async function measureLatency(cluster: TieredCluster, { rounds, quota }: Options): Promise<void> {
+async function measureLatency(
+  cluster: TieredCluster,
+  store: S3Server,
+  { rounds, quota, nice }: Options,
+): Promise<void> {
   await cluster.createTopic('live');
   const probe = fork(new URL('live-probe.js', import.meta.url), ['live', ...cluster.addresses('CLIENT')]);
   const take = async (): Promise<number[]> => {
@@ -146,6 +155,9 @@ async function measureLatency(cluster: TieredCluster, { rounds, quota }: Options
       'MB/s': bytes / MB / seconds,
     };
   };
+  for (const pid of nice ? [process.pid, store.pid!] : [])
+    for (const thread of readdirSync(`/proc/${pid}/task`))
+      setPriority(Number(thread), constants.priority.PRIORITY_LOW);
   await pause(2 * LATENCY_MS);
   await compare('From send to a live consumer', rounds, {
     alone: during(() => pause(LATENCY_MS, 0)),
@@ -177,6 +189,8 @@ async function measureJoin({ admin, servers }: TieredCluster, { rounds }: Option
     rounds,
     Object.fromEntries(TOPICS.map((topic) => [topic, join(topic)])),
   );
+  await servers.node(SPARE_BROKER).stop();
+  await admin.unregisterBroker(SPARE_BROKER);
 }
 
 async function run(options: Options, { defer }: RunContext): Promise<void> {
@@ -212,6 +226,7 @@ async function run(options: Options, { defer }: RunContext): Promise<void> {
     );
     print(`  requests per GB: ${reads}`);
   }
-  if (parts.includes('latency')) await measureLatency(cluster, options);
   if (parts.includes('join')) await measureJoin(cluster, options);
+  // Last, because priorities cannot be raised again.
+  if (parts.includes('latency')) await measureLatency(cluster, store, options);
 }
