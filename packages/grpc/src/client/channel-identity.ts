@@ -109,7 +109,8 @@ export class ChannelIdentity {
           return;
         }
         if (this.#token === token) this.#token = undefined;
-        next({ ...received, code: status.UNAVAILABLE });
+        const details = `the session has ended, for example with a restart of the broker; the next request logs in again (${received.details})`;
+        next({ ...received, code: status.UNAVAILABLE, details });
       })
       .build();
   }
