@@ -71,7 +71,7 @@ definitions:
   topics: []
   acls: []
   quotas: []
-# Delete what `tidemark apply --prune` deletes, and users that are not in auth.usersSecret. Topics are never deleted.
+# Delete what `tidemark topic apply --prune` deletes, and users that are not in auth.usersSecret. Topics are never deleted.
 prune: false
 # The topics whose settings may change in a way that can lose records, such as a shorter retention. Empty it after that upgrade.
 allowDataLoss: []

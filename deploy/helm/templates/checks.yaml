@@ -39,6 +39,9 @@
   {{- fail "tieredStorage.url is empty. Set it to s3://bucket/prefix." }}
 {{- end }}
 {{- if .external.enabled }}
+  {{- if and .external.loadBalancerSourceRanges (ne .external.type "LoadBalancer") }}
+    {{- fail "external.loadBalancerSourceRanges does not protect node ports. Set external.type=LoadBalancer, or remove it and use a firewall." }}
+  {{- end }}
   {{- if not .external.host }}
     {{- fail "external.host is empty. Set the host at which clients reach a broker, such as broker-{id}.example.com or {hostIP}." }}
   {{- end }}

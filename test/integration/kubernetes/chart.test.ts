@@ -121,6 +121,14 @@ describe('the Helm chart', () => {
         { config: { 'remote.log.storage.s3.secret.access.key': 'x' } },
         /TIDEMARK_REMOTE_LOG_STORAGE_S3_SECRET_ACCESS_KEY/,
       ],
+      [{ tieredStorage: { url: 'file:///tmp/objects' } }, /tieredStorage.url/],
+      [
+        {
+          ...ALL_OPTIONS,
+          external: { enabled: true, type: 'NodePort', loadBalancerSourceRanges: ['10.0.0.0/8'] },
+        },
+        /does not protect node ports/,
+      ],
       [{ replicas: 2 }, /the first 3 brokers are the controllers/],
       [{ auth: { usersSecret: 'users' } }, /needs tls.secretName/],
       [{ external: ALL_OPTIONS.external }, /could administer the cluster/],

@@ -44,7 +44,7 @@ export interface Release {
   readonly throttle: string;
   /** Has a file with the password of each user. */
   readonly usersDirectory?: string;
-  /** A manifest, as for `tidemark apply`. */
+  /** A manifest, as for `tidemark topic apply`. */
   readonly definitions: unknown;
   readonly prune: boolean;
   /** The topics whose settings may change in a way that can lose records. */
