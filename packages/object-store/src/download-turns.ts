@@ -9,20 +9,26 @@ export class DownloadTurns {
   /** In the order in which they continue. */
   readonly #paused = new Set<Readable>();
   #receivedBytes = 0;
-  #nextTurn: NodeJS.Immediate | undefined;
+  #isScheduled = false;
 
   follow(response: Readable): void {
     response.on('data', ({ length }: Buffer) => {
       this.#receivedBytes += length;
       if (this.#receivedBytes >= TURN_BYTES) this.#paused.add(response.pause());
-      this.#nextTurn ??= setImmediate(() => this.#beginTurn());
+      this.#schedule();
     });
   }
 
+  #schedule(): void {
+    if (!this.#isScheduled) setImmediate(() => this.#beginTurn());
+    this.#isScheduled = true;
+  }
+
   #beginTurn(): void {
+    this.#isScheduled = false;
     this.#receivedBytes = 0;
     const [first] = this.#paused;
     if (first !== undefined) this.#paused.delete(first.resume());
-    this.#nextTurn = this.#paused.size === 0 ? undefined : setImmediate(() => this.#beginTurn());
+    if (this.#paused.size > 0) this.#schedule();
   }
 }
