@@ -139,7 +139,7 @@ export class RestoreManager {
 }
 
 function toFailure(cause: unknown): Failure {
-  if (cause instanceof TidemarkError) return failure(cause.error, cause.message);
+  if (cause instanceof TidemarkError) return failure(cause.error, cause.detail);
   if (cause instanceof ObjectStoreError)
     return failure('KAFKA_STORAGE_ERROR', `The bucket cannot be read: ${cause.message}`);
   throw cause;

@@ -277,7 +277,7 @@ const TIERING_REASONS = [
     what: 'failed-remote-reads',
     summary: () => 'reads from the object store have failed in the last minute',
     remedy:
-      'check the object store; put a missing or damaged object back, or skip its records (docs/operations/tiered-storage.md)',
+      'check the object store; consumers continue when it is back. Only a missing or damaged object needs a repair (docs/operations/tiered-storage.md)',
   },
   {
     activity: 'deletion',

@@ -35,9 +35,9 @@ const timeText = (ms: number): string => {
 };
 const lines = (texts: readonly string[]): string => texts.map((text) => `${text}\n`).join('');
 
-const topicColumns: readonly Column<RestoreRow>[] = [
+const topicColumns = (dryRun: boolean): readonly Column<RestoreRow>[] => [
   { header: 'topic', cell: ({ topic }) => topic },
-  { header: 'result', cell: ({ result }) => result },
+  { header: 'result', cell: ({ result }) => (dryRun ? `${result} (dry run)` : result) },
   { header: 'source', cell: ({ prefix }) => prefix || '-' },
 ];
 
@@ -59,7 +59,7 @@ export function renderRestore(format: OutputFormat, outcome: RestoreOutcome, inv
   const isRestored = topics.some(({ result }) => result === 'restored');
   return renderDocument(format, { ...outcome, notRestored: NOT_RESTORED }, () => [
     partitions.length > 0 ? renderTable(partitions, partitionColumns) : '',
-    renderTable(topics, topicColumns),
+    renderTable(topics, topicColumns(dryRun)),
     lines(topics.flatMap((row) => notesOf(row, invocation).map((note) => `${row.topic}: ${note}`))),
     isRestored ? lines(['Not restored:', ...NOT_RESTORED.map((each) => `  ${each}`)]) : '',
     lines(dryRun ? ['Dry run: nothing was changed.'] : nextSteps(outcome, invocation)),
@@ -80,7 +80,7 @@ function notesOf(
     notes.push(
       detach
         ? 'Unchanged, because it is not outdated.'
-        : 'Not restored, because a topic has this name. Choose another name with --as.',
+        : 'Not restored, because a topic has this name. If it is new and empty, delete it and restore again. Otherwise choose another name with --as.',
     );
   return [...notes, ...warnings];
 }
