@@ -63,6 +63,6 @@ export const tieringSpecs = {
   'remote.log.manager.fetch.max.bytes.per.second': long(NO_LIMIT, {
     min: 1,
     dynamic: true,
-    doc: 'The maximum rate of all downloads of a broker, in bytes per second. It does not delay readers of local records.',
+    doc: 'The maximum rate of all downloads of a broker, in bytes per second. It does not apply to local records.',
   }),
 };
