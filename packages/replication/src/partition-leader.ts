@@ -441,6 +441,6 @@ export class PartitionLeader {
 
   #shortfall(): string {
     const { committed } = this.#isr;
-    return `${committed.length} replicas are in sync and min.insync.replicas is ${this.#settings.minInsyncReplicas}`;
+    return `${committed.length} ${committed.length === 1 ? 'replica is' : 'replicas are'} in sync and min.insync.replicas is ${this.#settings.minInsyncReplicas}`;
   }
 }

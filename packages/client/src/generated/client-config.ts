@@ -119,6 +119,8 @@ export interface ProducerConfigOptions extends ClientConfigOptions {
   readonly acks?: 'all' | '-1' | '1' | '0' | -1 | 1 | 0 | undefined;
   /** Whether the broker detects retried batches, so that each batch is stored once and in order. _boolean · default true, unless acks, retries or max.in.flight.requests.per.connection do not allow it_ */
   readonly 'enable.idempotence'?: boolean | `${boolean}` | undefined;
+  /** How long a record is retried while the leader refuses it because fewer than min.insync.replicas are in sync. It then fails with NOT_ENOUGH_REPLICAS, and was not stored. -1: only delivery.timeout.ms applies. _long, ms · default `-1` · at least 0 · Tidemark only_ */
+  readonly 'not.enough.replicas.timeout.ms'?: ConfigNumber | undefined;
   /** How long to wait for more records before a batch is sent. A higher value makes larger batches but adds latency. _long, ms · default `5` · at least 0_ */
   readonly 'linger.ms'?: ConfigNumber | undefined;
   /** The size at which a batch is sent immediately. A larger record is sent in a batch of its own. _int, bytes · default `16384` · at least 0_ */
@@ -148,6 +150,8 @@ export interface ProducerConfigOptions extends ClientConfigOptions {
   /** How long a transaction may be open before the brokers abort it, up to their transaction.max.timeout.ms. Consumers with isolation.level=read_committed wait for open transactions. _int, ms · default `60000` · at least 1_ */
   readonly 'transaction.timeout.ms'?: ConfigNumber | undefined;
   /** @deprecated Did you mean enable.idempotence? */ readonly enableIdempotence?: UnknownSetting<'Did you mean enable.idempotence?'>;
+  /** @deprecated Did you mean not.enough.replicas.timeout.ms? */ readonly notEnoughReplicasTimeoutMs?: UnknownSetting<'Did you mean not.enough.replicas.timeout.ms?'>;
+  /** @deprecated Did you mean not.enough.replicas.timeout.ms? */ readonly notEnoughReplicasTimeout?: UnknownSetting<'Did you mean not.enough.replicas.timeout.ms?'>;
   /** @deprecated Did you mean linger.ms? */ readonly lingerMs?: UnknownSetting<'Did you mean linger.ms?'>;
   /** @deprecated Did you mean linger.ms? */ readonly linger?: UnknownSetting<'Did you mean linger.ms?'>;
   /** @deprecated Did you mean batch.size? */ readonly batchSize?: UnknownSetting<'Did you mean batch.size?'>;

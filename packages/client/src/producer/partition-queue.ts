@@ -36,8 +36,8 @@ export class PartitionQueue {
   leaderId = -1;
   /** Rejected records have left a gap in the sequence numbers of this epoch, which the leader will report. */
   hasSequenceGap = false;
-  /** Set while the leader has no capacity for the first batch, for example because a queue is full. */
-  throttledBy: TidemarkError | undefined;
+  /** Set while the leader refuses the first batch, because a queue is full or too few replicas are in sync. */
+  refusedBy: TidemarkError | undefined;
   /** Delays the next attempt after an error. */
   readonly backoff = new LeaderBackoff();
   #closed: ProducerBatch[] = [];
@@ -133,7 +133,7 @@ export class PartitionQueue {
   /** The leader has stored the batch. */
   stored(batch: ProducerBatch): void {
     this.#isKnown = true;
-    this.throttledBy = undefined;
+    this.refusedBy = undefined;
     this.#land(batch);
     this.#settleDown();
   }

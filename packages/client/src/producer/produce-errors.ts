@@ -22,6 +22,10 @@ const RESETS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_PRODUCER_ID',
 ]);
 
+/** The leader has not appended the batch, and refuses the partition's other batches for the same reason until the cause has passed. */
+export const isRefusal = (error: ErrorName): boolean =>
+  error === 'NOT_ENOUGH_REPLICAS' || error === 'THROTTLING_QUOTA_EXCEEDED';
+
 /**
  * `retriable` is the broker's classification, for errors unknown to this version. `isFirst` means that all earlier batches were stored,
  * so a sequence gap is permanent. Otherwise, an earlier batch will be resent and fill the gap.

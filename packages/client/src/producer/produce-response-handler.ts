@@ -14,7 +14,7 @@ import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
 import type { ProducerSettings } from '../settings/producer-settings.ts';
 import { sequenceAfter, type PartitionQueue } from './partition-queue.ts';
 import type { ProduceResponse } from './produce-connection.ts';
-import { classifyProduceError, type ProduceErrorAction } from './produce-errors.ts';
+import { classifyProduceError, isRefusal, type ProduceErrorAction } from './produce-errors.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 import type { ProducerIdSource } from './producer-identity.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
@@ -173,7 +173,7 @@ export class ProduceResponseHandler {
     shareSequence(batch, parts);
     for (const part of parts) part.attempts = batch.attempts;
     for (const each of [...parts, ...later]) each.rejections = each.attempts;
-    queue.throttledBy = TidemarkError.from(failed);
+    queue.refusedBy = TidemarkError.from(failed);
     queue.replace(batch, parts);
     for (const each of later) queue.reenqueue(each);
     onReleased(batch);
@@ -232,10 +232,10 @@ export class ProduceResponseHandler {
     const { metadata, identity, metrics } = this.#options;
     if (isStaleMetadataError(error.error)) metadata.refreshSoon();
     batch.lastError = error;
-    const isThrottled = error.error === 'THROTTLING_QUOTA_EXCEEDED';
+    const isRefused = isRefusal(error.error);
     const isBehindGap = error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER';
-    if (isThrottled || isBehindGap) batch.rejections += 1;
-    if (!isBehindGap) queue.throttledBy = isThrottled ? error : undefined;
+    if (isRefused || isBehindGap) batch.rejections += 1;
+    if (!isBehindGap) queue.refusedBy = isRefused ? error : undefined;
     const verdict = this.#verdict(entry, error.error, retriable);
     if (verdict === 'stored') {
       this.#succeed(entry, { ...WRITTEN, duplicate: true });
@@ -253,7 +253,7 @@ export class ProduceResponseHandler {
       this.#options.onGivenBack(queue);
     } else if (verdict === 'fail') {
       queue.discard(batch);
-      if (!batch.settled) this.#options.onSettled(batch, undefined, error);
+      if (!batch.settled) this.#options.onSettled(batch, undefined, finalError(batch, error));
       this.#options.onReleased(batch);
     } else {
       const isExpected = queue.hasSequenceGap && error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER';
@@ -284,10 +284,22 @@ export class ProduceResponseHandler {
       retriable,
     });
     if (verdict === 'stored' || verdict === 'fail') return verdict;
-    const spent = clock.monotonicMs() - batch.createdAtMs >= settings.deliveryTimeoutMs;
+    const lacksReplicas = error === 'NOT_ENOUGH_REPLICAS' && batch.rejections === batch.attempts;
+    const limitMs = Math.min(
+      settings.deliveryTimeoutMs,
+      lacksReplicas ? settings.notEnoughReplicasTimeoutMs : Infinity,
+    );
+    const spent = clock.monotonicMs() - batch.createdAtMs >= limitMs;
     const isPointless = batch.settled || spent || identity?.hasFailed === true;
     return isPointless || batch.attempts > settings.retries ? 'fail' : verdict;
   }
+}
+
+/** A refusal tells the application that nothing was stored, which holds only if the leader has rejected every attempt. */
+function finalError(batch: ProducerBatch, error: TidemarkError): TidemarkError {
+  if (!isRefusal(error.error) || batch.rejections === batch.attempts) return error;
+  const text = `${partitionName(batch.topic, batch.partition)}: an earlier attempt may have been stored; the last attempt failed: ${error.message}`;
+  return new TidemarkError('REQUEST_TIMED_OUT', text, { cause: error });
 }
 
 /**

@@ -206,6 +206,7 @@ export class Producer<K = Bytes, V = Bytes> {
    * Rejects with INVALID_RECORD if a serializer or the partitioner fails, INVALID_TXN_STATE if a transactional producer has no open transaction,
    * INVALID_REQUEST after `close`, or an error such as MESSAGE_TOO_LARGE, UNKNOWN_TOPIC_OR_PARTITION or TOPIC_AUTHORIZATION_FAILED. Rejects with
    * REQUEST_TIMED_OUT if the buffer stays full, or after `delivery.timeout.ms`; in the second case, the record may have been stored.
+   * After NOT_ENOUGH_REPLICAS, it was certainly not stored.
    */
   send(record: ProducerRecord<K, V>): Promise<Receipt>;
   /** Sends a record, and calls `callback` once with the error or the receipt. Errors that the callback throws go to `onError`. */

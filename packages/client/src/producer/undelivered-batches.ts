@@ -102,13 +102,13 @@ export class UndeliveredBatches {
     }
   }
 
-  #tooLate({ throttledBy }: PartitionQueue, batch: ProducerBatch): TidemarkError {
+  #tooLate({ refusedBy }: PartitionQueue, batch: ProducerBatch): TidemarkError {
     const { deliveryTimeoutMs, identity } = this.#options;
-    const cause = throttledBy ?? batch.lastError ?? identity?.lastError;
+    const cause = refusedBy ?? batch.lastError ?? identity?.lastError;
     const why = cause === undefined ? '' : `; the last attempt failed: ${cause.message}`;
     const text = `${partitionName(batch.topic, batch.partition)}: not delivered within ${deliveryTimeoutMs} ms (delivery.timeout.ms) after ${batch.attempts} attempts${why}`;
     // After a timeout, the application must assume that the records may be stored.
-    const isRejected = throttledBy !== undefined && batch.rejections === batch.attempts;
-    return new TidemarkError(isRejected ? throttledBy.error : 'REQUEST_TIMED_OUT', text, { cause });
+    const isRejected = refusedBy !== undefined && batch.rejections === batch.attempts;
+    return new TidemarkError(isRejected ? refusedBy.error : 'REQUEST_TIMED_OUT', text, { cause });
   }
 }

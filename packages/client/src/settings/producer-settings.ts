@@ -17,6 +17,8 @@ export interface ProducerSettings {
   readonly maxInFlight: number;
   readonly retries: number;
   readonly deliveryTimeoutMs: number;
+  /** Infinity if only `deliveryTimeoutMs` applies. */
+  readonly notEnoughReplicasTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly maxRequestBytes: number;
   readonly retryBackoff: BackoffRange;
@@ -48,6 +50,7 @@ export function producerSettings(options: ProducerConfigOptions | undefined): Pr
     maxInFlight: config.getInt('max.in.flight.requests.per.connection'),
     retries: config.getInt('retries'),
     deliveryTimeoutMs: config.getInt('delivery.timeout.ms'),
+    notEnoughReplicasTimeoutMs: config.getInt('not.enough.replicas.timeout.ms'),
     requestTimeoutMs: config.getInt('request.timeout.ms'),
     maxRequestBytes: config.getInt('max.request.size'),
     retryBackoff: {

@@ -394,6 +394,43 @@ describe('producer fault handling', () => {
     expect(fixture.cluster.attempts.length).to.be.within(30, 60);
   });
 
+  it('reports NOT_ENOUGH_REPLICAS if a refused record expires between two attempts', async () => {
+    fixture.cluster.onProduce = () => 'NOT_ENOUGH_REPLICAS';
+    const backoff = { 'retry.backoff.ms': 100_000, 'retry.backoff.max.ms': 100_000 };
+    const producer = fixture.producer({ config: { ...backoff, 'delivery.timeout.ms': 40_000 } });
+    const refused = rejection(producer.send({ topic: 'orders', value: 'a' }));
+    await until(() => fixture.cluster.attempts.length === 1 && producer.metrics.requestsInFlight === 0);
+    fixture.clock.advance(40_001);
+    expect((await refused).error).to.equal('NOT_ENOUGH_REPLICAS');
+  });
+
+  it('fails refused records after not.enough.replicas.timeout.ms, and stores later ones', async () => {
+    fixture.cluster.onProduce = ({ attempt }) => (attempt === 1 ? 'store' : 'NOT_ENOUGH_REPLICAS');
+    const producer = fixture.producer({ config: { ...oneByOne, 'not.enough.replicas.timeout.ms': 2000 } });
+    await producer.send({ topic: 'orders', value: 'before' });
+    const errors = await Promise.all(
+      numbered(3).map((value) => rejection(producer.send({ topic: 'orders', value }))),
+    );
+    expect(errors.map(({ error }) => error)).to.deep.equal(errors.map(() => 'NOT_ENOUGH_REPLICAS'));
+    expect(fixture.cluster.attempts.length).to.be.within(5, 40);
+    fixture.cluster.onProduce = () => 'store';
+    await producer.send({ topic: 'orders', value: 'after' });
+    expect(log().values()).to.deep.equal(['before', 'after']);
+  });
+
+  for (const refusal of ['NOT_ENOUGH_REPLICAS', 'THROTTLING_QUOTA_EXCEEDED'] as const) {
+    it(`does not report ${refusal} for a record that an earlier attempt has stored`, async () => {
+      inTurn('store-and-cut', refusal, refusal);
+      const producer = fixture.producer({ config: { retries: 2, 'not.enough.replicas.timeout.ms': 0 } });
+      const error = await rejection(producer.send({ topic: 'orders', value: 'a' }));
+      expect(error.message)
+        .to.match(/^REQUEST_TIMED_OUT.*may have been stored/)
+        .and.contain(refusal);
+      expect(fixture.cluster.attempts.length).to.equal(3);
+      expect(log().values()).to.deep.equal(['a']);
+    });
+  }
+
   it('fails an expired batch in flight, and sends the next one with a new epoch', async () => {
     inTurn('store', 'lose-request');
     const config = { 'delivery.timeout.ms': 10_000, 'request.timeout.ms': 9000 };

@@ -93,6 +93,13 @@ const producerSpecs = {
     derivedDefault: 'true, unless acks, retries or max.in.flight.requests.per.connection do not allow it',
     doc: 'Whether the broker detects retried batches, so that each batch is stored once and in order.',
   }),
+  'not.enough.replicas.timeout.ms': long(NO_LIMIT, {
+    scope,
+    own: true,
+    unit: 'ms',
+    noLimit: -1,
+    doc: 'How long a record is retried while the leader refuses it because fewer than min.insync.replicas are in sync. It then fails with NOT_ENOUGH_REPLICAS, and was not stored. -1: only delivery.timeout.ms applies.',
+  }),
   'linger.ms': long(5, {
     scope,
     unit: 'ms',
