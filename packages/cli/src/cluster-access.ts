@@ -16,6 +16,9 @@ import { usageFailure } from './exit.ts';
 /** Name of the commands in `tidemark top`, quotas and logs, unless the user sets another one. */
 const CLIENT_ID = { 'client.id': 'tidemark-cli' } as const;
 
+/** Long enough for a replica that has just restarted to rejoin. */
+const NOT_ENOUGH_REPLICAS_MS = 5_000;
+
 /** If no broker can be reached, the command fails immediately, unless the user has set `--timeout`. */
 function firstContact({ patient, timeoutMs }: ClusterSettings): Readonly<Record<string, number>> {
   return { 'bootstrap.timeout.ms': patient ? timeoutMs : 0 };
@@ -36,14 +39,14 @@ export function clientOptions(
 
 /**
  * With `--timeout`, records fail after this time instead of `delivery.timeout.ms`. The limit leaves time for one attempt with the linger and
- * request timeouts from `-X`.
+ * request timeouts from `-X`. Without it, refused records fail soon, so that the command does not wait silently for minutes.
  */
 export function deliveryLimits({
   patient,
   timeoutMs,
   clientConfig,
 }: ClusterSettings): Readonly<Record<string, number>> {
-  if (!patient) return {};
+  if (!patient) return { 'not.enough.replicas.timeout.ms': NOT_ENOUGH_REPLICAS_MS };
   const given = (name: string, otherwise: number): number => {
     const value = clientConfig[name];
     return value === undefined ? otherwise : Number(value) || 0;

@@ -59,7 +59,8 @@ const hints: Partial<Readonly<Record<ErrorName, string>>> = {
   COORDINATOR_NOT_AVAILABLE: 'check the brokers with `tidemark cluster health`',
   COORDINATOR_LOAD_IN_PROGRESS: 'try again in a moment; it reads the offsets of its groups',
   NOT_CONTROLLER: 'there is no active controller; check the quorum with `tidemark quorum status`',
-  NOT_ENOUGH_REPLICAS: 'list the in-sync replicas with `tidemark topic describe NAME`',
+  NOT_ENOUGH_REPLICAS:
+    'find the missing replicas with `tidemark cluster health`, or wait for them with --timeout',
   NOT_ENOUGH_REPLICAS_AFTER_APPEND: 'list the in-sync replicas with `tidemark topic describe NAME`',
   KAFKA_STORAGE_ERROR: 'find the cause with `tidemark cluster health`',
   THROTTLING_QUOTA_EXCEEDED: 'list the quotas with `tidemark quota list`, or try again in a moment',
