@@ -5,6 +5,7 @@ import { withNamespaceFlag } from '@tidemark/core';
 import type { CommandIo } from './command-context.ts';
 import { CommandFailure, exitCodes, toCommandFailure, type ExitCode } from './exit.ts';
 import type { Interruption } from './interruption.ts';
+import { moveGlobalOptions } from './program/global-options.ts';
 import { makeProgram } from './program/program.ts';
 
 /** `args` are the arguments after `tidemark`. Resolves with the exit code. */
@@ -19,11 +20,12 @@ export async function runCommandLine(
   };
   let namespace: string | undefined;
   try {
-    await makeProgram({ io, interruption, setExitCode })
+    const program = makeProgram({ io, interruption, setExitCode });
+    await program
       .hook('preAction', (_, command) => {
         namespace = command.opts<{ namespace?: string }>().namespace || undefined;
       })
-      .parseAsync(args, { from: 'user' });
+      .parseAsync(moveGlobalOptions(program, args), { from: 'user' });
     return exitCode;
   } catch (error) {
     return report(error, io, namespace);

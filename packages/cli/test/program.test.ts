@@ -216,6 +216,8 @@ describe('completion', () => {
       'delete',
     ]);
     expect(await words('consume', 'orders', '--fr')).to.deep.equal(['--from']);
+    expect(await words('--brokers', 'a:1', 'topic', '-o', 'json', 'cr')).to.deep.equal(['create']);
+    expect(await words('--bro')).to.deep.equal(['--brokers']);
     expect(await words('')).not.to.include('__complete');
   });
 

@@ -1,6 +1,6 @@
 // Declares commands with their shared options. The code of a command is loaded only when it runs, so that `tidemark --help` and `tidemark
 // server` start quickly.
-import { InvalidArgumentError, Option, type Command } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import {
   DEFAULT_BROKERS,
   DEFAULT_TIMEOUT_MS,
@@ -129,9 +129,19 @@ export function withClusterOptions(
 export function addNamespaceOption(host: ProgramHost, command: Command): void {
   for (const each of command.commands) addNamespaceOption(host, each);
   if (!command.options.some(({ long }) => long === '--brokers')) return;
-  const option = new Option('--namespace <name>', 'use names within this namespace (env TIDEMARK_NAMESPACE)');
-  command.addOption(option.default(host.io.environment['TIDEMARK_NAMESPACE']).helpGroup(CONNECTION));
+  command.addOption(namespaceOption().default(host.io.environment['TIDEMARK_NAMESPACE']));
 }
+
+const namespaceOption = (): Option =>
+  new Option('--namespace <name>', 'use names within this namespace (env TIDEMARK_NAMESPACE)').helpGroup(
+    CONNECTION,
+  );
+
+/** The options that may also come before the name of a command. Each of them takes a value. */
+export const globalOptions = (): readonly Option[] => [
+  ...withClusterOptions(new Command()).options,
+  namespaceOption(),
+];
 
 /** Returns the options of the command and its parents. The command's own values take precedence. */
 function allOptions(command: Command): object {

@@ -69,6 +69,8 @@ export function makeProgram(host: ProgramHost): Command {
   program.addHelpText(
     'after',
     `
+Connection options, such as --brokers, and -o may come before or after the name of a command.
+
 Start here:
   tidemark dev                                    a server on this machine, in the foreground
   tidemark topic create orders -p 3               a topic with three partitions

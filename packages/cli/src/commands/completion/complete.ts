@@ -9,6 +9,7 @@ import {
   type CommandContext,
 } from '../../command-context.ts';
 import type { ExitCode } from '../../exit.ts';
+import { globalOptions } from '../../program/command.ts';
 
 interface Candidate {
   readonly word: string;
@@ -26,9 +27,16 @@ interface Position {
   readonly values: ReadonlyMap<string | undefined, string>;
 }
 
+/** The global options are also accepted before the name of a command. */
+function optionsAt(command: Command): readonly Option[] {
+  if (command.commands.length === 0) return command.options;
+  const others = globalOptions().filter(({ long }) => !command.options.some((own) => own.long === long));
+  return [...command.options, ...others];
+}
+
 function findOption(command: Command, word: string): Option | undefined {
   const name = word.split('=')[0];
-  return command.options.find((option) => option.long === name || option.short === name);
+  return optionsAt(command).find((option) => option.long === name || option.short === name);
 }
 
 function locate(program: Command, words: readonly string[]): Position {
@@ -61,7 +69,7 @@ function visible(commands: readonly Command[]): readonly Candidate[] {
 
 function optionsOf(command: Command): readonly Candidate[] {
   return [
-    ...command.options
+    ...optionsAt(command)
       .filter((option) => !option.hidden && option.long != null)
       .map((option) => ({ word: option.long!, about: option.description })),
     { word: '--help', about: 'explain a command' },

@@ -1,0 +1,28 @@
+// Accepts the connection options and `-o` before the name of a command. They are moved behind the name instead of being declared on the
+// program, so that each command still decides which of them it has, and what they mean: `tidemark dev --brokers 3` takes a count.
+import type { Command } from 'commander';
+import { globalOptions } from './command.ts';
+
+/** `args` are the arguments after `tidemark`. An option that was behind the name already stays later, and so takes precedence. */
+export function moveGlobalOptions(program: Command, args: readonly string[]): string[] {
+  const options = globalOptions();
+  const names: string[] = [];
+  const moved: string[] = [];
+  const rest = [...args];
+  let command = program;
+  while (command.commands.length > 0 && rest.length > 0) {
+    const word = rest[0]!;
+    const flag = word.startsWith('--') ? word.split('=')[0] : word.slice(0, 2);
+    if (options.some(({ long, short }) => flag === long || flag === short)) {
+      moved.push(...rest.splice(0, word === flag ? 2 : 1));
+      continue;
+    }
+    const next = command.commands.find((child) => child.name() === word || child.aliases().includes(word));
+    if (next === undefined) break;
+    names.push(rest.shift()!);
+    command = next;
+  }
+  // A group of commands has no use for the options. It shows its help, or reports the unknown command.
+  const isGroup = command.commands.length > 0 && !command.options.some(({ long }) => long === '--output');
+  return [...names, ...(isGroup ? [] : moved), ...rest];
+}
