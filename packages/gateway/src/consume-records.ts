@@ -26,6 +26,7 @@ class ConsumingClient implements StreamHandler {
   #member: GroupMember | undefined;
   #release: () => void = () => undefined;
   #ending: Promise<void> | undefined;
+  #isPeek = false;
 
   constructor(context: GatewayContext, stream: ConsumeStream) {
     this.#context = context;
@@ -33,7 +34,9 @@ class ConsumingClient implements StreamHandler {
     this.#outbox = new Outbox(stream);
     stream.onMessage((message) => this.#receive(message));
     // A failed connection looks like a half-close at first.
-    stream.onHalfClose(() => setImmediate(() => void this.#end()));
+    stream.onHalfClose(() => {
+      if (!this.#isPeek) setImmediate(() => void this.#end());
+    });
   }
 
   close(): void {
@@ -52,6 +55,11 @@ class ConsumingClient implements StreamHandler {
       if (join !== null) this.#join(join);
       else if (this.#member === undefined) {
         throw new TidemarkError('INVALID_REQUEST', 'the first request has no `join`; join a group first');
+      } else if (this.#isPeek) {
+        throw new TidemarkError(
+          'INVALID_REQUEST',
+          'records of join.peek cannot be acknowledged; join without it',
+        );
       } else if (acknowledge !== null) this.#member.acknowledge(acknowledge);
     } catch (thrown) {
       if (!(thrown instanceof TidemarkError)) throw thrown;
@@ -68,6 +76,7 @@ class ConsumingClient implements StreamHandler {
     const { caller } = this.#stream;
     const { connection, release } = connectStream(this.#context, caller);
     this.#release = release;
+    this.#isPeek = join.isPeek;
     caller.connection?.addGroup(join.groupId);
     const brokerCount = Math.max(1, this.#context.gateway.brokerCount());
     const Member = join.isShared ? ShareGroupMember : ConsumerGroupMember;
@@ -76,7 +85,9 @@ class ConsumingClient implements StreamHandler {
       caller,
       connection,
       outbox: this.#outbox,
-      credit: new FlowControlCredit(join.maxRecords),
+      credit: new FlowControlCredit(join.maxRecords, () => {
+        if (join.isPeek) void this.#end();
+      }),
       fetchBytes: Math.ceil(MEMORY_PER_STREAM_BYTES / 2 / brokerCount),
       onEnd: (error) => void this.#end(error),
       onFatal: (thrown) => this.#stream.fail(thrown),

@@ -7,13 +7,16 @@ const MAX_HELD_BYTES = MEMORY_PER_STREAM_BYTES / 2;
 
 export class FlowControlCredit {
   readonly #maxRecords: number;
+  readonly #onLastRecord: (() => void) | undefined;
   readonly #memory = new RetainedMemory();
   #records = 0;
   #onSpaceAvailable: (() => void) | undefined;
   #isClosed = false;
 
-  constructor(maxRecords: number) {
+  /** `onLastRecord` is called when the client gets the last record that `maxRecords` allows. */
+  constructor(maxRecords: number, onLastRecord?: () => void) {
     this.#maxRecords = maxRecords;
+    this.#onLastRecord = onLastRecord;
   }
 
   /** Resolves when there may be another record, or after `close`. Only one call may be pending. */
@@ -26,6 +29,7 @@ export class FlowControlCredit {
   use(record: RetainedRecord): void {
     this.#records += 1;
     this.#memory.hold(record);
+    if (this.#records === this.#maxRecords) this.#onLastRecord?.();
   }
 
   finished(records: number): void {

@@ -10,6 +10,8 @@ export interface GroupJoin {
   readonly topics: readonly string[];
   readonly isShared: boolean;
   readonly maxRecords: number;
+  /** The stream ends after `maxRecords`, which the client does not acknowledge. */
+  readonly isPeek: boolean;
   readonly processingMs: number;
   readonly skipsExisting: boolean;
 }
@@ -30,13 +32,20 @@ export function parseGroupJoin(request: ConsumeJoinOutput): GroupJoin {
     const text = 'join.skip_existing has no effect on a share group; use its setting share.auto.offset.reset';
     throw new TidemarkError('INVALID_REQUEST', text);
   }
+  const peek = within('peek', request.peek, MAX_RECORDS);
+  if (isShared && peek > 0) {
+    const text = 'join.peek would lock the records of a share group; leave out join.shared';
+    throw new TidemarkError('INVALID_REQUEST', text);
+  }
   return {
     groupId,
     member,
     topics,
     isShared,
     skipsExisting,
-    maxRecords: within('max_unacknowledged', request.maxUnacknowledged, MAX_RECORDS) || DEFAULT_RECORDS,
+    isPeek: peek > 0,
+    maxRecords:
+      peek || within('max_unacknowledged', request.maxUnacknowledged, MAX_RECORDS) || DEFAULT_RECORDS,
     processingMs:
       within('processing_timeout_ms', request.processingTimeoutMs, MAX_PROCESSING_MS) ||
       DEFAULT_PROCESSING_MS,

@@ -23,6 +23,16 @@ const RECORD_BYTES = 100;
 /** How long a stream that has ended or must end waits for the records that it has received, in ms. */
 const REST_TIMEOUT_MS = 3_000;
 
+type Acks = ProduceRecordsRequestOutput['acks'];
+
+const ACKS_CONFIGS = {
+  ACKS_UNSPECIFIED: {},
+  ACKS_ALL: {},
+  // Without idempotence, a retry could be overtaken by the next request.
+  ACKS_LEADER: { acks: 1, 'max.in.flight.requests.per.connection': 1 },
+  ACKS_NONE: { acks: 0 },
+} as const satisfies Record<Acks, object>;
+
 interface Request {
   readonly receipts: RecordReceipt[];
   readonly bytes: number;
@@ -41,6 +51,8 @@ class ProducingClient implements StreamHandler {
   /** Requests without a response, in order. */
   readonly #requests: Request[] = [];
   #producer: Producer | undefined;
+  /** That of the first request. */
+  #acks: Acks | undefined;
   #release: () => void = () => undefined;
   #waitingBytes = 0;
   #isEnding = false;
@@ -69,7 +81,8 @@ class ProducingClient implements StreamHandler {
   #receive(request: ProduceRecordsRequestOutput): void {
     if (this.#isEnding) return;
     try {
-      this.#producer ??= this.#connect();
+      const acks = this.#checkAcks(request.acks);
+      this.#producer ??= this.#connect(acks);
     } catch (thrown) {
       if (!(thrown instanceof TidemarkError)) throw thrown;
       void this.#end(thrown);
@@ -109,20 +122,37 @@ class ProducingClient implements StreamHandler {
     if (records.length === 0) this.#respond();
   }
 
-  #connect(): Producer {
+  /** Returns the `acks` of the stream. Throws the error for the client. */
+  #checkAcks(given: Acks): Acks {
+    if (!(given in ACKS_CONFIGS)) {
+      throw new TidemarkError(
+        'INVALID_REQUIRED_ACKS',
+        `acks ${given} is not ACKS_NONE, ACKS_LEADER or ACKS_ALL`,
+      );
+    }
+    const isDefault = given === 'ACKS_UNSPECIFIED';
+    this.#acks ??= isDefault ? 'ACKS_ALL' : given;
+    if (isDefault || given === this.#acks) return this.#acks;
+    const text = `acks is ${given}, but this stream began with ${this.#acks}; open another stream for it`;
+    throw new TidemarkError('INVALID_REQUIRED_ACKS', text);
+  }
+
+  #connect(acks: Acks): Producer {
     const { caller } = this.#stream;
     const { connection, release } = connectStream(this.#context, caller);
     this.#release = release;
     return new Producer({
       ...connection,
       config: {
+        ...ACKS_CONFIGS[acks],
         'client.id': caller.clientId,
         // A request is a batch already.
         'linger.ms': 0,
         // The topic has the limit.
         'max.request.size': 2 ** 30,
-        // Responses are in order, so a request for a missing partition delays the others.
+        // Responses are in order, so a request for a missing partition, or one that is refused, delays the others.
         'max.block.ms': 10_000,
+        'not.enough.replicas.timeout.ms': 5_000,
       },
     });
   }

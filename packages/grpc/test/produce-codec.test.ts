@@ -56,6 +56,7 @@ describe('produce codec', () => {
     const plain = merged(
       fc.record({ topic: fc.string(), records: fc.array(record, { maxLength: 3 }) }),
       optional('partition', int32),
+      optional('acks', fc.constantFrom('ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL', 9)),
     );
     const { requestSerialize, requestDeserialize } = recordService.ProduceRecords;
     fc.assert(

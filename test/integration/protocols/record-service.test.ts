@@ -79,6 +79,18 @@ describe('RecordService', function () {
       expect((await stream.next())?.receipts).to.deep.equal([{ error: null, partition: 0, offset: 1 }]);
       expect(await stream.next()).to.equal(undefined);
     });
+
+    it('uses the acks of the first request, and ends the stream if they change', async () => {
+      const stream = producing(client());
+      const request = { topic, records: [{ value: Buffer.from('a') }] };
+      stream.send({ ...request, acks: 'ACKS_NONE' });
+      stream.send(request);
+      stream.send({ ...request, acks: 'ACKS_ALL' });
+      expect((await stream.next())?.receipts[0]).to.include({ error: null, offset: -1 });
+      expect((await stream.next())?.receipts[0]).to.include({ error: null, offset: -1 });
+      expect((await stream.next())?.error?.name).to.equal('INVALID_REQUIRED_ACKS');
+      expect(await stream.next()).to.equal(undefined);
+    });
   });
 
   it('delivers records later if they have a delay', async () => {
@@ -161,12 +173,39 @@ describe('RecordService', function () {
       await next.leave();
     });
 
+    it('lets a client that has closed its side peek, and keeps the position of the group', async () => {
+      await write('a', 'b', 'c');
+      for (let round = 0; round < 2; round++) {
+        const peeking = member({ peek: 2 });
+        peeking.stream.call.end?.();
+        const values: string[] = [];
+        for (let next = await peeking.stream.next(); next !== undefined; next = await peeking.stream.next()) {
+          expect(next.error).to.equal(null);
+          values.push(...valuesOf(next.records));
+        }
+        expect(values).to.deep.equal(['a', 'b']);
+      }
+    });
+
+    it('gives the partitions of a peek that is cancelled or acknowledges to the next member', async () => {
+      await write('a');
+      const cancelled = member({ peek: 2 });
+      cancelled.stream.call.end?.();
+      await cancelled.take(1);
+      cancelled.stream.call.cancel();
+      const acknowledging = member({ peek: 2 });
+      acknowledging.acknowledge(await acknowledging.take(1));
+      await acknowledging.end();
+      expect(acknowledging.errors).to.deep.equal(['INVALID_REQUEST']);
+    });
+
     it('rejects invalid requests with an error and ends the stream', async () => {
       const cases: readonly (readonly [ConsumeRecordsRequest, string])[] = [
         [{ acknowledge: { ids: [1] } }, 'INVALID_REQUEST'],
         [{ join: { topics: [topic] } }, 'INVALID_GROUP_ID'],
         [{ join: { group, topics: [] } }, 'INVALID_REQUEST'],
         [{ join: { group, topics: [topic], maxUnacknowledged: 10_001 } }, 'INVALID_REQUEST'],
+        [{ join: { group, topics: [topic], peek: 1, shared: true } }, 'INVALID_REQUEST'],
       ];
       for (const [request, error] of cases) {
         const stray = new Member(client(), request);

@@ -44,6 +44,12 @@ export function chargeItemBudget(allowance: ItemBudget): void {
 
 const ACKS: readonly AcksOutput[] = ['ACKS_UNSPECIFIED', 'ACKS_NONE', 'ACKS_LEADER', 'ACKS_ALL'];
 
+/** An unknown value stays a number, which the handler rejects. */
+export function readAcks(reader: MessageReader): AcksOutput {
+  const code = reader.int32();
+  return ACKS[code] ?? (code as unknown as AcksOutput);
+}
+
 function readHeader(reader: MessageReader): HeaderOutput {
   const header: HeaderOutput = { key: '' };
   while (reader.next()) {
@@ -142,11 +148,8 @@ function readRequest(reader: MessageReader): ProduceRequestOutput {
     partitionsAdded: false,
   };
   while (reader.next()) {
-    if (reader.field === 1) {
-      const code = reader.int32();
-      // Unknown enum values remain numbers, as in proto-loader, and are rejected by later validation.
-      request.acks = ACKS[code] ?? (code as unknown as AcksOutput);
-    } else if (reader.field === 2) request.timeoutMs = reader.int32();
+    if (reader.field === 1) request.acks = readAcks(reader);
+    else if (reader.field === 2) request.timeoutMs = reader.int32();
     else if (reader.field === 3) {
       chargeItemBudget(allowance);
       request.partitions.push(readPartition(reader.nested(), allowance));

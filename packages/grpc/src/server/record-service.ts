@@ -6,7 +6,7 @@ import type { ProduceRecordsRequestOutput } from '@tidemark/messages';
 import { recordService } from '../definitions.ts';
 import { MessageReader } from '../protobuf-wire.ts';
 import { withDecodeLimits } from './decode-limits.ts';
-import { newItemBudget, readRecord, chargeItemBudget } from './produce-codec.ts';
+import { newItemBudget, readAcks, readRecord, chargeItemBudget } from './produce-codec.ts';
 
 /** Also what gRPC clients accept by default. */
 const MAX_REQUEST_BYTES = 4 * 1024 * 1024;
@@ -17,7 +17,7 @@ export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsReques
     throw new TidemarkError('MESSAGE_TOO_LARGE', text);
   }
   const allowance = newItemBudget();
-  const request: ProduceRecordsRequestOutput = { topic: '', records: [] };
+  const request: ProduceRecordsRequestOutput = { topic: '', records: [], acks: 'ACKS_UNSPECIFIED' };
   const reader = new MessageReader(bytes);
   while (reader.next()) {
     if (reader.field === 1) request.topic = reader.string();
@@ -27,7 +27,8 @@ export function decodeProduceRecordsRequest(bytes: Buffer): ProduceRecordsReques
     } else if (reader.field === 3) {
       chargeItemBudget(allowance);
       request.records.push(readRecord(reader.nested(), allowance));
-    } else reader.skip();
+    } else if (reader.field === 4) request.acks = readAcks(reader);
+    else reader.skip();
   }
   return request;
 }

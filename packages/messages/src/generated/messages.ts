@@ -798,6 +798,7 @@ export interface ConsumeJoin {
   'processingTimeoutMs'?: (number);
   'skipExisting'?: (boolean);
   'member'?: (string);
+  'peek'?: (number);
 }
 
 export interface ConsumeJoinOutput {
@@ -808,6 +809,7 @@ export interface ConsumeJoinOutput {
   'processingTimeoutMs': (number);
   'skipExisting': (boolean);
   'member': (string);
+  'peek': (number);
 }
 
 export interface ConsumeRecordsRequest {
@@ -3686,6 +3688,7 @@ export interface ProduceRecordsRequest {
   'topic'?: (string);
   'partition'?: (number);
   'records'?: (PlainRecord)[];
+  'acks'?: (Acks);
   '_partition'?: "partition";
 }
 
@@ -3693,6 +3696,7 @@ export interface ProduceRecordsRequestOutput {
   'topic': (string);
   'partition'?: (number);
   'records': (PlainRecordOutput)[];
+  'acks': (AcksOutput);
   '_partition'?: "partition";
 }
 
