@@ -98,10 +98,11 @@ bench: build ## Compare streams with Kafka and queues with BullMQ, or run one be
 	$(if $(NAME)$(ARGS),,node tools/bench/dist/main.js queues)
 
 DEMO_failover = examples/demo/demo.js
+DEMO_durability = examples/durability/demo.js
 DEMO_postgresql = examples/postgresql/demo.js
 DEMO_console = examples/console/demo.js
-demo: build ## Send a file through a cluster and kill a leader halfway, or NAME=console or postgresql
-	node $(or $(DEMO_$(or $(NAME),failover)),$(error NAME must be failover, console or postgresql))
+demo: build ## Send a file through a cluster and kill a leader halfway, or NAME=durability, console or postgresql
+	node $(or $(DEMO_$(or $(NAME),failover)),$(error NAME must be failover, durability, console or postgresql))
 
 pack: build ## Write the npm packages to dist/*.tgz
 	rm -rf dist
