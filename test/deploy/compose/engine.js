@@ -69,13 +69,17 @@ export class Project {
     return run(command, { environment: this.#environment, ...options });
   }
 
+  /** The variables with which a plain `docker compose` uses this project's name, image and ports. */
+  get environment() {
+    return { ...this.#environment, COMPOSE_PROJECT_NAME: this.#name };
+  }
+
   /** Applies changed variables of the compose file, one node at a time. */
   update(changes, options = {}) {
     const environment = {
-      ...this.#environment,
+      ...this.environment,
       ...changes,
       COMPOSE_FILE: this.#file,
-      COMPOSE_PROJECT_NAME: this.#name,
     };
     return run([`${root}deploy/rolling-update.sh`], { environment, ...options });
   }

@@ -1,7 +1,8 @@
-// `make suite NAME=compose`: starts the compose files like a user and simulates failures. A client writes from outside all the time. At the end
+// `make suite NAME=compose`: follows the README, then starts the compose files again and simulates failures. A client writes from outside all the time. At the end
 // every acknowledged record must exist exactly once, after kills, pauses, a disconnected network, restarts, and `down` and `up`. The
 // project's containers, networks, volumes and image are always removed, also after SIGINT.
-import { defineScenario, Skipped } from '@tidemark/harness';
+import { defineScenario, option, Skipped } from '@tidemark/harness';
+import { followReadme } from '../../integration/docs/walk-through.ts';
 import { missingEngine, Project } from './engine.js';
 import { Load, readAll, requireKept } from './load.js';
 import { pause, run, say, step, until } from './steps.js';
@@ -90,6 +91,17 @@ async function crash(project, service, signal) {
 }
 
 const pauseOf = (load) => `longest pause of the writer ${(load.takePauseMs() / 1_000).toFixed(1)} s`;
+
+async function readme(project, stop) {
+  await step('the commands of the README', 1_200_000, stop, async (signal) => {
+    const commands = await followReadme({
+      address: project.brokers[0],
+      environment: project.environment,
+      signal,
+    });
+    return `${commands} commands`;
+  });
+}
 
 async function threeNodes(project, stop) {
   await step('build the image', 900_000, stop, async (signal) => {
@@ -255,12 +267,12 @@ async function rolesApart(project, stop) {
 }
 
 export const scenario = defineScenario({
-  summary: 'The image and the compose files, with failures (needs Docker)',
-  options: {},
+  summary: 'The image and the compose files, with failures (needs Docker and grpcurl)',
+  options: { readme: option.flag('only follow the README') },
   run: testCompose,
 });
 
-async function testCompose(_values, { signal: stop, defer }) {
+async function testCompose(values, { signal: stop, defer }) {
   const image = `tidemark:test-${process.pid}`;
   const project = await Project.make({
     file: 'docker-compose.yml',
@@ -275,6 +287,9 @@ async function testCompose(_values, { signal: stop, defer }) {
 
   const missing = await missingEngine(stop);
   if (missing !== undefined) throw new Skipped(`Docker with compose is not available. ${missing}`);
+  await run(['grpcurl', '-version']).catch(() => {
+    throw new Skipped('grpcurl is not installed: https://github.com/fullstorydev/grpcurl#installation');
+  });
 
   defer(() => run(['docker', 'image', 'rm', '-f', image], { codes: [0, 1] }));
   const down = ['--profile', '*', 'down', '-v', '--remove-orphans', '--timeout', '5'];
@@ -282,6 +297,8 @@ async function testCompose(_values, { signal: stop, defer }) {
     defer(() => each.compose(down, { signal: AbortSignal.timeout(120_000) }));
   defer(() => say('removing containers, networks, volumes and the image'));
   try {
+    await readme(project, stop);
+    if (values.readme) return { passed: true };
     await threeNodes(project, stop);
     await project.compose(['down', '-v', '--timeout', '5'], { signal: stop });
     await rolesApart(apart, stop);

@@ -1,5 +1,5 @@
-// Tests the published packages as installed by users, and all examples of the READMEs.
-import { readdir, readFile } from 'node:fs/promises';
+// Tests the published packages as installed by users, all examples of their READMEs, and the project of Getting started.
+import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -51,10 +51,7 @@ const NAMES = 'Admin, Consumer, Producer, stringDeserializer, type Receipt';
 
 async function readmes(): Promise<readonly Example[]> {
   const folders = (await readdir(join(ROOT, 'packages'))).map((name) => `packages/${name}`);
-  const files = ['', ...folders].flatMap((folder) => [
-    join(folder, 'README.md'),
-    join(folder, 'README.npm.md'),
-  ]);
+  const files = folders.flatMap((folder) => [join(folder, 'README.md'), join(folder, 'README.npm.md')]);
   const found = await Promise.all(
     files.map(async (file) => {
       const text = await readFile(join(ROOT, file), 'utf8').catch(() => '');
@@ -168,6 +165,17 @@ export const start: () => Promise<TestCluster> = () => startCluster({ brokers: 3
       const common = createRequire(${JSON.stringify(pathToFileURL(join(project.folder, 'x.js')).href)})('@tidemark/client');
       console.log(common.Producer === Producer);`;
     expect(await project.run(process.execPath, ['--input-type=module', '-e', code])).to.equal('true\n');
+  });
+
+  it('run the project of Getting started', async () => {
+    const page = await readFile(join(ROOT, 'docs/guides/getting-started.md'), 'utf8');
+    await mkdir(join(project.folder, 'shop'));
+    await project.write('shop/package.json', '{ "type": "module" }');
+    for (const [, name, code] of page.matchAll(/^`([\w.]+\.js)`[^`]*```js\n([^]*?)^```$/gm))
+      await project.write(`shop/${name!}`, code!.replaceAll(DEFAULT_ADDRESS, server.address));
+    const [, shown] = /^\$ node main\.js\n([^$`]+)/m.exec(page)!;
+    expect(await project.run(process.execPath, ['shop/main.js'])).to.equal(shown);
+    await project.run(process.execPath, ['--test', 'shop/shop.test.js']);
   });
 
   it('run all README examples', async () => {

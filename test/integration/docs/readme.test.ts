@@ -1,0 +1,66 @@
+// The README's walk-through without Docker and grpcurl: three local processes stand in for the containers, and `buf` sends the gRPC requests.
+import { expect } from 'chai';
+import { eventually } from '../../eventually.ts';
+import { Cluster } from '../cluster.ts';
+import { cleanEnvironment, CLI } from '../start-server.ts';
+import { followReadme } from './walk-through.ts';
+
+const PRELUDE = `
+make() { :; }
+docker() { [ "$1 $2 $3 $4 $5" = 'compose exec -T node1 tidemark' ] && "${process.execPath}" "${CLI}" "\${@:6}"; }
+grpcurl() {
+  local buf=node_modules/.bin/buf request=$5 address=$6 method=$7
+  $buf convert proto --type "tidemark.v1.\${method##*/}Request" --from '-#format=txtpb' --to '-#format=json' <<<"$request" |
+    $buf curl --protocol grpc --http2-prior-knowledge -d @- "http://$address/$method"
+}`;
+
+describe('the walk-through of the README', function () {
+  this.timeout(300_000);
+  let cluster: Cluster;
+
+  before(async () => {
+    const settings = {
+      'group.initial.rebalance.delay.ms': '0',
+      'offsets.topic.num.partitions': '1',
+      'transaction.state.log.num.partitions': '1',
+      'share.coordinator.state.topic.num.partitions': '1',
+      'schedules.topic.num.partitions': '1',
+    };
+    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings, hasHttp: true });
+  });
+  afterEach(function () {
+    if (this.currentTest?.state === 'failed') process.stderr.write(cluster.stderr);
+  });
+  after(() => cluster.dispose());
+
+  async function standIn(command: string, run: (command: string) => Promise<string>): Promise<boolean> {
+    const { server } = cluster.node(3);
+    if (command.startsWith('rpc ')) {
+      // buf prints JSON, in which values are base64.
+      const output = await run(command.replace(/ \| grep .*/, ''));
+      expect(output)
+        .to.match(/"offset"/)
+        .and.not.match(/"error"/);
+    } else if (command === 'docker compose stop node3') await server.stop();
+    else if (command === 'docker compose up -d --wait node3') {
+      await server.restart();
+      await eventually(
+        'node 3 is healthy',
+        120_000,
+        async () => (await fetch(`http://${server.listeners.HTTP!}/readyz`)).ok || undefined,
+      );
+    } else return /^docker compose (up -d --build --wait|down -v)$/.test(command);
+    return true;
+  }
+
+  it('prints what the README shows', async () => {
+    const environment = { ...cleanEnvironment(), TIDEMARK_BROKERS: cluster.addresses().join(',') };
+    const commands = await followReadme({
+      address: cluster.node(1).address,
+      environment,
+      prelude: PRELUDE,
+      standIn,
+    });
+    expect(commands).to.be.above(12);
+  });
+});
