@@ -106,10 +106,13 @@ export { textMap } from './field-codecs.ts';
 export {
   borrowedPrefixesOf,
   EMPTY_REMOTE_LOG,
+  ownedPrefixesOf,
+  type RemoteCommit,
   type RemoteLogState,
   type RemotePartition,
   type RemoteTopic,
   type RestoreSource,
+  type RetiredTopic,
 } from './tiering/remote-tables.ts';
 export { clusterFolderOf } from './tiering/tiering-rules.ts';
 export { checkNotOwned } from './commands/restore-topic.ts';

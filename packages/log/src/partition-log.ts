@@ -39,7 +39,7 @@ import { TailCache } from './read/tail-cache.ts';
 import { TimeLookup } from './read/time-lookup.ts';
 import type { RecoveredLog, RecoveryReport } from './recovery/recovery.ts';
 import { truncateFully, truncateLog } from './recovery/truncation.ts';
-import { LogRetention } from './retention/log-retention.ts';
+import { LogRetention, NOTHING_EXPIRED, type ExpiredSegments } from './retention/log-retention.ts';
 import { LogSearch } from './search/log-search.ts';
 import { type SizeFrom, sizeFrom } from './segment/size-from.ts';
 import { findAbortedTransactions } from './transaction/aborted-transaction-search.ts';
@@ -434,14 +434,14 @@ export class PartitionLog {
     });
   }
 
-  /** The size of the segments below `endOffset` that exceed the retention time or size, in bytes. */
-  async expiredBytes(nowMs: number, endOffset: Offset): Promise<number> {
+  /** The segments below `endOffset` that exceed the retention time or size. */
+  async expiredSegments(nowMs: number, endOffset: Offset): Promise<ExpiredSegments> {
     const { config, segments } = this.#state;
-    if (!hasRetention(config)) return 0;
+    if (!hasRetention(config)) return NOTHING_EXPIRED;
     if (segments.hasUnknown) await this.#times.learnUntimed(nowMs - config.retentionMs);
     return this.#maintain(async () => {
-      if (this.#context.offline !== undefined || this.#admission.isClosed) return 0;
-      return this.#retention.expiredBytes(nowMs, this.lastStableOffset(endOffset));
+      if (this.#context.offline !== undefined || this.#admission.isClosed) return NOTHING_EXPIRED;
+      return this.#retention.expiredSegments(nowMs, this.lastStableOffset(endOffset));
     });
   }
 

@@ -1,14 +1,18 @@
-// Applies retention to the local log of a replica. Contract: a record of a tiered topic stays until its upload is committed.
+// Applies retention to the local log of a replica. Contract: a record of a tiered topic stays until the store is known to have it.
 
 import type { Offset } from '@tidemark/core';
 import type { Partition } from './partition.ts';
 import type { RetentionFloors } from './retention-floors.ts';
 
-/** `nowMs` is the wall clock. Rejects with KAFKA_STORAGE_ERROR. */
+/**
+ * `nowMs` is the wall clock. The caller has just found the objects of the records below `storedEnd` in the store. Rejects with
+ * KAFKA_STORAGE_ERROR.
+ */
 export async function applyLocalRetention(
   partition: Partition,
   floors: RetentionFloors,
   nowMs: number,
+  storedEnd = 0,
 ): Promise<void> {
   const { localLog, log } = partition;
   const start = localLog.logStartOffset;
@@ -19,18 +23,22 @@ export async function applyLocalRetention(
     const updating = floors.update(partition, 'retention');
     if (updating !== undefined) await updating;
     const removableEnd = (): Offset =>
-      Math.min(floors.removableEnd(partition, 'retention'), keptForUpload(partition)) as Offset;
+      Math.min(floors.removableEnd(partition, 'retention'), keptForUpload(partition, storedEnd)) as Offset;
     await localLog.runRetention(nowMs, removableEnd(), removableEnd);
   } finally {
     if (localLog.logStartOffset !== start) partition.logStartMoved();
   }
 }
 
-function keptForUpload({ settings: { tiering }, isLeader, localLog, log }: Partition): number {
+function keptForUpload(
+  { settings: { tiering }, isLeader, localLog, log }: Partition,
+  storedEnd: number,
+): number {
   if (tiering === undefined) return Infinity;
   // Followers delete what their leader has deleted. Their own metadata may describe a remote log that no longer exists.
   if (!isLeader) return localLog.logStartOffset;
   // Without uploads, the local limits are the total ones. Records expire in order, so the remote ones go first.
   const mayHaveRemoteRecords = log.hasRemoteRecords || log.proposed !== undefined;
-  return tiering.isCopyDisabled && !mayHaveRemoteRecords ? Infinity : log.remoteEndOffset;
+  if (tiering.isCopyDisabled && !mayHaveRemoteRecords) return Infinity;
+  return Math.max(localLog.logStartOffset, Math.min(storedEnd, log.remoteEndOffset));
 }

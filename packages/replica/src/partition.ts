@@ -299,6 +299,7 @@ export class Partition implements WatchablePartition {
       const hasNewAccessMode = settings.accessMode !== this.#settings.accessMode;
       this.#settings = settings;
       this.localLog.updateConfig(settings.log);
+      this.log.mayLackUploads &&= isUploading(settings);
       if (hasNewAccessMode) this.#invalidate();
     }
     this.#image = image;
@@ -425,6 +426,7 @@ export class Partition implements WatchablePartition {
     this.#keptHighWatermark = role.highWatermark;
     this.#role = undefined;
     if (role.role === 'leader') {
+      this.log.mayLackUploads = false;
       role.end(why);
       this.#leaderships.ended(this, role);
     } else role.end();
@@ -467,6 +469,7 @@ export class Partition implements WatchablePartition {
         onIsolation: () => this.#isolationChanged(role),
       });
       this.#role = role;
+      this.log.mayLackUploads = isUploading(this.#settings);
       role.begin();
       this.#context.exchange.rolesChanged();
       this.#leaderships.began(this, role);
@@ -574,5 +577,7 @@ export class Partition implements WatchablePartition {
     for (const watcher of [...this.#watchers]) watcher.onInvalidated();
   }
 }
+
+const isUploading = ({ tiering }: TopicSettings): boolean => tiering?.isCopyDisabled === false;
 
 export const offsetAfter = (lastOffset: Offset): Offset => (lastOffset + 1) as Offset;

@@ -16,6 +16,13 @@ export interface RemoteTier {
   read(log: RemotePartition, offset: Offset, options: ReadOptions): Promise<CommittedResult>;
   /** Never waits. */
   tryRead(log: RemotePartition, offset: Offset, options: ReadOptions): CommittedResult | PendingRead;
+  /** Fails a read of the log `name` with `error`, after the same pause as a failed download. */
+  failRead(
+    name: string,
+    offset: Offset,
+    error: Failure,
+    mayDefer: boolean,
+  ): Promise<Failure> | Failure | PendingRead;
   offsetForTimestamp(
     log: RemotePartition,
     timestampMs: number,

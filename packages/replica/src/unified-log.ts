@@ -1,8 +1,9 @@
 // The records of a partition in both tiers, for all readers except followers (Kafka's UnifiedLog). The methods are those of `PartitionLog`.
-// Contract: a record that is on the disk is read from there, and one read never spans both tiers.
+// Contract: a record that is on the disk is read from there, and one read never spans both tiers. A reader never passes
+// records that are in neither tier.
 
-import type { RemoteLogState, RemotePartition } from '@tidemark/controller';
-import { failure, TidemarkError, type LeaderEpoch, type Offset } from '@tidemark/core';
+import { EMPTY_REMOTE_LOG, type RemoteLogState, type RemotePartition } from '@tidemark/controller';
+import { failure, TidemarkError, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
 import {
   LeaderEpochCache,
   type AbortedTransaction,
@@ -44,6 +45,11 @@ export class UnifiedLog {
   remote: RemotePartition | undefined;
   /** The state that this leader has sent to the controller, until the outcome is known. Valid while it leads a tiered partition. */
   proposed: RemoteLogState | undefined;
+  /**
+   * Set while a new leader has not compared its metadata with the bucket. After a recovery of the metadata, records below the local start
+   * may be uploaded although `remote` lacks them, so they do not count as deleted.
+   */
+  mayLackUploads = false;
   readonly #local: PartitionLog;
   readonly #host: UnifiedLogHost;
   #merged: { readonly sources: readonly unknown[]; readonly epochs: LeaderEpochCache } | undefined;
@@ -58,10 +64,11 @@ export class UnifiedLog {
 
   /** The first readable offset. */
   get logStartOffset(): Offset {
-    if (this.remote === undefined) return this.#local.logStartOffset;
-    const { startOffset, endOffset } = this.remote.state;
+    const { startOffset, endOffset } = this.remote?.state ?? EMPTY_REMOTE_LOG;
     return (
-      startOffset < endOffset ? startOffset : Math.max(startOffset, this.#local.logStartOffset)
+      startOffset < endOffset || this.mayLackUploads
+        ? startOffset
+        : Math.max(startOffset, this.#local.logStartOffset)
     ) as Offset;
   }
 
@@ -130,11 +137,12 @@ export class UnifiedLog {
 
   async offsetForTimestamp(timestampMs: number, upTo: Offset): Promise<TimestampedOffset | undefined> {
     const local = await this.#local.offsetForTimestamp(timestampMs, upTo, this.logStartOffset);
-    if (this.remote === undefined) return local;
-    return (
-      (await this.#host.tier().offsetForTimestamp(this.remote, timestampMs, this.#remoteOnlyEnd(upTo))) ??
-      local
-    );
+    const remote =
+      this.remote &&
+      (await this.#host.tier().offsetForTimestamp(this.remote, timestampMs, this.#remoteOnlyEnd(upTo)));
+    if (remote === undefined && this.remoteEndOffset < this.#local.logStartOffset)
+      throw TidemarkError.from(this.#gapFailure());
+    return remote ?? local;
   }
 
   async maxTimestamp(upTo: Offset): Promise<TimestampedOffset | undefined> {
@@ -193,11 +201,18 @@ export class UnifiedLog {
         ? tier.tryRead(this.remote!, offset, options)
         : tier.read(this.remote!, offset, options);
     }
-    // The records between the tiers had expired on this replica before it learned that the topic is tiered.
-    if (this.#host.isLeader()) return this.#read(this.#local.logStartOffset, options, readLocal);
+    if (this.#host.isLeader())
+      return this.#host.tier().failRead(this.name, offset, this.#gapFailure(), options.mayDefer === true);
     return failure(
       'NOT_LEADER_OR_FOLLOWER',
       `this broker does not know yet that offset ${offset} of ${this.name} was uploaded`,
+    );
+  }
+
+  #gapFailure(): Failure {
+    return failure(
+      'KAFKA_STORAGE_ERROR',
+      `offsets ${this.remoteEndOffset} to ${this.#local.logStartOffset - 1} of ${this.name} have left the disk, but the metadata knows of no upload: \`tidemark cluster health\` has the details`,
     );
   }
 

@@ -1,3 +1,4 @@
+export * from './commit-markers.ts';
 export * from './format/object-formats.ts';
 export * from './format/object-keys.ts';
 export * from './remote-log-manager.ts';

@@ -25,6 +25,8 @@ import { RemoteReader } from './read/remote-reader.ts';
 import type { TieringProblem } from './tiering-problems.ts';
 import type { TieredStorageSettings } from './tiering-settings.ts';
 import { TransferQuota } from './transfer-quota.ts';
+import { Leadership } from './write/leadership.ts';
+import { LocalEviction } from './write/local-eviction.ts';
 import { PrefixRemover } from './write/prefix-remover.ts';
 import { RemoteCommits, type ControllerClient } from './write/remote-commits.ts';
 import { RemoteLogWriter } from './write/remote-log-writer.ts';
@@ -55,13 +57,18 @@ export interface UploadStatus {
   readonly overdueMs: number;
   /** Uploads keep failing, or `overdueMs` is above a minute. */
   readonly isOverdue: boolean;
-  /** Why the last upload or deletion failed. */
+  /** Why the last upload, deletion or check failed. */
   readonly error: string | undefined;
+  /** Another cluster may need objects of the partition, so none is deleted. */
+  readonly hasConflict: boolean;
+  /** The number of listed objects that are not in the store. */
+  readonly missingObjects: number;
 }
 
 interface LedLog {
+  readonly leadership: Leadership;
   readonly writer: RemoteLogWriter;
-  readonly tasks: readonly [upload: RetriedTask, deletion: RetriedTask];
+  readonly tasks: readonly [upload: RetriedTask, deletion: RetriedTask, eviction: RetriedTask];
 }
 
 const CONCURRENT_ROUNDS = 16;
@@ -84,7 +91,9 @@ export class RemoteLogManager implements LeadershipListener {
   readonly #blocks: BlockCache;
   readonly #rounds = new Semaphore(CONCURRENT_ROUNDS);
   readonly #collections = new Semaphore(CONCURRENT_COLLECTIONS);
-  readonly #remover: RetriedTask;
+  readonly #evictions = new Semaphore(CONCURRENT_ROUNDS);
+  readonly #remover: PrefixRemover;
+  readonly #removal: RetriedTask;
   /** Undefined for a partition that is not tiered. */
   readonly #led = new Map<Partition, LedLog | undefined>();
   readonly #loggedAtMs = new Map<string, number>();
@@ -119,6 +128,7 @@ export class RemoteLogManager implements LeadershipListener {
       floors: replicas.floors,
       buffers: new ByteBudget(BUFFERED_OBJECTS * settings.objectBytes, CONCURRENT_ROUNDS),
       quota: this.uploadQuota,
+      onError: options.onError,
     };
     const onError = (cause: ObjectStoreError): void => {
       this.readErrors.add(cause);
@@ -136,15 +146,16 @@ export class RemoteLogManager implements LeadershipListener {
     this.tier = {
       read: reader.read.bind(reader),
       tryRead: reader.tryRead.bind(reader),
+      failRead: reader.failRead.bind(reader),
       offsetForTimestamp: reader.offsetForTimestamp.bind(reader),
       maxTimestamp: reader.maxTimestamp.bind(reader),
       deleteRecordsBefore: this.#deleteRecordsBefore.bind(this),
     };
-    const remover = new PrefixRemover(this.#context, self, controller);
-    this.#remover = new RetriedTask(this.#context, {
+    this.#remover = new PrefixRemover(this.#context, self, controller);
+    this.#removal = new RetriedTask(this.#context, {
       slots: this.#collections,
-      isDue: (nowMs) => remover.isDue(nowMs),
-      run: () => remover.run(),
+      isDue: (nowMs) => this.#remover.isDue(nowMs),
+      run: () => this.#remover.run(),
       onError: (cause) => this.#report(cause, 'deleting the objects of a topic'),
       onFatal,
     });
@@ -173,7 +184,7 @@ export class RemoteLogManager implements LeadershipListener {
         led?.writer.observeLagMs();
         for (const task of led?.tasks ?? []) task.poll();
       }
-      this.#remover.poll();
+      this.#removal.poll();
       this.start();
     });
   }
@@ -191,6 +202,8 @@ export class RemoteLogManager implements LeadershipListener {
       overdueMs,
       isOverdue: overdueMs > UPLOAD_GRACE_MS || led.tasks[0].persistentError !== undefined,
       error: led.tasks.find(({ error }) => error !== undefined)?.error?.message,
+      hasConflict: led.writer.ownership.conflict !== undefined,
+      missingObjects: led.writer.missing.count,
     };
   }
 
@@ -205,7 +218,13 @@ export class RemoteLogManager implements LeadershipListener {
   *problems(): Iterable<TieringProblem> {
     for (const [partition, { isOverdue, lagMs }] of this.uploadStatuses()) {
       const { topic } = partition;
-      const [upload, deletion] = this.#led.get(partition)!.tasks;
+      const { writer, tasks } = this.#led.get(partition)!;
+      const [upload, deletion, eviction] = tasks;
+      const [{ conflict, isOutdated }, missing] = [writer.ownership, writer.missing.problem];
+      if (conflict !== undefined) yield { activity: 'ownership', topic, cause: conflict };
+      if (missing !== undefined) yield { activity: 'inventory', topic, cause: missing };
+      // All tasks of an outdated partition fail with its conflict.
+      if (isOutdated) continue;
       if (isOverdue)
         yield {
           activity: 'upload',
@@ -214,8 +233,15 @@ export class RemoteLogManager implements LeadershipListener {
         };
       if (deletion.persistentError !== undefined)
         yield { activity: 'deletion', topic, cause: deletion.persistentError.message };
+      if (eviction.persistentError !== undefined)
+        yield { activity: 'read', topic, cause: eviction.persistentError.message };
     }
-    const [removal, read] = [this.#remover.persistentError, this.readErrors.recent];
+    const [kept, removal, read] = [
+      this.#remover.kept.recent,
+      this.#removal.persistentError,
+      this.readErrors.recent,
+    ];
+    if (kept !== undefined) yield { activity: 'ownership', topic: '', cause: kept };
     if (removal !== undefined) yield { activity: 'deletion', topic: '', cause: removal.message };
     if (read !== undefined) yield { activity: 'read', topic: '', cause: read };
   }
@@ -231,11 +257,12 @@ export class RemoteLogManager implements LeadershipListener {
   }
 
   #ledLog(partition: Partition): LedLog | undefined {
-    if (partition.settings.tiering === undefined) return undefined;
+    if (partition.settings.tiering === undefined || this.#context.sleeper.isClosed) return undefined;
     const known = this.#led.get(partition);
-    if (known?.writer.isCurrent === true) return known;
-    const { prefix } = this.#context.image().remoteTopic(partition.topicId)!;
-    const writer = new RemoteLogWriter(this.#context, partition, prefix);
+    if (known?.leadership.isCurrent === true) return known;
+    const leadership = new Leadership(this.#context, partition);
+    const writer = new RemoteLogWriter(leadership);
+    const eviction = new LocalEviction(leadership, writer.ownership, writer.missing);
     const task = (
       doing: string,
       slots: Semaphore,
@@ -245,9 +272,9 @@ export class RemoteLogManager implements LeadershipListener {
       new RetriedTask(this.#context, {
         slots,
         run,
-        isDue: (nowMs) => writer.isCurrent && isDue(nowMs),
+        isDue: (nowMs) => leadership.isCurrent && isDue(nowMs),
         onError: (cause) => {
-          if (writer.isCurrent) this.#report(cause, doing);
+          if (leadership.isCurrent) this.#report(cause, doing);
         },
         onFatal: this.#options.onFatal,
       });
@@ -262,11 +289,22 @@ export class RemoteLogManager implements LeadershipListener {
       task(
         'deleting from the object store',
         this.#collections,
-        (nowMs) => writer.isBucketChecked && collector.isDue(nowMs),
+        (nowMs) => collector.isDue(nowMs),
         () => collector.run(),
       ),
+      task(
+        'removing uploaded records from the disk',
+        this.#evictions,
+        (nowMs) => eviction.isDue(nowMs),
+        () =>
+          eviction.run().catch((cause: unknown) => {
+            // An object that was cut short fails like an outage. Only a listing shows its size.
+            collector.sweepLater();
+            throw cause;
+          }),
+      ),
     ];
-    const led = { writer, tasks };
+    const led = { leadership, writer, tasks };
     this.#led.set(partition, led);
     return led;
   }

@@ -5,7 +5,7 @@ import { isFailure, type BrokerId } from '@tidemark/core';
 import { requestKinds } from '@tidemark/quorum';
 import { brokerCalls, callPeer, type CallContext } from '@tidemark/replica';
 
-const ACTIVITIES = ['upload', 'read', 'deletion'] as const;
+const ACTIVITIES = ['upload', 'read', 'deletion', 'ownership', 'inventory'] as const;
 
 export interface TieringProblem {
   readonly activity: (typeof ACTIVITIES)[number];

@@ -62,7 +62,12 @@ describe('the replicas of a tiered log', () => {
     const cluster = await withRemoteRecords(10, {}, [2, 3]);
     const { topicId, leaderEpoch, log } = cluster.partition;
     const folder = folderOf(cluster.controller.image.remoteTopic(topicId)!.prefix, 0, 'segments');
-    const name = { version: log.remote!.state.version + 1, leaderEpoch, sequence: 99 };
+    const name = {
+      version: log.remote!.state.version + 1,
+      leaderEpoch,
+      sequence: 99,
+      offsets: { baseOffset: 8, endOffset: 10 },
+    };
     await cluster.stopNode(2);
     cluster.store.bucket.put(objectKey(folder, name, new SimPrng(1)), new Uint8Array(1));
     await cluster.clock.advance(3 * CLEANUP_DELAY_MS);
@@ -74,7 +79,12 @@ describe('the replicas of a tiered log', () => {
     await cluster.stopNode(2);
     const { topicId, index: partition, leaderEpoch, log } = cluster.partition;
     const { state } = log.remote!;
-    const next = { ...state, version: state.version + 1, manifest: { key: 'other', sizeBytes: 1 } };
+    const next = {
+      ...state,
+      version: state.version + 1,
+      commitId: 'other',
+      manifest: { key: 'other', sizeBytes: 1 },
+    };
     const valid = {
       topicId,
       partition,

@@ -43,11 +43,6 @@ async function errorOf(cluster: TieredCluster, request: Partial<RestoreRequest> 
   return isFailure(outcome) ? outcome.message : expect.fail(outcome?.result);
 }
 
-async function upload(cluster: TieredCluster, from: number, to: number): Promise<void> {
-  await cluster.produce(range(from, to));
-  await cluster.clock.advance(1_500);
-}
-
 /** An empty cluster with the bucket of a stopped one. */
 async function afterLoss(count: number, settings: Settings = {}): Promise<TieredCluster> {
   const source = await withRemoteRecords(count);
@@ -59,7 +54,7 @@ describe('a restore', () => {
   it('continues the offsets and epochs on fewer brokers, and survives a failover', async () => {
     const source = await withRemoteRecords(10, {}, [2, 3, 4, 1]);
     await source.stopNode(2);
-    await upload(source, 10, 20);
+    await source.upload(10, 20);
     const cluster = await startBeside(source, {}, 3);
     const planned = await restore(cluster, { validateOnly: true });
     expect(cluster.controller.image.topicByName('t')).to.equal(undefined);
@@ -83,7 +78,7 @@ describe('a restore', () => {
     await cluster.deleteRecords(90);
     await cluster.clock.advance(CLEANUP_DELAY_MS);
     await cluster.deleteTopic();
-    await cluster.clock.advance(1_000);
+    await cluster.clock.advance(CLEANUP_DELAY_MS + 1_000);
     expect(cluster.store.bucket.keys()).to.deep.equal(keys);
   });
 
@@ -93,11 +88,11 @@ describe('a restore', () => {
     await restore(drill);
     await drill.stopNode(1);
     await source.deleteRecords(170);
-    await upload(source, 400, 410);
+    await source.upload(400, 410);
     await source.clock.advance(CLEANUP_DELAY_MS);
     await drill.startNode(1);
     await drill.clock.advance(1_000);
-    await upload(drill, 1_000, 1_010);
+    await drill.upload(1_000, 1_010);
     const { logStartOffset, remoteEndOffset } = drill.partition.log;
     expect(logStartOffset).to.be.within(120, 170);
     expect(remoteEndOffset).to.equal(410);
@@ -109,7 +104,7 @@ describe('a restore', () => {
     const source = await withRemoteRecords(10);
     const drill = await startBeside(source, { 'remote.log.manager.task.interval.ms': 3_000 });
     await restore(drill);
-    await upload(source, 10, 20);
+    await source.upload(10, 20);
     expect(source.store.bucket.get(drill.partition.log.remote!.state.manifest!.key)).to.equal(undefined);
     await drill.clock.advance(2_000);
     expect(await drill.consume()).to.deep.equal(range(0, 10));
@@ -118,7 +113,7 @@ describe('a restore', () => {
   it('passes the objects on through two take-overs, and deletes them in the end', async () => {
     const second = await afterLoss(100);
     await restore(second);
-    await upload(second, 100, 110);
+    await second.upload(100, 110);
     expect(await second.clock.settle(restoresOf(second).listTopics('', ''))).to.include({
       sourceCluster: 'test',
     });
@@ -135,7 +130,7 @@ describe('a restore', () => {
     third.expectNoLeftovers();
     expect(await third.consume()).to.deep.equal(range(60, 110));
     await third.deleteTopic();
-    await third.clock.advance(1_000);
+    await third.clock.advance(CLEANUP_DELAY_MS + 1_000);
     expect(third.store.bucket.keys()).to.deep.equal([]);
   });
 
@@ -157,12 +152,12 @@ describe('a restore', () => {
     const sameId = { 'cluster.id': 'test' };
     const second = await afterLoss(10, sameId);
     await second.create();
-    await upload(second, 100, 104);
+    await second.upload(100, 104);
     expect((await restore(second, { takeOver: true })).result).to.equal('exists');
     const drill = await startBeside(second, sameId);
     const { prefix, warnings } = await restore(drill);
     expect(warnings.join()).to.include('an earlier topic');
-    await upload(drill, 200, 202);
+    await drill.upload(200, 202);
     const last = await startBeside(second);
     expect(await errorOf(last)).to.include('may be from a drill');
     await restore(last, { generation: prefix.split('/')[2]! });
@@ -172,7 +167,7 @@ describe('a restore', () => {
   it('keeps the retention of the source, and reports expired records and settings that need groups', async () => {
     const source = await TieredCluster.start(1, { 'log.retention.ms': 8_000 });
     await source.create({ 'remote.storage.enable': true, 'local.retention.ms': 200 });
-    await upload(source, 0, 10);
+    await source.upload(0, 10);
     await source.create(
       { ...TIERED, 'unroutable.topic.name': 't', 'share.retention.groups': 'q' },
       { name: 'q' },
@@ -199,8 +194,8 @@ describe('a restore', () => {
   it('needs consent if objects are missing, and does not take an outage for that', async () => {
     const source = await TieredCluster.start();
     await source.create(TIERED, { partitions: 20 });
-    await upload(source, 0, 10);
-    await upload(source, 10, 20);
+    await source.upload(0, 10);
+    await source.upload(10, 20);
     await source.stopNode(1);
     const { bucket } = source.store;
     for (const part of ['/0/segments/', '/19/manifests/'])
@@ -260,20 +255,21 @@ describe('a restore', () => {
       const rollBack = cluster.backUp(1);
       await cluster.startNode(1);
       await cluster.clock.advance(500);
-      for (const round of range(0, rounds)) await upload(cluster, 10 + 2 * round, 12 + 2 * round);
+      for (const round of range(0, rounds)) await cluster.upload(10 + 2 * round, 12 + 2 * round);
       await cluster.stopNode(1);
       rollBack();
       await cluster.startNode(1);
       await cluster.clock.advance(500);
-      await upload(cluster, 100, 104);
+      await cluster.upload(100, 104);
       expect(cluster.leader.remoteLogs.uploadStatus(cluster.partition)!.error).to.include(
         'restore t --detach',
       );
       expect((await restore(cluster, { detach: true })).result).to.equal('detached');
       await cluster.clock.advance(1_500);
       expect(cluster.partition.log.remoteEndOffset).to.equal(14);
-      expect(await cluster.consume()).to.deep.equal(range(100, 104));
+      expect(await cluster.consume()).to.deep.equal([...range(0, 10), ...range(100, 104)]);
       await cluster.deleteTopic();
+      for (const key of cluster.keys('/conflict')) cluster.store.bucket.delete(key);
       await restore(cluster, { takeOver: true });
       await cluster.clock.advance(2 * CLEANUP_DELAY_MS + 1_000);
       expect(await cluster.consume()).to.deep.equal(range(0, 10 + 2 * rounds));

@@ -37,18 +37,19 @@ describe('the disk of a tiered partition', () => {
       await cluster.stopNode(1);
       if (fault === 'missing') cluster.store.bucket.delete(key);
       else cluster.store.bucket.get(key)![3]! ^= 1;
-      const keys = cluster.store.bucket.keys();
+      const objects = () => [...cluster.keys('/segments/'), ...cluster.keys('/manifests/')];
+      const keys = objects();
       await cluster.startNode(1);
       await cluster.produce(range(10, 20));
       await cluster.clock.advance(CLEANUP_DELAY_MS + 1_000);
-      expect(cluster.store.bucket.keys()).to.deep.equal(keys);
+      expect(objects()).to.deep.equal(keys);
       const { error } = cluster.leader.remoteLogs.uploadStatus(cluster.partition)!;
       await cluster.deleteRecords(10);
-      await cluster.clock.advance(CLEANUP_DELAY_MS);
+      await cluster.clock.advance(2 * CLEANUP_DELAY_MS);
       expect(cluster.partition.log.localLogStartOffset).to.equal(20);
       expect(await cluster.consume()).to.deep.equal(range(10, 20));
       cluster.expectNoLeftovers();
-      expect(error).to.contain(key).and.to.contain('partition 0 before offset 10');
+      expect(error).to.contain(key).and.to.contain('partition 0 of t before offset 10');
     });
   }
 });
@@ -63,9 +64,9 @@ describe('requests to the store', () => {
       await cluster.produce([value]);
       await cluster.clock.advance(10);
     }
-    // A segment, a manifest, and on average a page.
+    // A segment, a manifest, a marker, and on average a page.
     const intervals = Math.ceil((cluster.clock.monotonicMs() - startMs) / 100);
-    expect(cluster.store.requests.put - put).to.be.at.most(3 * intervals);
+    expect(cluster.store.requests.put - put).to.be.at.most(4 * intervals);
   });
 
   it('remove a deleted topic although the objects of another one are locked', async () => {

@@ -29,7 +29,15 @@ import {
   SimObjectStore,
   SimPrng,
 } from '@tidemark/simulation';
-import { decodeObject, manifestCodec, pageCodec, type Extent } from '../src/index.ts';
+import {
+  decodeObject,
+  manifestCodec,
+  markerKey,
+  pageCodec,
+  takeOverCommits,
+  type Extent,
+  type TieringProblem,
+} from '../src/index.ts';
 
 export type Settings = Readonly<Record<string, string | number | boolean>>;
 
@@ -149,6 +157,58 @@ export class TieredCluster {
     const how = ['all', new SimPrng(1), { clock: this.clock }] as const;
     const copy = { disk: disk.fork(...how), metadata: metadata.fork(...how) };
     return () => void this.#disks.set(id, copy);
+  }
+
+  /** Like `backUp`, but the result puts back only the metadata, as a recovery of the quorum can. */
+  backUpMetadata(id: number): () => Promise<void> {
+    const folder = '__cluster_metadata-0';
+    const files = [...this.diskOf(id).contents()].filter(
+      ([path]) => path.startsWith(folder) && !path.endsWith('/'),
+    );
+    const metadata = this.#disks.get(id)!.metadata.fork('all', new SimPrng(1), { clock: this.clock });
+    const putBack = async (disk: SimDisk): Promise<void> => {
+      await disk.removeFile('recovery-point-offset-checkpoint');
+      await disk.removeTree(folder);
+      await disk.makeDirectory(folder);
+      for (const [path, bytes] of files) {
+        const file = await disk.open(path, 'create');
+        await file.write([bytes], 0);
+        await file.close();
+      }
+      this.#disks.set(id, { disk, metadata });
+    };
+    return () => this.clock.settle(putBack(this.diskOf(id)));
+  }
+
+  /** Starts a cluster on a copy of the volumes of node 1, which may be running. It has a network of its own. */
+  async startCopy(): Promise<TieredCluster> {
+    const copy = new TieredCluster(this.#settings, this);
+    const { disk, metadata } = this.#disks.get(1)!;
+    const how = ['all', new SimPrng(1), { clock: this.clock }] as const;
+    copy.#disks.set(1, { disk: disk.fork(...how), metadata: metadata.fork(...how) });
+    await copy.startNode(1);
+    await this.clock.advance(500);
+    return copy;
+  }
+
+  /** The causes that the health check shows for one activity, of all nodes. */
+  problems(activity?: TieringProblem['activity']): string {
+    return [...this.nodes.values()]
+      .flatMap(({ broker }) => [...broker!.remoteLogs.problems()])
+      .filter((each) => activity === undefined || each.activity === activity)
+      .map(({ cause }) => cause)
+      .join();
+  }
+
+  /** The keys in the bucket that contain `part`. */
+  keys(part: string): string[] {
+    return this.store.bucket.keys().filter((key) => key.includes(part));
+  }
+
+  /** Appends the numbers, and waits until they have left the disks of a topic with `TIERED`. */
+  async upload(from: number, to: number): Promise<void> {
+    await this.produce(range(from, to));
+    await this.clock.advance(1_500);
   }
 
   diskOf(id: number): SimDisk {
@@ -275,7 +335,7 @@ export class TieredCluster {
     expect(outcome!.failure).to.equal(undefined);
   }
 
-  /** The bucket has exactly the objects that the committed manifest lists. */
+  /** The bucket has exactly the objects that the committed manifest lists, and the markers of its commit and of take-overs. */
   expectNoLeftovers(): void {
     const { bucket } = this.store;
     const keysOf = (extents: readonly Extent[]): string[] =>
@@ -283,9 +343,18 @@ export class TieredCluster {
         key,
         ...(level === 0 ? [] : keysOf(decodeObject(pageCodec, bucket.get(key)!))),
       ]);
-    const { key } = this.partition.log.remote!.state.manifest!;
+    const { state, topicId } = this.partition.log.remote!;
+    const topic = this.controller.image.remoteTopic(topicId)!;
+    const { key } = state.manifest!;
+    const takeOvers = topic.adoptedPrefixes.flatMap((prefix) =>
+      takeOverCommits(topic).map((commit) => markerKey(prefix, 0, commit)),
+    );
+    const markers = [
+      markerKey(topic.prefix, 0, state),
+      ...takeOvers.filter((each) => bucket.get(each) !== undefined),
+    ];
     expect(bucket.keys()).to.deep.equal(
-      [key, ...keysOf(decodeObject(manifestCodec, bucket.get(key)!).extents)].sort(),
+      [key, ...markers, ...keysOf(decodeObject(manifestCodec, bucket.get(key)!).extents)].sort(),
     );
   }
 

@@ -21,6 +21,8 @@ describe('uploads and deletions', () => {
       overdueMs: 0,
       isOverdue: false,
       error: undefined,
+      hasConflict: false,
+      missingObjects: 0,
     });
     expect(await cluster.consume()).to.deep.equal(range(0, 100));
   });
@@ -41,7 +43,7 @@ describe('uploads and deletions', () => {
     expect(await cluster.consume()).to.deep.equal(range(0, 200));
   });
 
-  it('move a trickle of records off the disk, and send no requests while the topic is idle', async () => {
+  it('move a trickle of records off the disk, and only list the markers while the topic is idle', async () => {
     const cluster = await withRemoteRecords(2);
     for (const value of range(2, 30)) {
       await cluster.produce([value]);
@@ -50,8 +52,8 @@ describe('uploads and deletions', () => {
     expect(cluster.partition.log.localLogStartOffset).to.be.above(20);
     await cluster.clock.advance(CLEANUP_DELAY_MS);
     const { requests } = cluster.store;
-    await cluster.clock.advance(30_000);
-    expect(cluster.store.requests).to.deep.equal(requests);
+    await cluster.clock.advance(5 * CLEANUP_DELAY_MS);
+    expect(cluster.store.requests).to.deep.equal({ ...requests, list: requests.list + 5 * 3 });
   });
 
   it('continue after DeleteRecords at every position, which needs no store', async () => {
@@ -67,7 +69,8 @@ describe('uploads and deletions', () => {
       expect(await cluster.consume()).to.deep.equal(range(before, end));
     }
     await cluster.clock.advance(2 * CLEANUP_DELAY_MS);
-    expect(cluster.store.bucket.keys()).to.have.length(1);
+    expect(cluster.keys('/segments/')).to.deep.equal([]);
+    cluster.expectNoLeftovers();
   });
 
   it('apply the total retention by size and by time', async () => {
@@ -81,7 +84,8 @@ describe('uploads and deletions', () => {
     await cluster.alter({ 'retention.ms': 20_000 });
     await cluster.clock.advance(20_000);
     expect(log.logStartOffset).to.equal(400);
-    expect(cluster.store.bucket.keys()).to.have.length(1);
+    expect(cluster.keys('/segments/')).to.deep.equal([]);
+    cluster.expectNoLeftovers();
   });
 
   it('keep the unfinished records of a queue beyond the total retention', async () => {
@@ -99,7 +103,7 @@ describe('uploads and deletions', () => {
     expect(cluster.partition.log.remoteEndOffset).to.equal(50);
     await cluster.alter(OFF);
     await cluster.alter(TIERED);
-    await cluster.clock.advance(2_000);
+    await cluster.clock.advance(CLEANUP_DELAY_MS + 1_000);
     expect(cluster.partition.log.localLogStartOffset).to.equal(50);
     expect(await cluster.consume()).to.deep.equal(range(10, 50));
     cluster.expectNoLeftovers();
@@ -144,7 +148,7 @@ describe('uploads and deletions', () => {
     const { key } = cluster.partition.log.remote!.state.manifest!;
     await cluster.stopNode(1);
     cluster.store.bucket.put(key.replace('/manifests/0', '/manifests/1'), new Uint8Array(1));
-    const keys = cluster.store.bucket.keys();
+    const keys = [...cluster.store.bucket.keys(), key.replace(/manifests.*/, 'commits/conflict')].sort();
     await cluster.startNode(1);
     await cluster.produce([10]);
     await cluster.clock.advance(2 * CLEANUP_DELAY_MS);

@@ -12,7 +12,7 @@ export function writeTieringMetrics(page: PrometheusWriter, context: NodeContext
   gauge(
     'tidemark_remote_pending_topic_deletions',
     'Number of deleted or no longer tiered topics whose objects may still be in the store.',
-    metadata.isActive ? metadata.image.retiredPrefixes().length : undefined,
+    metadata.isActive ? metadata.image.retiredTopics().length : undefined,
   );
   if (!isBrokerContext(context)) return;
   const { remoteLogs } = context;

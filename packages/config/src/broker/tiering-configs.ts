@@ -48,7 +48,7 @@ export const tieringSpecs = {
     own: true,
     min: 1,
     unit: 'ms',
-    doc: 'How long after a failed upload, a leader change or the deletion of a topic brokers look for leftover objects. It must exceed the time in which a request can still reach the store.',
+    doc: 'How long after a failed upload, a leader change or the deletion of a topic brokers wait before they delete objects. A copy of the cluster that still needs them can object during that time. It must exceed the time in which a request can still reach the store.',
   }),
   'remote.log.manager.task.interval.ms': long(1_000, {
     min: 1,

@@ -1,5 +1,5 @@
-// Leaders commit their uploads and deletions here. The controller is the only fence of a remote log, because several stores ignore
-// conditional writes. Both commands can be repeated.
+// Leaders commit their uploads and deletions here. The controller fences the earlier leaders of this cluster. It cannot fence a copy of
+// the cluster, so leaders also mark their commits in the bucket. Both commands can be repeated.
 
 import { listOf, optional, struct, text, type CodecValue } from '@tidemark/codec';
 import { failure, isFailure, type Failure, type LeaderEpoch } from '@tidemark/core';
@@ -20,7 +20,7 @@ const change = struct({
   leaderEpoch: int32<LeaderEpoch>(),
   /** That of the topic, as the leader knows it. */
   prefix: text,
-  /** The state with the next manifest. */
+  /** The state with the next version. */
   next: optional(remoteLogStateCodec),
   /** Deletes the records below it. */
   startOffset: int64<number>(),
@@ -60,8 +60,7 @@ function checkProposer(
 }
 
 function changed(before: RemoteLogState, { next, startOffset }: RemoteLogChange): RemoteLogState | Failure {
-  if (next === undefined || next.manifest?.key === before.manifest?.key)
-    return startingAt(before, startOffset);
+  if (next === undefined || next.commitId === before.commitId) return startingAt(before, startOffset);
   // DeleteRecords may have moved the start during the upload.
   const after = startingAt(next, Math.max(startOffset, before.startOffset));
   if (after.version === before.version + 1 && after.endOffset >= before.endOffset) return after;
@@ -72,11 +71,11 @@ function changed(before: RemoteLogState, { next, startOffset }: RemoteLogChange)
 function startingAt(state: RemoteLogState, startOffset: number): RemoteLogState {
   if (startOffset <= state.startOffset) return state;
   if (startOffset < state.endOffset) return { ...state, startOffset };
-  const { version, manifest } = state;
-  return { ...EMPTY_REMOTE_LOG, version, manifest, startOffset, endOffset: startOffset };
+  const { version, commitId, manifest } = state;
+  return { ...EMPTY_REMOTE_LOG, version, commitId, manifest, startOffset, endOffset: startOffset };
 }
 
-/** Sent when the objects below a retired prefix are gone. */
+/** Sent when the objects of a retired topic are gone, or must stay for another cluster. */
 export const forgetRetiredPrefix = defineCommand({
   type: 'forgetRetiredPrefix',
   code: 81,

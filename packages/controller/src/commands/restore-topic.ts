@@ -4,11 +4,12 @@
 import { flag, listOf, struct, text, uuid } from '@tidemark/codec';
 import { REMOTE_STORAGE_CONFIG } from '@tidemark/config';
 import { failure, type Failure, type LeaderEpoch, type TopicId } from '@tidemark/core';
-import { int32, signedVarint, textMap } from '../field-codecs.ts';
+import { int32, int64, signedVarint, textMap } from '../field-codecs.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import {
   borrowedPrefixesOf,
+  ownedPrefixesOf,
   remoteLogStateCodec,
   remoteTopicTable,
   restoreSourceCodec,
@@ -89,19 +90,24 @@ export const takeOverSource = defineCommand({
   },
 });
 
-/** Gives up the objects of a topic without deleting them. The topic keeps its local records, and uploads them below a new prefix. */
+/** Moves the uploads of a topic to a new prefix. The topic still reads its objects, but no longer owns them, as after a restore. */
 export const detachRemoteTopic = defineCommand({
   type: 'detachRemoteTopic',
   code: 84,
   format,
-  fields: { topicId: uuid<TopicId>(), prefix: text },
+  fields: { topicId: uuid<TopicId>(), prefix: text, fingerprint: int64<number>() },
   response: {},
-  handle: ({ topicId, prefix }, context) => {
+  handle: ({ topicId, prefix, fingerprint }, context) => {
     const { image } = context;
-    if (image.remoteTopic(topicId)?.prefix !== prefix) return commandResult({});
+    const remote = image.remoteTopic(topicId);
+    if (remote?.prefix !== prefix) return commandResult({});
+    const source = {
+      prefixes: ownedPrefixesOf(remote),
+      borrowedPrefixes: borrowedPrefixesOf(remote),
+      fingerprint,
+    };
     return commandResult({}, [
-      { type: 'removeRemoteTopic', topicId },
-      newRemoteTopicRecord(context, topicId, image.topicById(topicId)!.name),
+      newRemoteTopicRecord(context, topicId, image.topicById(topicId)!.name, source),
     ]);
   },
 });

@@ -23,6 +23,8 @@ import {
   type RemoteTopic,
   remoteTopicTable,
   retiredPrefixTable,
+  ownedPrefixesOf,
+  type RetiredTopic,
 } from '../tiering/remote-tables.ts';
 import { deletedTopicTable, type DeletedTopic } from './deleted-topics.ts';
 import { deadLetterOwnerTable, type DeadLetterOwner, groupConfigTable } from './group-tables.ts';
@@ -276,9 +278,14 @@ export class MetadataImage {
     return remoteLogTable.of(this.parts).get(remoteLogKey(topicId, partition))?.state;
   }
 
-  /** The prefixes in the object store whose objects must be deleted. */
+  /** The former topics whose objects are to be deleted. */
+  retiredTopics(): readonly RetiredTopic[] {
+    return [...retiredPrefixTable.of(this.parts).values()];
+  }
+
+  /** All prefixes that those topics owned. */
   retiredPrefixes(): readonly string[] {
-    return [...retiredPrefixTable.of(this.parts).values()].map(({ prefix }) => prefix);
+    return this.retiredTopics().flatMap(ownedPrefixesOf);
   }
 
   /** Whether the cluster may have objects in the store. */

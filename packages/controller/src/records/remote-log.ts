@@ -1,9 +1,10 @@
-// Records about tiered storage.
+// Records about tiered storage. Development builds used the codes 82 and 83 for other fields, so those stay unassigned.
 
 import { listOf, optional, text, uuid } from '@tidemark/codec';
 import type { TopicId } from '@tidemark/core';
 import { partitionId } from '../field-codecs.ts';
 import {
+  remoteCommitCodec,
   remoteLogKey,
   remoteLogStateCodec,
   remoteLogTable,
@@ -43,7 +44,7 @@ export const removeRemoteTopic = defineRecord({
 
 export const remoteLog = defineRecord({
   type: 'remoteLog',
-  code: 82,
+  code: 85,
   format,
   key: partitionId,
   fields: { state: remoteLogStateCodec },
@@ -57,12 +58,14 @@ export const remoteLog = defineRecord({
 
 export const retiredPrefix = defineRecord({
   type: 'retiredPrefix',
-  code: 83,
+  code: 86,
   format,
   key: { prefix: text },
-  fields: {},
-  apply: ({ parts }, { prefix }) => retiredPrefixTable.put(parts, { prefix }),
-  stored: (now, before) => retiredPrefixTable.changes(now, before),
+  fields: { adoptedPrefixes: listOf(text), lastCommits: listOf(remoteCommitCodec) },
+  apply: ({ parts }, { prefix, adoptedPrefixes, lastCommits }) =>
+    retiredPrefixTable.put(parts, { prefix, adoptedPrefixes, lastCommits }),
+  stored: (now, before) =>
+    retiredPrefixTable.changes(now, before).map(([{ prefix }, after]) => [{ prefix }, after]),
 });
 
 export const removeRetiredPrefix = defineRecord({

@@ -26,15 +26,29 @@ export interface RemoteTopic {
   readonly source?: RestoreSource | undefined;
 }
 
+/** The prefix of a topic, and then its adopted ones. */
+export const ownedPrefixesOf = ({
+  prefix,
+  adoptedPrefixes,
+}: Pick<RemoteTopic, 'adoptedPrefixes' | 'prefix'>): readonly string[] => [prefix, ...adoptedPrefixes];
+
 /** The prefixes below which a restored topic reads objects, but must not delete any. */
 export function borrowedPrefixesOf({ source, adoptedPrefixes }: RemoteTopic): readonly string[] {
   if (source === undefined) return [];
   return [...source.prefixes, ...source.borrowedPrefixes].filter((each) => !adoptedPrefixes.includes(each));
 }
 
-export const remoteLogStateCodec = struct({
-  /** The number of committed manifests. */
+const commit = {
+  /** The number of commits so far. Each leader commits once without a manifest, before its first upload. */
   version: int64<number>(),
+  /** Random, so that copies of a cluster can tell their commits apart. Empty before the first commit of this cluster. */
+  commitId: text,
+};
+export const remoteCommitCodec = struct(commit);
+export type RemoteCommit = CodecValue<typeof remoteCommitCodec>;
+
+export const remoteLogStateCodec = struct({
+  ...commit,
   /** Lists the objects. It can begin below `startOffset`, which DeleteRecords moves without the store. */
   manifest: optional(struct({ key: text, sizeBytes: int32<number>() })),
   /** Records below it are deleted, in both tiers. */
@@ -51,6 +65,7 @@ export type RemoteLogState = CodecValue<typeof remoteLogStateCodec>;
 
 export const EMPTY_REMOTE_LOG: RemoteLogState = {
   version: 0,
+  commitId: '',
   manifest: undefined,
   startOffset: 0,
   endOffset: 0,
@@ -71,8 +86,11 @@ export const remoteTopicTable = new ImageTable<RemoteTopic>('remoteTopics', ({ t
 export const remoteLogTable = new ImageTable<RemotePartition>('remoteLogs', ({ topicId, partition }) =>
   remoteLogKey(topicId, partition),
 );
-/** The prefixes of topics that were deleted or are no longer tiered, until their objects are gone. */
-export const retiredPrefixTable = new ImageTable<{ readonly prefix: string }>(
-  'retiredPrefixes',
-  ({ prefix }) => prefix,
-);
+
+/** What remains of a topic that was deleted or is no longer tiered, until the cluster has dealt with its objects. */
+export interface RetiredTopic extends Pick<RemoteTopic, 'adoptedPrefixes' | 'prefix'> {
+  /** By partition. */
+  readonly lastCommits: readonly RemoteCommit[];
+}
+
+export const retiredPrefixTable = new ImageTable<RetiredTopic>('retiredPrefixes', ({ prefix }) => prefix);

@@ -13,6 +13,7 @@ import type { CommandContext } from '../commands/command.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { metadataVersionTooLowMessage } from '../metadata-version.ts';
+import { EMPTY_REMOTE_LOG, type RestoreSource } from './remote-tables.ts';
 
 type Overrides = ReadonlyMap<string, string>;
 
@@ -85,20 +86,24 @@ export function newRemoteTopicRecord(
   { image, prng }: CommandContext,
   topicId: TopicId,
   name: string,
+  source?: RestoreSource,
 ): MetadataRecord {
   const prefix = `${clusterFolderOf(image.clusterId)}/${name}/${topicIdFromBytes(prng.bytes(16))}/`;
-  return { type: 'remoteTopic', topicId, prefix, adoptedPrefixes: [], source: undefined };
+  return { type: 'remoteTopic', topicId, prefix, adoptedPrefixes: [], source };
 }
 
 /** The records that end the remote logs of a topic, if it has any, and have its objects deleted. */
 export function retirementRecords(image: MetadataImage, topicId: TopicId): readonly MetadataRecord[] {
   const remote = image.remoteTopic(topicId);
   if (remote === undefined) return [];
+  const { prefix, adoptedPrefixes } = remote;
+  const lastCommits = image.topicById(topicId)!.partitions.map(({ partition }) => {
+    const { version, commitId } = image.remoteLog(topicId, partition) ?? EMPTY_REMOTE_LOG;
+    return { version, commitId };
+  });
   return [
     { type: 'removeRemoteTopic', topicId },
-    ...[remote.prefix, ...remote.adoptedPrefixes].map(
-      (prefix) => ({ type: 'retiredPrefix', prefix }) as const,
-    ),
+    { type: 'retiredPrefix', prefix, adoptedPrefixes, lastCommits },
   ];
 }
 

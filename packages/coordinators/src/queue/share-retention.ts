@@ -127,11 +127,11 @@ export class ShareRetention implements RetentionHolder {
     const { localLog: log } = partition;
     const led = this.#stateOf(partition);
     const nowMs = clock.wallMs();
-    const expiredBytes = await log.expiredBytes(nowMs, partition.highWatermark);
+    const { sizeBytes: expiredBytes } = await log.expiredSegments(nowMs, partition.highWatermark);
     const holds: RetentionHold[] = [];
     for (const [groupId, error] of expiredBytes === 0 ? [] : await this.#readStartOffsets(partition)) {
       const offset = Math.max(log.logStartOffset, led.startOffsets.get(groupId) ?? 0) as Offset;
-      const bytes = expiredBytes - (await log.expiredBytes(nowMs, offset));
+      const bytes = expiredBytes - (await log.expiredSegments(nowMs, offset)).sizeBytes;
       if (bytes <= 0) continue;
       holds.push({ groupId, offset, bytes, error });
       if ((led.startOffsets.get(groupId) ?? -1) >= 0) skipUnmatched(partition, groupId);

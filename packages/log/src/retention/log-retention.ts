@@ -15,6 +15,14 @@ import { renameTransactionIndexes, renameToDeleted } from '../segment/segment-re
 import type { Segment } from '../segment/segment.ts';
 import { isExpired } from './retention.ts';
 
+export interface ExpiredSegments {
+  readonly sizeBytes: number;
+  /** The offset after the last one; 0 if there are none. */
+  readonly endOffset: number;
+}
+
+export const NOTHING_EXPIRED: ExpiredSegments = { sizeBytes: 0, endOffset: 0 };
+
 export class LogRetention {
   readonly #context: LogContext;
   readonly #state: LogState;
@@ -37,11 +45,15 @@ export class LogRetention {
     return (await this.#countExpired(nowMs, highWatermark)) === segments.count;
   }
 
-  /** The size of the expired segments, in bytes. */
-  async expiredBytes(nowMs: number, highWatermark: number): Promise<number> {
+  async expiredSegments(nowMs: number, highWatermark: number): Promise<ExpiredSegments> {
     const count = await this.#countExpired(nowMs, highWatermark);
-    const expired = this.#state.segments.all().slice(0, count);
-    return expired.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    if (count === 0) return NOTHING_EXPIRED;
+    const { segments, nextOffset } = this.#state;
+    const expired = segments.all().slice(0, count);
+    return {
+      sizeBytes: expired.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+      endOffset: segments.endOffsetOf(count - 1, nextOffset),
+    };
   }
 
   /**

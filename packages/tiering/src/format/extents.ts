@@ -8,6 +8,10 @@ type Range = Block | Extent;
 export const totalBytes = (ranges: readonly Range[]): number =>
   ranges.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 
+/** The size of the object in the store. */
+export const storedBytes = ({ level, sizeBytes, indexBytes }: Extent): number =>
+  indexBytes + (level === 0 ? sizeBytes : 0);
+
 const maxTimestampOf = (ranges: readonly Range[]): number =>
   ranges.reduce((most, { maxTimestampMs }) => Math.max(most, maxTimestampMs), -1);
 
@@ -35,13 +39,14 @@ export function findPageRun(extents: readonly Extent[], count: number): number {
   return -1;
 }
 
-/** What the controller stores for a manifest. */
+/** What the controller stores for a manifest, apart from the ID of its commit. */
 export function remoteLogStateOf(
   { version, startOffset, endOffset, epochs, extents }: Manifest,
   manifest: RemoteLogState['manifest'],
 ): RemoteLogState {
   return {
     version,
+    commitId: '',
     manifest,
     startOffset,
     endOffset,

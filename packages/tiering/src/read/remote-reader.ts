@@ -82,11 +82,17 @@ export class RemoteReader {
     const logId = this.#idOf(log);
     const block = this.#options.blocks.find(logId, offset);
     if (block !== undefined) return this.#serve(log, block, offset, options);
-    const key = `${logId} ${offset}`;
-    const download = this.#deferred.get(key) ?? this.#defer(key, () => this.#load(logId, log, offset));
-    if (download instanceof Promise) return { ...emptyRead(offset), download };
-    this.#deferred.delete(key);
-    return download;
+    return this.#deferredRead(logId, offset, () => this.#attempt(() => this.#load(logId, log, offset)));
+  }
+
+  failRead(
+    name: string,
+    offset: Offset,
+    error: Failure,
+    mayDefer: boolean,
+  ): Promise<Failure> | Failure | PendingRead {
+    const delayed = () => this.#options.sleeper.sleep(ERROR_DELAY_MS).then(() => error);
+    return mayDefer ? this.#deferredRead(name, offset, delayed) : delayed();
   }
 
   offsetForTimestamp(
@@ -201,10 +207,23 @@ export class RemoteReader {
     }
   }
 
-  #defer(key: string, load: () => Promise<LoadedBlock>): Promise<void> | Failure {
+  /** The download that is running or is started for the offset, or its error. */
+  #deferredRead(
+    logId: string,
+    offset: Offset,
+    load: () => Promise<LoadedBlock | Failure>,
+  ): PendingRead | Failure {
+    const key = `${logId} ${offset}`;
+    const download = this.#deferred.get(key) ?? this.#defer(key, load);
+    if (download instanceof Promise) return { ...emptyRead(offset), download };
+    this.#deferred.delete(key);
+    return download;
+  }
+
+  #defer(key: string, load: () => Promise<LoadedBlock | Failure>): Promise<void> | Failure {
     if (this.#deferred.size >= MAX_PENDING_READS) return OVERLOADED;
     const { sleeper, onFatal } = this.#options;
-    const download = this.#attempt(load).then((result) => {
+    const download = load().then((result) => {
       this.#deferred.delete(key);
       if (!isFailure(result)) return;
       this.#deferred.set(key, result);

@@ -1,7 +1,6 @@
 // Finds the manifests of a partition by listing them, for logs that the controller does not know. Functions reject with ObjectStoreError.
 
 import { MalformedRecord, type FieldCodec } from '@tidemark/codec';
-import type { RemoteLogState } from '@tidemark/controller';
 import { ObjectStoreError, type ObjectStore } from '@tidemark/core';
 import { decodeObject, manifestCodec, type Manifest } from '../format/object-formats.ts';
 import { folderOf, parseObjectKey } from '../format/object-keys.ts';
@@ -58,13 +57,13 @@ export async function readIfIntact<T>(
 export const isNotFound = (cause: unknown): boolean =>
   cause instanceof ObjectStoreError && cause.code === 'not_found';
 
-/** Whether the manifests below `prefix` prove a commit after `state`: a manifest is succeeded, or its predecessor deleted, only after its commit. */
-export function isOutdated(
-  { version, manifest }: RemoteLogState,
-  prefix: string,
-  listed: readonly ObjectReference[],
-): boolean {
-  const newest = listed[0] === undefined ? 0 : parseObjectKey(listed[0].key)!.version;
-  if (newest !== version + 1) return newest > version;
-  return manifest?.key.startsWith(prefix) === true && !listed.some(({ key }) => key === manifest.key);
+/** Asks the store for the last byte of the object. No cache is involved. */
+export async function isStored(store: ObjectStore, { key, sizeBytes }: ObjectReference): Promise<boolean> {
+  try {
+    await store.get(key, sizeBytes - 1, 1);
+    return true;
+  } catch (cause) {
+    if (isNotFound(cause)) return false;
+    throw cause;
+  }
 }

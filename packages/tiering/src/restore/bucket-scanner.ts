@@ -6,7 +6,7 @@ import { crc32cOfParts } from '@tidemark/record';
 import type { TopicDescription } from '../format/object-formats.ts';
 import type { ObjectReference } from '../read/remote-catalog.ts';
 import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';
-import { listFolderNames } from '../store-listing.ts';
+import { listFolderNames, listPartitions } from '../store-listing.ts';
 
 export interface Generation {
   readonly prefix: string;
@@ -48,8 +48,7 @@ export class BucketScanner {
     prefix: string,
     visit: (listed: readonly ObjectReference[], partition: number) => T | Promise<T>,
   ): Promise<T[]> {
-    const partitions = (await listFolderNames(this.store, prefix)).filter((name) => /^\d+$/.test(name));
-    return this.mapPartitions(partitions.map(Number), async (partition) =>
+    return this.mapPartitions(await listPartitions(this.store, prefix), async (partition) =>
       visit(await listManifests(this.store, prefix, partition), partition),
     );
   }

@@ -1,9 +1,8 @@
 // Which generation of a name is restored. A topic gets a new one when it is created again, restored, or tiered again.
 
 import { failure, type Failure } from '@tidemark/core';
+import { generationId } from '../format/object-keys.ts';
 import type { Generation } from './bucket-scanner.ts';
-
-export const generationId = (prefix: string): string => prefix.split('/').at(-2)!;
 
 /** `generations` is not empty, and has the latest first. */
 export function chooseGeneration(generations: readonly Generation[]): Generation | Failure {

@@ -2,10 +2,10 @@
 
 import { EMPTY_REMOTE_LOG, type RemoteLogState } from '@tidemark/controller';
 import type { LeaderEpoch, ObjectStore } from '@tidemark/core';
-import { remoteLogStateOf } from '../format/extents.ts';
+import { remoteLogStateOf, storedBytes } from '../format/extents.ts';
 import { pageCodec, type Extent } from '../format/object-formats.ts';
 import { firstValidManifest, listManifests, readIfIntact } from '../read/stored-manifests.ts';
-import { listPages } from '../store-listing.ts';
+import { listSizes } from '../store-listing.ts';
 import type { PartitionReport } from './restore-types.ts';
 
 export interface InspectedPartition {
@@ -84,20 +84,13 @@ async function* checkExtents(
   folders: Map<string, ReadonlyMap<string, number>>,
 ): AsyncGenerator<{ readonly extent: Extent; readonly isIntact: boolean }> {
   for (const extent of extents) {
-    const { key, level, indexBytes } = extent;
+    const { key, level } = extent;
     const folder = key.slice(0, key.lastIndexOf('/') + 1);
     if (!folders.has(folder)) folders.set(folder, await listSizes(store, folder));
-    const sizeBytes = indexBytes + (level === 0 ? extent.sizeBytes : 0);
+    const sizeBytes = storedBytes(extent);
     const exists = folders.get(folder)!.get(key) === sizeBytes;
     const page = exists && level > 0 ? await readIfIntact(store, pageCodec, { key, sizeBytes }) : undefined;
     if (page === undefined) yield { extent, isIntact: exists && level === 0 };
     else yield* checkExtents(store, page, folders);
   }
-}
-
-async function listSizes(store: ObjectStore, folder: string): Promise<ReadonlyMap<string, number>> {
-  const sizes = new Map<string, number>();
-  for await (const { objects } of listPages(store, folder))
-    for (const { key, sizeBytes } of objects) sizes.set(key, sizeBytes);
-  return sizes;
 }

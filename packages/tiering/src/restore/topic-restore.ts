@@ -10,11 +10,11 @@ import {
 } from '@tidemark/controller';
 import { isFailure, TidemarkError, type Clock, type Failure } from '@tidemark/core';
 import type { MetadataNode } from '@tidemark/quorum';
-import { isClusterFolder } from '../format/object-keys.ts';
-import { isOutdated } from '../read/stored-manifests.ts';
-import { listFolderNames } from '../store-listing.ts';
+import { findRival, listMarkers } from '../commit-markers.ts';
+import { generationId, isClusterFolder } from '../format/object-keys.ts';
+import { listFolderNames, listPartitions } from '../store-listing.ts';
 import type { BucketScanner, Generation } from './bucket-scanner.ts';
-import { chooseGeneration, generationId } from './generation-choice.ts';
+import { chooseGeneration } from './generation-choice.ts';
 import { inspectPartition } from './partition-inspection.ts';
 import type { RestoreReport, RestoreRequest } from './restore-types.ts';
 import { restoredSettings } from './restored-settings.ts';
@@ -171,17 +171,26 @@ export class TopicRestore {
         `This cluster has no tiered topic ${this.#request.topic}.`,
       );
     const { topicId, prefix } = remote;
-    const listings = await this.#context.scanner.mapManifests(prefix, (listed, partition) => ({
-      listed,
-      partition,
-    }));
+    const { scanner } = this.#context;
+    const listings = await scanner.mapPartitions(
+      await listPartitions(scanner.store, prefix),
+      async (partition) => ({
+        markers: await listMarkers(scanner.store, prefix, partition),
+        partition,
+      }),
+    );
     // After the listings, so that the commits of this cluster do not look like those of another one.
     const image = await this.#currentImage();
-    const isBehind = listings.some(({ listed, partition }) =>
-      isOutdated(image.remoteLog(topicId, partition) ?? EMPTY_REMOTE_LOG, prefix, listed),
+    const isContested = listings.some(
+      ({ markers, partition }) =>
+        markers.conflictKey !== undefined ||
+        findRival(markers, [image.remoteLog(topicId, partition) ?? EMPTY_REMOTE_LOG]) !== undefined,
     );
-    if (!isBehind) return this.#report('exists', '', false);
-    if (!this.#request.validateOnly) await this.#submit({ type: 'detachRemoteTopic', topicId, prefix });
+    if (!isContested) return this.#report('exists', '', false);
+    if (!this.#request.validateOnly) {
+      const fingerprint = (await scanner.generations([prefix]))[0]?.fingerprint ?? 0;
+      await this.#submit({ type: 'detachRemoteTopic', topicId, prefix, fingerprint });
+    }
     return this.#report('detached', prefix, false);
   }
 

@@ -1,13 +1,16 @@
 // The objects that a restored partition lists but does not own, during one round. Their owner may still be running, and then deletes expired
-// segments, opened pages and replaced manifests. Contract: records are given up only if a manifest of the owner no longer has them, never
-// because an object is missing. Methods reject with ObjectStoreError or TidemarkError.
+// segments, opened pages and replaced manifests. Contract: records are given up only if a manifest of the owner no longer has them, and
+// their object is gone. Methods reject with ObjectStoreError or TidemarkError.
 
 import type { RemoteLogState } from '@tidemark/controller';
 import { TidemarkError, type ObjectStoreError } from '@tidemark/core';
+import type { Partition } from '@tidemark/replica';
+import { storedBytes } from '../format/extents.ts';
 import type { Extent, Manifest } from '../format/object-formats.ts';
 import { isBelow } from '../format/object-keys.ts';
 import { DamagedObjectError } from '../read/read-errors.ts';
-import { firstValidManifest, isNotFound, listManifests } from '../read/stored-manifests.ts';
+import { firstValidManifest, isNotFound, isStored, listManifests } from '../read/stored-manifests.ts';
+import { lossRemedy } from './missing-objects.ts';
 import type { WriterContext } from './writer-context.ts';
 
 const isLost = (cause: unknown): cause is ObjectStoreError =>
@@ -16,17 +19,19 @@ const isLost = (cause: unknown): cause is ObjectStoreError =>
 export class BorrowedObjects {
   readonly #context: WriterContext;
   readonly #prefixes: readonly string[];
-  readonly #partition: number;
+  readonly #partition: Partition;
   #newest: Promise<readonly (Manifest | undefined)[]> | undefined;
 
-  constructor(context: WriterContext, prefixes: readonly string[], partition: number) {
+  constructor(context: WriterContext, prefixes: readonly string[], partition: Partition) {
     this.#context = context;
     this.#prefixes = prefixes;
     this.#partition = partition;
   }
 
-  async isDeleted({ key, endOffset }: Extent): Promise<boolean> {
-    return endOffset <= ((await this.#ownerOf(key))?.startOffset ?? 0);
+  async isDeleted(extent: Extent): Promise<boolean> {
+    const { key, endOffset } = extent;
+    if (endOffset > ((await this.#ownerOf(key))?.startOffset ?? 0)) return false;
+    return !(await isStored(this.#context.store, { key, sizeBytes: storedBytes(extent) }));
   }
 
   /** The committed manifest, or what is left of it. */
@@ -63,8 +68,7 @@ export class BorrowedObjects {
   }
 
   #withRemedy({ message }: ObjectStoreError, endOffset: number): TidemarkError {
-    const remedy = `Check that all brokers use the same store, or put the object back. If it is lost, uploads resume after you delete the records of partition ${this.#partition} before offset ${endOffset}.`;
-    return new TidemarkError('KAFKA_STORAGE_ERROR', `${message}. ${remedy}`);
+    return new TidemarkError('KAFKA_STORAGE_ERROR', `${message}. ${lossRemedy(this.#partition, endOffset)}`);
   }
 
   async #ownerOf(key: string): Promise<Manifest | undefined> {
@@ -72,7 +76,7 @@ export class BorrowedObjects {
     const { store } = this.#context;
     this.#newest ??= Promise.all(
       this.#prefixes.map(async (prefix) => {
-        const listed = await listManifests(store, prefix, this.#partition);
+        const listed = await listManifests(store, prefix, this.#partition.index);
         return (await firstValidManifest(store, listed))?.manifest;
       }),
     );

@@ -26,6 +26,25 @@ export class ManifestDraft {
     this.#startOffset = committed.length === 0 ? state.endOffset : state.startOffset;
   }
 
+  /** Replaces a listed object with the extents that `upload` stores for its offsets. Does nothing if the object is no longer listed. */
+  async replace(
+    { key, baseOffset }: Pick<Extent, 'baseOffset' | 'key'>,
+    catalog: Pick<RemoteCatalog, 'page'>,
+    upload: () => Promise<readonly Extent[]>,
+  ): Promise<void> {
+    const extents = this.#extents;
+    for (;;) {
+      const at = extents.findIndex(({ endOffset }) => endOffset > baseOffset);
+      const found = extents[at];
+      if (found === undefined || (found.key !== key && found.level === 0)) return;
+      extents.splice(at, 1, ...(found.key === key ? await upload() : await catalog.page(found)));
+      this.droppedKeys.push(found.key);
+      if (found.key !== key) continue;
+      this.hasDroppedPages ||= found.level > 0;
+      return;
+    }
+  }
+
   /** Drops deleted and expired extents from the start. `remainingBytes` is the size of the extent and all later ones. */
   async trim(
     catalog: Pick<RemoteCatalog, 'page'>,

@@ -1,13 +1,16 @@
-// Deletes the objects of a partition that no manifest needs.
+// Compares the folders of a led partition with its manifest, and deletes the objects that are provably its own and obsolete.
 //
-// Contract: it is safe with outdated metadata, so a deposed leader does no harm. A manifest lists only objects of its predecessor and objects
-// that are named after its own version. So if a committed manifest lacks an object of the same or an earlier version, all later ones do.
+// Contract: a manifest lists only objects of its predecessor and objects that are named after its own version. So if a committed manifest
+// lacks an object of the same or an earlier version, all later ones of this cluster do. `Ownership` rules out those of other clusters.
 
-import { EMPTY_REMOTE_LOG, type RemoteLogState } from '@tidemark/controller';
-import type { Partition } from '@tidemark/replica';
-import { folderOf, isBelow, OBJECT_KINDS, parseObjectKey } from '../format/object-keys.ts';
-import { deleteObjects, listPages } from '../store-listing.ts';
-import type { WriterContext } from './writer-context.ts';
+import { ownedPrefixesOf, type RemoteLogState } from '@tidemark/controller';
+import { storedBytes } from '../format/extents.ts';
+import type { Extent } from '../format/object-formats.ts';
+import { folderOf, isBelow, OBJECT_KINDS, parseObjectKey, type ObjectName } from '../format/object-keys.ts';
+import { deleteObjects, listSizes } from '../store-listing.ts';
+import type { Leadership } from './leadership.ts';
+import type { MissingObject, MissingObjects } from './missing-objects.ts';
+import type { Ownership } from './ownership.ts';
 
 /** Further objects are left to a sweep. */
 const MAX_QUEUED_KEYS = 1_000;
@@ -15,97 +18,154 @@ const MAX_QUEUED_KEYS = 1_000;
 const DELAYS_PER_SWEEP = 100;
 
 export class ObjectCollector {
-  readonly #context: WriterContext;
-  readonly #partition: Partition;
-  readonly #prefix: string;
+  readonly #leadership: Leadership;
+  readonly #ownership: Ownership;
+  readonly #missing: MissingObjects;
   /** When each object may be deleted. All times are monotonic. */
   readonly #queued = new Map<string, number>();
   #nextSweepMs = Infinity;
   /** A sweep must begin at or after this time. */
   #lastWantedSweepMs = -Infinity;
-  /** An earlier leader has left objects of this version. They can be deleted after another manifest has been committed with it. */
-  abandonedVersion = 0;
+  /** The last sweep has found obsolete objects, but was not allowed to delete them. */
+  #hasSpared = false;
 
-  constructor(context: WriterContext, partition: Partition, prefix: string) {
-    this.#context = context;
-    this.#partition = partition;
-    this.#prefix = prefix;
+  constructor(leadership: Leadership, ownership: Ownership, missing: MissingObjects) {
+    this.#leadership = leadership;
+    this.#ownership = ownership;
+    this.#missing = missing;
     this.sweepLater();
   }
 
   /** For objects that a committed manifest has dropped. They stay for `file.delete.delay.ms`, for running reads. */
   deleteLater(keys: readonly string[]): void {
-    const dueMs = this.#context.clock.monotonicMs() + (this.#partition.settings.tiering?.deleteDelayMs ?? 0);
-    const owned = this.#ownedPrefixes();
+    const { context, tiering, topic } = this.#leadership;
+    const dueMs = context.clock.monotonicMs() + tiering.deleteDelayMs;
     for (const key of keys) {
       if (this.#queued.size >= MAX_QUEUED_KEYS) this.sweepLater();
-      else if (owned.some((prefix) => key.startsWith(prefix))) this.#queued.set(key, dueMs);
+      else if (isBelow(ownedPrefixesOf(topic), key)) this.#queued.set(key, dueMs);
     }
   }
 
   /** Called when there may be unknown objects, now or after requests that are still on their way. */
   sweepLater(): void {
-    const { clock, settings } = this.#context;
+    const { clock, settings } = this.#leadership.context;
     this.#lastWantedSweepMs = clock.monotonicMs() + settings.cleanupDelayMs;
     this.#nextSweepMs = Math.min(this.#nextSweepMs, this.#lastWantedSweepMs);
   }
 
   isDue(nowMs: number): boolean {
-    return nowMs >= Math.min(this.#nextSweepMs, this.#queued.values().next().value ?? Infinity);
+    const { isClaimed, isOutdated, nextCheckMs, deletableFromMs, supersededKeys } = this.#ownership;
+    if (!isClaimed || isOutdated) return false;
+    if (supersededKeys.size > 0 || nowMs >= Math.min(nextCheckMs, this.#nextSweepMs)) return true;
+    const dueMs = this.#hasSpared ? nowMs : (this.#queued.values().next().value ?? Infinity);
+    return nowMs >= Math.max(dueMs, deletableFromMs);
   }
 
-  /** Rejects with ObjectStoreError, and is then still due. */
+  /** Rejects with ObjectStoreError or TidemarkError, and is then still due. */
   async run(): Promise<void> {
-    const { clock, settings, store } = this.#context;
+    const { clock, settings, store } = this.#leadership.context;
+    const ownership = this.#ownership;
     const nowMs = clock.monotonicMs();
+    if (nowMs >= ownership.nextCheckMs) await ownership.check();
+    const superseded = [...ownership.supersededKeys];
+    await deleteObjects(store, superseded);
+    for (const key of superseded) ownership.supersededKeys.delete(key);
+
     const due = [...this.#queued].filter(([, dueMs]) => dueMs <= nowMs).map(([key]) => key);
-    await deleteObjects(store, due);
-    for (const key of due) this.#queued.delete(key);
-    if (nowMs < this.#nextSweepMs) return;
-    await this.#sweep();
+    if (await this.#delete(due)) for (const key of due) this.#queued.delete(key);
+    if (nowMs < this.#nextSweepMs && !(this.#hasSpared && nowMs >= ownership.deletableFromMs)) return;
+    this.#hasSpared = !(await this.#delete(await this.inspect()));
     this.#nextSweepMs =
       this.#lastWantedSweepMs > nowMs
         ? this.#lastWantedSweepMs
         : nowMs + DELAYS_PER_SWEEP * settings.cleanupDelayMs;
   }
 
-  async #sweep(): Promise<void> {
-    const { store, image } = this.#context;
-    const { topicId, index, leaderEpoch } = this.#partition;
-    // Both from the same image.
-    const [prefixes, state] = [this.#ownedPrefixes(), image().remoteLog(topicId, index) ?? EMPTY_REMOTE_LOG];
-    const listed = await this.#listedKeys(state, prefixes);
-    const isGarbage = (key: string): boolean => {
-      const name = parseObjectKey(key);
-      if (name === undefined || listed.has(key) || this.#queued.has(key)) return false;
-      if (name.version <= state.version || !key.startsWith(this.#prefix)) return true;
-      if (name.leaderEpoch < leaderEpoch && name.version === state.version + 1) {
-        this.abandonedVersion = name.version;
-        this.sweepLater();
+  /**
+   * Lists the folders, and reports foreign and missing objects. Resolves with the obsolete ones, manifests first. Rejects with
+   * ObjectStoreError or TidemarkError.
+   */
+  async inspect(): Promise<readonly string[]> {
+    const { context, partition, prefix, state, topic } = this.#leadership;
+    const owned = ownedPrefixesOf(topic);
+    const stored = new Map<string, number>();
+    for (const each of owned) {
+      for (const kind of OBJECT_KINDS) {
+        for (const [key, sizeBytes] of await listSizes(context.store, folderOf(each, partition.index, kind)))
+          if (parseObjectKey(key) !== undefined) stored.set(key, sizeBytes);
       }
+    }
+    await this.#checkOrigins([...stored.keys()].filter((key) => key.startsWith(prefix)));
+    const { listed, missing, isComplete } = await this.#walk(state, owned, stored);
+    this.#missing.found(missing);
+    // An operator may put them back.
+    if (missing.length > 0) this.sweepLater();
+    if (!isComplete) return [];
+    return [...stored.keys()].filter(
+      (key) =>
+        !listed.has(key) &&
+        !this.#queued.has(key) &&
+        (parseObjectKey(key)!.version <= state.version || !key.startsWith(prefix)),
+    );
+  }
+
+  /** Resolves with false if the objects must stay for now. */
+  async #delete(keys: readonly string[]): Promise<boolean> {
+    if (keys.length === 0) return true;
+    const { clock, store } = this.#leadership.context;
+    const nowMs = clock.monotonicMs();
+    if (nowMs >= this.#ownership.deletableFromMs) await this.#ownership.check();
+    if (nowMs < this.#ownership.deletableFromMs) return false;
+    await deleteObjects(store, keys);
+    return true;
+  }
+
+  /** Markers do not cover the last round of a cluster that was lost, and an outsider can delete them. */
+  async #checkOrigins(keys: readonly string[]): Promise<void> {
+    const { version } = this.#leadership.state;
+    const newer = keys.find((key) => parseObjectKey(key)!.version > version + 1);
+    if (newer !== undefined) await this.#ownership.giveWay(newer);
+    if (!keys.every((key) => this.#hasRecordsOf(parseObjectKey(key)!))) await this.#ownership.object();
+  }
+
+  /**
+   * Whether the log has, or has deleted, the records of an object. Logs that have an offset in the same leader epoch agree up to there, and
+   * a leader uploads only records of its own epoch and earlier ones.
+   */
+  #hasRecordsOf({ leaderEpoch, offsets }: ObjectName): boolean {
+    if (offsets === undefined) return true;
+    const { leaderEpochs, logEndOffset } = this.#leadership.partition.log;
+    const end = leaderEpochs.find(({ epoch }) => epoch > leaderEpoch)?.startOffset ?? logEndOffset;
+    return leaderEpoch <= this.#leadership.leaderEpoch && offsets.endOffset <= end;
+  }
+
+  /** Follows the manifest through the `owned` prefixes. Without the manifest or a page, the content of the log is not completely known. */
+  async #walk(
+    { manifest, startOffset, endOffset }: RemoteLogState,
+    owned: readonly string[],
+    stored: ReadonlyMap<string, number>,
+  ): Promise<{ listed: ReadonlySet<string>; missing: readonly MissingObject[]; isComplete: boolean }> {
+    const found = { listed: new Set<string>(), missing: [] as MissingObject[], isComplete: true };
+    // A borrowed manifest or page lists no owned objects, and may be gone.
+    if (manifest === undefined || !isBelow(owned, manifest.key)) return found;
+    if (stored.get(manifest.key) !== manifest.sizeBytes)
+      return {
+        ...found,
+        missing: [{ key: manifest.key, baseOffset: startOffset, endOffset }],
+        isComplete: false,
+      };
+    const isPresent = (extent: Extent): boolean => {
+      if (!isBelow(owned, extent.key)) return false;
+      found.listed.add(extent.key);
+      if (stored.get(extent.key) === storedBytes(extent)) return true;
+      found.missing.push(extent);
+      found.isComplete &&= extent.level === 0;
       return false;
     };
-    for (const folder of prefixes.flatMap((prefix) =>
-      OBJECT_KINDS.map((kind) => folderOf(prefix, index, kind)),
-    )) {
-      for await (const { objects } of listPages(store, folder))
-        await deleteObjects(store, objects.map(({ key }) => key).filter(isGarbage));
-    }
-  }
-
-  /** A borrowed manifest or page lists no owned objects, and may be gone. */
-  async #listedKeys({ manifest }: RemoteLogState, owned: readonly string[]): Promise<ReadonlySet<string>> {
-    if (manifest === undefined || !isBelow(owned, manifest.key)) return new Set();
-    const { catalog } = this.#context;
-    const keys = new Set([manifest.key]);
-    const { extents } = await catalog.manifest(manifest);
-    for await (const { key } of catalog.walk(extents, (extent) => isBelow(owned, extent.key))) keys.add(key);
-    return keys;
-  }
-
-  /** A restored topic can also list objects of another cluster, which may still need them. */
-  #ownedPrefixes(): readonly string[] {
-    const topic = this.#context.image().remoteTopic(this.#partition.topicId);
-    return topic?.prefix === this.#prefix ? [topic.prefix, ...topic.adoptedPrefixes] : [];
+    const { catalog } = this.#leadership.context;
+    found.listed.add(manifest.key);
+    for await (const { key } of catalog.walk((await catalog.manifest(manifest)).extents, isPresent))
+      found.listed.add(key);
+    return found;
   }
 }

@@ -1,18 +1,35 @@
-// Deletes the objects of topics that were deleted or are no longer tiered. Contract: the controller keeps a prefix until it has stayed empty
-// for `remote.log.cleanup.delay.ms`, so neither an outage, a restart nor a late upload leaves objects behind.
+// Deletes the objects of topics that were deleted or are no longer tiered. It marks the deletion like a commit, and waits for
+// `remote.log.cleanup.delay.ms`, so that late uploads arrive and another cluster with the same topic can object.
+// Contract: it deletes all objects of a topic or none. The controller keeps the topic's prefixes until then, also through a restart.
 
+import { ownedPrefixesOf, type RemoteCommit, type RetiredTopic } from '@tidemark/controller';
 import { isFailure, TidemarkError, type BrokerId } from '@tidemark/core';
-import { parseObjectKey } from '../format/object-keys.ts';
-import { deleteObjects, listPages } from '../store-listing.ts';
+import { findRival, listMarkers, markerKey, putMarker, takeOverCommits } from '../commit-markers.ts';
+import { folderOf, OBJECT_KINDS, parseObjectKey } from '../format/object-keys.ts';
+import { listManifests } from '../read/stored-manifests.ts';
+import { deleteObjects, listPages, listPartitions } from '../store-listing.ts';
+import { Incident } from './incident.ts';
 import type { ControllerClient } from './remote-commits.ts';
 import type { WriterContext } from './writer-context.ts';
 
+/** The objects of one partition below one prefix. */
+interface PartitionFolder {
+  readonly prefix: string;
+  readonly partition: number;
+  /** The markers that are no rivals, lowest first. */
+  readonly own: readonly RemoteCommit[];
+  /** The one of them that announces the deletion. */
+  readonly claim: RemoteCommit;
+}
+
 export class PrefixRemover {
+  /** Names a topic whose objects were left to another cluster. */
+  readonly kept: Incident;
   readonly #context: WriterContext;
   readonly #self: BrokerId;
   readonly #controller: ControllerClient;
-  /** When to look at each emptied prefix again, on the monotonic clock. */
-  readonly #recheckMs = new Map<string, number>();
+  /** When the objects of each marked topic may be deleted, by prefix. All times are monotonic. */
+  readonly #deletableMs = new Map<string, number>();
   /** When the latest attempt began, for each prefix whose attempt has not succeeded. */
   readonly #attemptedMs = new Map<string, number>();
 
@@ -20,61 +37,103 @@ export class PrefixRemover {
     this.#context = context;
     this.#self = self;
     this.#controller = controller;
+    this.kept = new Incident(context, 'deleting the objects of a topic');
   }
 
   /** The active broker with the lowest ID does the work. It does no harm if two brokers do. */
   isDue(nowMs: number): boolean {
     const image = this.#context.image();
     if (image.brokers().find(({ id }) => image.isActive(id))?.id === this.#self)
-      return this.#duePrefixes(nowMs).length > 0;
-    this.#recheckMs.clear();
+      return this.#dueTopics(nowMs).length > 0;
+    this.#deletableMs.clear();
     this.#attemptedMs.clear();
     return false;
   }
 
   /** Rejects with ObjectStoreError or TidemarkError. */
   async run(): Promise<void> {
-    const { clock, settings } = this.#context;
-    // A failure ends the run. Failed prefixes go last, so that locked objects of one topic do not keep those of others.
-    const turnOf = (prefix: string): number => this.#attemptedMs.get(prefix) ?? -1;
-    const due = this.#duePrefixes(clock.monotonicMs()).toSorted((one, other) => turnOf(one) - turnOf(other));
-    for (const prefix of due) {
-      this.#attemptedMs.set(prefix, clock.monotonicMs());
-      const count = await this.#empty(prefix);
-      this.#attemptedMs.delete(prefix);
-      if (count > 0 || !this.#recheckMs.has(prefix)) {
-        this.#recheckMs.set(prefix, clock.monotonicMs() + settings.cleanupDelayMs);
-        continue;
-      }
-      const response = await this.#controller.submit(
-        { type: 'forgetRetiredPrefix', prefix },
-        settings.requestTimeoutMs,
-      );
-      if (isFailure(response)) throw TidemarkError.from(response);
-      this.#recheckMs.delete(prefix);
+    const { clock } = this.#context;
+    // A failure ends the run. Failed topics go last, so that locked objects of one topic do not keep those of others.
+    const turnOf = ({ prefix }: RetiredTopic): number => this.#attemptedMs.get(prefix) ?? -1;
+    const due = this.#dueTopics(clock.monotonicMs()).toSorted((one, other) => turnOf(one) - turnOf(other));
+    for (const topic of due) {
+      this.#attemptedMs.set(topic.prefix, clock.monotonicMs());
+      await this.#advance(topic);
+      this.#attemptedMs.delete(topic.prefix);
     }
   }
 
-  #duePrefixes(nowMs: number): readonly string[] {
+  #dueTopics(nowMs: number): readonly RetiredTopic[] {
     return this.#context
       .image()
-      .retiredPrefixes()
-      .filter((prefix) => (this.#recheckMs.get(prefix) ?? nowMs) <= nowMs);
+      .retiredTopics()
+      .filter(({ prefix }) => (this.#deletableMs.get(prefix) ?? nowMs) <= nowMs);
   }
 
-  /** Resolves with the number of deleted objects. */
-  async #empty(folder: string): Promise<number> {
-    const { store } = this.#context;
-    const children: string[] = [];
-    let count = 0;
-    for await (const { objects, folders } of listPages(store, folder)) {
-      const keys = objects.map(({ key }) => key).filter((key) => parseObjectKey(key) !== undefined);
-      await deleteObjects(store, keys);
-      count += keys.length;
-      children.push(...folders);
+  async #advance(topic: RetiredTopic): Promise<void> {
+    const { clock, settings, store } = this.#context;
+    const folders = await this.#folders(topic);
+    const foreign = await this.#findForeignKey(folders);
+    if (foreign !== undefined) {
+      this.kept.report(
+        `The store has ${foreign}, so the objects below ${topic.prefix} may have records that the deleted topic lacked, or belong to another cluster. They are kept. Restore them with "tidemark restore", or run "tidemark objects list-doubtful".`,
+      );
+    } else if (!this.#deletableMs.has(topic.prefix)) {
+      for (const { prefix, partition, claim } of folders)
+        await putMarker(store, markerKey(prefix, partition, claim));
+      this.#deletableMs.set(topic.prefix, clock.monotonicMs() + settings.cleanupDelayMs);
+      return;
+    } else for (const folder of folders) await this.#empty(folder);
+    const response = await this.#controller.submit(
+      { type: 'forgetRetiredPrefix', prefix: topic.prefix },
+      settings.requestTimeoutMs,
+    );
+    if (isFailure(response)) throw TidemarkError.from(response);
+    this.#deletableMs.delete(topic.prefix);
+  }
+
+  /** From the bucket, because a newer history can have more partitions. */
+  async #folders(topic: RetiredTopic): Promise<readonly PartitionFolder[]> {
+    const folders: PartitionFolder[] = [];
+    const takeOvers = takeOverCommits(topic);
+    for (const prefix of ownedPrefixesOf(topic)) {
+      for (const partition of await listPartitions(this.#context.store, prefix)) {
+        const last = topic.lastCommits[partition] ?? { version: 0, commitId: '' };
+        const claim =
+          prefix === topic.prefix ? { version: last.version + 1, commitId: 'deleted' } : takeOvers[0]!;
+        folders.push({ prefix, partition, claim, own: prefix === topic.prefix ? [last, claim] : takeOvers });
+      }
     }
-    // Manifests come first, so that a restore does not find one without its segments.
-    for (const child of children.sort()) count += await this.#empty(child);
-    return count;
+    return folders;
+  }
+
+  /** An object that shows another cluster, or a history that the metadata lacks. */
+  async #findForeignKey(folders: readonly PartitionFolder[]): Promise<string | undefined> {
+    const { store } = this.#context;
+    for (const { prefix, partition, own, claim } of folders) {
+      const markers = await listMarkers(store, prefix, partition);
+      const marker = findRival(markers, own)?.key ?? markers.conflictKey;
+      if (marker !== undefined) return marker;
+      const [newest] = await listManifests(store, prefix, partition);
+      if (newest !== undefined && parseObjectKey(newest.key)!.version > claim.version) return newest.key;
+    }
+    return undefined;
+  }
+
+  /** Manifests go first, so that a restore does not find one without its segments. Markers go last. */
+  async #empty({ prefix, partition }: PartitionFolder): Promise<void> {
+    const { store } = this.#context;
+    for (const kind of OBJECT_KINDS) {
+      for await (const { objects } of listPages(store, folderOf(prefix, partition, kind)))
+        await deleteObjects(
+          store,
+          objects.map(({ key }) => key).filter((key) => parseObjectKey(key) !== undefined),
+        );
+    }
+    const { commits } = await listMarkers(store, prefix, partition);
+    await deleteObjects(
+      store,
+      commits.map(({ key }) => key),
+    );
   }
 }

@@ -1,7 +1,7 @@
 // Sends changes of remote logs to the controller. One request is in flight, and the changes that arrive meanwhile share the next one.
 
 import type { RemoteLogChange } from '@tidemark/controller';
-import { failure, isFailure, type Failure } from '@tidemark/core';
+import { failure, isFailure, TidemarkError, type Failure } from '@tidemark/core';
 import type { MetadataNode } from '@tidemark/quorum';
 
 export type ControllerClient = Pick<MetadataNode, 'readBarrier' | 'submit'>;
@@ -33,6 +33,12 @@ export class RemoteCommits {
       this.#waiting.push({ change, settle });
       if (!this.#isSending) this.#send().catch(this.#onFatal);
     });
+  }
+
+  /** Resolves when the image of this broker has all changes that were committed before the call. Rejects with TidemarkError. */
+  async catchUp(): Promise<void> {
+    const applied = await this.#controller.readBarrier(this.#timeoutMs);
+    if (isFailure(applied)) throw TidemarkError.from(applied);
   }
 
   async #send(): Promise<void> {

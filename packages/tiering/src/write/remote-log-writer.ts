@@ -1,30 +1,27 @@
-// Writes the remote log of a partition during one leadership. A round uploads segments, then a manifest, and then commits that with the
-// controller. Contract: only records below the last stable offset are uploaded, each from where the remote log ends. Nothing is deleted, in
-// either tier, before the commit.
+// Writes the remote log of a partition during one leadership. A round uploads segments, then a manifest, commits that with the controller,
+// and marks the commit in the bucket. Contract: only records below the last stable offset are uploaded, each from where the remote log ends.
 
 import {
   borrowedPrefixesOf,
-  EMPTY_REMOTE_LOG,
   type RemoteLogChange,
   type RemoteLogState,
   type RemoteTopic,
 } from '@tidemark/controller';
-import { BufferLease, TidemarkError, type LeaderEpoch, type Offset } from '@tidemark/core';
+import { ObjectStoreError, TidemarkError, type Offset } from '@tidemark/core';
 import { isExpired } from '@tidemark/log';
-import {
-  applyLocalRetention,
-  type Partition,
-  type TieringSettings,
-  type TopicSettings,
-} from '@tidemark/replica';
+import type { Partition, TopicSettings } from '@tidemark/replica';
 import { remoteLogStateOf } from '../format/extents.ts';
 import { encodeObject, manifestCodec, type Extent, type Manifest } from '../format/object-formats.ts';
-import { folderOf, isBelow, objectKey, type ObjectKind } from '../format/object-keys.ts';
-import { isOutdated, listManifests } from '../read/stored-manifests.ts';
+import { isBelow, randomName } from '../format/object-keys.ts';
+import { DamagedObjectError } from '../read/read-errors.ts';
 import { BorrowedObjects } from './borrowed-objects.ts';
+import type { Leadership } from './leadership.ts';
 import { ManifestDraft } from './manifest-draft.ts';
+import { MissingObjects, type MissingObject } from './missing-objects.ts';
 import { ObjectCollector } from './object-collector.ts';
-import { SegmentBuilder, type UploadedSegment } from './segment-builder.ts';
+import { ObjectUploader } from './object-uploader.ts';
+import { Ownership } from './ownership.ts';
+import type { UploadedSegment } from './segment-builder.ts';
 import { describeTopic, isSameDescription } from './topic-description.ts';
 import { UploadLag } from './upload-lag.ts';
 import type { WriterContext } from './writer-context.ts';
@@ -38,7 +35,7 @@ interface Checked {
   readonly atMs: number;
 }
 
-/** A manifest that is in the store. */
+/** The next commit. Its objects are in the store. */
 interface Proposal {
   readonly change: RemoteLogChange;
   readonly droppedKeys: readonly string[];
@@ -48,51 +45,37 @@ interface Proposal {
 const SEGMENTS_PER_ROUND = 4;
 
 export class RemoteLogWriter {
+  readonly ownership: Ownership;
+  readonly missing: MissingObjects;
   readonly collector: ObjectCollector;
+  readonly #leadership: Leadership;
   readonly #context: WriterContext;
   readonly #partition: Partition;
-  readonly #prefix: string;
-  readonly #leaderEpoch: LeaderEpoch;
+  readonly #uploader: ObjectUploader;
   readonly #lag = new UploadLag();
   /** Records below it have waited for an unknown time. */
   readonly #inheritedEnd: Offset;
-  #sequence = 0;
   #checked: Checked | undefined;
   /** For the next version. A failed round leaves them to the next one. */
   #uploaded: UploadedSegment[] = [];
+  /** Likewise, by the key of the missing object that they replace. */
+  readonly #replacements = new Map<string, Extent[]>();
   /** Repeated until its outcome is known. */
   #proposal: Proposal | undefined;
-  /** The latest version for which this leader has tried to store an object. */
-  #begunVersion = 0;
   /** The next commit leaves objects whose keys are not known. */
   #hasLeftovers = false;
-  #isBucketChecked = false;
 
-  constructor(context: WriterContext, partition: Partition, prefix: string) {
+  constructor(leadership: Leadership) {
+    const { context, partition } = leadership;
+    this.#leadership = leadership;
     this.#context = context;
     this.#partition = partition;
-    this.#prefix = prefix;
-    this.#leaderEpoch = partition.leaderEpoch;
+    this.#uploader = new ObjectUploader(leadership);
     this.#inheritedEnd = partition.leading!.epochStartOffset;
-    this.collector = new ObjectCollector(context, partition, prefix);
+    this.ownership = new Ownership(leadership);
+    this.missing = new MissingObjects(leadership);
+    this.collector = new ObjectCollector(leadership, this.ownership, this.missing);
     partition.log.proposed = undefined;
-  }
-
-  /** False for good after a leader change, a shutdown, or when tiering was switched off. */
-  get isCurrent(): boolean {
-    const { image, sleeper } = this.#context;
-    const { isLeader, leaderEpoch, topicId } = this.#partition;
-    return (
-      isLeader &&
-      leaderEpoch === this.#leaderEpoch &&
-      !sleeper.isClosed &&
-      image().remoteTopic(topicId)?.prefix === this.#prefix
-    );
-  }
-
-  /** The collector must not run before this. */
-  get isBucketChecked(): boolean {
-    return this.#isBucketChecked;
   }
 
   /** For how long the oldest stable record has waited for its commit, in ms. Call it regularly. */
@@ -108,6 +91,7 @@ export class RemoteLogWriter {
       return true;
     if (checked.startOffset !== state.startOffset || this.#hasUnusedVersion || this.#isUploadDue())
       return true;
+    if (!this.ownership.isConfirmed || this.missing.replaceable().length > 0) return true;
     const { first, atMs } = checked;
     return (
       first !== undefined &&
@@ -118,40 +102,35 @@ export class RemoteLogWriter {
 
   /** Runs one round. Resolves with whether the next one should follow at once. Rejects with ObjectStoreError or TidemarkError. */
   async run(): Promise<boolean> {
-    const { clock, floors } = this.#context;
+    const { ownership } = this;
     try {
-      this.#assertLeading();
-      if (!this.#isBucketChecked) await this.#checkBucket();
-      const proposal = (this.#proposal ??= await this.#prepare());
-      if (proposal === undefined) return false;
-      await this.#commit(proposal);
+      this.#leadership.assertLeading();
+      if (!this.#partition.log.mayLackUploads) await this.#commitLocalStart();
+      if (!ownership.isConfirmed) await ownership.check();
+      this.#proposal ??= ownership.isClaimed ? await this.#prepare() : await this.#claim();
+      if (this.#proposal === undefined) return false;
+      await this.#commit(this.#proposal);
+      await ownership.check();
     } catch (cause) {
       this.#checked = undefined;
       this.#hasLeftovers = true;
       throw cause;
     }
-    await applyLocalRetention(this.#partition, floors, clock.wallMs());
     // With a very short local retention, a small upload is always due.
-    return this.isCurrent && this.#hasFullObject;
+    return this.#leadership.isCurrent && (this.#checked === undefined || this.#hasFullObject);
   }
 
   get #state(): RemoteLogState {
-    return this.#partition.log.remote?.state ?? EMPTY_REMOTE_LOG;
+    return this.#leadership.state;
   }
 
   get #borrowedPrefixes(): readonly string[] {
-    this.#assertCurrent();
-    return borrowedPrefixesOf(this.#context.image().remoteTopic(this.#partition.topicId)!);
-  }
-
-  get #tiering(): TieringSettings {
-    this.#assertCurrent();
-    return this.#partition.settings.tiering!;
+    return borrowedPrefixesOf(this.#leadership.topic);
   }
 
   /** Objects of failed uploads can be deleted only after their version has been committed. */
   get #hasUnusedVersion(): boolean {
-    return Math.max(this.#begunVersion, this.collector.abandonedVersion) > this.#state.version;
+    return this.#uploader.begunVersion > this.#state.version;
   }
 
   /** Where the next segment begins. */
@@ -168,32 +147,31 @@ export class RemoteLogWriter {
     return stableBytes >= this.#context.settings.objectBytes;
   }
 
-  #assertCurrent(): void {
-    if (!this.isCurrent)
-      throw new TidemarkError('NOT_LEADER_OR_FOLLOWER', 'The remote log has another writer.');
-  }
-
-  /** An isolated leader could leave objects after the last sweep of its successor. */
-  #assertLeading(): void {
-    this.#assertCurrent();
-    const { isolation } = this.#partition;
-    if (isolation !== undefined) throw TidemarkError.from(isolation);
-  }
-
-  /** A cluster that runs on a copy of older volumes would take the newer objects for leftovers. */
-  async #checkBucket(): Promise<void> {
+  /** The first commit of a leader has no manifest. It uses up the version after which the orphans of its predecessor are named. */
+  async #claim(): Promise<Proposal> {
+    // A damaged page must not stop the uploads. The next sweep reports it.
+    await this.collector.inspect().catch((cause: unknown) => {
+      if (!(cause instanceof DamagedObjectError)) throw cause;
+    });
+    await this.#commitLocalStart();
     const state = this.#state;
-    const { topic, index } = this.#partition;
-    const listed = await listManifests(this.#context.store, this.#prefix, index);
-    if (isOutdated(state, this.#prefix, listed)) {
-      const message = `The store has ${listed[0]!.key}, but this cluster knows only version ${state.version}, so its volumes are an older copy. Deleting the topic now would delete the newer objects. Run "tidemark restore ${topic} --detach" first.`;
-      throw new TidemarkError('KAFKA_STORAGE_ERROR', message);
-    }
-    this.#isBucketChecked = true;
+    this.#partition.log.mayLackUploads = false;
+    return { change: this.#change({ ...state, version: state.version + 1 }), droppedKeys: [] };
+  }
+
+  /**
+   * Deletes the records before a local log that starts above the remote end. The metadata must be known to have all uploads. The local ones
+   * have then expired while this replica knew of no uploads, and all earlier ones with them.
+   */
+  async #commitLocalStart(): Promise<void> {
+    const startOffset = this.#partition.localLog.logStartOffset;
+    if (startOffset <= this.#state.endOffset) return;
+    const failed = await this.#context.commits.commit({ ...this.#change(undefined), startOffset });
+    if (failed !== undefined) throw TidemarkError.from(failed);
   }
 
   #isUploadDue(): boolean {
-    const { isCopyDisabled, uploadIntervalMs } = this.#tiering;
+    const { isCopyDisabled, uploadIntervalMs } = this.#leadership.tiering;
     const { localLog, lastStableOffset } = this.#partition;
     const from = this.#uploadedEnd;
     if (isCopyDisabled || Math.max(from, localLog.logStartOffset) >= lastStableOffset) return false;
@@ -206,21 +184,26 @@ export class RemoteLogWriter {
   async #prepare(): Promise<Proposal | undefined> {
     const { clock, image, settings } = this.#context;
     const partition = this.#partition;
-    const borrowed = new BorrowedObjects(this.#context, this.#borrowedPrefixes, partition.index);
-    const committed = await borrowed.manifest(this.#state);
-    while (this.#uploaded.length < SEGMENTS_PER_ROUND && this.#isUploadDue())
-      if (!(await this.#uploadSegment())) break;
+    const borrowed = new BorrowedObjects(this.#context, this.#borrowedPrefixes, partition);
+    const missing = this.missing.replaceable().slice(0, SEGMENTS_PER_ROUND);
+    const { committed, extents } = await this.#committedExtents(borrowed, missing);
+    while (this.#uploaded.length < SEGMENTS_PER_ROUND && this.#isUploadDue()) {
+      const segment = await this.#uploader.putSegment(this.#uploadedEnd, partition.lastStableOffset);
+      if (segment === undefined) break;
+      this.#uploaded.push(segment);
+    }
 
-    const draft = new ManifestDraft(this.#state, committed?.extents ?? [], this.#uploaded);
+    const draft = new ManifestDraft(this.#state, extents, this.#uploaded);
+    for (const each of missing) await draft.replace(each, borrowed, () => this.#uploadAgain(each));
     await this.#trim(draft, borrowed);
-    await draft.paginate(settings.extentsPerPage, (bytes) => this.#put(this.#newKey('pages'), [bytes]));
-    this.#assertLeading();
+    await draft.paginate(settings.extentsPerPage, (bytes) => this.#uploader.put('pages', bytes));
+    this.#leadership.assertLeading();
     const manifest: Manifest = {
       ...draft.finish(partition.log.logStartOffset),
       topic: describeTopic(image(), partition),
       partition: partition.index,
       version: this.#state.version + 1,
-      leaderEpoch: this.#leaderEpoch,
+      leaderEpoch: this.#leadership.leaderEpoch,
       writtenMs: Math.floor(clock.wallMs()),
       highWatermark: partition.highWatermark,
     };
@@ -233,54 +216,46 @@ export class RemoteLogWriter {
     };
     const isSame =
       committed?.startOffset === manifest.startOffset && isSameDescription(committed.topic, manifest.topic);
-    if (isSame && !this.#hasUnusedVersion) return undefined;
+    if (isSame && !this.#hasUnusedVersion && missing.length === 0) return undefined;
     this.#hasLeftovers ||=
       draft.hasDroppedPages || manifest.topic.prefixes.length > (committed?.topic.prefixes.length ?? 1);
-    return this.#propose(manifest, draft.droppedKeys);
+    return this.#propose(manifest, [...draft.droppedKeys, ...missing.map(({ key }) => key)]);
   }
 
-  /** Resolves with false if there were no batches. */
-  async #uploadSegment(): Promise<boolean> {
-    const { buffers, clock, quota, settings } = this.#context;
-    const { localLog } = this.#partition;
-    const { estimatedBytes } = localLog.sizeFrom(this.#uploadedEnd);
-    const reservedBytes = Math.min(settings.objectBytes, estimatedBytes + settings.blockBytes);
-    if (!(await buffers.acquire(reservedBytes))) return false;
-    const lease = new BufferLease();
+  /** If the committed manifest is among the `missing` objects and not in the cache, its records are uploaded again. */
+  async #committedExtents(
+    borrowed: BorrowedObjects,
+    missing: readonly MissingObject[],
+  ): Promise<{ readonly committed?: Manifest | undefined; readonly extents: readonly Extent[] }> {
+    const state = this.#state;
+    const lost = missing.find(({ key }) => key === state.manifest?.key);
     try {
-      const builder = await this.#readSegment(reservedBytes, lease);
-      if (builder.sizeBytes === 0) return false;
-      await quota.acquire(builder.sizeBytes);
-      const { parts, segment } = builder.finish(this.#newKey('segments'), clock.wallMs());
-      await this.#put(segment.extent.key, parts);
-      this.#uploaded.push(segment);
-      return true;
-    } finally {
-      lease.release();
-      buffers.release(reservedBytes);
+      const committed = await borrowed.manifest(state);
+      return { committed, extents: committed?.extents ?? [] };
+    } catch (cause) {
+      const isStoreFailure = cause instanceof ObjectStoreError || cause instanceof TidemarkError;
+      if (lost === undefined || !isStoreFailure || !this.missing.isOnDisk(lost)) throw cause;
+      this.#hasLeftovers = true;
+      return { extents: await this.#uploadAgain(lost) };
     }
   }
 
-  async #readSegment(limitBytes: number, lease: BufferLease): Promise<SegmentBuilder> {
-    const { blockBytes } = this.#context.settings;
-    const { localLog, lastStableOffset: upTo } = this.#partition;
-    const builder = new SegmentBuilder(this.#uploadedEnd);
-    // A small last block would cost every reader a request.
-    while (builder.endOffset < upTo && builder.sizeBytes + blockBytes <= limitBytes) {
-      const offset = Math.max(builder.endOffset, localLog.logStartOffset) as Offset;
-      const read = await localLog.readCommitted(offset, {
-        upTo,
-        maxBytes: blockBytes,
-        atLeastOne: true,
-        lease,
-      });
-      // DeleteRecords has passed the offset.
-      if (offset < localLog.logStartOffset) continue;
-      if (!read.ok) throw TidemarkError.from(read);
-      if (read.sizeBytes === 0) break;
-      builder.add(read);
+  async #uploadAgain({ key, baseOffset, endOffset }: MissingObject): Promise<readonly Extent[]> {
+    const extents = this.#replacements.get(key) ?? [];
+    this.#replacements.set(key, extents);
+    for (
+      let from = extents.at(-1)?.endOffset ?? baseOffset;
+      from < endOffset;
+      from = extents.at(-1)!.endOffset
+    ) {
+      const segment = await this.#uploader.putSegment(from, endOffset as Offset);
+      if (segment === undefined) {
+        const message = `The disk no longer has offset ${from} of ${this.#partition.log.name}, so it cannot replace ${key}.`;
+        throw new TidemarkError('OFFSET_NOT_AVAILABLE', message);
+      }
+      extents.push(segment.extent);
     }
-    return builder;
+    return extents;
   }
 
   #trim(draft: ManifestDraft, borrowed: BorrowedObjects): Promise<void> {
@@ -298,7 +273,7 @@ export class RemoteLogWriter {
   #exceedsRetention(extent: Extent, remoteBytes: number): boolean {
     const { localLog, highWatermark } = this.#partition;
     const remainingBytes = remoteBytes + localLog.sizeFrom(this.#uploadedEnd).minBytes;
-    return isExpired(extent, this.#tiering, {
+    return isExpired(extent, this.#leadership.tiering, {
       nowMs: this.#context.clock.wallMs(),
       logStartOffset: 0,
       highWatermark,
@@ -307,13 +282,12 @@ export class RemoteLogWriter {
   }
 
   async #propose(manifest: Manifest, droppedKeys: readonly string[]): Promise<Proposal> {
-    const { topicId, index: partition } = this.#partition;
     const previous = this.#state.manifest?.key;
     const bytes = encodeObject(manifestCodec, manifest);
-    const stored = { key: await this.#put(this.#newKey('manifests'), [bytes]), sizeBytes: bytes.length };
+    const stored = { key: await this.#uploader.put('manifests', bytes), sizeBytes: bytes.length };
     this.#context.catalog.remember(stored, manifest, previous);
     const next = remoteLogStateOf(manifest, stored);
-    this.#assertCurrent();
+    this.#leadership.assertCurrent();
     const { log } = this.#partition;
     if (
       next.startOffset >
@@ -325,16 +299,21 @@ export class RemoteLogWriter {
       );
     log.proposed = next;
     return {
-      change: {
-        topicId,
-        partition,
-        leaderEpoch: this.#leaderEpoch,
-        prefix: this.#prefix,
-        next,
-        // If uploads were disabled during the round, retention may have passed its segments.
-        startOffset: log.logStartOffset,
-      },
+      change: this.#change(next),
       droppedKeys: previous === undefined ? droppedKeys : [previous, ...droppedKeys],
+    };
+  }
+
+  #change(next: RemoteLogState | undefined): RemoteLogChange {
+    const { partition, prefix, leaderEpoch } = this.#leadership;
+    return {
+      topicId: partition.topicId,
+      partition: partition.index,
+      leaderEpoch,
+      prefix,
+      next: next && { ...next, commitId: randomName(this.#context.prng) },
+      // If uploads were disabled during the round, retention may have passed its segments.
+      startOffset: partition.log.logStartOffset,
     };
   }
 
@@ -342,28 +321,14 @@ export class RemoteLogWriter {
     const failed = await this.#context.commits.commit(change);
     if (failed?.error !== 'REQUEST_TIMED_OUT') {
       this.#proposal = undefined;
-      if (this.isCurrent) this.#partition.log.proposed = undefined;
+      if (this.#leadership.isCurrent) this.#partition.log.proposed = undefined;
       this.#uploaded = [];
+      this.#replacements.clear();
     }
     if (failed !== undefined) throw TidemarkError.from(failed);
+    this.missing.dropped(droppedKeys);
     this.collector.deleteLater(droppedKeys);
     if (this.#hasLeftovers) this.collector.sweepLater();
     this.#hasLeftovers = false;
-  }
-
-  #folder(kind: ObjectKind): string {
-    return folderOf(this.#prefix, this.#partition.index, kind);
-  }
-
-  #newKey(kind: ObjectKind): string {
-    this.#assertLeading();
-    this.#begunVersion = this.#state.version + 1;
-    const name = { version: this.#begunVersion, leaderEpoch: this.#leaderEpoch, sequence: this.#sequence++ };
-    return objectKey(this.#folder(kind), name, this.#context.prng);
-  }
-
-  async #put(key: string, parts: readonly Uint8Array[]): Promise<string> {
-    await this.#context.store.put(key, parts);
-    return key;
   }
 }

@@ -22,6 +22,8 @@ export interface WriterContext {
   /** The memory for segments. */
   readonly buffers: ByteBudget;
   readonly quota: TransferQuota;
+  /** Logs an error. */
+  readonly onError: (cause: unknown, doing: string) => void;
   /** The image that the partitions have applied. */
   readonly image: () => MetadataImage;
 }

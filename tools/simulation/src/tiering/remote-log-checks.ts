@@ -8,6 +8,7 @@ import {
   folderOf,
   indexCodec,
   manifestCodec,
+  markerKey,
   pageCodec,
   parseObjectKey,
 } from '@tidemark/tiering';
@@ -89,7 +90,12 @@ export class RemoteLogChecks {
 
   /** One of `keys` that is in the bucket, although no committed manifest lists it. */
   leftoverOf(keys: readonly string[]): string | undefined {
-    const listed = new Set(this.#logs.flatMap(({ state }) => this.#keysOf(state.manifest?.key)));
+    const listed = new Set(
+      this.#logs.flatMap(({ prefix, partition, state }) => [
+        markerKey(prefix, partition, state),
+        ...this.#keysOf(state.manifest?.key),
+      ]),
+    );
     return keys.find((key) => !listed.has(key) && this.#bucket.get(key) !== undefined);
   }
 

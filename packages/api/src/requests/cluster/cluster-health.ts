@@ -24,7 +24,9 @@ export type HealthProblem =
   | 'lagging-observers'
   | 'overdue-uploads'
   | 'failed-remote-reads'
-  | 'failed-remote-deletions';
+  | 'failed-remote-deletions'
+  | 'doubtful-objects'
+  | 'missing-objects';
 
 export interface HealthReason {
   readonly severity: 'warning' | 'critical';
@@ -265,6 +267,20 @@ function reportedReasons(
 }
 
 const TIERING_REASONS = [
+  {
+    activity: 'ownership',
+    what: 'doubtful-objects',
+    summary: () => 'the bucket has objects that another cluster may need',
+    remedy:
+      'make sure that no copy of this cluster uses the bucket; until the conflict is resolved, these objects are not deleted (docs/operations/restore.md)',
+  },
+  {
+    activity: 'inventory',
+    what: 'missing-objects',
+    summary: (count: number) => `objects of ${counted(count, 'partition')} have disappeared from the bucket`,
+    remedy:
+      'find out what deletes them, such as a lifecycle rule; brokers upload the records again that are still on their disks (docs/operations/tiered-storage.md)',
+  },
   {
     activity: 'upload',
     what: 'overdue-uploads',

@@ -1,0 +1,77 @@
+// Applies the local limits of a tiered partition on its leader. Followers then delete the same records.
+// Contract: records leave the disk only just after the store has shown their objects, and the marker of a commit that lists them.
+
+import type { RemoteLogState } from '@tidemark/controller';
+import type { Offset } from '@tidemark/core';
+import { applyLocalRetention } from '@tidemark/replica';
+import { storedBytes } from '../format/extents.ts';
+import type { Extent } from '../format/object-formats.ts';
+import { isStored } from '../read/stored-manifests.ts';
+import type { Leadership } from './leadership.ts';
+import type { MissingObject, MissingObjects } from './missing-objects.ts';
+import type { Ownership } from './ownership.ts';
+
+export class LocalEviction {
+  readonly #leadership: Leadership;
+  readonly #ownership: Ownership;
+  readonly #missing: MissingObjects;
+  /** What the last complete run has seen. Its time is monotonic. */
+  #last = { version: -1, atMs: -Infinity };
+
+  constructor(leadership: Leadership, ownership: Ownership, missing: MissingObjects) {
+    this.#leadership = leadership;
+    this.#ownership = ownership;
+    this.#missing = missing;
+  }
+
+  isDue(nowMs: number): boolean {
+    const { context, partition, state } = this.#leadership;
+    if (!this.#ownership.isClaimed || !this.#ownership.isConfirmed) return false;
+    const hasUploaded = partition.localLog.logStartOffset < state.endOffset;
+    return (
+      state.version !== this.#last.version ||
+      (hasUploaded && nowMs - this.#last.atMs >= context.settings.retentionCheckMs)
+    );
+  }
+
+  /** Rejects with ObjectStoreError or TidemarkError. */
+  async run(): Promise<void> {
+    const { context, partition } = this.#leadership;
+    const { clock, floors } = context;
+    // This closes an old segment and updates the floors, but removes only deleted records.
+    await applyLocalRetention(partition, floors, clock.wallMs());
+    const { state } = this.#leadership;
+    const limit = Math.min(state.endOffset, floors.removableEnd(partition, 'retention')) as Offset;
+    const { endOffset } = await partition.localLog.expiredSegments(clock.wallMs(), limit);
+    if (endOffset > partition.log.localLogStartOffset) {
+      const storedEnd = await this.#storedEnd(state, endOffset);
+      if (storedEnd > partition.localLog.logStartOffset) {
+        await this.#ownership.check();
+        this.#leadership.assertCurrent();
+        await applyLocalRetention(partition, floors, clock.wallMs(), storedEnd);
+      }
+    }
+    this.#last = { version: state.version, atMs: clock.monotonicMs() };
+  }
+
+  /** The offset up to which a reader could find the local records in the store, at most `upTo`. */
+  async #storedEnd(state: RemoteLogState, upTo: number): Promise<number> {
+    const { context, partition, prefix } = this.#leadership;
+    const { catalog, store } = context;
+    const manifest = state.manifest!;
+    const endAt = (missing: MissingObject): number => {
+      // A later commit may have dropped the object on purpose.
+      if (this.#leadership.state.manifest?.key === manifest.key) this.#missing.add(missing);
+      return missing.baseOffset;
+    };
+    // The owner of a borrowed manifest can delete it at any time. The first round replaces it.
+    if (!manifest.key.startsWith(prefix)) return 0;
+    if (!(await isStored(store, manifest)))
+      return endAt({ key: manifest.key, baseOffset: state.startOffset, endOffset: state.endOffset });
+    const from = partition.log.localLogStartOffset;
+    const isLeaving = ({ baseOffset, endOffset }: Extent): boolean => endOffset > from && baseOffset < upTo;
+    for await (const extent of catalog.walk((await catalog.manifest(manifest)).extents, isLeaving))
+      if (!(await isStored(store, { key: extent.key, sizeBytes: storedBytes(extent) }))) return endAt(extent);
+    return upTo;
+  }
+}
