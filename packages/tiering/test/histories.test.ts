@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { NodeId } from '@tidemark/core';
+import { decodeObject, encodeObject, manifestCodec } from '../src/index.ts';
 import {
   addressOf,
   CLEANUP_DELAY_MS,
@@ -172,6 +173,14 @@ describe('a leader whose metadata lacks uploads', () => {
     return cluster;
   }
 
+  async function detach({ clock, controller, partition: { topicId } }: TieredCluster): Promise<void> {
+    const { prefix } = controller.image.remoteTopic(topicId)!;
+    await clock.settle(
+      controller.submit({ type: 'detachRemoteTopic', topicId, prefix, fingerprint: 0 }, 1_000),
+    );
+    await clock.advance(2_000);
+  }
+
   for (const offset of [0, 10]) {
     it(`fails reads and lookups at offset ${offset}, where the known uploads end`, async () => {
       const cluster = await withGap(offset);
@@ -188,5 +197,34 @@ describe('a leader whose metadata lacks uploads', () => {
       const timestampMs = cluster.clock.wallMs() - 2 * CLEANUP_DELAY_MS - 2_000;
       expect(await cluster.listOffset({ kind: 'timestamp', timestampMs })).to.equal('KAFKA_STORAGE_ERROR');
     });
+
+    it(`gets the uploads from offset ${offset} on back when it is detached`, async () => {
+      const cluster = await withGap(offset);
+      await detach(cluster);
+      await cluster.upload(40, 50);
+      expect(cluster.partition.log.localLogStartOffset).to.equal(50);
+      expect(await cluster.consume()).to.deep.equal(range(0, 50));
+      expect(cluster.problems()).to.equal('');
+    });
   }
+
+  it('keeps the gap after a detach if the bucket goes beyond its log, until the records are deleted', async () => {
+    const cluster = await withGap(10);
+    const key = cluster.keys('/manifests/').at(-1)!;
+    const manifest = decodeObject(manifestCodec, cluster.store.bucket.get(key)!);
+    cluster.store.bucket.put(`${key}z`, encodeObject(manifestCodec, { ...manifest, endOffset: 60 }));
+    await detach(cluster);
+    expect(cluster.problems('upload')).to.include('Offsets 10 to 29 of t-0 are only in');
+    expect(await cluster.listOffset({ kind: 'start' })).to.equal(0);
+    await cluster.deleteRecords(30);
+    await cluster.clock.advance(3_000);
+    expect(cluster.partition.log.remoteEndOffset).to.equal(40);
+  });
+
+  it('does not skip the gap if uploads are disabled', async () => {
+    const cluster = await withGap(10);
+    await cluster.alter({ 'remote.log.copy.disable': true, 'local.retention.ms': -2 });
+    await cluster.clock.advance(CLEANUP_DELAY_MS);
+    expect(await cluster.listOffset({ kind: 'start' })).to.equal(0);
+  });
 });

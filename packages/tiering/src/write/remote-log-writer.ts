@@ -15,6 +15,7 @@ import { encodeObject, manifestCodec, type Extent, type Manifest } from '../form
 import { isBelow, randomName } from '../format/object-keys.ts';
 import { DamagedObjectError } from '../read/read-errors.ts';
 import { BorrowedObjects } from './borrowed-objects.ts';
+import { findLostUploads } from './gap-recovery.ts';
 import type { Leadership } from './leadership.ts';
 import { ManifestDraft } from './manifest-draft.ts';
 import { MissingObjects, type MissingObject } from './missing-objects.ts';
@@ -103,9 +104,12 @@ export class RemoteLogWriter {
   /** Runs one round. Resolves with whether the next one should follow at once. Rejects with ObjectStoreError or TidemarkError. */
   async run(): Promise<boolean> {
     const { ownership } = this;
+    const { log } = this.#partition;
     try {
       this.#leadership.assertLeading();
-      if (!this.#partition.log.mayLackUploads) await this.#commitLocalStart();
+      // Also while the store is down, so that the next leader does not take expired records for lost uploads.
+      if (!log.mayLackUploads && this.#state.startOffset === this.#state.endOffset)
+        await this.#commitLocalStart();
       if (!ownership.isConfirmed) await ownership.check();
       this.#proposal ??= ownership.isClaimed ? await this.#prepare() : await this.#claim();
       if (this.#proposal === undefined) return false;
@@ -153,10 +157,10 @@ export class RemoteLogWriter {
     await this.collector.inspect().catch((cause: unknown) => {
       if (!(cause instanceof DamagedObjectError)) throw cause;
     });
-    await this.#commitLocalStart();
+    const recovered = await findLostUploads(this.#leadership);
+    if (recovered === undefined) await this.#commitLocalStart();
     const state = this.#state;
-    this.#partition.log.mayLackUploads = false;
-    return { change: this.#change({ ...state, version: state.version + 1 }), droppedKeys: [] };
+    return { change: this.#change({ ...(recovered ?? state), version: state.version + 1 }), droppedKeys: [] };
   }
 
   /**
@@ -326,6 +330,8 @@ export class RemoteLogWriter {
       this.#replacements.clear();
     }
     if (failed !== undefined) throw TidemarkError.from(failed);
+    this.#leadership.assertCurrent();
+    this.#partition.log.mayLackUploads = false;
     this.missing.dropped(droppedKeys);
     this.collector.deleteLater(droppedKeys);
     if (this.#hasLeftovers) this.collector.sweepLater();
