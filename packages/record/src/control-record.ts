@@ -20,11 +20,12 @@ import {
   type BatchHeader,
 } from './batch-header.ts';
 import { RecordFrame } from './record-frame.ts';
-import { byteView } from './record-header.ts';
+import { byteView, readHeaders } from './record-header.ts';
 
 export type ControlRecordType = 'abort' | 'commit';
 
 const CODES = { abort: 0, commit: 1 } as const satisfies Record<ControlRecordType, number>;
+const PARTICIPANTS_HEADER = 'p';
 const KEY_BYTES = 4;
 const VALUE_BYTES = 6;
 /** The header, the key, the value and seven one-byte fields. */
@@ -39,6 +40,8 @@ export interface EndTxnBatchOptions extends EndTxnMarker {
   readonly producerId: ProducerId;
   readonly producerEpoch: ProducerEpoch;
   readonly timestampMs: TimestampMs;
+  /** Stored in a header of the record, which clients ignore. */
+  readonly participants?: Uint8Array | undefined;
 }
 
 export function controlRecordKey(type: ControlRecordType): Uint8Array {
@@ -87,10 +90,15 @@ export function isScheduledBatch({
 
 /** Creates the batch that ends a transaction. It has no sequence number, because the producer does not send it. */
 export function buildEndTxnBatch(options: EndTxnBatchOptions): Uint8Array {
-  const { producerId, producerEpoch, timestampMs } = options;
+  const { producerId, producerEpoch, timestampMs, participants } = options;
   const { key, value } = encodeEndTxnMarker(options);
   const builder = new BatchBuilder({ capacityBytes: END_TXN_BATCH_BYTES });
-  builder.append(timestampMs, key, value);
+  builder.append(
+    timestampMs,
+    key,
+    value,
+    participants && [{ key: PARTICIPANTS_HEADER, value: participants }],
+  );
   return builder.build({ producerId, producerEpoch, isTransactional: true, isControl: true });
 }
 
@@ -107,4 +115,11 @@ export function batchEndTxnMarker(bytes: Uint8Array, at = 0): EndTxnMarker | und
     byteView(bytes, frame.keyAt, frame.keyLength),
     byteView(bytes, frame.valueAt, frame.valueLength),
   );
+}
+
+/** The `participants` of a batch in which `batchEndTxnMarker` has found a marker, as a view of `bytes`. */
+export function batchEndTxnParticipants(bytes: Uint8Array, at = 0): Uint8Array | undefined {
+  const frame = new RecordFrame();
+  frame.read(bytes, at + BATCH_HEADER_BYTES, at + batchSizeBytes(bytes, at));
+  return readHeaders(bytes, frame).find(({ key }) => key === PARTICIPANTS_HEADER)?.value ?? undefined;
 }

@@ -67,6 +67,7 @@ export {
 } from './compression-type.ts';
 export {
   batchEndTxnMarker,
+  batchEndTxnParticipants,
   buildEndTxnBatch,
   controlRecordKey,
   isScheduledBatch,

@@ -12,6 +12,7 @@ export * from './replica-observer.ts';
 export * from './requests.ts';
 export * from './retention-floors.ts';
 export * from './topic-settings.ts';
+export * from './produce/transaction-participants.ts';
 export * from './produce/transactions.ts';
 export { findTopicIn } from './hosted-partitions.ts';
 export type { ReplicationSettings } from './replication/replication-settings.ts';

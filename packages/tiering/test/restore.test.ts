@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { isFailure, type ProducerEpoch, type ProducerId } from '@tidemark/core';
-import type { RestoreReport, RestoreRequest } from '../src/index.ts';
+import { type ProducerEpoch, type ProducerId } from '@tidemark/core';
+import { attempt, errorOf, restore, restoresOf, startBeside } from './restore-calls.ts';
 import {
   CLEANUP_DELAY_MS,
   range,
@@ -9,39 +9,6 @@ import {
   withRemoteRecords,
   type Settings,
 } from './tiered-cluster.ts';
-
-const REQUEST: RestoreRequest = {
-  sourceCluster: 'test',
-  storedTopic: 't',
-  generation: '',
-  topic: 't',
-  replicationFactor: 0,
-  configs: {},
-  takeOver: false,
-  allowIncomplete: false,
-  detach: false,
-  validateOnly: false,
-};
-
-const startBeside = (source: TieredCluster, settings: Settings = {}, count = 1) =>
-  TieredCluster.start(count, { 'cluster.id': 'new', ...settings }, source);
-const restoresOf = ({ nodes }: TieredCluster) => [...nodes.values()].at(-1)!.broker!.restores;
-const attempt = (cluster: TieredCluster, request: Partial<RestoreRequest>, waitMs = 60_000) =>
-  cluster.clock.settle(restoresOf(cluster).restore('id', { ...REQUEST, ...request }, waitMs));
-
-async function restore(
-  cluster: TieredCluster,
-  request: Partial<RestoreRequest> = {},
-): Promise<RestoreReport> {
-  const outcome = await attempt(cluster, request);
-  await cluster.clock.advance(500);
-  return isFailure(outcome) ? expect.fail(outcome.message) : outcome!;
-}
-
-async function errorOf(cluster: TieredCluster, request: Partial<RestoreRequest> = {}): Promise<string> {
-  const outcome = await attempt(cluster, request);
-  return isFailure(outcome) ? outcome.message : expect.fail(outcome?.result);
-}
 
 /** An empty cluster with the bucket of a stopped one. */
 async function afterLoss(count: number, settings: Settings = {}): Promise<TieredCluster> {

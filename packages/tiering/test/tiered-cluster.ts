@@ -45,6 +45,7 @@ interface ProduceOptions {
   readonly address?: PartitionAddress;
   readonly timestampOf?: (value: number) => number;
   readonly build?: Parameters<BatchBuilder['build']>[0];
+  readonly transactionalId?: string;
 }
 
 const codecs = {} as Codecs;
@@ -268,19 +269,24 @@ export class TieredCluster {
   /** Appends the numbers in batches of two. */
   async produce(
     values: readonly number[],
-    { address = addressOf(), timestampOf = () => this.clock.wallMs(), build }: ProduceOptions = {},
+    {
+      address = addressOf(),
+      timestampOf = () => this.clock.wallMs(),
+      build,
+      transactionalId = 'id',
+    }: ProduceOptions = {},
   ): Promise<void> {
     for (let at = 0; at < values.length; at += 2) {
       const builder = new BatchBuilder({ capacityBytes: 64 });
       for (const value of values.slice(at, at + 2))
         builder.append(timestampOf(value), null, Buffer.from(String(value).padStart(20)));
       const partitions = [{ address, currentLeaderEpoch: undefined, bytes: builder.build(build).slice() }];
-      const transactionalId = build?.isTransactional === true ? 'id' : undefined;
-      const { outcomes } = this.leader.replicas.produce({
+      const { leader } = this.controller.image.topicByName(address.topic!)!.partitions[address.partition]!;
+      const { outcomes } = this.nodes.get(leader)!.broker!.replicas.produce({
         acks: 'all',
         timeoutMs: TIMEOUT_MS,
         partitions,
-        transactionalId,
+        transactionalId: build?.isTransactional === true ? transactionalId : undefined,
       });
       expect((await this.clock.settle(outcomes))[0]!.failure).to.equal(undefined);
     }

@@ -68,6 +68,8 @@ export interface RestoredTopic {
   readonly ownsObjects: boolean;
   /** For the operator, each with its next step. */
   readonly warnings: readonly string[];
+  /** Stored topics that share transactions with this one, and are not restored yet. Without them, these transactions are incomplete. */
+  readonly awaitedTopics: readonly string[];
   /** Only for `restored` and `incomplete`. */
   readonly partitions: readonly RestoredPartition[];
 }

@@ -24,7 +24,7 @@ import type { MarkerWriter } from './marker-writer.ts';
 export interface CoordinatedTransactionsOptions {
   readonly settings: TransactionSettings;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
-  readonly markers: Pick<MarkerWriter, 'write'>;
+  readonly markers: Pick<MarkerWriter, 'writeAll'>;
   /** A prepared transaction is being aborted because of its age. */
   readonly onAbandoned: (prepared: ListedTransaction) => void;
 }
@@ -126,12 +126,11 @@ export class CoordinatedTransactions extends CoordinatedPartition<TransactionSha
       coordinatorEpoch: this.options.leading.leaderEpoch,
       committed: state === 'PrepareCommit',
     };
-    const written = await Promise.all(
-      listPartitions(transaction.partitions).map((topicPartition) =>
-        this.#parts.markers.write(topicPartition, marker, this.sleeper),
-      ),
-    );
-    if (written.includes(false)) return;
+    const partitions = listPartitions(transaction.partitions);
+    if (
+      !(await this.#parts.markers.writeAll(partitions, marker, transaction.updateTimestampMs, this.sleeper))
+    )
+      return;
     while (!this.sleeper.isClosed) {
       const request = { type: 'markersWritten', transactionalId, producerId, producerEpoch } as const;
       if (this.rejection() === undefined && (await this.submit(request).response).ok) return;

@@ -4,7 +4,7 @@
 // It resolves with false when `sleeper` is closed, because another coordinator continues.
 
 import { Backoff, type Sleeper } from '@tidemark/async';
-import { flag, integer, struct, topicName, uuid } from '@tidemark/codec';
+import { byteString, integer, struct, topicName, uuid, type FieldCodec } from '@tidemark/codec';
 import {
   type Failure,
   isFailure,
@@ -18,6 +18,7 @@ import {
 import { requestKinds } from '@tidemark/quorum';
 import {
   batchedCalls,
+  encodeParticipants,
   type BrokerCalls,
   type CallContext,
   type TransactionMarker,
@@ -43,17 +44,40 @@ const MAX_INT32 = 2 ** 31 - 1;
 const TIMEOUT_MS = 10_000;
 const RETRY = { firstMs: 20, maxMs: 1_000 };
 
+const markerFields = struct<Omit<TransactionMarker, 'committed' | 'participants'>>({
+  producerId: integer<ProducerId>(Number.MAX_SAFE_INTEGER),
+  producerEpoch: integer<ProducerEpoch>(2 ** 15 - 1),
+  coordinatorEpoch: integer<number>(MAX_INT32),
+  transactionVersion: integer<0 | 1 | 2>(2),
+});
+
+/** Only tiered partitions get the last outcome, so all nodes can read it. */
+const OUTCOMES = { abort: 0, commit: 1, commitWithParticipants: 2 } as const;
+
+const markerCodec: FieldCodec<TransactionMarker> = {
+  write: (writer, marker) => {
+    const { committed, participants } = marker;
+    markerFields.write(writer, marker);
+    if (participants === undefined) writer.byte(committed ? OUTCOMES.commit : OUTCOMES.abort);
+    else {
+      writer.byte(OUTCOMES.commitWithParticipants);
+      byteString.write(writer, participants);
+    }
+  },
+  read: (reader) => {
+    const fields = markerFields.read(reader);
+    const outcome = reader.unsigned(OUTCOMES.commitWithParticipants);
+    if (outcome !== OUTCOMES.commitWithParticipants)
+      return { ...fields, committed: outcome === OUTCOMES.commit };
+    return { ...fields, committed: true, participants: Uint8Array.from(byteString.read(reader)) };
+  },
+};
+
 const codec = struct<MarkerRequest>({
   topic: topicName,
   topicId: uuid<TopicId>(),
   partition: integer<PartitionIndex>(MAX_INT32),
-  marker: struct<TransactionMarker>({
-    producerId: integer<ProducerId>(Number.MAX_SAFE_INTEGER),
-    producerEpoch: integer<ProducerEpoch>(2 ** 15 - 1),
-    coordinatorEpoch: integer<number>(MAX_INT32),
-    transactionVersion: integer<0 | 1 | 2>(2),
-    committed: flag,
-  }),
+  marker: markerCodec,
 });
 
 export class MarkerWriter {
@@ -68,6 +92,30 @@ export class MarkerWriter {
       request: codec,
       handle: (batch, timeoutMs) => Promise.all(batch.map((each) => this.#append(each, timeoutMs))),
     });
+  }
+
+  /** Writes the marker to all partitions of a transaction, whose outcome was decided at `decidedMs`. */
+  async writeAll(
+    partitions: readonly TopicPartition[],
+    marker: TransactionMarker,
+    decidedMs: number,
+    sleeper: Sleeper,
+  ): Promise<boolean> {
+    const image = this.#options.image();
+    const isTiered = ({ topic }: TopicPartition): boolean => {
+      const id = image.topicByName(topic)?.id;
+      return id !== undefined && image.remoteTopic(id) !== undefined;
+    };
+    const detailed =
+      marker.committed && image.usesObjectStore && partitions.some(isTiered)
+        ? { ...marker, participants: encodeParticipants(image, partitions, decidedMs) }
+        : undefined;
+    const written = await Promise.all(
+      partitions.map((each) =>
+        this.write(each, detailed !== undefined && isTiered(each) ? detailed : marker, sleeper),
+      ),
+    );
+    return !written.includes(false);
   }
 
   async write(topicPartition: TopicPartition, marker: TransactionMarker, sleeper: Sleeper): Promise<boolean> {

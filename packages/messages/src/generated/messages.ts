@@ -4314,6 +4314,7 @@ export interface RestoreTopicResponse {
   'ownsObjects'?: (boolean);
   'warnings'?: (string)[];
   'partitions'?: (RestoredPartition)[];
+  'awaitedTopics'?: (string)[];
 }
 
 export interface RestoreTopicResponseOutput {
@@ -4323,6 +4324,7 @@ export interface RestoreTopicResponseOutput {
   'ownsObjects': (boolean);
   'warnings': (string)[];
   'partitions': (RestoredPartitionOutput)[];
+  'awaitedTopics': (string)[];
 }
 
 export interface RestoredPartition {

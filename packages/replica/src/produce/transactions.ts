@@ -16,6 +16,8 @@ export interface TransactionMarker {
   /** `transaction.version` of the transaction (KIP-890). */
   readonly transactionVersion: 0 | 1 | 2;
   readonly committed: boolean;
+  /** From `encodeParticipants`. Only for a commit in a tiered partition. */
+  readonly participants?: Uint8Array | undefined;
 }
 
 export interface TransactionPartition extends TopicIdPartition {

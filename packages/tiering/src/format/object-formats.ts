@@ -6,17 +6,21 @@ import {
   FieldWriter,
   integer,
   listOf,
+  optional,
   MalformedRecord,
   struct,
   text,
   topicName,
+  uuid,
   type CodecValue,
   type FieldCodec,
 } from '@tidemark/codec';
 import { textMap } from '@tidemark/controller';
+import type { TopicId } from '@tidemark/core';
 import { crc32c } from '@tidemark/record';
+import { partitionSetCodec } from '@tidemark/replica';
 
-const FORMAT = 1;
+const FORMAT = 2;
 const CRC_BYTES = 4;
 
 const unsigned = integer<number>(Number.MAX_SAFE_INTEGER);
@@ -69,6 +73,22 @@ export const topicDescriptionCodec = struct({
 /** What a restore needs to create the topic. */
 export type TopicDescription = CodecValue<typeof topicDescriptionCodec>;
 
+/** `offset` is that of the marker. */
+const commit = { producerId: unsigned, decidedMs: unsigned, offset: unsigned };
+
+const transactionSummary = struct({
+  /** The partition has all its records of the transactions that were decided until then. */
+  latestMs: timestamp,
+  /** For each partition that has shared a transaction with this one, the latest such commit. */
+  shared: listOf(struct({ ...commit, topicId: uuid<TopicId>(), topic: text, partitions: partitionSetCodec })),
+  /** The latest commit whose partitions are not known. */
+  unknown: optional(struct(commit)),
+  /** Committed transactions whose marker is beyond the end. `offset` is that of their first record. */
+  open: listOf(struct({ producerId: unsigned, offset: unsigned })),
+});
+/** What a restore needs to find incomplete transactions. */
+export type TransactionSummary = CodecValue<typeof transactionSummary>;
+
 export const manifestCodec = struct({
   topic: topicDescriptionCodec,
   partition: unsigned,
@@ -80,6 +100,7 @@ export const manifestCodec = struct({
   startOffset: unsigned,
   endOffset: unsigned,
   epochs: listOf(struct({ epoch: unsigned, startOffset: unsigned })),
+  transactions: transactionSummary,
   /** The first one is a segment. */
   extents: listOf(extent),
 });

@@ -7,6 +7,7 @@ import type { TopicDescription } from '../format/object-formats.ts';
 import type { ObjectReference } from '../read/remote-catalog.ts';
 import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';
 import { listFolderNames, listPartitions } from '../store-listing.ts';
+import type { TransactionEnd } from './incomplete-transactions.ts';
 
 export interface Generation {
   readonly prefix: string;
@@ -16,6 +17,7 @@ export interface Generation {
   readonly partitionCount: number;
   /** Changes with each new manifest. */
   readonly fingerprint: number;
+  readonly transactionEnds: ReadonlyMap<number, TransactionEnd>;
 }
 
 const CONCURRENT_PARTITIONS = 16;
@@ -69,16 +71,18 @@ export class BucketScanner {
   async #generation(prefix: string): Promise<Generation | undefined> {
     let latest: Pick<Generation, 'topic' | 'writtenMs'> | undefined;
     let partitionCount = 0;
-    const keys = await this.mapManifests(prefix, async (listed) => {
+    const transactionEnds = new Map<number, TransactionEnd>();
+    const keys = await this.mapManifests(prefix, async (listed, partition) => {
       const manifest = (await firstValidManifest(this.store, listed))?.manifest;
       // The keys in a folder that was moved within the bucket still name the old place.
       if (manifest?.topic.prefixes[0] === prefix) {
-        const { topic, writtenMs } = manifest;
+        const { topic, writtenMs, transactions } = manifest;
+        transactionEnds.set(partition, { latestMs: transactions.latestMs, open: transactions.open });
         partitionCount = Math.max(partitionCount, topic.partitionCount);
         if (writtenMs > (latest?.writtenMs ?? -1)) latest = { topic, writtenMs };
       }
       return encodeUtf8(listed[0]?.key ?? '');
     });
-    return latest && { ...latest, prefix, partitionCount, fingerprint: crc32cOfParts(keys) };
+    return latest && { ...latest, prefix, partitionCount, transactionEnds, fingerprint: crc32cOfParts(keys) };
   }
 }

@@ -3,7 +3,7 @@
 import { EMPTY_REMOTE_LOG, type RemoteLogState } from '@tidemark/controller';
 import type { LeaderEpoch, ObjectStore } from '@tidemark/core';
 import { remoteLogStateOf, storedBytes } from '../format/extents.ts';
-import { pageCodec, type Extent } from '../format/object-formats.ts';
+import { pageCodec, type Extent, type TransactionSummary } from '../format/object-formats.ts';
 import { firstValidManifest, listManifests, readIfIntact } from '../read/stored-manifests.ts';
 import { listSizes } from '../store-listing.ts';
 import type { PartitionReport } from './restore-types.ts';
@@ -13,6 +13,7 @@ export interface InspectedPartition {
   readonly leaderEpoch: LeaderEpoch;
   readonly state: RemoteLogState;
   readonly report: PartitionReport;
+  readonly transactions?: TransactionSummary;
 }
 
 const WITHOUT_MANIFEST: Omit<PartitionReport, 'partition'> = {
@@ -62,6 +63,7 @@ export async function inspectPartition(
   return {
     leaderEpoch: (manifest.leaderEpoch + 1) as LeaderEpoch,
     state,
+    transactions: manifest.transactions,
     report: {
       partition,
       startOffset,

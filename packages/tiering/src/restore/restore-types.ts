@@ -31,5 +31,6 @@ export interface RestoreReport {
   readonly prefix: string;
   readonly ownsObjects: boolean;
   readonly warnings: string[];
+  readonly awaitedTopics: string[];
   readonly partitions: PartitionReport[];
 }

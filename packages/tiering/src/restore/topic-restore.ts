@@ -15,7 +15,8 @@ import { generationId, isClusterFolder } from '../format/object-keys.ts';
 import { listFolderNames, listPartitions } from '../store-listing.ts';
 import type { BucketScanner, Generation } from './bucket-scanner.ts';
 import { chooseGeneration } from './generation-choice.ts';
-import { inspectPartition } from './partition-inspection.ts';
+import { describeIncompleteTransactions, type PartnerTopic } from './incomplete-transactions.ts';
+import { inspectPartition, type InspectedPartition } from './partition-inspection.ts';
 import type { RestoreReport, RestoreRequest } from './restore-types.ts';
 import { restoredSettings } from './restored-settings.ts';
 
@@ -33,6 +34,7 @@ export class TopicRestore {
   readonly #context: RestoreContext;
   readonly #request: RestoreRequest;
   readonly #warnings: string[] = [];
+  readonly #awaitedTopics: string[] = [];
 
   constructor(context: RestoreContext, request: RestoreRequest) {
     this.#context = context;
@@ -102,6 +104,7 @@ export class TopicRestore {
     const reports = inspected.map(({ report }) => report);
     if (!allowIncomplete && reports.some(({ damage }) => damage !== ''))
       return { ...this.#report('incomplete', prefix, false), partitions: reports };
+    await this.#checkTransactions(inspected);
     this.#checkExpired(
       reports.reduce((sum, { expiredOffsets }) => sum + expiredOffsets, 0),
       retentionMs,
@@ -123,6 +126,36 @@ export class TopicRestore {
       validateOnly,
     });
     return { ...this.#report('restored', prefix, takeOver), partitions: reports };
+  }
+
+  async #checkTransactions(inspected: readonly InspectedPartition[]): Promise<void> {
+    const partitions = inspected.map(({ transactions, report: { partition, unreadableOffsets } }) => ({
+      partition,
+      transactions,
+      hasUnreadableRecords: unreadableOffsets > 0,
+    }));
+    const own = partitions.flatMap(({ partition, transactions }) =>
+      transactions === undefined ? [] : [[partition, transactions] as const],
+    );
+    const partners = new Map<string, PartnerTopic>([[this.#request.storedTopic, new Map(own)]]);
+    for (const [, { shared }] of own)
+      for (const { topic } of shared)
+        if (!partners.has(topic)) partners.set(topic, await this.#findPartner(topic));
+    this.#warnings.push(...describeIncompleteTransactions(partitions, partners));
+  }
+
+  /** The generation that this cluster has restored under that name, or else the latest. */
+  async #findPartner(name: string): Promise<PartnerTopic> {
+    const { scanner, metadata } = this.#context;
+    const found = await scanner.generations(await scanner.prefixes(this.#request.sourceCluster, name));
+    if (found.length === 0) return 'absent';
+    const id = metadata.image.topicByName(name)?.id;
+    const source = id && metadata.image.remoteTopic(id)?.source;
+    const restored = found.find(({ prefix }) => prefix === source?.prefixes[0]);
+    if (restored !== undefined)
+      return restored.fingerprint === source?.fingerprint ? restored.transactionEnds : 'changed';
+    this.#awaitedTopics.push(name);
+    return found[0]!.transactionEnds;
   }
 
   #checkExpired(count: number, retentionMs: number): void {
@@ -206,7 +239,14 @@ export class TopicRestore {
   }
 
   #report(result: RestoreReport['result'], prefix: string, ownsObjects: boolean): RestoreReport {
-    return { result, prefix, ownsObjects, warnings: this.#warnings, partitions: [] };
+    return {
+      result,
+      prefix,
+      ownsObjects,
+      warnings: this.#warnings,
+      awaitedTopics: this.#awaitedTopics,
+      partitions: [],
+    };
   }
 }
 

@@ -24,6 +24,7 @@ import { ObjectUploader } from './object-uploader.ts';
 import { Ownership } from './ownership.ts';
 import type { UploadedSegment } from './segment-builder.ts';
 import { describeTopic, isSameDescription } from './topic-description.ts';
+import { TransactionTracker } from './transaction-summary.ts';
 import { UploadLag } from './upload-lag.ts';
 import type { WriterContext } from './writer-context.ts';
 
@@ -205,6 +206,13 @@ export class RemoteLogWriter {
     const manifest: Manifest = {
       ...draft.finish(partition.log.logStartOffset),
       topic: describeTopic(image(), partition),
+      transactions: TransactionTracker.summarize(
+        // The restore has reported the transactions of its source.
+        committed?.topic.prefixes[0] === this.#leadership.prefix ? committed.transactions : undefined,
+        this.#uploaded.map(({ transactions }) => transactions),
+        partition.log.logStartOffset,
+        image(),
+      ),
       partition: partition.index,
       version: this.#state.version + 1,
       leaderEpoch: this.#leadership.leaderEpoch,

@@ -13,10 +13,12 @@ import {
 } from '@tidemark/record';
 import { joinRanges } from '../format/extents.ts';
 import { encodeObject, indexCodec, type Block, type Extent } from '../format/object-formats.ts';
+import { TransactionTracker } from './transaction-summary.ts';
 
 export interface UploadedSegment {
   readonly extent: Extent;
   readonly epochs: RemoteLogState['epochs'];
+  readonly transactions: TransactionTracker;
 }
 
 /** The tail cache returns a part for each append. Beyond this number, a copy is cheaper than their writes. */
@@ -28,6 +30,7 @@ export class SegmentBuilder {
   readonly #parts: Uint8Array[] = [];
   readonly #blocks: Block[] = [];
   readonly #epochs: RemoteLogState['epochs'][number][] = [];
+  readonly #transactions = new TransactionTracker();
   #hasUntimed = false;
   endOffset: number;
   sizeBytes = 0;
@@ -45,6 +48,7 @@ export class SegmentBuilder {
         if (epoch > (this.#epochs.at(-1)?.epoch ?? -1))
           this.#epochs.push({ epoch, startOffset: batchBaseOffset(part, at) });
         if (batchRecordCount(part, at) === 0) continue;
+        this.#transactions.addBatch(part, at, aborted);
         const timestampMs = Math.min(batchMaxTimestamp(part, at), MAX_TIMESTAMP_MS);
         this.#hasUntimed ||= timestampMs < 0;
         maxTimestampMs = Math.max(maxTimestampMs, timestampMs);
@@ -67,6 +71,9 @@ export class SegmentBuilder {
     const range = joinRanges(this.#blocks);
     const newestMs = Math.max(range.maxTimestampMs, this.#hasUntimed ? Math.ceil(nowMs) : 0);
     const extent = { ...range, key, level: 0, indexBytes: index.length, newestMs };
-    return { parts: [...this.#parts, index], segment: { extent, epochs: this.#epochs } };
+    return {
+      parts: [...this.#parts, index],
+      segment: { extent, epochs: this.#epochs, transactions: this.#transactions },
+    };
   }
 }

@@ -60,7 +60,11 @@ export function renderRestore(format: OutputFormat, outcome: RestoreOutcome, inv
   return renderDocument(format, { ...outcome, notRestored: NOT_RESTORED }, () => [
     partitions.length > 0 ? renderTable(partitions, partitionColumns) : '',
     renderTable(topics, topicColumns(dryRun)),
-    lines(topics.flatMap((row) => notesOf(row, invocation).map((note) => `${row.topic}: ${note}`))),
+    lines(
+      topics.flatMap((row) =>
+        [...notesOf(row, invocation), ...awaitedNotes(row, topics)].map((note) => `${row.topic}: ${note}`),
+      ),
+    ),
     isRestored ? lines(['Not restored:', ...NOT_RESTORED.map((each) => `  ${each}`)]) : '',
     lines(dryRun ? ['Dry run: nothing was changed.'] : nextSteps(outcome, invocation)),
   ]);
@@ -83,6 +87,15 @@ function notesOf(
         : 'Not restored, because a topic has this name. If it is new and empty, delete it and restore again. Otherwise choose another name with --as.',
     );
   return [...notes, ...warnings];
+}
+
+function awaitedNotes({ awaitedTopics }: RestoreRow, rows: readonly RestoreRow[]): readonly string[] {
+  const missing = awaitedTopics.filter(
+    (name) => !rows.some(({ storedTopic, result }) => storedTopic === name && result === 'restored'),
+  );
+  return missing.length === 0
+    ? []
+    : [`Transactions are incomplete until you also restore ${missing.join(', ')}.`];
 }
 
 function nextSteps(

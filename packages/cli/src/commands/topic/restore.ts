@@ -86,6 +86,7 @@ async function restoreOne(admin: Admin, storedTopic: string, options: RestoreOpt
       prefix: '',
       ownsObjects: false,
       warnings: [],
+      awaitedTopics: [],
       partitions: [],
     };
   }
