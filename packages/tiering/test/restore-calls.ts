@@ -16,6 +16,9 @@ const REQUEST: RestoreRequest = {
   allowIncomplete: false,
   detach: false,
   validateOnly: false,
+  acceptedLosses: [],
+  finishUploads: false,
+  allowRepeatedJobs: false,
 };
 
 export const startBeside = (source: TieredCluster, settings: Settings = {}, count = 1) =>

@@ -153,7 +153,7 @@ describe('a restore', () => {
     await cluster.deleteTopic();
     await cluster.clock.advance(8_000);
     expect((await restore(cluster, { validateOnly: true })).partitions[0]!.expiredOffsets).to.equal(10);
-    expect(await errorOf(cluster, { takeOver: true })).to.include('delete them permanently');
+    expect(await errorOf(cluster, { takeOver: true })).to.include('expire at once: partition 0: 0 to 9.');
     await restore(cluster, { takeOver: true, configs: { 'retention.ms': '-1' } });
     expect(await cluster.consume()).to.deep.equal(range(0, 10));
   });

@@ -260,10 +260,8 @@ export class TieredCluster {
     return response.resources[0]!.ok ? undefined : response.resources[0];
   }
 
-  async deleteTopic(): Promise<void> {
-    await this.#succeed(
-      this.controller.submit({ type: 'deleteTopics', topics: [{ name: 't' }] }, TIMEOUT_MS),
-    );
+  async deleteTopic(name = 't'): Promise<void> {
+    await this.#succeed(this.controller.submit({ type: 'deleteTopics', topics: [{ name }] }, TIMEOUT_MS));
   }
 
   /** Appends the numbers in batches of two. */

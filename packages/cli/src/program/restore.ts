@@ -29,7 +29,17 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
         collectRepeatedOption,
       )
       .option('--allow-incomplete', 'also restore topics with missing or damaged objects')
+      .option('--allow-repeated-jobs', 'also restore queues, whose finished jobs can run again')
+      .option(
+        '--finish-uploads',
+        "add the last segments of a stopped source, which have no manifest; writes to the source's folder",
+      )
       .option('--take-over', "let this cluster delete the source's objects; the source must never run again")
+      .option(
+        '--accept-loss <id>',
+        'take over although it deletes the records that a refusal has named; repeat for more',
+        collectRepeatedOption,
+      )
       .addOption(
         new Option(
           '--detach',
@@ -41,16 +51,19 @@ export function declareRestoreCommand(host: ProgramHost, program: Command): void
           'replicationFactor',
           'topicConfig',
           'allowIncomplete',
+          'allowRepeatedJobs',
+          'finishUploads',
           'takeOver',
+          'acceptLoss',
         ]),
       )
-      .option('-y, --yes', 'do not ask for confirmation')
+      .option('-y, --yes', 'do not ask for confirmation; accepts no loss')
       .addHelpText(
         'after',
         `
 The brokers read the bucket in remote.log.storage.url. A restore copies no records,
-skips existing topics, and can be repeated. Without --take-over, it is safe while
-the source is running.
+skips existing topics, and can be repeated. Without --take-over and
+--finish-uploads, it is safe while the source is running.
 
 Examples:
   tidemark restore --dry-run

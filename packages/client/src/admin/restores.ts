@@ -28,8 +28,14 @@ export interface RestoreOptions {
   readonly takeOver?: boolean | undefined;
   /** Restores the topic although manifests or objects are missing. */
   readonly allowIncomplete?: boolean | undefined;
-  /** Instead of a restore: if the bucket is newer than the metadata of the existing topic, the topic gives up its objects without deleting them. */
+  /** Instead of a restore: if the bucket is newer than the metadata of the existing topic, the topic moves its uploads to a new prefix, and keeps reading the old one. */
   readonly detach?: boolean | undefined;
+  /** A take-over that can lose records throws POLICY_VIOLATION. The message names them, and has the ID with which to accept that. */
+  readonly acceptedLosses?: readonly string[] | undefined;
+  /** First writes manifests below the prefix of the source, for its last segments that have none. Only for a source that is stopped. */
+  readonly finishUploads?: boolean | undefined;
+  /** Restores the topic of a queue although its finished jobs can run again. */
+  readonly allowRepeatedJobs?: boolean | undefined;
   /** Reports the outcome without changing anything. */
   readonly validateOnly?: boolean | undefined;
 }
@@ -110,7 +116,7 @@ export class RestoreCalls {
 
   /**
    * Creates the topic with its settings and offsets, and waits as long as the broker checks its objects. It can be repeated after any error.
-   * Throws RESOURCE_NOT_FOUND if there is nothing to restore, POLICY_VIOLATION for an unsafe take-over, and the errors of `createTopic`.
+   * Throws RESOURCE_NOT_FOUND if there is nothing to restore, POLICY_VIOLATION for an unsafe take-over or a queue, and the errors of `createTopic`.
    */
   async restore(storedTopic: string, options: RestoreOptions): Promise<RestoredTopic> {
     const brokerId = await this.#chooseBroker();
@@ -125,6 +131,9 @@ export class RestoreCalls {
       configs: options.configs ?? {},
       takeOver: options.takeOver ?? false,
       allowIncomplete: options.allowIncomplete ?? false,
+      acceptedLosses: [...(options.acceptedLosses ?? [])],
+      finishUploads: options.finishUploads ?? false,
+      allowRepeatedJobs: options.allowRepeatedJobs ?? false,
       detach: options.detach ?? false,
       validateOnly: options.validateOnly ?? false,
     };

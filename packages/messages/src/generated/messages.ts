@@ -4290,6 +4290,9 @@ export interface RestoreTopicRequest {
   'detach'?: (boolean);
   'validateOnly'?: (boolean);
   'maxWaitMs'?: (number);
+  'acceptedLosses'?: (string)[];
+  'finishUploads'?: (boolean);
+  'allowRepeatedJobs'?: (boolean);
 }
 
 export interface RestoreTopicRequestOutput {
@@ -4305,6 +4308,9 @@ export interface RestoreTopicRequestOutput {
   'detach': (boolean);
   'validateOnly': (boolean);
   'maxWaitMs': (number);
+  'acceptedLosses': (string)[];
+  'finishUploads': (boolean);
+  'allowRepeatedJobs': (boolean);
 }
 
 export interface RestoreTopicResponse {

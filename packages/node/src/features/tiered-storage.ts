@@ -66,7 +66,7 @@ export function openTieredStorage(
   follow(metadata.image);
   const stopListening = metadata.onImage(follow);
   return {
-    services: { remoteLogs, restores: new RestoreManager(clock, store, metadata) },
+    services: { remoteLogs, restores: new RestoreManager(clock, prng, store, metadata) },
     close: () => {
       stopListening();
       remoteLogs.close();

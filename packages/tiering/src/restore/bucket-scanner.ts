@@ -24,6 +24,8 @@ const CONCURRENT_PARTITIONS = 16;
 
 export class BucketScanner {
   readonly store: ObjectStore;
+  /** For whole segments, which are large. */
+  readonly downloads = new Semaphore(1);
   readonly #slots = new Semaphore(CONCURRENT_PARTITIONS);
 
   constructor(store: ObjectStore) {

@@ -48,7 +48,7 @@ export async function inspectPartition(
   let { startOffset } = manifest;
   let expiredEnd = startOffset;
   let unreadableOffsets = 0;
-  for await (const { extent, isIntact } of checkExtents(store, manifest.extents, new Map())) {
+  for await (const { extent, isIntact } of checkExtents(store, manifest.extents)) {
     const from = Math.max(extent.baseOffset, startOffset);
     if (from <= Math.max(expiredEnd, startOffset) && extent.newestMs < expiryMs)
       expiredEnd = extent.endOffset;
@@ -80,10 +80,10 @@ export async function inspectPartition(
 }
 
 /** Yields the segments and the unreadable pages, in order. `folders` caches the sizes of listed objects. */
-async function* checkExtents(
+export async function* checkExtents(
   store: ObjectStore,
   extents: readonly Extent[],
-  folders: Map<string, ReadonlyMap<string, number>>,
+  folders = new Map<string, ReadonlyMap<string, number>>(),
 ): AsyncGenerator<{ readonly extent: Extent; readonly isIntact: boolean }> {
   for (const extent of extents) {
     const { key, level } = extent;

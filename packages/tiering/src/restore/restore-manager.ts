@@ -13,12 +13,14 @@ import {
   type Clock,
   type Failure,
   type ObjectStore,
+  type Prng,
 } from '@tidemark/core';
 import { isClusterFolder } from '../format/object-keys.ts';
 import { folderNames, listFolderNames } from '../store-listing.ts';
 import { BucketScanner } from './bucket-scanner.ts';
+import type { RestoreContext } from './restore-context.ts';
 import type { RestoreReport, RestoreRequest } from './restore-types.ts';
-import { TopicRestore, type RestoreContext } from './topic-restore.ts';
+import { TopicRestore } from './topic-restore.ts';
 
 export interface StoredTopicPage {
   readonly sourceCluster: string;
@@ -39,8 +41,8 @@ export class RestoreManager {
   readonly #context: RestoreContext;
   readonly #restores = new Map<string, Restore>();
 
-  constructor(clock: Clock, store: ObjectStore, metadata: RestoreContext['metadata']) {
-    this.#context = { clock, metadata, scanner: new BucketScanner(store) };
+  constructor(clock: Clock, prng: Prng, store: ObjectStore, metadata: RestoreContext['metadata']) {
+    this.#context = { clock, prng, metadata, scanner: new BucketScanner(store) };
   }
 
   /** An empty `cluster` selects the only possible source. Some stores still list a topic whose objects are all deleted. */

@@ -11,6 +11,9 @@ export interface RestoreRequest {
   readonly allowIncomplete: boolean;
   readonly detach: boolean;
   readonly validateOnly: boolean;
+  readonly acceptedLosses: readonly string[];
+  readonly finishUploads: boolean;
+  readonly allowRepeatedJobs: boolean;
 }
 
 export interface PartitionReport {

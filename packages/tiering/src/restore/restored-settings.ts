@@ -20,7 +20,8 @@ import type { RestoreRequest } from './restore-types.ts';
 export interface RestoredSettings {
   readonly configs: ReadonlyMap<string, string>;
   readonly replicationFactor: number;
-  readonly retentionMs: number;
+  /** The share groups whose progress is lost. */
+  readonly queues: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -49,7 +50,8 @@ export function restoredSettings(
   const groups = retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG)).map((group) =>
     group === source.name ? topic : group,
   );
-  if (groups.length > 0 && !(RETENTION_GROUPS_CONFIG in request.configs)) {
+  const queues = RETENTION_GROUPS_CONFIG in request.configs ? [] : groups;
+  if (queues.length > 0) {
     configs.set(RETENTION_GROUPS_CONFIG, groups.join());
     warnings.push(
       `The progress of ${groups.join(', ')} (${RETENTION_GROUPS_CONFIG}) is not restored, so finished jobs can run again, and retention waits for them. Set the offsets of these groups before you start workers.`,
@@ -65,10 +67,16 @@ export function restoredSettings(
     warnings.push(
       `The replication factor is ${hosts} instead of ${source.replicationFactor}, because this cluster has no more active hosts.`,
     );
-  return {
-    configs,
-    replicationFactor,
-    retentionMs: topicConfigOf(new Config(brokerConfigs, new Map()), configs).get('retention.ms'),
-    warnings,
-  };
+  return { configs, replicationFactor, queues, warnings };
+}
+
+/** The limits that the overrides of a topic set. Infinite without one. */
+export function retentionOf(configs: ReadonlyMap<string, string>): {
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+} {
+  const config = topicConfigOf(new Config(brokerConfigs, new Map()), configs);
+  const limit = (name: 'retention.bytes' | 'retention.ms'): number =>
+    configs.has(name) ? config.get(name) : Infinity;
+  return { retentionMs: limit('retention.ms'), retentionBytes: limit('retention.bytes') };
 }

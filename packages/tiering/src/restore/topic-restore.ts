@@ -1,4 +1,4 @@
-// One restore of one topic. Contract: it only reads the bucket, and changes the cluster with at most one command, at its end.
+// One restore of one topic. Contract: it changes the cluster with at most one command, after all checks, and deletes no records.
 
 import {
   checkNotOwned,
@@ -8,25 +8,26 @@ import {
   type RemoteTopic,
   type RestoreSource,
 } from '@tidemark/controller';
-import { isFailure, TidemarkError, type Clock, type Failure } from '@tidemark/core';
-import type { MetadataNode } from '@tidemark/quorum';
-import { findRival, listMarkers } from '../commit-markers.ts';
-import { generationId, isClusterFolder } from '../format/object-keys.ts';
-import { listFolderNames, listPartitions } from '../store-listing.ts';
-import type { BucketScanner, Generation } from './bucket-scanner.ts';
+import { ObjectStoreError, TidemarkError, type TopicId } from '@tidemark/core';
+import { conflictKey, findRival, listMarkers } from '../commit-markers.ts';
+import { generationId } from '../format/object-keys.ts';
+import { deleteObjects, listPartitions } from '../store-listing.ts';
+import type { Generation } from './bucket-scanner.ts';
 import { chooseGeneration } from './generation-choice.ts';
 import { describeIncompleteTransactions, type PartnerTopic } from './incomplete-transactions.ts';
 import { inspectPartition, type InspectedPartition } from './partition-inspection.ts';
-import type { RestoreReport, RestoreRequest } from './restore-types.ts';
-import { restoredSettings } from './restored-settings.ts';
+import { CONTROLLER_TIMEOUT_MS, currentImage, orThrow, type RestoreContext } from './restore-context.ts';
+import type { PartitionReport, RestoreReport, RestoreRequest } from './restore-types.ts';
+import { restoredSettings, retentionOf } from './restored-settings.ts';
+import { checkTakeOver } from './take-over-check.ts';
+import { finishUploads } from './unfinished-uploads.ts';
+import {
+  findUnusedRecords,
+  unusedOffsetsText,
+  type RestoredLogs,
+  type UnusedRecords,
+} from './unused-records.ts';
 
-export interface RestoreContext {
-  readonly clock: Clock;
-  readonly scanner: BucketScanner;
-  readonly metadata: Pick<MetadataNode, 'image' | 'readBarrier' | 'submit'>;
-}
-
-const CONTROLLER_TIMEOUT_MS = 30_000;
 /** For all partitions together, because they share one metadata batch. Each keeps its latest ones. */
 const MAX_EPOCHS = 65_536;
 
@@ -43,19 +44,18 @@ export class TopicRestore {
 
   /** Rejects with ObjectStoreError or TidemarkError. */
   async run(): Promise<RestoreReport> {
-    const { topic, detach, takeOver, validateOnly } = this.#request;
-    const image = await this.#currentImage();
+    const { topic, detach, takeOver } = this.#request;
+    const image = await currentImage(this.#context);
     const existing = image.topicByName(topic);
     const remote = existing && image.remoteTopic(existing.id);
     if (detach) return this.#detach(remote);
-    if (existing === undefined) return this.#create(await this.#findGeneration());
+    if (existing === undefined) return this.#create(await this.#finishUploads(await this.#findGeneration()));
     if (remote?.source === undefined || !this.#isRequested(remote.source.prefixes[0]!))
       return this.#report('exists', '', false);
     const prefix = remote.source.prefixes[0]!;
     const ownsObjects = remote.adoptedPrefixes.length > 0;
     if (ownsObjects || !takeOver) return this.#report('already-restored', prefix, ownsObjects);
-    await this.#checkAbandoned(remote.source);
-    await this.#submit({ type: 'takeOverSource', topicId: remote.topicId, validateOnly });
+    await this.#takeOver(image, remote.topicId, remote.source);
     return this.#report('taken-over', prefix, true);
   }
 
@@ -90,13 +90,24 @@ export class TopicRestore {
     return chosen;
   }
 
+  async #finishUploads(generation: Generation): Promise<Generation> {
+    if (!this.#request.finishUploads || this.#request.validateOnly) return generation;
+    const { scanner, prng } = this.#context;
+    const { prefix } = generation;
+    await scanner.mapPartitions(await listPartitions(scanner.store, prefix), (partition) =>
+      finishUploads(scanner, prng, generation, partition),
+    );
+    return (await scanner.generations([prefix]))[0] ?? generation;
+  }
+
   async #create({ prefix, topic, partitionCount, fingerprint }: Generation): Promise<RestoreReport> {
     const { clock, scanner, metadata } = this.#context;
     const { topic: name, takeOver, allowIncomplete, validateOnly } = this.#request;
-    const { configs, replicationFactor, retentionMs, warnings } = orThrow(
+    const { configs, replicationFactor, queues, warnings } = orThrow(
       restoredSettings(metadata.image, topic, this.#request),
     );
     this.#warnings.push(...warnings);
+    const { retentionMs } = retentionOf(configs);
     const inspected = await scanner.mapPartitions(
       Array.from({ length: partitionCount }, (_, partition) => partition),
       (partition) => inspectPartition(scanner.store, prefix, partition, clock.wallMs() - retentionMs),
@@ -105,12 +116,17 @@ export class TopicRestore {
     if (!allowIncomplete && reports.some(({ damage }) => damage !== ''))
       return { ...this.#report('incomplete', prefix, false), partitions: reports };
     await this.#checkTransactions(inspected);
-    this.#checkExpired(
-      reports.reduce((sum, { expiredOffsets }) => sum + expiredOffsets, 0),
-      retentionMs,
-    );
+    this.#checkQueues(queues, reports);
     const source = { prefixes: topic.prefixes, borrowedPrefixes: topic.borrowedPrefixes, fingerprint };
-    if (takeOver) await this.#checkAbandoned(source);
+    const unused = await this.#findUnused(source, configs, (partition) => inspected[partition]?.state).catch(
+      (cause: unknown) => {
+        // A running source replaces its manifests, which does not stop a drill.
+        if (takeOver || !(cause instanceof TidemarkError)) throw cause;
+        return [];
+      },
+    );
+    if (takeOver) this.#warnings.push(...(await checkTakeOver(scanner, this.#request, source, unused, true)));
+    else this.#warnOfUnused(unused);
     const partitions = inspected.map(({ leaderEpoch, state }) => ({
       leaderEpoch,
       state: { ...state, epochs: state.epochs.slice(-Math.ceil(MAX_EPOCHS / partitionCount)) },
@@ -125,6 +141,7 @@ export class TopicRestore {
       takeOver,
       validateOnly,
     });
+    if (takeOver) await this.#removeConflicts(source);
     return { ...this.#report('restored', prefix, takeOver), partitions: reports };
   }
 
@@ -158,43 +175,73 @@ export class TopicRestore {
     return found[0]!.transactionEnds;
   }
 
-  #checkExpired(count: number, retentionMs: number): void {
+  #checkQueues(queues: readonly string[], reports: readonly PartitionReport[]): void {
+    if (queues.length === 0 || this.#request.allowRepeatedJobs) return;
+    const count = reports.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0);
     if (count === 0) return;
-    const { configs, takeOver, validateOnly } = this.#request;
-    const cause = `${count} offsets are older than retention.ms=${retentionMs} and expire at once.`;
-    if (!takeOver) {
-      const remedy = validateOnly
-        ? 'add'
-        : 'delete the topic before any take-over, and restore it again with';
-      this.#warnings.push(`${cause} To keep them, ${remedy} "-c retention.ms=-1".`);
-    } else if ('retention.ms' in configs) this.#warnings.push(cause);
-    else {
-      const message = `${cause} A take-over would delete them permanently. Keep them with "-c retention.ms=-1", or accept that with "-c retention.ms=${retentionMs}".`;
-      throw new TidemarkError('POLICY_VIOLATION', message);
-    }
+    const message = `The bucket does not have the progress of ${queues.join(', ')}, so workers can run up to ${count} finished jobs again. Stop them, add --allow-repeated-jobs, and set the offsets of these groups before you start them.`;
+    throw new TidemarkError('POLICY_VIOLATION', message);
   }
 
-  /** Two owners would delete each other's objects. An idle owner leaves no trace in the bucket, so this is no proof. */
-  async #checkAbandoned({ prefixes, borrowedPrefixes, fingerprint }: RestoreSource): Promise<void> {
-    const { scanner } = this.#context;
-    const prefix = prefixes[0]!;
-    const namesakes: string[] = [];
-    for (const cluster of (await listFolderNames(scanner.store, '')).filter(isClusterFolder))
-      namesakes.push(...(await scanner.prefixes(cluster, this.#request.storedTopic)));
-    const generations = await scanner.generations(namesakes);
-    const owner = generations.find(({ topic }) => topic.prefixes.includes(prefix, 1));
-    if (owner !== undefined) {
-      const message = `${owner.prefix} has already taken over ${prefix}. Restore the topic from cluster ${owner.topic.clusterId} instead.`;
-      throw new TidemarkError('POLICY_VIOLATION', message);
-    }
-    if (generations.find((each) => each.prefix === prefix)?.fingerprint !== fingerprint) {
-      const message = `The source has changed ${prefix} since the restore began, and may still be running. Stop it permanently, delete the restored topic if it exists, and restore it again.`;
-      throw new TidemarkError('POLICY_VIOLATION', message);
-    }
-    if (borrowedPrefixes.length > 0)
+  #findUnused(
+    { prefixes }: RestoreSource,
+    configs: ReadonlyMap<string, string>,
+    stateOf: RestoredLogs['stateOf'],
+  ): Promise<readonly UnusedRecords[]> {
+    const { clock, scanner } = this.#context;
+    const { retentionMs, retentionBytes } = retentionOf(configs);
+    return findUnusedRecords(scanner, {
+      prefixes,
+      stateOf,
+      retentionBytes,
+      expiryMs: clock.wallMs() - retentionMs,
+    });
+  }
+
+  /** Without a take-over, these records stay in the bucket. */
+  #warnOfUnused(unused: readonly UnusedRecords[]): void {
+    const [unlisted, expired] = [unusedOffsetsText(unused, 'unlisted'), unusedOffsetsText(unused, 'expired')];
+    const remedy = this.#request.validateOnly ? 'add' : 'restore the topic again with --as NAME and';
+    if (unlisted !== '')
       this.#warnings.push(
-        `The source did not own ${borrowedPrefixes.join(', ')}, so this cluster reads the objects there but never deletes them.`,
+        `No manifest lists these offsets, so they are not restored: ${unlisted}. To get those that continue a partition, stop the source, and ${remedy} --finish-uploads.`,
       );
+    if (expired !== '')
+      this.#warnings.push(
+        `These offsets are skipped, or expire at once: ${expired}. They stay in the bucket. To keep expired ones, ${remedy} "-c retention.ms=-1 -c retention.bytes=-1".`,
+      );
+  }
+
+  async #takeOver(image: MetadataImage, topicId: TopicId, source: RestoreSource): Promise<void> {
+    const { validateOnly } = this.#request;
+    // A topic that another one keeps from taking over must not ask for a loss first.
+    await this.#submit({ type: 'takeOverSource', topicId, validateOnly: true });
+    const unused = await this.#findUnused(source, image.topicById(topicId)!.configs, (partition) =>
+      this.#context.metadata.image.remoteLog(topicId, partition),
+    );
+    this.#warnings.push(
+      ...(await checkTakeOver(this.#context.scanner, this.#request, source, unused, false)),
+    );
+    await this.#submit({ type: 'takeOverSource', topicId, validateOnly });
+    await this.#removeConflicts(source);
+  }
+
+  /** The operator has settled them with the take-over. A cluster that is still running objects again. */
+  async #removeConflicts({ prefixes }: RestoreSource): Promise<void> {
+    if (this.#request.validateOnly) return;
+    const { store } = this.#context.scanner;
+    try {
+      for (const prefix of prefixes)
+        await deleteObjects(
+          store,
+          (await listPartitions(store, prefix)).map((partition) => conflictKey(prefix, partition)),
+        );
+    } catch (cause) {
+      if (!(cause instanceof ObjectStoreError)) throw cause;
+      this.#warnings.push(
+        `The conflict markers of the source could not be removed: ${cause.message}. Run "tidemark objects list-doubtful ${this.#request.topic}".`,
+      );
+    }
   }
 
   async #detach(remote: RemoteTopic | undefined): Promise<RestoreReport> {
@@ -213,7 +260,7 @@ export class TopicRestore {
       }),
     );
     // After the listings, so that the commits of this cluster do not look like those of another one.
-    const image = await this.#currentImage();
+    const image = await currentImage(this.#context);
     const isContested = listings.some(
       ({ markers, partition }) =>
         markers.conflictKey !== undefined ||
@@ -233,11 +280,6 @@ export class TopicRestore {
     await this.#context.metadata.readBarrier(CONTROLLER_TIMEOUT_MS);
   }
 
-  async #currentImage(): Promise<MetadataImage> {
-    orThrow(await this.#context.metadata.readBarrier(CONTROLLER_TIMEOUT_MS));
-    return this.#context.metadata.image;
-  }
-
   #report(result: RestoreReport['result'], prefix: string, ownsObjects: boolean): RestoreReport {
     return {
       result,
@@ -248,9 +290,4 @@ export class TopicRestore {
       partitions: [],
     };
   }
-}
-
-function orThrow<T>(result: T | Failure): T {
-  if (isFailure(result)) throw TidemarkError.from(result);
-  return result;
 }

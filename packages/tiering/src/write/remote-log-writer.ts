@@ -211,7 +211,7 @@ export class RemoteLogWriter {
         committed?.topic.prefixes[0] === this.#leadership.prefix ? committed.transactions : undefined,
         this.#uploaded.map(({ transactions }) => transactions),
         partition.log.logStartOffset,
-        image(),
+        (topicId) => image().topicById(topicId)?.name,
       ),
       partition: partition.index,
       version: this.#state.version + 1,

@@ -40,7 +40,12 @@ export class SegmentBuilder {
   }
 
   /** The read must have batches. They are not copied. */
-  add({ parts, sizeBytes, nextOffset, aborted }: CommittedBatches): void {
+  add({
+    parts,
+    sizeBytes,
+    nextOffset,
+    aborted,
+  }: Pick<CommittedBatches, 'aborted' | 'nextOffset' | 'parts' | 'sizeBytes'>): void {
     let maxTimestampMs = -1;
     for (const part of parts) {
       for (let at = 0; at < part.length; at += batchSizeBytes(part, at)) {

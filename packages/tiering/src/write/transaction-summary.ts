@@ -1,7 +1,7 @@
 // Summarizes the committed transactions of a remote log for its manifest. Contract: the summary does not grow with the log. What does not
 // fit is recorded as unknown, so a restore may doubt a whole transaction, but does not overlook an incomplete one.
 
-import type { MetadataImage } from '@tidemark/controller';
+import type { TopicId } from '@tidemark/core';
 import type { AbortedTransaction } from '@tidemark/log';
 import {
   batchBaseOffset,
@@ -53,12 +53,17 @@ export class TransactionTracker {
     for (const topic of participants?.topics ?? []) this.#addShared({ ...commit, ...topic });
   }
 
-  /** The summary of a log that has the batches of `previous` and of `segments`, from `startOffset` on. It leaves out deleted topics. */
+  /** Treats the commits that were shared with these topics as unknown. */
+  doubtTopics(isDoubted: (topicId: TopicId) => boolean): void {
+    for (const each of this.#shared) if (isDoubted(each.topicId)) this.#addUnknown(each);
+  }
+
+  /** The summary of a log that has the batches of `previous` and of `segments`, from `startOffset` on. It leaves out topics without a name, which are deleted. */
   static summarize(
     previous: TransactionSummary | undefined,
     segments: readonly TransactionTracker[],
     startOffset: number,
-    image: MetadataImage,
+    nameOf: (topicId: TopicId) => string | undefined,
   ): TransactionSummary {
     const all = new TransactionTracker();
     all.#latestMs = previous?.latestMs ?? -1;
@@ -72,7 +77,7 @@ export class TransactionTracker {
     return {
       latestMs: all.#latestMs,
       shared: all.#shared.flatMap((each) => {
-        const topic = image.topicById(each.topicId)?.name;
+        const topic = nameOf(each.topicId);
         return topic === undefined || each.offset < startOffset ? [] : [{ ...each, topic }];
       }),
       unknown: (all.#unknown?.offset ?? -1) < startOffset ? undefined : all.#unknown,

@@ -62,7 +62,9 @@ export function renderRestore(format: OutputFormat, outcome: RestoreOutcome, inv
     renderTable(topics, topicColumns(dryRun)),
     lines(
       topics.flatMap((row) =>
-        [...notesOf(row, invocation), ...awaitedNotes(row, topics)].map((note) => `${row.topic}: ${note}`),
+        [...notesOf(row, invocation), ...awaitedNotes(row, topics)].map(
+          (note) => `${row.topic}: ${note.replaceAll('\n', '\n  ')}`,
+        ),
       ),
     ),
     isRestored ? lines(['Not restored:', ...NOT_RESTORED.map((each) => `  ${each}`)]) : '',
@@ -79,12 +81,12 @@ function notesOf(
   );
   if (error !== undefined) notes.push(error);
   if (result === 'incomplete')
-    notes.push('Not restored. Put the objects back, or accept the loss with --allow-incomplete.');
+    notes.push('Not restored. Put the objects back, or restore the rest with --allow-incomplete.');
   if (result === 'exists')
     notes.push(
       detach
         ? 'Unchanged, because it is not outdated.'
-        : 'Not restored, because a topic has this name. If it is new and empty, delete it and restore again. Otherwise choose another name with --as.',
+        : 'Not restored, because a topic has this name. Choose another name with --as.',
     );
   return [...notes, ...warnings];
 }
@@ -105,11 +107,13 @@ function nextSteps(
   const command = `tidemark restore --from-cluster=${sourceCluster}`;
   if (topics.some(({ result }) => result === 'detached')) {
     return [
-      'A detached topic has only the records on the disks. To get those in the bucket, restore them beside it:',
+      'A detached topic keeps its records. To get the newer ones in the bucket, restore them beside it:',
       `  ${command} TOPIC --as NAME`,
-      'Or delete the topic, and restore it under its own name.',
     ];
   }
+  const lossFlags = topics.flatMap(({ error }) => /--accept-loss=\w+/.exec(error ?? '') ?? []);
+  if (lossFlags.length > 1)
+    return ['To accept all these losses, repeat the command with:', `  ${lossFlags.join(' ')}`];
   const borrowing = topics.filter(
     ({ result, ownsObjects }) => !ownsObjects && (result === 'restored' || result === 'already-restored'),
   );

@@ -9,10 +9,11 @@ import { renderRestore, type RestoreRow } from './restore-view.ts';
 
 export interface RestoreCommandOptions extends Omit<
   RestoreOptions,
-  'configs' | 'sourceCluster' | 'validateOnly'
+  'acceptedLosses' | 'configs' | 'sourceCluster' | 'validateOnly'
 > {
   readonly fromCluster?: string;
   readonly topicConfig?: readonly string[];
+  readonly acceptLoss?: readonly string[];
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
@@ -27,6 +28,7 @@ export async function restore(
   const { dryRun = false, yes = false, detach = false, takeOver = false } = options;
   if ((options.as ?? options.generation) !== undefined && names.length !== 1)
     throw usageFailure('--as and --generation need exactly one topic');
+  if (options.acceptLoss !== undefined && !takeOver) throw usageFailure('--accept-loss needs --take-over');
   const configs = parseKeyValues(options.topicConfig ?? []);
   return withAdmin(context.cluster, async (admin) => {
     const { sourceCluster, topics: stored } = await admin.restores.list(
@@ -35,16 +37,22 @@ export async function restore(
     if (!dryRun && !yes && takeOver)
       await confirm(
         context,
-        `Take over the objects of cluster ${sourceCluster}? It loses records if it is running or ever runs again.`,
+        `Take over the objects of cluster ${sourceCluster}? If it runs again, it cannot upload or read them.`,
       );
     if (!dryRun && !yes && detach)
       await confirm(
         context,
-        'Detach outdated topics from their objects? They keep only the records on the disks.',
+        'Detach outdated topics from their objects? They keep their records, and upload below a new prefix.',
       );
 
     const wanted = names.length > 0 ? [...new Set(names)] : stored;
-    const request = { ...options, sourceCluster, configs, validateOnly: dryRun };
+    const request = {
+      ...options,
+      sourceCluster,
+      configs,
+      acceptedLosses: options.acceptLoss,
+      validateOnly: dryRun,
+    };
     const rows: RestoreRow[] = [];
     for (let at = 0; at < wanted.length && !context.interruption.signal.aborted; at += CONCURRENT_TOPICS) {
       const batch = wanted.slice(at, at + CONCURRENT_TOPICS);

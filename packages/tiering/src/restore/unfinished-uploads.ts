@@ -1,0 +1,140 @@
+// Writes the manifest that a lost source no longer wrote for its last segments, so that a restore has their records.
+// Contract: to the source, it is the manifest of a failed round. Segments have only committed records, with or without a manifest.
+
+import { MalformedRecord } from '@tidemark/codec';
+import { EMPTY_REMOTE_LOG } from '@tidemark/controller';
+import type { Offset, ObjectStore, Prng } from '@tidemark/core';
+import { BATCH_HEADER_BYTES, batchLastOffset, batchSizeBytes, crc32cOfParts } from '@tidemark/record';
+import { remoteLogStateOf } from '../format/extents.ts';
+import {
+  decodeObject,
+  encodeObject,
+  indexCodec,
+  manifestCodec,
+  type Manifest,
+} from '../format/object-formats.ts';
+import {
+  folderOf,
+  objectKey,
+  parseObjectKey,
+  type ObjectName,
+  type OffsetRange,
+} from '../format/object-keys.ts';
+import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';
+import { listSizes } from '../store-listing.ts';
+import { ManifestDraft } from '../write/manifest-draft.ts';
+import { SegmentBuilder, type UploadedSegment } from '../write/segment-builder.ts';
+import { TransactionTracker } from '../write/transaction-summary.ts';
+import type { BucketScanner, Generation } from './bucket-scanner.ts';
+
+interface StoredSegment extends ObjectName, OffsetRange {
+  readonly key: string;
+  readonly sizeBytes: number;
+}
+
+/** For each partition and call. It bounds the manifest of a partition that has lost all of its manifests. */
+const MAX_SEGMENTS = 4_096;
+
+/** Adds the segments that continue the newest manifest. Rejects with ObjectStoreError. */
+export async function finishUploads(
+  scanner: BucketScanner,
+  prng: Prng,
+  { prefix, topic, writtenMs }: Generation,
+  partition: number,
+): Promise<void> {
+  const { store } = scanner;
+  const listed = await listManifests(store, prefix, partition);
+  const stored = await firstValidManifest(store, listed);
+  const previous = stored?.manifest;
+  const candidates = await listSegments(store, prefix, partition);
+  const uploaded: UploadedSegment[] = [];
+  let version = listed[0] === undefined ? 1 : parseObjectKey(listed[0].key)!.version + 1;
+  let leaderEpoch = previous?.leaderEpoch ?? 0;
+  let endOffset = previous?.endOffset ?? candidates[0]?.baseOffset;
+  for (const candidate of candidates) {
+    if (candidate.baseOffset !== endOffset || uploaded.length === MAX_SEGMENTS) continue;
+    const segment = await scanner.downloads.run(() => readSegment(store, candidate, writtenMs));
+    if (segment === undefined) continue;
+    uploaded.push(segment);
+    version = Math.max(version, candidate.version);
+    leaderEpoch = Math.max(leaderEpoch, candidate.leaderEpoch);
+    ({ endOffset } = candidate);
+  }
+  if (uploaded.length === 0) return;
+
+  const state = stored === undefined ? EMPTY_REMOTE_LOG : remoteLogStateOf(stored.manifest, stored.reference);
+  const content = new ManifestDraft(state, previous?.extents ?? [], uploaded).finish(0);
+  // Markers name topics by ID, and only the source knew all names.
+  const names = new Map(previous?.transactions.shared.map((each) => [each.topicId, each.topic]));
+  const trackers = uploaded.map(({ transactions }) => transactions);
+  for (const tracker of trackers) tracker.doubtTopics((topicId) => !names.has(topicId));
+  const manifest: Manifest = {
+    ...content,
+    topic: previous?.topic ?? topic,
+    transactions: TransactionTracker.summarize(
+      previous?.transactions,
+      trackers,
+      content.startOffset,
+      (topicId) => names.get(topicId),
+    ),
+    partition,
+    version,
+    leaderEpoch,
+    writtenMs: previous?.writtenMs ?? writtenMs,
+    highWatermark: Math.max(previous?.highWatermark ?? 0, content.endOffset),
+  };
+  const key = objectKey(
+    folderOf(prefix, partition, 'manifests'),
+    { version, leaderEpoch, sequence: 0 },
+    prng,
+  );
+  await store.put(key, [encodeObject(manifestCodec, manifest)]);
+}
+
+/** By base offset, and the longest first. */
+async function listSegments(
+  store: ObjectStore,
+  prefix: string,
+  partition: number,
+): Promise<readonly StoredSegment[]> {
+  return [...(await listSizes(store, folderOf(prefix, partition, 'segments')))]
+    .flatMap(([key, sizeBytes]) => {
+      const name = parseObjectKey(key);
+      return name?.offsets === undefined || sizeBytes === 0
+        ? []
+        : [{ ...name, ...name.offsets, key, sizeBytes }];
+    })
+    .sort((one, other) => one.baseOffset - other.baseOffset || other.endOffset - one.endOffset);
+}
+
+/** Undefined if the object is damaged. Only its batches show where its index begins. */
+async function readSegment(
+  store: ObjectStore,
+  { key, sizeBytes, baseOffset, endOffset }: StoredSegment,
+  uploadedMs: number,
+): Promise<UploadedSegment | undefined> {
+  const bytes = await store.get(key, 0, sizeBytes);
+  let at = 0;
+  for (let next = baseOffset; next < endOffset; at += batchSizeBytes(bytes, at)) {
+    if (at + BATCH_HEADER_BYTES > sizeBytes || batchSizeBytes(bytes, at) < BATCH_HEADER_BYTES)
+      return undefined;
+    next = batchLastOffset(bytes, at) + 1;
+  }
+  try {
+    const builder = new SegmentBuilder(baseOffset);
+    for (const block of decodeObject(indexCodec, bytes.subarray(at))) {
+      const parts = [bytes.subarray(block.position, block.position + block.sizeBytes)];
+      if (crc32cOfParts(parts) !== block.crc) return undefined;
+      builder.add({
+        parts,
+        sizeBytes: block.sizeBytes,
+        nextOffset: block.endOffset as Offset,
+        aborted: block.aborted,
+      });
+    }
+    return builder.finish(key, uploadedMs).segment;
+  } catch (cause) {
+    if (cause instanceof MalformedRecord) return undefined;
+    throw cause;
+  }
+}
