@@ -1,5 +1,6 @@
 // Plans a manifest that is applied without a review of the changes. It can be older than the cluster's state, as in a rollback.
 import type { Admin } from '@tidemark/client';
+import { REMOTE_STORAGE_CONFIG } from '@tidemark/config';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
 import { planSettingChange } from '../settings/settings.ts';
 import { manifestChanges } from './cluster-manifest.ts';
@@ -32,6 +33,35 @@ export async function unattendedChanges(
     changes: changes.filter(({ action }) => risks.get(action)!.length === 0),
     withheld: [...risks.values()].flat(),
   };
+}
+
+/**
+ * Describes the changes that shorten the retention of a tiered topic only because the manifest lacks a setting. A restore adds such settings,
+ * so that the defaults of its cluster delete nothing.
+ */
+export async function omittedRetention(
+  admin: Admin,
+  changes: readonly ManifestChange[],
+): Promise<readonly string[]> {
+  const risks: string[] = [];
+  for (const action of new Set(changes.map((change) => change.action))) {
+    if (action.type !== 'alterConfigs' || action.alteration.resource.type !== 'topic') continue;
+    const { alteration } = action;
+    const removed = Object.entries(alteration.changes).filter(
+      ([name, value]) => value === null && name.startsWith('retention.'),
+    );
+    if (removed.length === 0) continue;
+    const [described] = await admin.describeConfigs([alteration.resource], [REMOTE_STORAGE_CONFIG]);
+    if (described!.entries[0]?.value !== 'true') continue;
+    risks.push(
+      ...(await risksOf(
+        admin,
+        { ...action, alteration: { ...alteration, changes: Object.fromEntries(removed) } },
+        [],
+      )),
+    );
+  }
+  return risks;
 }
 
 async function risksOf(

@@ -5,13 +5,14 @@ import {
   clusterManifest,
   manifestChanges,
   MAX_MANIFEST_BYTES,
+  omittedRetention,
   parseManifest,
   type ManifestChange,
   type Manifest,
 } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
-import { usageFailure } from '../../exit.ts';
+import { CommandFailure, usageFailure } from '../../exit.ts';
 import { toYaml } from '../../output/yaml.ts';
 import { confirm } from '../confirmation.ts';
 
@@ -72,6 +73,14 @@ export async function applyManifest(
   await withAdmin(context.cluster, async (admin) => {
     const changes = await manifestChanges(admin, wanted, { prune });
     await show(context, changes);
+    const risks = await omittedRetention(admin, changes);
+    if (risks.length > 0)
+      throw new CommandFailure(
+        `nothing was changed, because the file lacks settings that keep records in the object store:\n${risks.join('\n')}`,
+        {
+          hint: 'add them to the file, with the first value to keep the records, or with the second to delete them',
+        },
+      );
     if (changes.length === 0 || dryRun) return;
     if (!yes)
       await confirm(context, `Apply ${changes.length} ${changes.length === 1 ? 'change' : 'changes'}?`);
