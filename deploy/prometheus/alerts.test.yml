@@ -80,7 +80,29 @@ tests:
         values: '0+60x10'
       - series: 'tidemark_remote_read_errors_total{instance="b",reason="missing"}'
         values: '0x6 1x4'
+      - series: 'tidemark_remote_missing_objects{instance="a"}'
+        values: '0 2x10'
+      - series: 'tidemark_remote_missing_objects{instance="b"}'
+        values: '0x6 2 2 0'
+      - series: 'tidemark_remote_conflict_partitions{instance="a"}'
+        values: '0 2x10'
+      - series: 'tidemark_remote_conflict_partitions{instance="b"}'
+        values: '0x6 2 2 0'
     alert_rule_test:
+      - eval_time: 8m
+        alertname: TidemarkRemoteObjectsMissing
+        exp_alerts:
+          - exp_labels: { instance: a, severity: critical }
+            exp_annotations:
+              summary: 'a misses 2 objects in the store'
+              description: 'They could not be uploaded again. `tidemark cluster health` names one (docs/operations/tiered-storage.md).'
+      - eval_time: 8m
+        alertname: TidemarkRemoteConflict
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: 'a has 2 partitions with another history in the store'
+              description: 'They delete no objects, and may have stopped their uploads. `tidemark cluster health` has the next step (docs/operations/restore.md).'
       - eval_time: 8m
         alertname: TidemarkUploadsOverdue
         exp_alerts:

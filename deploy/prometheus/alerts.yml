@@ -204,6 +204,20 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} finds {{ $labels.reason }} objects in the store'
           description: 'Readers cannot continue. `tidemark cluster health` names the object (docs/operations/tiered-storage.md).'
+      - alert: TidemarkRemoteObjectsMissing
+        expr: tidemark_remote_missing_objects > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} misses {{ $value }} objects in the store'
+          description: 'They could not be uploaded again. `tidemark cluster health` names one (docs/operations/tiered-storage.md).'
+      - alert: TidemarkRemoteConflict
+        expr: tidemark_remote_conflict_partitions > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value }} partitions with another history in the store'
+          description: 'They delete no objects, and may have stopped their uploads. `tidemark cluster health` has the next step (docs/operations/restore.md).'
       - alert: TidemarkCertificateExpires
         expr: min by (instance) (tidemark_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
         for: 5m

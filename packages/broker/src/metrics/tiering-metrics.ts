@@ -38,6 +38,16 @@ export function writeTieringMetrics(page: PrometheusWriter, context: NodeContext
     led.filter(([, { isOverdue }]) => isOverdue).length,
   );
   gauge(
+    'tidemark_remote_conflict_partitions',
+    'Number of led partitions that delete no objects, because the store shows another history or cluster.',
+    led.filter(([, { hasConflict }]) => hasConflict).length,
+  );
+  gauge(
+    'tidemark_remote_missing_objects',
+    'Number of objects that led partitions need, but that the store lacks.',
+    sum(led.map(([, { missingObjects }]) => missingObjects)),
+  );
+  gauge(
     'tidemark_remote_cache_bytes',
     'Memory in use for downloads from the object store.',
     remoteLogs.cachedBytes,
