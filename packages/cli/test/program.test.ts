@@ -56,6 +56,7 @@ describe('command line', () => {
       'connection',
       'quorum',
       'restore',
+      'objects',
       'debug',
       'log',
       'namespace',

@@ -1,5 +1,5 @@
 // `tidemark restore` between two servers that share a folder as their bucket.
-import { mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -14,7 +14,7 @@ describe('tidemark restore', function () {
   let source: ServerProcess;
   let target: ServerProcess;
 
-  before(async () => {
+  beforeEach(async () => {
     bucket = await mkdtemp(join(tmpdir(), 'tidemark-bucket-'));
     const settings = {
       'remote.log.storage.url': pathToFileURL(bucket).href,
@@ -23,7 +23,7 @@ describe('tidemark restore', function () {
     [source, target] = await Promise.all([startServer({ settings }), startServer({ settings })]);
   });
 
-  after(async () => {
+  afterEach(async () => {
     await Promise.all([source.dispose(), target.dispose()]);
     await rm(bucket, { recursive: true });
   });
@@ -57,5 +57,54 @@ describe('tidemark restore', function () {
     const takeOver = /tidemark (.* --take-over)/.exec(report)![1]!;
     expect(await target.cli(takeOver.split(' ')), 'without confirmation').to.include({ code: 2 });
     expect(await run(target, `${takeOver} --yes`)).to.include('taken-over');
+  });
+
+  it('deletes records only after it has named them', async () => {
+    await run(
+      source,
+      'topic create logs -p 1 -c remote.storage.enable=true -c remote.upload.interval.ms=100',
+    );
+    await run(source, 'produce logs', 'a\nb\n');
+    await until(async () =>
+      (await target.cli(['restore', 'logs', '--dry-run', '-o', 'json'])).stdout.includes('"endOffset": 2'),
+    );
+    await source.stop();
+
+    const takeOver = 'restore logs -c retention.ms=1 --take-over -y';
+    const refused = await target.cli(takeOver.split(' '));
+    expect(refused.code).to.equal(1);
+    expect(refused.stdout).to.include('expire at once: partition 0: 0 to 1.');
+    const consent = /--accept-loss=\w+/.exec(refused.stdout)![0];
+    expect(await run(target, `${takeOver} ${consent} --dry-run`)).to.include('Accepted loss');
+    expect(await run(target, 'objects list-doubtful -o json')).to.equal('[]\n');
+
+    await run(target, 'restore logs -c retention.ms=-1');
+    const apply = (configs: string) =>
+      target.cli(
+        ['topic', 'apply', '-f', '-', '-y'],
+        `topics: [{ name: logs, configs: { remote.storage.enable: true${configs} } }]`,
+      );
+    expect((await apply('')).stderr).to.include('retention.ms: -1 -> 604800000');
+    expect(await apply('')).to.include({ code: 1 });
+    expect(await apply(', retention.ms: -1')).to.include({ code: 0 });
+
+    // The objects of the source stand in for those of an earlier cluster with the ID of the target.
+    const { sourceCluster } = JSON.parse(await run(target, 'restore logs -o json')) as {
+      sourceCluster: string;
+    };
+    const own = async () =>
+      (await readdir(bucket)).find((name) => name !== sourceCluster && !name.startsWith('.'));
+    await until(async () => (await own()) !== undefined);
+    await cp(join(bucket, sourceCluster, 'logs'), join(bucket, (await own())!, 'old'), { recursive: true });
+    expect(await run(target, 'objects list-doubtful')).to.match(/old +0 +no-topic +0-1 /);
+    expect(await target.cli(['objects', 'delete-doubtful', 'old']), 'without confirmation').to.include({
+      code: 2,
+    });
+    expect(await target.cli(['objects', 'delete-doubtful', '-y']), 'without the name').to.include({
+      code: 1,
+    });
+    expect(await run(target, 'objects delete-doubtful old -y')).to.include('0-1');
+    expect(await run(target, 'objects list-doubtful -o json')).to.equal('[]\n');
+    expect(await run(target, 'consume logs --from start -e -f %v')).to.equal('ab');
   });
 });

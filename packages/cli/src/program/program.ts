@@ -12,6 +12,7 @@ import { declareGroupCommands } from './group.ts';
 import { declareKubernetesCommands } from './kubernetes.ts';
 import { declareMessageCommands } from './message.ts';
 import { declareNamespaceCommands } from './namespace.ts';
+import { declareObjectsCommands } from './objects.ts';
 import { declarePartitionCommands } from './partition.ts';
 import { declareQueueCommands } from './queue.ts';
 import { declareQuorumCommands } from './quorum.ts';
@@ -58,6 +59,7 @@ export function makeProgram(host: ProgramHost): Command {
   declareReassignCommands(host, program);
   declareQuorumCommands(host, program);
   declareRestoreCommand(host, program);
+  declareObjectsCommands(host, program);
   declareSecurityCommands(host, program);
   declareNamespaceCommands(host, program);
   declareBenchCommands(host, program);

@@ -80,8 +80,38 @@ export interface RestoredTopic {
   readonly partitions: readonly RestoredPartition[];
 }
 
+/** The doubtful objects of one partition below one prefix. */
+export interface DoubtfulFolder {
+  /** Changes when other records or markers become doubtful. */
+  readonly id: string;
+  /** `CLUSTER/TOPIC/GENERATION/` */
+  readonly prefix: string;
+  /** Its index. */
+  readonly partition: number;
+  /** `conflict`: the bucket shows another history of the partition. `no-topic`: no topic of this cluster uses the prefix. */
+  readonly reason: 'conflict' | 'no-topic';
+  /** Including markers. */
+  readonly objectCount: number;
+  /** Of these objects. */
+  readonly sizeBytes: number;
+  /** Their records, each range without its `endOffset`. The last of eight ranges can include gaps. */
+  readonly offsets: readonly { readonly baseOffset: number; readonly endOffset: number }[];
+  /** Why they cannot be deleted. Empty if they can. */
+  readonly refusal: string;
+  /** Whether this call has deleted them. */
+  readonly isDeleted: boolean;
+}
+
+/** The objects of one topic name that the cluster keeps because another history may need them. */
+export interface DoubtfulObjects {
+  /** At most 1,000. */
+  readonly folders: readonly DoubtfulFolder[];
+  /** Further folders are listed after these have been deleted. */
+  readonly isTruncated: boolean;
+}
+
 /**
- * Restores tiered topics from the object store. All calls need permission to alter the cluster.
+ * Restores tiered topics from the object store, and reviews its doubtful objects. All calls need permission to alter the cluster.
  *
  * @example
  * const { sourceCluster, topics } = await admin.restores.list();
@@ -145,6 +175,29 @@ export class RestoreCalls {
       );
       if (error !== null) throw errorFromDetail(error)!;
       if (result !== 'running') return { result: result as RestoredTopic['result'], ...report };
+    }
+  }
+
+  /** Lists the doubtful objects of a name in the folder of this cluster. The topic need not exist. */
+  listDoubtful(storedTopic: string): Promise<DoubtfulObjects> {
+    return this.deleteDoubtful(storedTopic, []);
+  }
+
+  /**
+   * Permanently deletes the folders that `listDoubtful` has returned with these IDs, unless they have changed or have a `refusal`. Their
+   * partitions then resume. Resolves with all doubtful folders, of which the deleted ones have `isDeleted`.
+   */
+  async deleteDoubtful(storedTopic: string, ids: readonly string[]): Promise<DoubtfulObjects> {
+    const brokerId = await this.#chooseBroker();
+    const request = { requestId: randomUUID(), maxWaitMs: this.#maxWaitMs, storedTopic, deleteIds: [...ids] };
+    for (;;) {
+      const { error, isRunning, folders, isTruncated } = await this.#any.readFromBroker(
+        brokerId,
+        adminService.ResolveDoubtfulObjects,
+        request,
+      );
+      if (error !== null) throw errorFromDetail(error)!;
+      if (!isRunning) return { folders: folders as readonly DoubtfulFolder[], isTruncated };
     }
   }
 

@@ -1850,6 +1850,30 @@ export interface DescribedScramCredentialOutput {
   'previousExpiresAtMs': (number);
 }
 
+export interface DoubtfulFolder {
+  'id'?: (string);
+  'prefix'?: (string);
+  'partition'?: (number);
+  'reason'?: (string);
+  'objectCount'?: (number);
+  'sizeBytes'?: (number);
+  'offsets'?: (StoredOffsets)[];
+  'refusal'?: (string);
+  'isDeleted'?: (boolean);
+}
+
+export interface DoubtfulFolderOutput {
+  'id': (string);
+  'prefix': (string);
+  'partition': (number);
+  'reason': (string);
+  'objectCount': (number);
+  'sizeBytes': (number);
+  'offsets': (StoredOffsetsOutput)[];
+  'refusal': (string);
+  'isDeleted': (boolean);
+}
+
 export interface ElectLeadersRequest {
   'type'?: (ElectionType);
   'partitions'?: (PartitionName)[];
@@ -4277,6 +4301,34 @@ export interface RescheduledRecordOutput {
   'deliverAtMs': (number);
 }
 
+export interface ResolveDoubtfulObjectsRequest {
+  'requestId'?: (string);
+  'storedTopic'?: (string);
+  'deleteIds'?: (string)[];
+  'maxWaitMs'?: (number);
+}
+
+export interface ResolveDoubtfulObjectsRequestOutput {
+  'requestId': (string);
+  'storedTopic': (string);
+  'deleteIds': (string)[];
+  'maxWaitMs': (number);
+}
+
+export interface ResolveDoubtfulObjectsResponse {
+  'error'?: (ErrorDetail | null);
+  'isRunning'?: (boolean);
+  'folders'?: (DoubtfulFolder)[];
+  'isTruncated'?: (boolean);
+}
+
+export interface ResolveDoubtfulObjectsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'isRunning': (boolean);
+  'folders': (DoubtfulFolderOutput)[];
+  'isTruncated': (boolean);
+}
+
 export interface RestoreTopicRequest {
   'requestId'?: (string);
   'sourceCluster'?: (string);
@@ -5080,6 +5132,16 @@ export interface StartAuthenticationResponseOutput {
   'error': (ErrorDetailOutput | null);
   'exchangeId': (string);
   'serverFirst': (Uint8Array);
+}
+
+export interface StoredOffsets {
+  'baseOffset'?: (number);
+  'endOffset'?: (number);
+}
+
+export interface StoredOffsetsOutput {
+  'baseOffset': (number);
+  'endOffset': (number);
 }
 
 export interface SyncGroupRequest {

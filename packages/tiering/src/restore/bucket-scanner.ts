@@ -58,10 +58,7 @@ export class BucketScanner {
   }
 
   /** All scans of the broker share one limit of concurrency. No further partition is visited after an error. */
-  async mapPartitions<T>(
-    partitions: readonly number[],
-    visit: (partition: number) => Promise<T>,
-  ): Promise<T[]> {
+  async mapPartitions<P, T>(partitions: readonly P[], visit: (partition: P) => Promise<T>): Promise<T[]> {
     const results: T[] = [];
     for (let at = 0; at < partitions.length; at += CONCURRENT_PARTITIONS) {
       const batch = partitions.slice(at, at + CONCURRENT_PARTITIONS);

@@ -22,16 +22,17 @@ const MAX_NAMED_PARTITIONS = 8;
 
 const timeText = (ms: number): string => new Date(ms).toISOString();
 
-/** `partners` has every topic that the summaries name. Returns warnings, the certain ones first. */
+/** `partners` has every topic that the summaries name. The restore of a `growing` one can still add segments. Returns warnings, the certain ones first. */
 export function describeIncompleteTransactions(
   partitions: readonly RestoredTransactions[],
   partners: ReadonlyMap<string, PartnerTopic>,
+  growing: readonly string[],
 ): readonly string[] {
   const certain: string[] = [];
   const possible: string[] = [];
   let count = 0;
   for (const each of partitions) {
-    for (const [isCertain, text] of findings(each, partners)) {
+    for (const [isCertain, text] of findings(each, partners, growing)) {
       const list = isCertain ? certain : possible;
       if (list.length < MAX_WARNINGS) list.push(`partition ${each.partition}: ${text}`);
       count++;
@@ -46,6 +47,7 @@ export function describeIncompleteTransactions(
 function* findings(
   { transactions, hasUnreadableRecords }: RestoredTransactions,
   partners: ReadonlyMap<string, PartnerTopic>,
+  growing: readonly string[],
 ): Iterable<readonly [isCertain: boolean, text: string]> {
   if (transactions === undefined) return;
   const { shared, unknown, open, latestMs } = transactions;
@@ -70,9 +72,11 @@ function* findings(
       );
       if (behind.length === 0) continue;
       // A partition that ends within a transaction of this producer may lack only the marker.
-      const isCertain = behind.some(
-        (each) => partner.get(each)?.open.some((other) => other.producerId === producerId) !== true,
-      );
+      const isCertain =
+        !growing.includes(topic) &&
+        behind.some(
+          (each) => partner.get(each)?.open.some((other) => other.producerId === producerId) !== true,
+        );
       const sinceMs = behind.reduce(
         (least, each) => Math.min(least, partner.get(each)?.latestMs ?? -1),
         Infinity,

@@ -49,6 +49,7 @@ export async function inspectPartition(
   let expiredEnd = startOffset;
   let unreadableOffsets = 0;
   for await (const { extent, isIntact } of checkExtents(store, manifest.extents)) {
+    if (isIntact && extent.level > 0) continue;
     const from = Math.max(extent.baseOffset, startOffset);
     if (from <= Math.max(expiredEnd, startOffset) && extent.newestMs < expiryMs)
       expiredEnd = extent.endOffset;
@@ -79,7 +80,7 @@ export async function inspectPartition(
   };
 }
 
-/** Yields the segments and the unreadable pages, in order. `folders` caches the sizes of listed objects. */
+/** Yields the segments and pages in order, each page before its content. `folders` caches the sizes of listed objects. */
 export async function* checkExtents(
   store: ObjectStore,
   extents: readonly Extent[],
@@ -92,7 +93,7 @@ export async function* checkExtents(
     const sizeBytes = storedBytes(extent);
     const exists = folders.get(folder)!.get(key) === sizeBytes;
     const page = exists && level > 0 ? await readIfIntact(store, pageCodec, { key, sizeBytes }) : undefined;
-    if (page === undefined) yield { extent, isIntact: exists && level === 0 };
-    else yield* checkExtents(store, page, folders);
+    yield { extent, isIntact: level === 0 ? exists : page !== undefined };
+    if (page !== undefined) yield* checkExtents(store, page, folders);
   }
 }

@@ -1,11 +1,8 @@
-// The restores on one broker. A topic with thousands of partitions takes longer than a request may, so a restore outlives its request, and
-// the client repeats that until it gets the report. Nothing is stored: after a restart, the same request begins again.
+// The operator's commands on the bucket, on one broker: restores, and the review of doubtful objects.
 
-import { withTimeout } from '@tidemark/async';
 import { clusterFolderOf, metadataVersionTooLowMessage } from '@tidemark/controller';
 import {
   failure,
-  isFailure,
   isInternalTopic,
   isTopicName,
   ObjectStoreError,
@@ -18,8 +15,10 @@ import {
 import { isClusterFolder } from '../format/object-keys.ts';
 import { folderNames, listFolderNames } from '../store-listing.ts';
 import { BucketScanner } from './bucket-scanner.ts';
+import { resolveDoubtfulObjects } from './doubtful-objects.ts';
+import { RepeatedRequests } from './repeated-requests.ts';
 import type { RestoreContext } from './restore-context.ts';
-import type { RestoreReport, RestoreRequest } from './restore-types.ts';
+import type { DoubtfulReport, DoubtfulRequest, RestoreReport, RestoreRequest } from './restore-types.ts';
 import { TopicRestore } from './topic-restore.ts';
 
 export interface StoredTopicPage {
@@ -29,20 +28,15 @@ export interface StoredTopicPage {
   readonly token: string;
 }
 
-interface Restore {
-  readonly outcome: Promise<RestoreReport | Failure>;
-  isDone: boolean;
-}
-
-/** Including finished ones whose client has gone. */
-const MAX_RESTORES = 32;
-
 export class RestoreManager {
   readonly #context: RestoreContext;
-  readonly #restores = new Map<string, Restore>();
+  readonly #restores: RepeatedRequests<RestoreReport>;
+  readonly #reviews: RepeatedRequests<DoubtfulReport>;
 
   constructor(clock: Clock, prng: Prng, store: ObjectStore, metadata: RestoreContext['metadata']) {
     this.#context = { clock, prng, metadata, scanner: new BucketScanner(store) };
+    this.#restores = new RepeatedRequests(clock, 'restores');
+    this.#reviews = new RepeatedRequests(clock, 'searches for doubtful objects');
   }
 
   /** An empty `cluster` selects the only possible source. Some stores still list a topic whose objects are all deleted. */
@@ -56,16 +50,22 @@ export class RestoreManager {
     request: RestoreRequest,
     waitMs: number,
   ): Promise<RestoreReport | Failure | undefined> {
-    const restore = this.#restores.get(id) ?? this.#validate(request) ?? this.#start(id, request);
-    if (isFailure(restore)) return restore;
-    const outcome = await withTimeout(
-      this.#context.clock,
-      waitMs,
-      () => restore.outcome,
-      () => undefined,
+    return (
+      this.#validate(request) ??
+      this.#restores.run(id, waitMs, () => new TopicRestore(this.#context, request).run().catch(toFailure))
     );
-    if (outcome !== undefined) this.#restores.delete(id);
-    return outcome;
+  }
+
+  /** Lists the doubtful objects of a topic, and deletes those with the given IDs. It is repeated like `restore`. */
+  async resolveDoubtfulObjects(
+    id: string,
+    request: DoubtfulRequest,
+    waitMs: number,
+  ): Promise<DoubtfulReport | Failure | undefined> {
+    if (!isTopicName(request.storedTopic)) return failure('INVALID_TOPIC_EXCEPTION');
+    return this.#reviews.run(id, waitMs, () =>
+      resolveDoubtfulObjects(this.#context, request).catch(toFailure),
+    );
   }
 
   #validate({ sourceCluster, storedTopic, topic }: RestoreRequest): Failure | undefined {
@@ -79,21 +79,6 @@ export class RestoreManager {
       return failure('INVALID_TOPIC_EXCEPTION');
     if (isClusterFolder(sourceCluster)) return undefined;
     return failure('INVALID_REQUEST', 'The source cluster must be one that ListStoredTopics has returned.');
-  }
-
-  #start(id: string, request: RestoreRequest): Restore | Failure {
-    const restores = this.#restores;
-    for (const [other, { isDone }] of restores)
-      if (isDone && restores.size >= MAX_RESTORES) restores.delete(other);
-    if (restores.size >= MAX_RESTORES)
-      return failure(
-        'THROTTLING_QUOTA_EXCEEDED',
-        `This broker is running ${MAX_RESTORES} restores, which is the limit. Try again later.`,
-      );
-    const outcome = new TopicRestore(this.#context, request).run().catch(toFailure);
-    const restore: Restore = { isDone: false, outcome: outcome.finally(() => (restore.isDone = true)) };
-    restores.set(id, restore);
-    return restore;
   }
 
   async #listTopics(cluster: string, token: string): Promise<StoredTopicPage | Failure> {
@@ -143,6 +128,6 @@ export class RestoreManager {
 function toFailure(cause: unknown): Failure {
   if (cause instanceof TidemarkError) return failure(cause.error, cause.detail);
   if (cause instanceof ObjectStoreError)
-    return failure('KAFKA_STORAGE_ERROR', `The bucket cannot be read: ${cause.message}`);
+    return failure('KAFKA_STORAGE_ERROR', `The bucket cannot be read or changed: ${cause.message}`);
   throw cause;
 }

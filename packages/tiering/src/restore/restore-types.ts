@@ -1,4 +1,6 @@
-// The request and the report of a restore. `proto/tidemark/v1/restore.proto` describes their fields.
+// The requests and reports of restores and doubtful objects. `proto/tidemark/v1/restore.proto` describes their fields.
+
+import type { OffsetRange } from '../format/object-keys.ts';
 
 export interface RestoreRequest {
   readonly sourceCluster: string;
@@ -36,4 +38,26 @@ export interface RestoreReport {
   readonly warnings: string[];
   readonly awaitedTopics: string[];
   readonly partitions: PartitionReport[];
+}
+
+export interface DoubtfulRequest {
+  readonly storedTopic: string;
+  readonly deleteIds: readonly string[];
+}
+
+export interface DoubtfulFolder {
+  readonly id: string;
+  readonly prefix: string;
+  readonly partition: number;
+  readonly reason: 'conflict' | 'no-topic';
+  readonly objectCount: number;
+  readonly sizeBytes: number;
+  readonly offsets: OffsetRange[];
+  readonly refusal: string;
+  readonly isDeleted: boolean;
+}
+
+export interface DoubtfulReport {
+  readonly folders: DoubtfulFolder[];
+  readonly isTruncated: boolean;
 }

@@ -158,7 +158,8 @@ export class TopicRestore {
     for (const [, { shared }] of own)
       for (const { topic } of shared)
         if (!partners.has(topic)) partners.set(topic, await this.#findPartner(topic));
-    this.#warnings.push(...describeIncompleteTransactions(partitions, partners));
+    const growing = this.#request.finishUploads ? this.#awaitedTopics : [];
+    this.#warnings.push(...describeIncompleteTransactions(partitions, partners, growing));
   }
 
   /** The generation that this cluster has restored under that name, or else the latest. */

@@ -113,6 +113,7 @@ async function keptSegments(
   }
   const kept: Extent[] = [];
   for await (const { extent, isIntact } of checkExtents(store, manifest.extents)) {
+    if (isIntact && extent.level > 0) continue;
     remainingBytes -= extent.sizeBytes;
     if (extent.baseOffset <= startOffset && (extent.newestMs < expiryMs || remainingBytes >= retentionBytes))
       startOffset = Math.max(startOffset, extent.endOffset);

@@ -8,6 +8,8 @@ import { defineRequest } from '../../request.ts';
 
 const MAX_WAIT_MS = 10_000;
 
+export const limitWait = (maxWaitMs: number): number => Math.min(Math.max(maxWaitMs, 1), MAX_WAIT_MS);
+
 export const NOT_A_BROKER = failure(
   'INVALID_REQUEST',
   'Controllers do not read the bucket. Send the request to a broker.',
@@ -21,12 +23,7 @@ export const restoreTopic = defineRequest({
     { maxWaitMs, ...request }: RestoreTopicRequestOutput,
   ): Promise<RestoreTopicResponse> {
     if (!isBrokerContext(context)) return { error: failureDetail(NOT_A_BROKER) };
-    if (request.requestId === '')
-      return {
-        error: failureDetail(failure('INVALID_REQUEST', 'request_id is empty. Set it to a unique value.')),
-      };
-    const waitMs = Math.min(Math.max(maxWaitMs, 1), MAX_WAIT_MS);
-    const outcome = await context.restores.restore(request.requestId, request, waitMs);
+    const outcome = await context.restores.restore(request.requestId, request, limitWait(maxWaitMs));
     return isFailure(outcome) ? { error: failureDetail(outcome) } : (outcome ?? { result: 'running' });
   },
 });

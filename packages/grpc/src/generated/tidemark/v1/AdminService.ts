@@ -38,6 +38,8 @@ import type { ListTopicNamesRequest as _tidemark_v1_ListTopicNamesRequest, ListT
 import type { ListTopicNamesResponse as _tidemark_v1_ListTopicNamesResponse, ListTopicNamesResponseOutput as _tidemark_v1_ListTopicNamesResponseOutput } from '@tidemark/messages';
 import type { ReassignPartitionsRequest as _tidemark_v1_ReassignPartitionsRequest, ReassignPartitionsRequestOutput as _tidemark_v1_ReassignPartitionsRequestOutput } from '@tidemark/messages';
 import type { ReassignPartitionsResponse as _tidemark_v1_ReassignPartitionsResponse, ReassignPartitionsResponseOutput as _tidemark_v1_ReassignPartitionsResponseOutput } from '@tidemark/messages';
+import type { ResolveDoubtfulObjectsRequest as _tidemark_v1_ResolveDoubtfulObjectsRequest, ResolveDoubtfulObjectsRequestOutput as _tidemark_v1_ResolveDoubtfulObjectsRequestOutput } from '@tidemark/messages';
+import type { ResolveDoubtfulObjectsResponse as _tidemark_v1_ResolveDoubtfulObjectsResponse, ResolveDoubtfulObjectsResponseOutput as _tidemark_v1_ResolveDoubtfulObjectsResponseOutput } from '@tidemark/messages';
 import type { RestoreTopicRequest as _tidemark_v1_RestoreTopicRequest, RestoreTopicRequestOutput as _tidemark_v1_RestoreTopicRequestOutput } from '@tidemark/messages';
 import type { RestoreTopicResponse as _tidemark_v1_RestoreTopicResponse, RestoreTopicResponseOutput as _tidemark_v1_RestoreTopicResponseOutput } from '@tidemark/messages';
 import type { UnregisterBrokerRequest as _tidemark_v1_UnregisterBrokerRequest, UnregisterBrokerRequestOutput as _tidemark_v1_UnregisterBrokerRequestOutput } from '@tidemark/messages';
@@ -82,6 +84,8 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   
   ReassignPartitions: grpc.handleUnaryCall<_tidemark_v1_ReassignPartitionsRequestOutput, _tidemark_v1_ReassignPartitionsResponse>;
   
+  ResolveDoubtfulObjects: grpc.handleUnaryCall<_tidemark_v1_ResolveDoubtfulObjectsRequestOutput, _tidemark_v1_ResolveDoubtfulObjectsResponse>;
+  
   RestoreTopic: grpc.handleUnaryCall<_tidemark_v1_RestoreTopicRequestOutput, _tidemark_v1_RestoreTopicResponse>;
   
   UnregisterBroker: grpc.handleUnaryCall<_tidemark_v1_UnregisterBrokerRequestOutput, _tidemark_v1_UnregisterBrokerResponse>;
@@ -109,6 +113,7 @@ export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   ListStoredTopics: MethodDefinition<_tidemark_v1_ListStoredTopicsRequest, _tidemark_v1_ListStoredTopicsResponse, _tidemark_v1_ListStoredTopicsRequestOutput, _tidemark_v1_ListStoredTopicsResponseOutput>
   ListTopicNames: MethodDefinition<_tidemark_v1_ListTopicNamesRequest, _tidemark_v1_ListTopicNamesResponse, _tidemark_v1_ListTopicNamesRequestOutput, _tidemark_v1_ListTopicNamesResponseOutput>
   ReassignPartitions: MethodDefinition<_tidemark_v1_ReassignPartitionsRequest, _tidemark_v1_ReassignPartitionsResponse, _tidemark_v1_ReassignPartitionsRequestOutput, _tidemark_v1_ReassignPartitionsResponseOutput>
+  ResolveDoubtfulObjects: MethodDefinition<_tidemark_v1_ResolveDoubtfulObjectsRequest, _tidemark_v1_ResolveDoubtfulObjectsResponse, _tidemark_v1_ResolveDoubtfulObjectsRequestOutput, _tidemark_v1_ResolveDoubtfulObjectsResponseOutput>
   RestoreTopic: MethodDefinition<_tidemark_v1_RestoreTopicRequest, _tidemark_v1_RestoreTopicResponse, _tidemark_v1_RestoreTopicRequestOutput, _tidemark_v1_RestoreTopicResponseOutput>
   UnregisterBroker: MethodDefinition<_tidemark_v1_UnregisterBrokerRequest, _tidemark_v1_UnregisterBrokerResponse, _tidemark_v1_UnregisterBrokerRequestOutput, _tidemark_v1_UnregisterBrokerResponseOutput>
   UpgradeMetadataVersion: MethodDefinition<_tidemark_v1_UpgradeMetadataVersionRequest, _tidemark_v1_UpgradeMetadataVersionResponse, _tidemark_v1_UpgradeMetadataVersionRequestOutput, _tidemark_v1_UpgradeMetadataVersionResponseOutput>

@@ -1,0 +1,26 @@
+// AdminService.ResolveDoubtfulObjects. It needs the permission of a restore, because no ACL covers objects without a topic.
+
+import { isFailure } from '@tidemark/core';
+import {
+  failureDetail,
+  type ResolveDoubtfulObjectsRequestOutput,
+  type ResolveDoubtfulObjectsResponse,
+} from '@tidemark/messages';
+import { onCluster } from '../../access/access-rule.ts';
+import { isBrokerContext, type NodeContext } from '../../node-context.ts';
+import { defineRequest } from '../../request.ts';
+import { limitWait, NOT_A_BROKER } from './restore-topic.ts';
+
+export const resolveDoubtfulObjects = defineRequest({
+  name: 'ResolveDoubtfulObjects',
+  allow: onCluster('alter'),
+  async handle(
+    context: NodeContext,
+    { requestId, maxWaitMs, ...request }: ResolveDoubtfulObjectsRequestOutput,
+  ): Promise<ResolveDoubtfulObjectsResponse> {
+    const outcome = isBrokerContext(context)
+      ? await context.restores.resolveDoubtfulObjects(requestId, request, limitWait(maxWaitMs))
+      : NOT_A_BROKER;
+    return isFailure(outcome) ? { error: failureDetail(outcome) } : (outcome ?? { isRunning: true });
+  },
+});

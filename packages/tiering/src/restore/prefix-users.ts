@@ -1,0 +1,32 @@
+// Finds the topics in the whole bucket that have adopted or borrowed a prefix. A restore can rename a topic, so it reads a manifest of each.
+
+import { isClusterFolder } from '../format/object-keys.ts';
+import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';
+import { listFolderNames, listPartitions } from '../store-listing.ts';
+import type { BucketScanner } from './bucket-scanner.ts';
+
+/** For each of `prefixes` that is in use, the prefix of one such topic. Rejects with ObjectStoreError. */
+export async function findPrefixUsers(
+  scanner: BucketScanner,
+  prefixes: ReadonlySet<string>,
+  isIgnored: (prefix: string) => boolean,
+): Promise<ReadonlyMap<string, string>> {
+  const { store } = scanner;
+  const users = new Map<string, string>();
+  const visit = async (user: string): Promise<void> => {
+    for (const partition of await listPartitions(store, user)) {
+      const topic = (await firstValidManifest(store, await listManifests(store, user, partition)))?.manifest
+        .topic;
+      if (topic === undefined) continue;
+      for (const used of [...topic.prefixes, ...topic.borrowedPrefixes])
+        if (used !== user && prefixes.has(used)) users.set(used, user);
+      return;
+    }
+  };
+  for (const cluster of (await listFolderNames(store, '')).filter(isClusterFolder)) {
+    await scanner.mapPartitions(await listFolderNames(store, `${cluster}/`), async (name) => {
+      for (const user of await scanner.prefixes(cluster, name)) if (!isIgnored(user)) await visit(user);
+    });
+  }
+  return users;
+}
