@@ -142,6 +142,16 @@ describe('a take-over', () => {
     });
   });
 
+  it('does not take a segment with restored offsets for a copy if the source had a conflict', async () => {
+    const source = await withRemoteRecords(10);
+    await source.stopNode(1);
+    const { bucket } = source.store;
+    const key = source.keys('/segments/')[0]!;
+    bucket.put(key.replace('.', 'x.'), bucket.get(key)!);
+    bucket.put(key.replace(/segments.*/, 'commits/conflict'), new Uint8Array(1));
+    expect(await refusalOf(await startBeside(source))).to.include('does not use: partition 0: 0 to 9.');
+  });
+
   it('needs consent after that of a topic with another name', async () => {
     const source = await withRemoteRecords(10);
     await source.stopNode(1);
