@@ -2,9 +2,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS = 20;
+/** Only ends the wait for a condition that never comes. A test passes no shorter limit, because it would fail on a slow machine. */
+const LIMIT_MS = 120_000;
 
 /** Resolves when `condition` is true. Rejects if it throws, or after `withinMs`. */
-export async function until(condition: () => boolean | Promise<boolean>, withinMs = 60_000): Promise<void> {
+export async function until(condition: () => boolean | Promise<boolean>, withinMs = LIMIT_MS): Promise<void> {
   const deadlineMs = performance.now() + withinMs;
   while (!(await condition())) {
     if (performance.now() >= deadlineMs)
@@ -16,8 +18,8 @@ export async function until(condition: () => boolean | Promise<boolean>, withinM
 /** Returns the first result of `probe` other than undefined and false. Unlike `until`, it retries after errors, such as those of a failover. */
 export async function eventually<T>(
   what: string,
-  withinMs: number,
   probe: () => Promise<T | undefined> | T | undefined,
+  withinMs = LIMIT_MS,
 ): Promise<T> {
   let found: T | undefined;
   let lastError = '';

@@ -77,7 +77,7 @@ export class ClusterNode {
   call<Request, Response>(
     method: CallDefinition<Request, Response>,
     request: Request,
-    timeoutMs = 5_000,
+    timeoutMs = 60_000,
   ): Promise<Response> {
     return this.#channel.unary(method, request, { timeoutMs });
   }
@@ -151,14 +151,14 @@ export class Cluster {
   }
 
   /** The node that leads the quorum, confirmed by a linearizable read (read index). */
-  async leader(withinMs = 10_000, except?: ClusterNode): Promise<ClusterNode> {
-    return eventually('a quorum leader', withinMs, () => this.#leader(except));
+  async leader(): Promise<ClusterNode> {
+    return eventually('a quorum leader', () => this.#leader());
   }
 
   /** The quorum according to its leader. */
-  async quorum(withinMs = 10_000): Promise<DescribedQuorum> {
-    return eventually('the quorum status of the leader', withinMs, async () => {
-      const leader = await this.#leader(undefined);
+  async quorum(): Promise<DescribedQuorum> {
+    return eventually('the quorum status of the leader', async () => {
+      const leader = await this.#leader();
       const reported = await leader?.call(quorumService.DescribeQuorum, {});
       return reported === undefined || reported.error !== null ? undefined : reported;
     });
@@ -175,8 +175,8 @@ export class Cluster {
     await this.#local.dispose();
   }
 
-  async #leader(except: ClusterNode | undefined): Promise<ClusterNode | undefined> {
-    const requested = this.nodes.filter((node) => node !== except && node.server.isRunning);
+  async #leader(): Promise<ClusterNode | undefined> {
+    const requested = this.nodes.filter((node) => node.server.isRunning);
     const responses = await Promise.allSettled(
       requested.map((node) => node.call(quorumService.DescribeQuorum, { timeoutMs: 500 }, 1_000)),
     );

@@ -154,12 +154,16 @@ async function trialOf(
   { profile, freeze }: Pick<FailoverOptions, 'profile' | 'freeze'>,
 ): Promise<Pick<FailoverTrial, 'pauseMs' | 'readMs'>> {
   // A broker that was just resumed may have used outdated metadata and reported that no election was needed.
-  const led = await eventually(`a partition led by node ${victim.id}`, BACK_MS, async () => {
-    const { partitions } = await admin.describeTopic(TOPIC);
-    const found = partitions.find(({ leaderId }) => leaderId === victim.id);
-    if (found === undefined) await admin.electLeaders('preferred');
-    return found;
-  });
+  const led = await eventually(
+    `a partition led by node ${victim.id}`,
+    async () => {
+      const { partitions } = await admin.describeTopic(TOPIC);
+      const found = partitions.find(({ leaderId }) => leaderId === victim.id);
+      if (found === undefined) await admin.electLeaders('preferred');
+      return found;
+    },
+    BACK_MS,
+  );
   const sender = new SteadySender(cluster.addresses(), led.partition, profile.clientConfig);
   const reader = new SteadyReader(cluster.addresses(), led.partition, profile.clientConfig);
   try {
@@ -188,10 +192,14 @@ async function trialOf(
 /** Waits until all replicas are in sync and each node leads its preferred partition. */
 async function eachLeadsOne(admin: Admin): Promise<void> {
   await fullIsr(admin, [TOPIC], NODES, BACK_MS);
-  await eventually('each node the leader of a partition', BACK_MS, async () => {
-    const { partitions } = await admin.describeTopic(TOPIC);
-    if (new Set(partitions.map(({ leaderId }) => leaderId)).size === NODES) return true;
-    await admin.electLeaders('preferred');
-    return undefined;
-  });
+  await eventually(
+    'each node the leader of a partition',
+    async () => {
+      const { partitions } = await admin.describeTopic(TOPIC);
+      if (new Set(partitions.map(({ leaderId }) => leaderId)).size === NODES) return true;
+      await admin.electLeaders('preferred');
+      return undefined;
+    },
+    BACK_MS,
+  );
 }

@@ -57,7 +57,7 @@ async function followerOfSome(context: FaultContext): Promise<ClusterNode> {
 
 type Pick = (context: FaultContext) => Promise<ClusterNode> | ClusterNode;
 const anyNode: Pick = ({ cluster, draw }) => cluster.nodes[draw(cluster.nodes.length)]!;
-const controller: Pick = ({ cluster }) => cluster.leader(20_000);
+const controller: Pick = ({ cluster }) => cluster.leader();
 
 /** The node's port refuses connections until it is back, also through the links. */
 async function killed(
@@ -207,7 +207,7 @@ async function moved(
   brokerIds: readonly number[],
 ): Promise<void> {
   await insist(async () => checked(await admin.reassignPartitions([{ topic, partition, brokerIds }])));
-  await eventually(`${topic}-${partition} at ${brokerIds.join(',')}`, 60_000, async () => {
+  await eventually(`${topic}-${partition} at ${brokerIds.join(',')}`, async () => {
     const { partitions } = await admin.describeTopic(topic);
     const { replicas, inSyncReplicas } = partitions.find((each) => each.partition === partition)!;
     return replicas.join() === brokerIds.join() && inSyncReplicas.length === replicas.length
@@ -246,14 +246,14 @@ const membership: Fault = {
     const votes = async (): Promise<boolean> =>
       (await admin.describeQuorum()).voters.some((each) => each.nodeId === nodeId);
     // An earlier attempt may have succeeded without a response.
-    await eventually(`node ${nodeId} no voter`, 60_000, async () => {
+    await eventually(`node ${nodeId} no voter`, async () => {
       if (!(await votes())) return true;
       await admin.removeVoter({ nodeId, directoryId });
       return undefined;
     });
     notify(`node ${nodeId} was removed from the quorum and killed`);
     await killed(context, node, () => pause(context.shortMs));
-    await eventually(`node ${nodeId} a voter`, 60_000, async () => {
+    await eventually(`node ${nodeId} a voter`, async () => {
       if (await votes()) return true;
       await admin.addVoter({ nodeId, directoryId, host: host!, port: Number(port) });
       return undefined;
@@ -321,7 +321,7 @@ const replaceDisk: Fault = {
       else await node.wipe();
       await pause(context.shortMs);
     });
-    await eventually(`node ${node.id} a voter with its new disk`, 60_000, async () => {
+    await eventually(`node ${node.id} a voter with its new disk`, async () => {
       const directoryId = await votingDirectory();
       return directoryId === lost ? undefined : directoryId;
     });

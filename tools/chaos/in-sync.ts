@@ -23,8 +23,10 @@ export async function fullIsr(
   replicationFactor: number,
   withinMs: number,
 ): Promise<void> {
-  await eventually('every replica in sync', withinMs, async () =>
-    (await notInSync(admin, topics, replicationFactor)) === 0 ? true : undefined,
+  await eventually(
+    'every replica in sync',
+    async () => ((await notInSync(admin, topics, replicationFactor)) === 0 ? true : undefined),
+    withinMs,
   );
 }
 
@@ -35,10 +37,14 @@ export async function committedToTheEnd(
   partitions: number,
   withinMs: number,
 ): Promise<void> {
-  await eventually('everything committed', withinMs, async () => {
-    const { replicas } = await admin.describeReplicas(topics);
-    const leaders = replicas.filter(({ isLeader }) => isLeader);
-    const isCommitted = leaders.every(({ highWatermark, logEndOffset }) => highWatermark === logEndOffset);
-    return isCommitted && leaders.length === topics.length * partitions ? true : undefined;
-  });
+  await eventually(
+    'everything committed',
+    async () => {
+      const { replicas } = await admin.describeReplicas(topics);
+      const leaders = replicas.filter(({ isLeader }) => isLeader);
+      const isCommitted = leaders.every(({ highWatermark, logEndOffset }) => highWatermark === logEndOffset);
+      return isCommitted && leaders.length === topics.length * partitions ? true : undefined;
+    },
+    withinMs,
+  );
 }

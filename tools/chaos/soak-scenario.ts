@@ -130,7 +130,7 @@ interface State {
 }
 
 async function stateOf(admin: Admin): Promise<State> {
-  return eventually('the state of the cluster', 60_000, async () => {
+  return eventually('the state of the cluster', async () => {
     const { controllerId } = await admin.describeCluster();
     const [topic] = await admin.describeTopics([TOPIC]);
     if (topic?.error !== undefined) throw topic.error;

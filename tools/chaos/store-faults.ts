@@ -49,10 +49,14 @@ export class StoreFaults {
 
   /** Rejects unless all records leave all disks. */
   async expectUploaded(admin: Admin): Promise<void> {
-    await eventually('all records only in the store', RECOVERY_MS, async () => {
-      const { replicas, unreachable } = await admin.describeReplicas(this.#topics);
-      return (unreachable.length === 0 && replicas.every(({ sizeBytes }) => sizeBytes === 0)) || undefined;
-    });
+    await eventually(
+      'all records only in the store',
+      async () => {
+        const { replicas, unreachable } = await admin.describeReplicas(this.#topics);
+        return (unreachable.length === 0 && replicas.every(({ sizeBytes }) => sizeBytes === 0)) || undefined;
+      },
+      RECOVERY_MS,
+    );
   }
 
   /** Rejects unless DeleteRecords leaves one manifest per partition, and the deletion of the topics leaves nothing. */
@@ -61,8 +65,8 @@ export class StoreFaults {
     const left = (count: number) =>
       eventually(
         `${count} objects in the store`,
-        RECOVERY_MS,
         async () => (await this.#store.keys()).length === count || undefined,
+        RECOVERY_MS,
       );
     await admin.deleteRecords(partitions.map((each) => ({ ...each, beforeOffset: 'end' })));
     await left(partitions.length);

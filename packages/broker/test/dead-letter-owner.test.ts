@@ -22,8 +22,7 @@ const acl = (
   resourceName,
 });
 
-describe('the owner of a dead-letter topic', function () {
-  this.timeout(60_000);
+describe('the owner of a dead-letter topic', () => {
   let secured: SecuredBroker;
   before(async () => {
     secured = await SecuredBroker.start(SETTINGS);

@@ -132,8 +132,7 @@ describe('a broker that receives random requests', () => {
     for (const [, , bytes] of (await page.text()).matchAll(held)) expect(bytes, what).to.equal('0');
   };
 
-  it('responds to every unary request in time, without a bug or a memory leak', async function () {
-    this.timeout(120_000);
+  it('responds to every unary request in time, without a bug or a memory leak', async () => {
     const methods = [
       logService,
       clusterService,
@@ -167,8 +166,7 @@ describe('a broker that receives random requests', () => {
     expect(process.memoryUsage().rss - rssBefore).to.be.below(MAX_GROWTH);
   });
 
-  it('still works after random messages on streams', async function () {
-    this.timeout(60_000);
+  it('still works after random messages on streams', async () => {
     const methods = [logService, recordService, clusterService, healthService, reflectionService].flatMap(
       (service) => methodsOf(service, broker.port, true),
     );

@@ -183,8 +183,7 @@ describe('a broker that receives hostile input', () => {
     }
   });
 
-  it('limits the memory of streams whose clients stop reading', async function () {
-    this.timeout(60_000);
+  it('limits the memory of streams whose clients stop reading', async () => {
     await broker.createTopic('backlog');
     const batch = batchOf(['x'.repeat(1_000_000)]);
     for (let at = 0; at < 48; at++) await broker.produce({ topic: 'backlog', batches: batch });
@@ -247,8 +246,7 @@ describe('a broker that receives hostile input', () => {
     expect(seen).to.be.within(1, 5);
   });
 
-  it('serves other clients with 1,000 idle streams open', async function () {
-    this.timeout(60_000);
+  it('serves other clients with 1,000 idle streams open', async () => {
     const client = new Client(`127.0.0.1:${broker.port}`, credentials.createInsecure(), {
       'grpc.use_local_subchannel_pool': 1,
     });

@@ -24,8 +24,7 @@ async function add(caller: TestCaller, topic: string, ids: readonly string[], ow
   return results[0]!;
 }
 
-describe('job IDs on a broker', function () {
-  this.timeout(60_000);
+describe('job IDs on a broker', () => {
   let secured: SecuredBroker;
   let ann: TestCaller;
   let bob: TestCaller;

@@ -220,8 +220,7 @@ describe('broker lifecycle', () => {
   });
 });
 
-describe('the server process', function () {
-  this.timeout(60_000);
+describe('the server process', () => {
   const source = [
     "import { runServer } from '@tidemark/broker';",
     'process.exitCode = await runServer({ flags: JSON.parse(process.argv.at(-1)), announce: true });',

@@ -16,9 +16,7 @@ const UNREACHABLE = {
 };
 const open = (settings: Readonly<Record<string, string>>) => brokerObjectStore(testConfig('/data', settings));
 
-describe('the object store of a broker', function () {
-  this.timeout(30_000);
-
+describe('the object store of a broker', () => {
   it('is absent without a URL, if it is disabled, and on a controller', async () => {
     const controller = { 'process.roles': 'controller', 'controller.quorum.voters': '1@127.0.0.1:1' };
     for (const settings of [

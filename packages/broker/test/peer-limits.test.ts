@@ -36,6 +36,6 @@ describe('the largest message of a leader', () => {
       expect(leader.sendBulk(follower.self, [new Uint8Array(bytes)])).to.equal(true);
       expect(await arrived).to.equal(bytes);
       await three.close();
-    }).timeout(20_000);
+    });
   }
 });

@@ -5,8 +5,7 @@ import { THROTTLE_CORRELATION_ID, type ProduceStreamResponseOutput } from '@tide
 import { batchOf, TestBroker } from './harness.ts';
 import { TestCaller } from './security-harness.ts';
 
-describe('client quotas', function () {
-  this.timeout(30_000);
+describe('client quotas', () => {
   let broker: TestBroker;
   const callers: TestCaller[] = [];
   const caller = (clientId: string): TestCaller => {

@@ -41,8 +41,7 @@ async function put(caller: TestCaller, name: string, valueBytes = 1): Promise<st
   return outcomeOf(await caller.call(scheduleService.PutRecurringRecords, { records }));
 }
 
-describe('scheduled records on a broker with users', function () {
-  this.timeout(60_000);
+describe('scheduled records on a broker with users', () => {
   let secured: SecuredBroker;
   let [ann, bob, operator] = [] as unknown as [TestCaller, TestCaller, TestCaller];
 

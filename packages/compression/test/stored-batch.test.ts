@@ -16,6 +16,6 @@ describe('a stored batch above the default of max.inflated.batch.bytes', () => {
       cursor.load(builder.build({ compression, codecs }));
       expect(cursor.next(), cursor.failure?.message).to.equal(true);
       expect(cursor.value()?.length).to.equal(valueBytes);
-    }).timeout(30_000);
+    });
   }
 });

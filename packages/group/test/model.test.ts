@@ -34,7 +34,7 @@ describe('the group model with random faults', () => {
     }
     // Make sure that the runs exercised each kind of event.
     for (const [what, count] of Object.entries(total)) expect(count, what).above(RUNS);
-  }).timeout(60_000);
+  });
 
   it('detects two owners of one partition in the same generation', () => {
     const checker = new ModelChecker();

@@ -14,8 +14,7 @@ const HANGING = 'setInterval(() => undefined, 1_000)';
 const script = (code: string): string[] => ['-e', code, '--'];
 const settingsOf = (node: LocalNode): object => node.listeners;
 
-describe('LocalCluster', function () {
-  this.timeout(30_000);
+describe('LocalCluster', () => {
   let cluster: LocalCluster | undefined;
   const start = async (options: Omit<LocalClusterOptions, 'command'>): Promise<LocalCluster> =>
     (cluster = await LocalCluster.start({ command: script(SERVER), ...options }));

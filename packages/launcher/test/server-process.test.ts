@@ -12,9 +12,7 @@ const SERVER = `
   console.log(JSON.stringify({ addresses: { CLIENT: '127.0.0.1:1' } }));
 `;
 
-describe('ServerProcess', function () {
-  this.timeout(20_000);
-
+describe('ServerProcess', () => {
   it('stops cleanly while it is frozen', async () => {
     const server = new ServerProcess(mkdtempSync(join(tmpdir(), 'tidemark-process-')), {
       command: ['-e', SERVER, '--'],

@@ -15,8 +15,7 @@ const STEPS = 120;
 
 describe('a compacted log with disk faults', () => {
   for (const seed of seeds) {
-    it(`keeps the last value of each key after a crash at any disk operation (seed ${seed})`, async function () {
-      this.timeout(240_000);
+    it(`keeps the last value of each key after a crash at any disk operation (seed ${seed})`, async () => {
       const report = await exploreCompactionPoints({ seed, steps: STEPS });
       const { boundaries, states, distinct, cleanedBytes } = report;
       console.log(
@@ -29,8 +28,7 @@ describe('a compacted log with disk faults', () => {
     });
   }
   for (const error of ['EIO', 'ENOSPC'] as const) {
-    it(`stays consistent if any disk operation fails with ${error}`, async function () {
-      this.timeout(240_000);
+    it(`stays consistent if any disk operation fails with ${error}`, async () => {
       const report = await exploreCompactionFaults({ seed: 2, steps: 60, error, stride: 3 });
       console.log(`      ${report.runs} runs, ${report.offline} offline`);
       expect(report.faults.join('\n')).to.equal('');
@@ -46,28 +44,23 @@ describe('the compaction checker detects', () => {
     console.log(`      caught as: ${report.faults[0]!.replace(/\s+/g, ' ').slice(0, 150)}`);
   };
 
-  it('a swap before the cleaned segment is synced', async function () {
-    this.timeout(120_000);
+  it('a swap before the cleaned segment is synced', async () => {
     await caught({ disguise: unsyncedCleaned }, /C2|C3|cannot be read|CORRUPT/);
   });
 
-  it('directory entries that are not synced', async function () {
-    this.timeout(120_000);
+  it('directory entries that are not synced', async () => {
     await caught({ disguise: (disk) => lyingDisk(disk, 'directory-sync-does-nothing') }, /./);
   });
 
-  it('old segments that remain beside their replacement', async function () {
-    this.timeout(120_000);
+  it('old segments that remain beside their replacement', async () => {
     await caught({ seed: 2, disguise: keepingOld }, /./);
   });
 
-  it('a tombstone that is dropped too early', async function () {
-    this.timeout(120_000);
+  it('a tombstone that is dropped too early', async () => {
     await caught({ seed: 2, config: { deleteRetentionMs: 0 } }, /C2.*tombstone/);
   });
 
-  it('a last value that is dropped as if it were replaced', async function () {
-    this.timeout(120_000);
+  it('a last value that is dropped as if it were replaced', async () => {
     const get = Object.getOwnPropertyDescriptor(OffsetMap.prototype, 'get')!.value as OffsetMap['get'];
     OffsetMap.prototype.get = function (bytes, at, length) {
       const offset = get.call(this, bytes, at, length);

@@ -122,8 +122,7 @@ const steps: readonly fc.WeightedArbitrary<Step>[] = [
 ];
 
 describe('searches with indexes', () => {
-  it('never skip a record with the terms, after any operations', async function () {
-    this.timeout(60_000);
+  it('never skip a record with the terms, after any operations', async () => {
     let indexed = 0;
     const scenario = fc.array(fc.oneof(...steps), { minLength: 20, maxLength: 80, size: 'max' });
     await fc.assert(

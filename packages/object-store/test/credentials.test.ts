@@ -13,8 +13,7 @@ const expiration = (): string => new Date(Date.now() + 1_000).toISOString();
 const json = (Token: unknown): string =>
   JSON.stringify({ AccessKeyId: 'role', SecretAccessKey: 'hunter2', Token, Expiration: expiration() });
 
-describe('credentials', function () {
-  this.timeout(30_000);
+describe('credentials', () => {
   let s3: FakeServer;
   let source: FakeServer;
   let tokenFile: string;

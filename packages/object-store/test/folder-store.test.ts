@@ -6,8 +6,7 @@ import { FolderStore } from '@tidemark/object-store';
 import { objectStoreConformance } from '@tidemark/simulation';
 import { outcomeOf } from './fake-server.ts';
 
-describe('FolderStore', function () {
-  this.timeout(60_000);
+describe('FolderStore', () => {
   const parts = [Uint8Array.of(1)];
   const pageEntries = 4;
   let parent: string;

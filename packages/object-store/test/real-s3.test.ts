@@ -15,8 +15,7 @@ async function deleteAll(store: ObjectStore, folder: string, after?: string): Pr
   if (next !== undefined) await deleteAll(store, folder, next);
 }
 
-describe('S3Store with a real store', function () {
-  this.timeout(120_000);
+describe('S3Store with a real store', () => {
   const bucket = process.env['TEST_S3_BUCKET'];
   const pageEntries = 4;
   const clients: ObjectStore[] = [];

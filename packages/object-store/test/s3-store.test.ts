@@ -13,8 +13,7 @@ import { configOf, FakeServer, KEYS, outcomeOf, type Settings } from './fake-ser
 const MIB = 1024 * 1024;
 const error = (code: string, rest = ''): string => `<Error><Code>${code}</Code>${rest}</Error>`;
 
-describe('S3Store', function () {
-  this.timeout(30_000);
+describe('S3Store', () => {
   let fake: FakeServer;
   let store: ObjectStore;
   beforeEach(async () => {

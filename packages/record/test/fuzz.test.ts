@@ -92,8 +92,7 @@ function count(cursor: RecordCursor, bytes: Uint8Array): number {
 }
 
 describe('Damaged batches', () => {
-  it(`cause only documented results in the validator and the cursor (${ROUNDS} batches, SEED=${seed})`, function () {
-    this.timeout(60_000);
+  it(`cause only documented results in the validator and the cursor (${ROUNDS} batches, SEED=${seed})`, () => {
     const random = randomFrom(seed);
     const sources = corpus();
     const strict = new RecordCursor({

@@ -14,9 +14,7 @@ const isAlive = (pid: number): boolean => {
   }
 };
 
-describe('startCluster', function () {
-  this.timeout(120_000);
-
+describe('startCluster', () => {
   describe('with three brokers', () => {
     let cluster: TestCluster;
     let admin: Admin;

@@ -19,9 +19,7 @@ import { cleanEnvironment } from '../start-server.ts';
 
 const MAIN = fileURLToPath(new URL('../../../tools/chaos/main.ts', import.meta.url));
 
-describe('chaos test tools', function () {
-  this.timeout(180_000);
-
+describe('chaos test tools', () => {
   let folder: string;
 
   beforeEach(async () => {
@@ -148,7 +146,7 @@ describe('chaos test tools', function () {
   it('leave no processes or files when interrupted', async () => {
     const child = chaos('--profile', 'fast');
     const end = ended(child);
-    const pids = await eventually('three servers', 40_000, async () => {
+    const pids = await eventually('three servers', async () => {
       const files = await readdir(folder, { recursive: true });
       const children = await childrenOf(child.pid!);
       const nodes = files.filter((file) => /\/node-\d$/.test(file));
@@ -157,7 +155,7 @@ describe('chaos test tools', function () {
     child.kill('SIGTERM');
     assert.deepEqual(await end, [143, 'INTERRUPTED: SIGTERM']);
     assert.deepEqual(await left(), []);
-    await eventually('all of them ended', 5_000, () => (pids.some(isAlive) ? undefined : true));
+    await eventually('all of them ended', () => (pids.some(isAlive) ? undefined : true));
   });
 
   it('report why a run could not start in the last line', async () => {

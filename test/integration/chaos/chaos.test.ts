@@ -9,9 +9,7 @@ import { profileOf } from '../../../tools/chaos/profile.ts';
 import { replay } from '../../../tools/chaos/recorded-history.ts';
 import { runChaos } from '../../../tools/chaos/run-chaos.ts';
 
-describe('chaos run', function () {
-  this.timeout(180_000);
-
+describe('chaos run', () => {
   let folder: string;
 
   before(async () => {

@@ -4,9 +4,7 @@ import { startServer, type ServerProcess } from '../start-server.ts';
 
 const UNCHANGED = 'No changes: the cluster matches the file.\n';
 
-describe('the definitions of a cluster on the command line', function () {
-  this.timeout(180_000);
-
+describe('the definitions of a cluster on the command line', () => {
   let server: ServerProcess;
   before(async () => {
     server = await startServer();

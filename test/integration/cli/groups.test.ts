@@ -5,9 +5,7 @@ import { closeDeadLetters } from '@tidemark/operations';
 import { eventually } from '../../eventually.ts';
 import { startServer, type CommandResult, type ServerProcess } from '../start-server.ts';
 
-describe('tidemark group and consume -g', function () {
-  this.timeout(180_000);
-
+describe('tidemark group and consume -g', () => {
   let server: ServerProcess;
   let admin: Admin;
 
@@ -44,7 +42,7 @@ describe('tidemark group and consume -g', function () {
 
   /** Waits until the share group has this start offset in partition 0. */
   const startsAt = (group: string, offset: number): Promise<unknown> =>
-    eventually(`start offset ${offset} of ${group}`, 60_000, async () =>
+    eventually(`start offset ${offset} of ${group}`, async () =>
       (await admin.shareGroupOffsets(group)).find(
         ({ partition, startOffset }) => partition === 0 && startOffset === offset,
       ),
@@ -187,7 +185,7 @@ describe('tidemark group and consume -g', function () {
     await queue.add('hello', { id: 'letter-1' });
     expect((await cli(['queue', 'list'])).stdout).to.match(/^letters +1 +0 +0 +0 +0 /m);
     queue.process(() => Promise.reject(new UnrecoverableError('no stamp')));
-    await eventually('a dead job', 60_000, async () => (await queue.counts()).dead || undefined);
+    await eventually('a dead job', async () => (await queue.counts()).dead || undefined);
     await tidemark.close();
     const [job] = await json<readonly object[]>(['queue', 'jobs', 'letters']);
     expect(job).to.include({ record: 'letters-dead:0:0', state: 'dead', value: '"hello"' });
@@ -256,7 +254,6 @@ describe('tidemark group and consume -g', function () {
     const record = { topic: 'mails', partition: 0, offset: 0 };
     await eventually(
       'paused dead letters',
-      60_000,
       async () => (await admin.describeShareRecord('mailers', record)).pausedDeadLetters,
     );
     const { stdout } = await cli(['group', 'describe', 'mailers']);

@@ -14,8 +14,7 @@ interface Host {
   readonly nodes: readonly { readonly nodeId: number; readonly pid: number }[];
 }
 
-describe('a host with two brokers', function () {
-  this.timeout(120_000);
+describe('a host with two brokers', () => {
   let host: RunningCommand | undefined;
   let folder: string;
 

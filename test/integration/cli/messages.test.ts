@@ -13,9 +13,7 @@ interface Outcome {
   readonly stderr: string;
 }
 
-describe('tidemark message', function () {
-  this.timeout(180_000);
-
+describe('tidemark message', () => {
   let server: ServerProcess;
   let admin: Admin;
   let producer: Producer;
@@ -109,7 +107,7 @@ describe('tidemark message', function () {
         await producer.send({ topic: 'logs', key: `k${number}`, value });
       const search = () => message('find', 'logs', '--key', 'k3', '-f', '%o %k\\n');
       expect(await search()).to.deep.equal({ code: 0, stdout: '3 k3\n', stderr: '' });
-      const absent = await eventually('indexes of two segments', 30_000, async () => {
+      const absent = await eventually('indexes of two segments', async () => {
         const { stderr } = await message('find', 'logs', '--key', 'absent');
         return stderr.includes(': 5 records searched') ? stderr : undefined;
       });

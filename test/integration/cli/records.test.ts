@@ -12,9 +12,7 @@ import {
   type ServerProcess,
 } from '../start-server.ts';
 
-describe('tidemark produce and consume', function () {
-  this.timeout(180_000);
-
+describe('tidemark produce and consume', () => {
   let server: ServerProcess;
   let folder: string;
 

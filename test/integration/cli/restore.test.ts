@@ -7,9 +7,7 @@ import { expect } from 'chai';
 import { until } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
-describe('tidemark restore', function () {
-  this.timeout(120_000);
-
+describe('tidemark restore', () => {
   let bucket: string;
   let source: ServerProcess;
   let target: ServerProcess;

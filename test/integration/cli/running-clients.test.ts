@@ -8,8 +8,7 @@ import { until } from '../../eventually.ts';
 import { Member, valuesOf } from '../protocols/record-client.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
-describe('running clients', function () {
-  this.timeout(60_000);
+describe('running clients', () => {
   const orders = { topic: 'orders', partition: 0 };
   const cleanups: (() => unknown)[] = [];
   const ignore = (): void => undefined;
@@ -38,7 +37,7 @@ describe('running clients', function () {
   }
 
   async function expectSeen(seen: unknown[], expected: readonly unknown[]): Promise<void> {
-    await until(() => seen.length >= expected.length, 20_000);
+    await until(() => seen.length >= expected.length);
     expect(seen.splice(0)).to.deep.equal(expected);
   }
 
@@ -47,7 +46,7 @@ describe('running clients', function () {
     const ids = async () => (await admin.connections.list({ clientId })).connections.map(({ id }) => id);
     const closed = await ids();
     await cli(`connection close ${closed[0]!}`);
-    await until(async () => (await ids()).some((id) => !closed.includes(id)), 20_000);
+    await until(async () => (await ids()).some((id) => !closed.includes(id)));
     expect((await server.cli(['connection', 'close', closed[0]!])).stderr).to.include('has no connection');
   }
 
@@ -161,7 +160,7 @@ describe('running clients', function () {
         { backoff: '1m' },
       );
     await expectSeen(seen, [0, 1]);
-    await until(async () => (await admin.groupOffsets('failing'))[0]?.offset === 1, 20_000);
+    await until(async () => (await admin.groupOffsets('failing'))[0]?.offset === 1);
     await admin.groups.skip('failing', { ...orders, offset: 1 });
     await expectSeen(seen, [2]);
   });

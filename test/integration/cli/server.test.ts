@@ -7,9 +7,7 @@ import { expect } from 'chai';
 import { Admin, connect } from '@tidemark/client';
 import { runCommand, startCommand, startServer } from '../start-server.ts';
 
-describe('tidemark server', function () {
-  this.timeout(180_000);
-
+describe('tidemark server', () => {
   it('keeps every acknowledged record in order across kill -9 and a clean restart', async () => {
     const server = await startServer();
     const cli = (args: readonly string[], input?: string) => server.cli(args, input);

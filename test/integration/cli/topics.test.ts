@@ -4,9 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { runCommand, startServer, type CommandResult, type ServerProcess } from '../start-server.ts';
 
-describe('tidemark topic, cluster, log and bench', function () {
-  this.timeout(180_000);
-
+describe('tidemark topic, cluster, log and bench', () => {
   let server: ServerProcess;
 
   before(async () => {

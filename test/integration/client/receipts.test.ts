@@ -86,7 +86,6 @@ describe('tidemark produce --receipts and tidemark verify', function () {
     // Wait for the partition whose leader will be killed, because others may be acknowledged earlier.
     await eventually(
       'the first receipt of partition 0',
-      20_000,
       async () => /"partition":0[,}]/.test(await readFile(receipts, 'utf8')) || undefined,
     );
     const [topic] = await cluster.admin().describeTopics(['orders']);
@@ -124,11 +123,7 @@ describe('tidemark produce --receipts and tidemark verify', function () {
     const [input, path] = [join(folder, 'input'), join(folder, 'forwarded.jsonl')];
     await writeFile(input, 'a\na\nb\n');
     await cluster.cli(['produce', 'first', '--partition', '1', '--file', input, '--receipts', path]);
-    await eventually(
-      'the forwarded records',
-      20_000,
-      async () => (await verify(path)).code === 0 || undefined,
-    );
+    await eventually('the forwarded records', async () => (await verify(path)).code === 0 || undefined);
     await admin.deleteRecords([{ topic: 'last', partition: 0, beforeOffset: 1 }]);
     expect((await verify(path)).document.summary.records).to.include({ ok: 2, lost: 1 });
   });

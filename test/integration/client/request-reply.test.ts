@@ -4,9 +4,7 @@ import { Admin, Consumer, QueueConsumer, Requester, stringDeserializer } from '@
 import { eventually } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
-describe('requests and replies', function () {
-  this.timeout(180_000);
-
+describe('requests and replies', () => {
   let server: ServerProcess;
   let brokers: readonly string[];
   const open: { close(): Promise<unknown> }[] = [];
@@ -81,7 +79,7 @@ describe('requests and replies', function () {
       expect(await failed).to.include('the requester is closed');
       const isGone = async (): Promise<true | undefined> =>
         (await consumer.isAwaited(request)) ? undefined : true;
-      await eventually('the end of the requester', 30_000, isGone);
+      await eventually('the end of the requester', isGone);
       expect(await consumer.reply(request, 'me')).to.equal(false);
       break;
     }

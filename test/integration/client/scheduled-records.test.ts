@@ -13,9 +13,7 @@ import { startServer, type ServerProcess } from '../start-server.ts';
 
 type TextRecord = ConsumerRecord<string | null, string | null>;
 
-describe('scheduled records', function () {
-  this.timeout(180_000);
-
+describe('scheduled records', () => {
   let server: ServerProcess;
   let brokers: readonly string[];
   let producer: Producer;

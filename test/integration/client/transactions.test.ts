@@ -9,8 +9,7 @@ import { startCluster, type TestCluster } from '@tidemark/testing';
 import { ROOT } from '../docs/installed-project.ts';
 import { examplesIn } from '../docs/markdown-examples.ts';
 
-describe('transactions of the client library', function () {
-  this.timeout(180_000);
+describe('transactions of the client library', () => {
   let cluster: TestCluster;
   const closing: (() => Promise<unknown>)[] = [];
 

@@ -9,9 +9,7 @@ import { Cluster, figures, type ClusterNode } from '../cluster.ts';
 
 const ACTIVE = 'this node is the active controller';
 
-describe('three controllers and two separate brokers', function () {
-  this.timeout(180_000);
-
+describe('three controllers and two separate brokers', () => {
   let cluster: Cluster;
   let controllers: readonly ClusterNode[];
   let brokers: readonly ClusterNode[];
@@ -42,7 +40,7 @@ describe('three controllers and two separate brokers', function () {
   });
 
   it('list the controllers as voters and the brokers as observers', async () => {
-    const { voters, observers, leaderId } = await eventually('two observers', 5_000, async () => {
+    const { voters, observers, leaderId } = await eventually('two observers', async () => {
       const quorum = await cluster.quorum();
       return quorum.observers.length === 2 ? quorum : undefined;
     });
@@ -87,7 +85,7 @@ describe('three controllers and two separate brokers', function () {
     });
     expect(results[0]!.error).to.equal(null);
     // The broker learns of the topic a moment later.
-    const { partitions } = await eventually('the topic on a broker', 5_000, () =>
+    const { partitions } = await eventually('the topic on a broker', () =>
       admin.describeTopic('by-a-controller'),
     );
     for (const { replicas } of partitions) expect([...replicas].sort()).to.deep.equal([1, 2]);
@@ -117,16 +115,16 @@ describe('three controllers and two separate brokers', function () {
     const stallMs: number[] = [];
     for (let round = 0; round < 3; round++) {
       const leader = await cluster.leader();
-      await eventually('records that flow', 5_000, () => sent.length > 10 || undefined);
+      await eventually('records that flow', () => sent.length > 10 || undefined);
       // An election can be shorter than one append, so it is held back until records were acknowledged without a controller.
       const others = controllers.filter((each) => each !== leader);
       for (const { server } of others) server.freeze();
       await leader.server.kill();
       const count = sent.length;
-      await eventually('records without a controller', 5_000, () => sent.length > count + 2 || undefined);
+      await eventually('records without a controller', () => sent.length > count + 2 || undefined);
       const resumedMs = Date.now();
       for (const { server } of others) server.resume();
-      const activeMs = await eventually('the next active controller', 10_000, () => {
+      const activeMs = await eventually('the next active controller', () => {
         const lines = others.flatMap((each) => each.logged(ACTIVE));
         return lines.map(({ time }) => Date.parse(time)).find((atMs) => atMs >= resumedMs);
       });
@@ -157,12 +155,12 @@ describe('three controllers and two separate brokers', function () {
       Array.from({ length: 500 }, (_, n) => producer.send({ topic: 'kept', partition: 0, value: `${n}` })),
     );
     await brokers[1]!.server.kill();
-    await eventually('partitions without a leader', 10_000, async () => {
+    await eventually('partitions without a leader', async () => {
       const { offlinePartitionCount } = await brokers[0]!.cluster();
       return offlinePartitionCount > 0 || undefined;
     });
     await brokers[1]!.start();
-    await eventually('a leader everywhere', 10_000, async () => {
+    await eventually('a leader everywhere', async () => {
       const { offlinePartitionCount } = await brokers[0]!.cluster();
       return offlinePartitionCount === 0 || undefined;
     });

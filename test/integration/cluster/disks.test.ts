@@ -22,9 +22,7 @@ const member = (
 ): DescribeQuorumResponseOutput['voters'][number] | undefined =>
   members.find((each) => each.nodeId === nodeId);
 
-describe('a controller that lost its disk', function () {
-  this.timeout(180_000);
-
+describe('a controller that lost its disk', () => {
   let cluster: Cluster;
 
   before(async () => {
@@ -51,7 +49,7 @@ describe('a controller that lost its disk', function () {
       await node.server.kill();
       await node.wipe();
       await node.start();
-      await eventually(`node ${node.id} is ready`, 30_000, async () => {
+      await eventually(`node ${node.id} is ready`, async () => {
         const response = await fetch(`http://${node.server.listeners.HTTP!}/readyz`);
         await response.text();
         return response.ok || undefined;
@@ -64,9 +62,7 @@ describe('a controller that lost its disk', function () {
   });
 });
 
-describe('a node that missed many metadata changes', function () {
-  this.timeout(180_000);
-
+describe('a node that missed many metadata changes', () => {
   const TOPICS = 100;
   const RECORDS = 100_000;
   const KEYS = [
@@ -124,20 +120,20 @@ describe('a node that missed many metadata changes', function () {
       for (const { error } of altered) expect(error).to.equal(undefined);
     }
     const tookMs = performance.now() - decidedMs;
-    const { logStartOffset, commitOffset } = await eventually('old log removed', 10_000, async () => {
+    const { logStartOffset, commitOffset } = await eventually('old log removed', async () => {
       const quorum = await leader.quorum();
       return quorum.logStartOffset > had ? quorum : undefined;
     });
 
     const startMs = performance.now();
     const started = late.start();
-    await eventually('all metadata on the late node', 30_000, async () => {
+    await eventually('all metadata on the late node', async () => {
       const found = (await cluster.quorum()).voters.find(({ nodeId }) => nodeId === late.id)!;
       return found.matchOffset >= commitOffset || undefined;
     });
     const caughtUpMs = performance.now() - startMs;
     await started;
-    const own = await eventually('a response from the late node', 5_000, () => late.quorum());
+    const own = await eventually('a response from the late node', () => late.quorum());
     expect(own.appliedOffset).to.be.at.least(commitOffset);
     expect(own.logStartOffset, 'caught up with a snapshot').to.be.at.least(logStartOffset);
     const [described] = await late

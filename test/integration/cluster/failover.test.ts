@@ -40,7 +40,7 @@ class Creator {
 
   async insist(name: string): Promise<void> {
     const { nodes } = this.#cluster;
-    await eventually(`topic ${name}`, 40_000, async () => {
+    await eventually(`topic ${name}`, async () => {
       this.#turn += 1;
       return this.send(nodes[this.#turn % nodes.length]!, name);
     });
@@ -86,7 +86,7 @@ describe('failover of the active controller', function () {
 
   /** Waits for another active controller after `sinceMs`, and records how long this took. */
   const successor = (lost: ClusterNode, sinceMs: number): Promise<ClusterNode> =>
-    eventually('another active controller', 15_000, () => {
+    eventually('another active controller', () => {
       for (const node of cluster.nodes) {
         const line = node.logged(ACTIVE).findLast(({ time }) => Date.parse(time) >= sinceMs);
         if (node === lost || line === undefined) continue;
@@ -98,7 +98,7 @@ describe('failover of the active controller', function () {
 
   /** Waits until all voters keep up, so that a majority remains after the next kill. */
   const whole = async (): Promise<void> => {
-    await eventually('three voters that keep up', 20_000, async () => {
+    await eventually('three voters that keep up', async () => {
       const { voters, logEndOffset } = await cluster.quorum();
       const follow = voters.filter(
         ({ lastContactMs, matchOffset }) =>
@@ -113,11 +113,7 @@ describe('failover of the active controller', function () {
       const leader = await cluster.leader();
       const before = creator.acknowledged.length;
       const creating = creator.create(`round-${round}`, TOPICS_A_KILL);
-      await eventually(
-        'a first acknowledgement',
-        20_000,
-        () => creator.acknowledged.length > before || undefined,
-      );
+      await eventually('a first acknowledgement', () => creator.acknowledged.length > before || undefined);
       const atMs = Date.now();
       // The node may not have finished its previous restart as a broker. The kill interrupts it.
       const interrupted = coming.get(leader)?.catch(() => undefined);
@@ -146,7 +142,7 @@ describe('failover of the active controller', function () {
     const next = await successor(frozen, frozenMs);
     await creator.create('frozen', TOPICS_WHILE_FROZEN);
     // Longer than a broker session (9 s) and all quorum timeouts.
-    await eventually('the frozen broker fenced', 20_000, async () => {
+    await eventually('the frozen broker fenced', async () => {
       const { brokers } = await next.cluster();
       return brokers.find(({ id }) => id === frozen.id)?.fenced === true ? true : undefined;
     });
@@ -164,7 +160,7 @@ describe('failover of the active controller', function () {
     const { error, topicCount } = await described;
     if (error === null) expect(topicCount).to.be.at.least(known);
     if ((await created) === undefined) await creator.insist('asked-of-the-frozen');
-    const stepped = await eventually('the frozen leader has stepped down', 5_000, () =>
+    const stepped = await eventually('the frozen leader has stepped down', () =>
       frozen.logged(NOT_ACTIVE).at(old),
     );
     const steppedMs = Date.parse(stepped.time) - resumedMs;
@@ -178,7 +174,7 @@ describe('failover of the active controller', function () {
     const { commitOffset } = await cluster.quorum();
     const listed = await Promise.all(
       cluster.nodes.map((node) =>
-        eventually(`all metadata on node ${node.id}`, 20_000, async () => {
+        eventually(`all metadata on node ${node.id}`, async () => {
           if ((await node.quorum()).appliedOffset < commitOffset) return undefined;
           return (await node.call(clusterService.GetMetadata, { allTopics: true })).topics;
         }),

@@ -39,7 +39,7 @@ describe('consumer groups in a cluster', function () {
 
   /** The coordinator according to the running nodes, once it accepts requests. */
   function coordinator(...except: readonly ClusterNode[]): Promise<ClusterNode> {
-    return eventually(`the coordinator of ${GROUP}`, 30_000, async () => {
+    return eventually(`the coordinator of ${GROUP}`, async () => {
       const requested = cluster.nodes.find((node) => !except.includes(node))!;
       const { coordinators } = await callTo(requested)(groupService.FindCoordinator, { groupIds: [GROUP] });
       const [found] = coordinators;
@@ -65,7 +65,7 @@ describe('consumer groups in a cluster', function () {
     );
     const owned = (): number => members.reduce((sum, { assignment: { length } }) => sum + length, 0);
     const settled = (count: number): Promise<true> =>
-      eventually(`${count} partitions read`, 30_000, () => (owned() === count ? true : undefined));
+      eventually(`${count} partitions read`, () => (owned() === count ? true : undefined));
     try {
       for (const member of members) member.subscribe(/^followed/);
       await cluster.admin().createTopic({ name: 'followed-1', partitions: 2, replicationFactor: 3 });
@@ -135,7 +135,7 @@ describe('consumer groups in a cluster', function () {
     expect(groups[0]).to.deep.include({ state: 'Stable', generationId: 1 });
     // The restarted node no longer coordinates this group and must say so.
     await first.start();
-    const reported = await eventually('a response from the previous coordinator', 20_000, async () => {
+    const reported = await eventually('a response from the previous coordinator', async () => {
       const { error } = await callTo(first)(groupService.Heartbeat, { groupId: GROUP, memberId: 'x' });
       return error !== null && RETRIABLE.has(error.name) ? error.name : undefined;
     });

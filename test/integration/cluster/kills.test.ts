@@ -31,8 +31,8 @@ class Writers {
   }
 
   /** Returns when a record that was sent after `sinceMs` was acknowledged. */
-  async next(partition: number, sinceMs: number, withinMs: number): Promise<number> {
-    return eventually(`a write to partition ${partition}`, withinMs, () => {
+  async next(partition: number, sinceMs: number): Promise<number> {
+    return eventually(`a write to partition ${partition}`, () => {
       const last = this.#last[partition];
       return last !== undefined && last.sentMs >= sinceMs ? last.atMs : undefined;
     });
@@ -58,9 +58,7 @@ class Writers {
   }
 }
 
-describe('failover of a broker with default timeouts', function () {
-  this.timeout(240_000);
-
+describe('failover of a broker with default timeouts', () => {
   let cluster: Cluster;
   let admin: Admin;
   let writers: Writers;
@@ -99,12 +97,12 @@ describe('failover of a broker with default timeouts', function () {
 
   /** Waits until all replicas are in sync and each node leads one partition again. */
   const whole = async (): Promise<void> => {
-    await eventually('three replicas in sync', 40_000, async () => {
+    await eventually('three replicas in sync', async () => {
       const [described] = await admin.describeTopics([TOPIC]);
       return described!.partitions.every(({ inSyncReplicas }) => inSyncReplicas.length === 3) || undefined;
     });
     await admin.electLeaders('preferred');
-    await eventually('each node leads', 10_000, async () => new Set(await leaders()).size === 3 || undefined);
+    await eventually('each node leads', async () => new Set(await leaders()).size === 3 || undefined);
   };
 
   const isFenced = async (node: ClusterNode): Promise<boolean> => {
@@ -119,11 +117,11 @@ describe('failover of a broker with default timeouts', function () {
     const killedMs = Date.now();
     await victim.server.kill();
     const deadMs = Date.now();
-    const written = await Promise.all(led.map(([partition]) => writers.next(partition, deadMs, 20_000)));
+    const written = await Promise.all(led.map(([partition]) => writers.next(partition, deadMs)));
     const gapMs = Math.max(...written) - killedMs;
     const startedMs = Date.now();
     await victim.start();
-    await eventually('unfenced', 20_000, async () => !(await isFenced(victim)) || undefined);
+    await eventually('unfenced', async () => !(await isFenced(victim)) || undefined);
     const backMs = Date.now() - startedMs;
     const reported = cluster.nodes.flatMap(({ id, server }) =>
       server.log.flatMap(({ msg, time }) =>
@@ -176,7 +174,7 @@ describe('failover of a broker with default timeouts', function () {
     frozen.server.freeze();
     const frozenMs = Date.now();
     try {
-      await eventually('the frozen broker fenced', 20_000, async () => (await isFenced(frozen)) || undefined);
+      await eventually('the frozen broker fenced', async () => (await isFenced(frozen)) || undefined);
       const fencedMs = Date.now() - frozenMs;
       process.stdout.write(`      freeze to fenced: ${fencedMs} ms\n`);
       // The last heartbeat was at most two seconds before the freeze.

@@ -130,7 +130,7 @@ describe('tidemark top and disk', function () {
     const ended = program.parseAsync(['node', 'tidemark', ...args]);
     let text = '';
     stdout.on('data', (chunk: Buffer) => (text += chunk.toString()));
-    await eventually('three screens', 30_000, () => text.split(CLEAR_SCREEN).length > 3 || undefined);
+    await eventually('three screens', () => text.split(CLEAR_SCREEN).length > 3 || undefined);
     interruption.request('SIGINT');
     await ended;
     const screen = text.split(CLEAR_SCREEN)[1]!;
@@ -151,7 +151,7 @@ describe('tidemark top and disk', function () {
       readonly sizeBytes: number;
       readonly brokers: readonly { readonly id: number; readonly sizeBytes: number }[];
     }
-    const [spread, single] = await eventually('followers that have everything', 10_000, async () => {
+    const [spread, single] = await eventually('followers that have everything', async () => {
       const topics = await json<readonly Topic[]>('disk', 'topics');
       return topics[0]!.brokers.every(({ sizeBytes }) => sizeBytes > 300_000) ? topics : undefined;
     });

@@ -69,8 +69,7 @@ async function pageOf(server: ServerProcess): Promise<Page> {
   return new Page(await response.text());
 }
 
-describe('metrics of a running node', function () {
-  this.timeout(180_000);
+describe('metrics of a running node', () => {
   let server: ServerProcess;
 
   before(async () => {
@@ -127,9 +126,7 @@ describe('metrics of a running node', function () {
   });
 });
 
-describe('metrics.max.partitions', function () {
-  this.timeout(180_000);
-
+describe('metrics.max.partitions', () => {
   it('replaces partition metrics by totals above the limit', async () => {
     for (const [limit, shown] of [
       ['0', 0],

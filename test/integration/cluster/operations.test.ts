@@ -8,9 +8,7 @@ import { Cluster, figures } from '../cluster.ts';
 const ACTIVE = 'this node is the active controller';
 const NOT_ACTIVE = 'this node is no longer the active controller';
 
-describe('cluster operations', function () {
-  this.timeout(240_000);
-
+describe('cluster operations', () => {
   let cluster: Cluster;
 
   before(async () => {
@@ -192,13 +190,13 @@ describe('cluster operations', function () {
         .and.not.include('leadership was not transferred');
       for (const id of await leaders()) expect(id).to.be.oneOf(others.map((each) => each.id));
       if (wasActive) {
-        const next = await cluster.leader(5_000);
+        const next = await cluster.leader();
         const lost = node.logged(NOT_ACTIVE).at(-1)!;
         gapsMs.push(Date.parse(next.logged(ACTIVE).at(-1)!.time) - Date.parse(lost.time));
       }
       await admin.deleteTopic(name);
       await node.start();
-      await eventually('all voters and brokers back', 10_000, async () => {
+      await eventually('all voters and brokers back', async () => {
         const { reasons } = await admin.clusterHealth({ timeoutMs: 2_000 });
         return (
           reasons.every(({ what }) => what !== 'silent-voters' && what !== 'fenced-brokers') || undefined

@@ -21,14 +21,12 @@ interface Explained {
   readonly candidates: readonly { readonly brokerId: number; readonly by: string }[];
 }
 
-describe('tidemark partition', function () {
-  this.timeout(180_000);
-
+describe('tidemark partition', () => {
   let cluster: Cluster;
 
   before(async () => {
     cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: FAST_FAILOVER });
-    await eventually('a topic with three replicas', 20_000, async () => {
+    await eventually('a topic with three replicas', async () => {
       const { code } = await cluster.cli([
         'topic',
         'create',
@@ -59,7 +57,7 @@ describe('tidemark partition', function () {
 
   it('lists and explains a healthy partition as text and as JSON', async () => {
     // Replicas are created a moment after the topic.
-    const reported = await eventually('all replicas of orders:0 there', 10_000, async () => {
+    const reported = await eventually('all replicas of orders:0 there', async () => {
       const found = await explained('orders:0');
       const roles = found.replicas.map(({ role }) => role);
       return roles.includes('leader') && !roles.includes('absent') ? found : undefined;
@@ -101,7 +99,7 @@ describe('tidemark partition', function () {
     const controller = await cluster.leader();
     const gone = cluster.nodes.find((node) => node !== controller)!;
     await gone.server.kill();
-    const reported = await eventually(`broker ${gone.id} out of sync`, 20_000, async () => {
+    const reported = await eventually(`broker ${gone.id} out of sync`, async () => {
       const found = await explained('orders:0');
       return found.inSyncReplicas.includes(gone.id) ? undefined : found;
     });
@@ -126,7 +124,7 @@ describe('tidemark partition', function () {
     const created = await cluster.cli(['topic', 'create', 'blocked', '-p', '3', '-r', '3']);
     expect(created.code, created.stderr).to.equal(0);
     for (const index of [0, 1, 2]) {
-      const reported = await eventually(`others in sync of blocked:${index}`, 10_000, async () => {
+      const reported = await eventually(`others in sync of blocked:${index}`, async () => {
         const found = await explained(`blocked:${index}`);
         return found.inSyncReplicas.includes(id) ? undefined : found;
       });

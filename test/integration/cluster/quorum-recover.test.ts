@@ -10,9 +10,7 @@ import { runCommand } from '../start-server.ts';
 const settingsOf = ({ id, server }: ClusterNode): string[] =>
   [`node.id=${id}`, `log.dirs=${server.dataDirectory}`].flatMap((setting) => ['--set', setting]);
 
-describe('a cluster that has lost two of three voters', function () {
-  this.timeout(240_000);
-
+describe('a cluster that has lost two of three voters', () => {
   let cluster: Cluster;
 
   before(async () => {
@@ -57,7 +55,7 @@ describe('a cluster that has lost two of three voters', function () {
     for (const { nodeId, directoryId, host, port } of (await cluster.quorum()).observers) {
       await admin.addVoter({ nodeId, directoryId, host, port });
     }
-    await eventually('all replicas in sync', 30_000, async () =>
+    await eventually('all replicas in sync', async () =>
       (await one.cluster()).underReplicatedPartitionCount === 0 ? true : undefined,
     );
 

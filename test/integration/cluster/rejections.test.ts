@@ -12,9 +12,7 @@ import { runCommand, ServerProcess, type CommandResult } from '../start-server.t
 const ANYWHERE = 'CLIENT://127.0.0.1:0,PEER://127.0.0.1:0';
 const VOTERS = '1@127.0.0.1:19,2@127.0.0.1:20,3@127.0.0.1:21';
 
-describe('startup of a cluster node', function () {
-  this.timeout(180_000);
-
+describe('startup of a cluster node', () => {
   let folder: string;
   let started = 0;
 
@@ -110,7 +108,7 @@ describe('startup of a cluster node', function () {
       (error: unknown) => String(error),
     );
     try {
-      await eventually('the list of missing voters', 10_000, () =>
+      await eventually('the list of missing voters', () =>
         waiting.log.find(
           ({ msg, ['missing']: missing }) =>
             msg.startsWith('waiting for the other voters') && String(missing) === '2,3',

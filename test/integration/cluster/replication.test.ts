@@ -20,9 +20,7 @@ function ioCalls(cluster: Cluster): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-describe('partitions with three replicas', function () {
-  this.timeout(180_000);
-
+describe('partitions with three replicas', () => {
   let cluster: Cluster;
   let admin: Admin;
   const closing: (() => Promise<unknown>)[] = [];
@@ -134,7 +132,7 @@ describe('partitions with three replicas', function () {
     ] as const) {
       await cluster.node(victim).server.kill();
       for (const minimum of MINIMA) {
-        await eventually(`${topicOf(minimum)} without ${victim}`, 15_000, async () =>
+        await eventually(`${topicOf(minimum)} without ${victim}`, async () =>
           (await isr(topicOf(minimum))) === left ? true : undefined,
         );
       }
@@ -149,7 +147,7 @@ describe('partitions with three replicas', function () {
     await cluster.node(2).start();
     await cluster.node(3).start();
     for (const minimum of MINIMA) {
-      await eventually(`all replicas of ${topicOf(minimum)} in sync`, 20_000, async () =>
+      await eventually(`all replicas of ${topicOf(minimum)} in sync`, async () =>
         (await isr(topicOf(minimum))).length === 5 ? true : undefined,
       );
       expect(await readAll(topicOf(minimum))).to.deep.equal(stored.get(minimum));
@@ -178,7 +176,7 @@ describe('partitions with three replicas', function () {
     );
     expect(await readAll('orders')).to.deep.equal(values);
     await cluster.node(1).start();
-    await eventually('the killed broker is in sync again', 20_000, async () =>
+    await eventually('the killed broker is in sync again', async () =>
       (await isr('orders')).length === 5 ? true : undefined,
     );
     const { offsets } = await endsOf('orders');
@@ -216,7 +214,7 @@ describe('partitions with three replicas', function () {
   });
 
   async function endsOf(topic: string): Promise<{ readonly offsets: readonly number[] }> {
-    return eventually('the log end offsets of all replicas', 10_000, async () => {
+    return eventually('the log end offsets of all replicas', async () => {
       const { code, stdout } = await cluster.cli(['partition', 'explain', `${topic}:0`, '-o', 'json']);
       if (code !== 0) return undefined;
       const { replicas } = JSON.parse(stdout) as { readonly replicas: readonly { logEndOffset: number }[] };

@@ -31,7 +31,7 @@ describe('the listener of the console', () => {
       try {
         await server.start();
         await server.stop();
-        return await eventually('the report', 10_000, () => /^loaded: (\w+)/m.exec(server.stderr)?.[1]);
+        return await eventually('the report', () => /^loaded: (\w+)/m.exec(server.stderr)?.[1]);
       } finally {
         await server.dispose();
       }
@@ -43,7 +43,7 @@ describe('the listener of the console', () => {
   for (const isTaken of [false, true]) {
     it(`is printed by \`tidemark dev\`, on ${isTaken ? 'a free port if its own is in use' : 'the port after that of HTTP'}`, async () => {
       // Below the ports of outgoing connections and of `freePorts`.
-      const port = await eventually('four free ports', 10_000, async () => {
+      const port = await eventually('four free ports', async () => {
         const first = 11_000 + Math.floor(Math.random() * 8_000);
         return (await Promise.all([0, 1, 2, 3].map((at) => isFreePort(first + at)))).every(Boolean)
           ? first

@@ -90,7 +90,7 @@ export function testPermissions({ server, cli, newUser }: SecuredConsole): void 
     await expectNoAccess(await newUser('stranger'));
     const lines = () => server().log.filter((line) => line['principal'] === 'User:stranger');
     const actions = requests.filter(({ method }) => method === 'POST');
-    await until(() => actions.every(({ path }) => lines().some((line) => line['action'] === path)), 10_000);
+    await until(() => actions.every(({ path }) => lines().some((line) => line['action'] === path)));
     expect(lines().filter((line) => SECRET.test(JSON.stringify(line)))).to.deep.equal([]);
   });
 

@@ -224,7 +224,7 @@ describe('the security of the console', () => {
       const client = await newUser('audited');
       for (let count = 0; count < 20; count++) await client.post('clients/close', { id: `1-a-${count}` });
       await client.post('clients/close', { id: 'a'.repeat(30_000) });
-      await until(() => auditOf('audited').length === 1 + 2 * 21, 10_000);
+      await until(() => auditOf('audited').length === 1 + 2 * 21);
       const [, attempt, failure] = auditOf('audited');
       expect(attempt).to.deep.include({
         host: '127.0.0.1',
@@ -281,7 +281,7 @@ describe('the security of the console', () => {
     after(() => server.dispose());
 
     it('logs the advertised URL', () =>
-      until(() => server.stderr.includes('https://broker1.example.com:8443/'), 10_000));
+      until(() => server.stderr.includes('https://broker1.example.com:8443/')));
 
     it('has the permissions of the certificate', async () => {
       await expectResponse(holder('root').get('clients'), 200);

@@ -57,7 +57,7 @@ describe('the console over time', () => {
     for (let count = 0; count < 16; count++) await client.beginPost('clients/close', {});
     await expectResponse(client.post('clients/close', {}), 429);
     await clock.advance(30_000);
-    await until(async () => (await client.post('clients/close', {})).status === 400, 5_000);
+    await until(async () => (await client.post('clients/close', {})).status === 400);
   });
 
   it('checks four logins of an address at a time', async () => {

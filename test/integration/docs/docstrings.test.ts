@@ -29,8 +29,7 @@ const COMPILER_OPTIONS = {
   noEmit: true,
 };
 
-describe('docstrings of the published packages', function () {
-  this.timeout(60_000);
+describe('docstrings of the published packages', () => {
   let declarations: readonly PublicDeclaration[];
   const namesOf = (matches: (each: PublicDeclaration) => boolean): string[] =>
     declarations.filter(matches).map(({ name }) => name);

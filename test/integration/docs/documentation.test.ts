@@ -62,8 +62,7 @@ function expectNoneBroken(files: readonly string[], findBroken: (file: string) =
   if (broken.length > 0) expect.fail(`not found:\n${broken.join('\n')}`);
 }
 
-describe('documentation', function () {
-  this.timeout(30_000);
+describe('documentation', () => {
   const paths = pathsIn('');
   const pages = paths.filter((path) => path.endsWith('.md'));
 

@@ -61,8 +61,7 @@ async function readmes(): Promise<readonly Example[]> {
   return found.flat();
 }
 
-describe('published packages', function () {
-  this.timeout(180_000);
+describe('published packages', () => {
   let project: InstalledProject;
   let server: ServerProcess;
   const sourceOf = new Map<Example, string>();

@@ -46,7 +46,6 @@ describe('the walk-through of the README', function () {
       await server.restart();
       await eventually(
         'node 3 is healthy',
-        120_000,
         async () => (await fetch(`http://${server.listeners.HTTP!}/readyz`)).ok || undefined,
       );
     } else return /^docker compose (up -d --build --wait|down -v)$/.test(command);

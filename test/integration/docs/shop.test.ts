@@ -13,7 +13,6 @@ import { eventually } from '../../eventually.ts';
 const SHOP = fileURLToPath(new URL('../../../examples/shop/shop.ts', import.meta.url));
 /** Removing the types here saves each process a loader, which would double its CPU time. */
 const PROGRAM = transformSync(readFileSync(SHOP), { loader: 'ts', target: 'es2023' }).code;
-const WAIT_MS = 180_000;
 /** Killed workers are replaced sooner than by default. */
 const SETTINGS = {
   'group.consumer.session.timeout.ms': '4000',
@@ -44,7 +43,7 @@ describe('the example shop', function () {
   const printed = (prefix: string): string[] =>
     lines.filter((line) => line.startsWith(prefix)).map((line) => line.slice(prefix.length));
   const until = (what: string, isTrue: () => boolean | Promise<boolean>): Promise<true> =>
-    eventually(what, WAIT_MS, async () => ((await isTrue()) ? true : undefined)).catch((cause: unknown) => {
+    eventually(what, async () => ((await isTrue()) ? true : undefined)).catch((cause: unknown) => {
       throw new Error(`${String(cause)}\n${warnings}`, { cause });
     });
 

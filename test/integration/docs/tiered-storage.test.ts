@@ -8,8 +8,7 @@ import { eventually } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 import { ROOT } from './installed-project.ts';
 
-describe('docs/operations/tiered-storage.md', function () {
-  this.timeout(120_000);
+describe('docs/operations/tiered-storage.md', () => {
   let server: ServerProcess;
   let admin: Admin;
   let folder: string;
@@ -40,7 +39,6 @@ describe('docs/operations/tiered-storage.md', function () {
   const prints = (command: string, pattern: RegExp) =>
     eventually(
       `${command} prints ${pattern}`,
-      30_000,
       async () => pattern.exec((await server.cli(command.split(' '))).stdout)?.[0],
     );
 

@@ -11,9 +11,7 @@ import { ROOT } from './installed-project.ts';
 
 const FOLDER = join(ROOT, 'examples/tutorials');
 
-describe('the tutorials', function () {
-  this.timeout(180_000);
-
+describe('the tutorials', () => {
   let server: ServerProcess;
   const children: ChildProcess[] = [];
   before(async () => {
@@ -35,7 +33,7 @@ describe('the tutorials', function () {
     const lines: string[] = [];
     createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
     const prints = async (...expected: readonly string[]): Promise<void> => {
-      await eventually(`the output of ${command}`, 60_000, () => Promise.resolve(lines[expected.length - 1]));
+      await eventually(`the output of ${command}`, () => Promise.resolve(lines[expected.length - 1]));
       expect(lines).to.deep.equal(expected);
     };
     return { child, prints };

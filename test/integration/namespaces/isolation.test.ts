@@ -66,8 +66,7 @@ function firstResponse({ client }: TestCaller, method: MethodSchema, request: ob
   });
 }
 
-describe('isolation of namespaces', function () {
-  this.timeout(60_000);
+describe('isolation of namespaces', () => {
   let broker: NamespaceBroker;
   let intruder: TestCaller;
   let kafka: RawClient;

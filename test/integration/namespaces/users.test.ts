@@ -11,8 +11,7 @@ import { populate } from './victim.ts';
 
 const failureOf = (promise: Promise<unknown>): Promise<string> => promise.then(() => 'no error', String);
 
-describe('users of namespaces, without ACLs', function () {
-  this.timeout(30_000);
+describe('users of namespaces, without ACLs', () => {
   let broker: NamespaceBroker;
   const operatorCli = (line: string) => runInProcess([...line.split(' '), '--brokers', broker.brokers[0]!]);
   const userBrokers = () => [`127.0.0.1:${broker.secured.port('CLIENT_SASL')}`];
@@ -130,7 +129,7 @@ describe('users of namespaces, without ACLs', function () {
     await broker.secured.admin.call(logService.DeleteRecords, {
       partitions: [{ topic: 'full.a', beforeOffset: 1 }],
     });
-    await until(async () => (await admin.namespaces.describe('full')).storageBytes === 0, 10_000);
+    await until(async () => (await admin.namespaces.describe('full')).storageBytes === 0);
     expect(await send()).to.equal('no error');
   });
 
@@ -144,7 +143,7 @@ describe('users of namespaces, without ACLs', function () {
     const call = () => failureOf(other.call(clusterService.DescribeCluster, {}));
     expect(await call()).to.include('has 1 connections to this broker and a limit of 1');
     first.socket.destroy();
-    await until(async () => (await call()) === 'no error', 10_000);
+    await until(async () => (await call()) === 'no error');
   });
 
   it('are found by topic above the limit of topic names per connection', async () => {
@@ -167,10 +166,10 @@ describe('users of namespaces, without ACLs', function () {
       admin.call(groupService.ConsumerGroupHeartbeat, { ...member, subscribedPattern: '.*' });
     await admin.call(groupService.FindCoordinator, { groupIds: [groupId] });
     await broker.create('narrow');
-    await until(async () => (await join()).error === null, 10_000);
+    await until(async () => (await join()).error === null);
     await broker.operator.createTopics([{ name: 'narrower.a' }, { name: 'narrow.a' }]);
     const assigned = async () => (await join()).assignment?.partitions.map(({ topic }) => topic) ?? [];
-    await until(async () => (await assigned()).includes('narrow.a'), 10_000);
+    await until(async () => (await assigned()).includes('narrow.a'));
     expect(await assigned()).to.deep.equal(['narrow.a']);
   });
 
@@ -184,7 +183,7 @@ describe('users of namespaces, without ACLs', function () {
       (await user.call(groupService.CommitOffsets, { groupId: `burst.${at}`, generationId: -1, offsets }))
         .error === null;
     await user.call(groupService.FindCoordinator, { groupIds: ['burst.0'] });
-    await until(async () => (await commit(0)) && commit(1), 10_000);
+    await until(async () => (await commit(0)) && commit(1));
     const accepted = await Promise.all(Array.from({ length: 20 }, (_, at) => commit(at)));
     expect(accepted.filter(Boolean)).to.have.length(3);
   });
@@ -202,7 +201,7 @@ describe('users of namespaces, without ACLs', function () {
       return (
         [short, full].flatMap((each) => each.assignment.map(({ topic }) => topic)).join() === 'a,mixed.a'
       );
-    }, 20_000);
+    });
   });
 
   it('work with the command line', async () => {
@@ -227,7 +226,7 @@ describe('users of namespaces, without ACLs', function () {
       .own(connect(userBrokers(), { namespace: 'team', config, onError: () => undefined }))
       .queue('jobs');
     const worker = queue.process(() => Promise.reject(new UnrecoverableError('no')));
-    await until(async () => (await cli('dlq list jobs').catch(() => '')).includes('jobs:0:0'), 10_000);
+    await until(async () => (await cli('dlq list jobs').catch(() => '')).includes('jobs:0:0'));
     await worker.close();
     expect(await cli('consume jobs --from start -e')).to.include('first');
     expect(await cli('namespace describe team')).to.include('jobs, jobs-dead');

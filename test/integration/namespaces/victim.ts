@@ -16,7 +16,7 @@ export async function populate(
   const caller = broker.secured.admin;
   const admin = broker.own(new Admin(options));
   const call: typeof caller.call = (method, request) =>
-    eventually(method.path, 10_000, async () => {
+    eventually(method.path, async () => {
       const response = await caller.call(method, request);
       if (JSON.stringify(response).includes('"error":{')) throw new Error(JSON.stringify(response));
       return response;

@@ -19,8 +19,7 @@ const SETTINGS = {
 const topic = 'logs';
 const partitions = [{ topic, partition: 0 }];
 
-describe('reading with bindings', function () {
-  this.timeout(20_000);
+describe('reading with bindings', () => {
   let broker: SecuredBroker;
   let brokers: string[];
   let admin: Admin;
@@ -53,7 +52,7 @@ describe('reading with bindings', function () {
   it('sends the member of a share group only its records', async () => {
     const member = { groupId: 'shared', memberId: 'm' };
     await broker.admin.call(groupService.FindCoordinator, { groupIds: ['shared'] });
-    const batches = await eventually('records', 10_000, async () => {
+    const batches = await eventually('records', async () => {
       await broker.admin.call(groupService.ShareGroupHeartbeat, {
         ...member,
         subscribedTopics: { names: [topic] },
@@ -76,7 +75,7 @@ describe('reading with bindings', function () {
     const records = await member.take(2);
     expect(valuesOf(records)).to.deep.equal(['error', 'error']);
     member.acknowledge(records);
-    await until(async () => (await admin.groupOffsets('ordered'))[0]?.offset === 6, 10_000);
+    await until(async () => (await admin.groupOffsets('ordered'))[0]?.offset === 6);
     await member.leave();
   });
 
@@ -119,7 +118,7 @@ describe('reading with bindings', function () {
         maxWaitMs: 30_000,
       });
       return throttleMs > 0;
-    }, 10_000);
+    });
   });
 
   it('fails if a broker ignores the bindings of a consumer', async () => {

@@ -8,9 +8,7 @@ import { cleanEnvironment, startServer, type ServerProcess } from '../start-serv
 const BUF = fileURLToPath(new URL('../../../node_modules/.bin/buf', import.meta.url));
 const run = promisify(execFile);
 
-describe('a client that uses server reflection', function () {
-  this.timeout(180_000);
-
+describe('a client that uses server reflection', () => {
   let server: ServerProcess;
   before(async () => {
     server = await startServer();

@@ -48,8 +48,7 @@ async function run(command: string, args: readonly string[], input = ''): Promis
 
 const hasKcat = spawnSync('kcat', ['-V']).error === undefined;
 
-describe('Kafka clients', function () {
-  this.timeout(180_000);
+describe('Kafka clients', () => {
   let server: ServerProcess;
   let address: string;
 

@@ -8,8 +8,7 @@ import { Member, producing, valuesOf } from './record-client.ts';
 
 const PARTITIONS = 3;
 
-describe('RecordService in a cluster', function () {
-  this.timeout(180_000);
+describe('RecordService in a cluster', () => {
   let cluster: Cluster;
   const clients: Client[] = [];
 
@@ -63,7 +62,7 @@ describe('RecordService in a cluster', function () {
     expect(await stopped.take(1)).to.have.nested.property('[0].partition', records[0]!.partition);
     expect(performance.now() - killedMs).to.be.below(30_000);
     await second!.start();
-    await eventually('all replicas are in sync', 20_000, async () => {
+    await eventually('all replicas are in sync', async () => {
       const { partitions } = await cluster.admin().describeTopic('orders');
       return partitions.every(({ inSyncReplicas }) => inSyncReplicas.length === 3) || undefined;
     });

@@ -18,8 +18,7 @@ const SETTINGS = {
   'group.initial.rebalance.delay.ms': '0',
 };
 
-describe('RecordService', function () {
-  this.timeout(20_000);
+describe('RecordService', () => {
   let broker: SecuredBroker;
   let topic = '';
   let group = '';
@@ -152,7 +151,7 @@ describe('RecordService', function () {
       const first = member();
       const records = await first.take(2);
       const second = member();
-      await eventually('the second member is waiting for a partition', 5_000, async () => {
+      await eventually('the second member is waiting for a partition', async () => {
         const { groups } = await broker.admin.call(groupService.DescribeGroups, { groupIds: [group] });
         return groups[0]?.members.some(({ consumer }) => consumer!.target.length > consumer!.assigned.length);
       });

@@ -9,8 +9,7 @@ import { Cluster } from '../cluster.ts';
 const TOPICS = ['debits', 'credits'];
 const GROUP = 'clearing';
 
-describe('transactions in a cluster', function () {
-  this.timeout(180_000);
+describe('transactions in a cluster', () => {
   let cluster: Cluster;
   let kafka: Kafka;
   let producer: Producer;
@@ -83,7 +82,7 @@ describe('transactions in a cluster', function () {
     });
     const isComplete = (): true | undefined =>
       seen.size === 6 && [...seen.values()].every((values) => values.size >= 2) ? true : undefined;
-    await eventually('two records in each partition', 30_000, isComplete);
+    await eventually('two records in each partition', isComplete);
     await consumer.disconnect();
     const values = [...seen.values()].map((each) => [...each.values()].join(''));
     expect([...new Set(values)]).to.deep.equal(['ac']);

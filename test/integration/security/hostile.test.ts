@@ -27,9 +27,7 @@ const YOUNG_HEAP_MB = 48;
  */
 const MAX_RSS_MB = HEAP_MB + YOUNG_HEAP_MB + 96 + 32 + 3 * 32 + 2 * 32 + 2 * 32 + 16;
 
-describe('a broker under attack', function () {
-  this.timeout(240_000);
-
+describe('a broker under attack', () => {
   it('serves a healthy client within its memory limits', async () => {
     const run = await HostileRun.start({
       settings: SMALL,

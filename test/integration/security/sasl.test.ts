@@ -17,8 +17,7 @@ import {
   type ServerProcess,
 } from '../start-server.ts';
 
-describe('a cluster with SASL users', function () {
-  this.timeout(180_000);
+describe('a cluster with SASL users', () => {
   let folder: string;
   let authority: Authority;
   let operator: Identity;
@@ -196,10 +195,10 @@ describe('a cluster with SASL users', function () {
     });
     watch.write({ topics: [{ name: 'mine-1' }] });
     watch.end();
-    await eventually('the first response', 10_000, () => (seen.length > 0 ? true : undefined));
+    await eventually('the first response', () => (seen.length > 0 ? true : undefined));
     const admin = new Admin({ brokers: [addresses['CLIENT']!], config: asAnnIs() });
     await admin.createTopics([{ name: 'mine-1', partitions: 1 }]);
-    await eventually('the new topic', 10_000, () => (seen.length > 1 ? true : undefined));
+    await eventually('the new topic', () => (seen.length > 1 ? true : undefined));
     expect(seen.slice(0, 2)).to.deep.equal(['UNKNOWN_TOPIC_OR_PARTITION', undefined]);
     const [other] = await admin.createTopics([{ name: 'others', partitions: 1 }]);
     expect(String(other!.error)).to.contain('TOPIC_AUTHORIZATION_FAILED');

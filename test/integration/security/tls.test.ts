@@ -85,8 +85,7 @@ function shownBy(address: string, identity: Identity, authority: Authority): Pro
   });
 }
 
-describe('a cluster with TLS', function () {
-  this.timeout(180_000);
+describe('a cluster with TLS', () => {
   let folder: string;
   let authority: Authority;
   let stranger: Authority;
@@ -147,7 +146,7 @@ describe('a cluster with TLS', function () {
       config: { ...clientConfig(), 'auto.offset.reset': 'earliest' },
     });
     consumer.assign([{ topic: 'letters', partition: 0 }]);
-    const records = await eventually('the record', 10_000, async () => {
+    const records = await eventually('the record', async () => {
       const polled = await consumer.poll({ timeoutMs: 500 });
       return polled.length > 0 ? polled : undefined;
     });
@@ -242,7 +241,7 @@ describe('a cluster with TLS', function () {
       const started = late.node(4).start();
       started.catch(() => undefined);
       const before = cluster.nodes.flatMap((node) => node.logged(REJECTED)).length;
-      await eventually('the broker was rejected', 10_000, () => {
+      await eventually('the broker was rejected', () => {
         const lines = cluster.nodes.flatMap((node) => node.logged(REJECTED).map(({ subject }) => subject));
         const counted = lines.length > before || lines.some((subject) => String(subject).includes('mallory'));
         return counted ? true : undefined;
@@ -263,7 +262,7 @@ describe('a cluster with TLS', function () {
     await send();
     const { leaderId, term } = await cluster.quorum();
     authority.issue({ commonName: 'node-1', names: LOCAL, validToDays: 20 });
-    const after = await eventually('the new certificate', 10_000, async () => {
+    const after = await eventually('the new certificate', async () => {
       const shown = await shownBy(node.address, client, authority);
       return shown.serialNumber === before.serialNumber ? undefined : shown;
     });
@@ -288,7 +287,7 @@ describe('a cluster with TLS', function () {
     const { certificate } = nodes.get(3)!;
     const kept = readFileSync(certificate);
     writeFileSync(certificate, readFileSync(nodes.get(2)!.certificate));
-    await eventually('the error in the log', 10_000, () =>
+    await eventually('the error in the log', () =>
       node.logged('the new certificates could not be loaded; the old ones stay in use').length > 0
         ? true
         : undefined,

@@ -87,8 +87,10 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
   const writing = new AbortController();
   const written = write(writing.signal);
   written.catch(() => undefined);
-  await eventually('the first copied records', COPIED_WITHIN_MS, () =>
-    (workers.outcomes.get('committed') ?? 0) > places.length ? true : undefined,
+  await eventually(
+    'the first copied records',
+    () => ((workers.outcomes.get('committed') ?? 0) > places.length ? true : undefined),
+    COPIED_WITHIN_MS,
   );
 
   const prng = new SimPrng(values.seed);
@@ -171,8 +173,10 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
       await fault.run(context(), (what) => {
         say(`${fault.name}: ${what}`);
       });
-      await eventually('replicas in sync', BETWEEN_MS, async () =>
-        (await notInSync(admin, VICTIMS, NODES)) === 0 ? true : undefined,
+      await eventually(
+        'replicas in sync',
+        async () => ((await notInSync(admin, VICTIMS, NODES)) === 0 ? true : undefined),
+        BETWEEN_MS,
       ).catch(() => undefined);
     }
   }

@@ -53,8 +53,10 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
   async function untilProgress(): Promise<void> {
     const sinceMs = performance.now();
     for (const client of clients) {
-      await eventually(`records of ${client.name} in each partition`, WITHIN_MS, () =>
-        client.hasMovedSince(sinceMs) ? true : undefined,
+      await eventually(
+        `records of ${client.name} in each partition`,
+        () => (client.hasMovedSince(sinceMs) ? true : undefined),
+        WITHIN_MS,
       );
     }
   }
@@ -62,14 +64,18 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
   /** Waits until each node leads a partition of each topic, so that every kill concerns every client. */
   async function eachLeads(): Promise<void> {
     await fullIsr(admin, topics, NODES, WITHIN_MS);
-    await eventually('each node a leader in each topic', WITHIN_MS, async () => {
-      const described = await admin.describeTopics(topics);
-      const isSpread = described.every(
-        ({ partitions }) => new Set(partitions.map(({ leaderId }) => leaderId)).size === NODES,
-      );
-      if (!isSpread) await admin.electLeaders('preferred');
-      return isSpread ? true : undefined;
-    });
+    await eventually(
+      'each node a leader in each topic',
+      async () => {
+        const described = await admin.describeTopics(topics);
+        const isSpread = described.every(
+          ({ partitions }) => new Set(partitions.map(({ leaderId }) => leaderId)).size === NODES,
+        );
+        if (!isSpread) await admin.electLeaders('preferred');
+        return isSpread ? true : undefined;
+      },
+      WITHIN_MS,
+    );
   }
 
   await untilProgress();
@@ -93,9 +99,11 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
   /** Compares what a client has written and read with the log. */
   async function check(client: ClientProcess): Promise<boolean> {
     const { name, topic, acked, read } = client;
-    await eventually(`the last acknowledgement of ${name}`, WITHIN_MS, () => client.sent);
-    await eventually(`the last record read by ${name}`, WITHIN_MS, () =>
-      [...acked.seen].every((number) => read.seen.has(number)) ? true : undefined,
+    await eventually(`the last acknowledgement of ${name}`, () => client.sent, WITHIN_MS);
+    await eventually(
+      `the last record read by ${name}`,
+      () => ([...acked.seen].every((number) => read.seen.has(number)) ? true : undefined),
+      WITHIN_MS,
     ).catch((error: unknown) => progress(String(error)));
     await client.close();
     const { stdout } = await cluster.cli(['consume', topic, '--from', 'start', '-e', '-o', 'jsonl']);

@@ -89,8 +89,10 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
 
   isStopped = true;
   await writing;
-  await eventually(`all ${written} words counted`, WITHIN_MS, () =>
-    counted >= written ? true : undefined,
+  await eventually(
+    `all ${written} words counted`,
+    () => (counted >= written ? true : undefined),
+    WITHIN_MS,
   ).catch((error: unknown) => wrong.push(String(error)));
   // A repeated count would arrive with the next commit of the application.
   await pause(1_000);
@@ -117,7 +119,7 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
   /** Resolves when new counts have arrived, with words that were written after the call. */
   async function untilProgress(): Promise<void> {
     const before = written;
-    await eventually('new counts', WITHIN_MS, () => (counted > before ? true : undefined));
+    await eventually('new counts', () => (counted > before ? true : undefined), WITHIN_MS);
   }
 
   async function write(): Promise<void> {

@@ -57,14 +57,14 @@ async function run({ jobs }: Options): Promise<Verdict> {
   let repeated = 0;
   let resumedMs: number | undefined;
   const working = work();
-  await eventually('all jobs to fail', FAILING_MS, () => (failed >= jobs ? true : undefined));
+  await eventually('all jobs to fail', () => (failed >= jobs ? true : undefined), FAILING_MS);
   printMemory(`${failed} jobs waiting`);
 
   const { leaderId } = (await admin.describeTopic('jobs')).partitions[0]!;
   const killedMs = performance.now();
   await cluster.node(leaderId).server.kill();
   await producer.send({ topic: 'jobs', partition: 0, key: 'new', value: null });
-  const failoverMs = (await eventually('the new job', FAILOVER_MS, () => resumedMs)) - killedMs;
+  const failoverMs = (await eventually('the new job', () => resumedMs, FAILOVER_MS)) - killedMs;
   printMemory(`a new job arrived ${(failoverMs / 1_000).toFixed(1)} s after broker ${leaderId} was killed`);
 
   await queue.close();

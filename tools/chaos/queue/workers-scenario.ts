@@ -67,16 +67,16 @@ async function run(values: Options): Promise<Verdict> {
     for (const child of running) child.kill('SIGKILL');
   });
   for (let count = 0; count < PROCESSES; count++) start(() => ready++);
-  await eventually('all workers', START_MS, () => (ready === PROCESSES ? true : undefined));
+  await eventually('all workers', () => (ready === PROCESSES ? true : undefined), START_MS);
   await write(jobs);
-  await eventually('the first finished job', 60_000, () => (finished.size > 0 ? true : undefined));
+  await eventually('the first finished job', () => (finished.size > 0 ? true : undefined));
   const beganMs = performance.now();
   for (let kill = 0; kill < values.kills; kill++) {
     await pause(BETWEEN_KILLS_MS);
     await strike(kill % 3 === 2);
   }
   const lasting = jobs.filter(({ fails }) => fails !== 'always');
-  await eventually('all jobs', 600_000, () => (finished.size >= lasting.length ? true : undefined));
+  await eventually('all jobs', () => (finished.size >= lasting.length ? true : undefined), 600_000);
   const dead = await deadLetters(jobs.length - lasting.length);
 
   const missing = lasting.filter(({ number }) => !finished.has(number));

@@ -141,14 +141,18 @@ async function run(values: Options): Promise<Verdict> {
     // The log is clean when its size is stable. The active segment is never compacted.
     let lastBytes = -1;
     let sameSinceMs = performance.now();
-    await eventually('the log is clean', 120_000, async () => {
-      const { bytes } = await logBytes();
-      if (bytes !== lastBytes || (await isCleaning())) {
-        lastBytes = bytes;
-        sameSinceMs = performance.now();
-      }
-      return performance.now() - sameSinceMs > 3_000 ? true : undefined;
-    });
+    await eventually(
+      'the log is clean',
+      async () => {
+        const { bytes } = await logBytes();
+        if (bytes !== lastBytes || (await isCleaning())) {
+          lastBytes = bytes;
+          sameSinceMs = performance.now();
+        }
+        return performance.now() - sameSinceMs > 3_000 ? true : undefined;
+      },
+      120_000,
+    );
     const after = await logBytes();
     print(
       `log: ${mib(before.bytes)} at the end of writing, ${mib(after.bytes)} in ${after.segments.length} segments clean; uncompacted it would be about ${mib(values.records * (VALUE_BYTES + 18))}`,

@@ -67,7 +67,7 @@ async function run(values: Options): Promise<void> {
       ms(createMs),
     );
     const { commitOffset } = await cluster.quorum();
-    await eventually('all metadata everywhere', 60_000, async () => {
+    await eventually('all metadata everywhere', async () => {
       const known = await Promise.all(cluster.nodes.map(async (node) => (await node.quorum()).appliedOffset));
       return known.every((offset) => offset >= commitOffset) || undefined;
     });
@@ -92,16 +92,20 @@ async function run(values: Options): Promise<void> {
     const killedMs = Date.now();
     await lost.server.kill();
     const others = cluster.nodes.filter((node) => node !== lost);
-    const [next, activeMs] = await eventually('the next active controller', 30_000, () => {
-      for (const node of others) {
-        const line = node.logged(ACTIVE).findLast(({ time }) => Date.parse(time) >= killedMs);
-        if (line !== undefined) return [node, Date.parse(line.time)] as const;
-      }
-      return undefined;
-    });
+    const [next, activeMs] = await eventually(
+      'the next active controller',
+      () => {
+        for (const node of others) {
+          const line = node.logged(ACTIVE).findLast(({ time }) => Date.parse(time) >= killedMs);
+          if (line !== undefined) return [node, Date.parse(line.time)] as const;
+        }
+        return undefined;
+      },
+      30_000,
+    );
     row('kill -9 to the next active controller', `${activeMs - killedMs} ms`);
     const other = others.find((node) => node !== next)!;
-    await eventually('the lost broker fenced', 60_000, async () => {
+    await eventually('the lost broker fenced', async () => {
       const { brokers } = await other.cluster();
       return brokers.find(({ id }) => id === lost.id)!.fenced || undefined;
     });
@@ -109,7 +113,7 @@ async function run(values: Options): Promise<void> {
       'until the lost broker is fenced, after the end of its session',
       `${Date.now() - activeMs - SESSION_MS} ms`,
     );
-    await eventually('its leaders moved', 60_000, async () => {
+    await eventually('its leaders moved', async () => {
       const { leaders } = await allMetadata(other);
       return leaders.get(lost.id) === undefined || undefined;
     });
@@ -125,7 +129,7 @@ async function run(values: Options): Promise<void> {
     const electMs = performance.now();
     const share = Math.floor(partitionCount / 3) - topicCount;
     let electedMs = -Infinity;
-    const back = await eventually('leaders back', 60_000, async () => {
+    const back = await eventually('leaders back', async () => {
       // Repeat the election, because only in-sync replicas can be elected.
       if (performance.now() - electedMs > 500) {
         electedMs = performance.now();

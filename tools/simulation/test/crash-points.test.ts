@@ -22,8 +22,7 @@ function summary(report: CrashPointReport): string {
 describe('a log after a crash at every step', () => {
   for (const flushPolicy of ['ack', 'os'] as const) {
     for (const seed of seeds) {
-      it(`keeps all guarantees with flush.policy=${flushPolicy} (seed ${seed})`, async function () {
-        this.timeout(180_000);
+      it(`keeps all guarantees with flush.policy=${flushPolicy} (seed ${seed})`, async () => {
         const report = await exploreCrashPoints({ seed, steps: STEPS, flushPolicy });
         console.log(`      ${flushPolicy}, seed ${seed}: ${summary(report)}`);
         expect(report.faults.join('\n')).to.equal('');
@@ -52,8 +51,7 @@ describe('the crash-point checker detects', () => {
     ['truncate-does-nothing', 'a log that does not truncate'],
   ];
   for (const [lie, what] of mutants) {
-    it(what, async function () {
-      this.timeout(60_000);
+    it(what, async () => {
       const options: CrashPointOptions = { seed: 1, steps: STEPS, flushPolicy: 'ack', maxFaults: 1 };
       const report = await exploreCrashPoints({
         ...options,

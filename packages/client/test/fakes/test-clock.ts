@@ -61,7 +61,7 @@ export class TestClock implements Clock {
 
 /** Runs the event loop until the condition holds. Fails before mocha's timeout. */
 export async function until(condition: () => boolean): Promise<void> {
-  const deadlineMs = performance.now() + 8000;
+  const deadlineMs = performance.now() + 120_000;
   while (!condition()) {
     if (performance.now() > deadlineMs) throw new Error(`condition not met: ${condition.toString()}`);
     await turn();

@@ -38,8 +38,7 @@ describe('auto-commit', () => {
   });
   after(() => fixture.stop());
 
-  it('never commits beyond the processed records', async function () {
-    this.timeout(120_000);
+  it('never commits beyond the processed records', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(step, { minLength: 5, maxLength: 25 }),

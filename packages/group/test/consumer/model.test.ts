@@ -150,5 +150,5 @@ describe('a group with the consumer protocol under random faults', () => {
         throw new Error(`seed ${seed}`, { cause: error });
       }
     }
-  }).timeout(60_000);
+  });
 });

@@ -121,5 +121,5 @@ describe('a share group under random faults', () => {
         throw new Error(`seed ${seed}`, { cause: error });
       }
     }
-  }).timeout(60_000);
+  });
 });

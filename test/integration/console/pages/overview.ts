@@ -31,7 +31,7 @@ export function testOverview(test: ConsoleTest): void {
     );
     await own(connect(brokers)).queue('meter-inspections').add({ meter: 4711 });
     const lag = await totalLag(admin);
-    await eventually('a sample with this load', 40_000, async () => {
+    await eventually('a sample with this load', async () => {
       const { series } = clusterActivity(await admin.describeActivity({ limit: 2 }));
       expect(series.consumerLag.at(-1)).to.equal(lag).and.be.at.least(180);
       return series.waitingJobs.at(-1)! > 0;
@@ -139,7 +139,7 @@ function testDeadBroker(test: ConsoleTest): void {
     } finally {
       await cluster.node(3).start();
     }
-    await eventually('a healthy cluster', 30_000, async () => (await admin.clusterHealth()).healthy);
+    await eventually('a healthy cluster', async () => (await admin.clusterHealth()).healthy);
     await ui.open('overview');
     await ui.see('The cluster is healthy');
   });

@@ -52,7 +52,6 @@ export function testRecords(test: ConsoleTest): void {
         async () =>
           String(await cells(ui, 'Records', 3)) ===
           String(Array.from({ length: count }, (_, at) => `parcel-${first + step * at}`)),
-        20_000,
       );
     const search = async (by: string, text: string): Promise<void> => {
       await field(ui, 'Search by').selectOption(by);

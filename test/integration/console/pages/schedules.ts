@@ -32,10 +32,9 @@ export function testSchedules(test: ConsoleTest): void {
       code: 0,
     });
     const stored = async () => (await admin.schedules.getRecurring(reports, closing.name))!;
-    await eventually('a run', 20_000, async () => (await stored()).lastAtMs);
+    await eventually('a run', async () => (await stored()).lastAtMs);
     await eventually(
       'a pause',
-      20_000,
       async () => (await admin.schedules.listAll({ maxRecurring: 1 })).recurring[0]?.pauseReason,
     );
 
@@ -50,7 +49,7 @@ export function testSchedules(test: ConsoleTest): void {
     expect(await ui.submit('Reschedule')).to.equal(
       "tidemark schedule change finance-reports:0:year-end-closing --cron '30 2 1 1 *' --time-zone Europe/Berlin",
     );
-    const { lastAtMs, content } = await eventually('the new time', 20_000, async () => {
+    const { lastAtMs, content } = await eventually('the new time', async () => {
       const record = await stored();
       return record.nextAtMs > Date.now() + 2_000 ? record : undefined;
     });
@@ -91,7 +90,7 @@ export function testSchedules(test: ConsoleTest): void {
     );
     const list = () => admin.schedules.listAll({ filter: topic });
     const untilWaiting = (count: number) =>
-      eventually(`${count} records`, 20_000, async () => (await list()).waitingCount === count || undefined);
+      eventually(`${count} records`, async () => (await list()).waitingCount === count || undefined);
     await untilWaiting(53);
     await ui.open('schedules', { tab: 'delayed', filter: 'TRIAL', page: '2' });
     await ui.see('51–53 of 53');

@@ -57,13 +57,17 @@ class Member {
 }
 
 async function settled(members: readonly Member[], partitions: number): Promise<void> {
-  await eventually('every partition has one owner', 120_000, () => {
-    const owned = members.reduce((sum, member) => sum + member.owned.size, 0);
-    const all = new Set(members.flatMap((member) => [...member.owned])).size;
-    const least = Math.floor(partitions / members.length);
-    const isEven = members.every(({ owned: { size } }) => size >= least && size <= least + 1);
-    return all === partitions && owned === partitions && isEven ? true : undefined;
-  });
+  await eventually(
+    'every partition has one owner',
+    () => {
+      const owned = members.reduce((sum, member) => sum + member.owned.size, 0);
+      const all = new Set(members.flatMap((member) => [...member.owned])).size;
+      const least = Math.floor(partitions / members.length);
+      const isEven = members.every(({ owned: { size } }) => size >= least && size <= least + 1);
+      return all === partitions && owned === partitions && isEven ? true : undefined;
+    },
+    120_000,
+  );
 }
 
 async function pauses(cluster: Cluster): Promise<void> {
@@ -149,7 +153,7 @@ async function coordinatorOf(
   groupId: string,
   requested: ClusterNode,
 ): Promise<ClusterNode> {
-  return eventually(`the coordinator of ${groupId}`, 60_000, async () => {
+  return eventually(`the coordinator of ${groupId}`, async () => {
     const { coordinators } = await requested.call(groupService.FindCoordinator, { groupIds: [groupId] });
     const [found] = coordinators;
     return found === undefined || found.error !== null ? undefined : cluster.node(found.nodeId);

@@ -160,10 +160,14 @@ async function run(values: Options): Promise<Verdict> {
       }
     })();
 
-    await eventually('every partition has an owner', 90_000, () => {
-      const owned = new Set(members.flatMap((member) => [...member.owned]));
-      return owned.size === values.partitions ? true : undefined;
-    });
+    await eventually(
+      'every partition has an owner',
+      () => {
+        const owned = new Set(members.flatMap((member) => [...member.owned]));
+        return owned.size === values.partitions ? true : undefined;
+      },
+      90_000,
+    );
     say(`${members.length} members own ${values.partitions} partitions, generation ${generations}`);
 
     const slot = (values.seconds * 1_000) / 10;
@@ -189,7 +193,7 @@ async function run(values: Options): Promise<Verdict> {
       await node.server.stop();
       await node.supervise();
       say(`broker ${node.id} was restarted`);
-      await eventually('everything in sync', 60_000, async () => {
+      await eventually('everything in sync', async () => {
         const listed = await cluster.cli(['partition', 'list', '--under-replicated', '-o', 'json']);
         return listed.code === 0 && (JSON.parse(listed.stdout) as unknown[]).length === 0 ? true : undefined;
       });
@@ -202,8 +206,10 @@ async function run(values: Options): Promise<Verdict> {
     await coordinator.supervise();
     await producing;
     say(`${acknowledged} records acknowledged`);
-    const outcome = await eventually('every record is processed', 120_000, () =>
-      processed.total >= values.records ? processed.total : undefined,
+    const outcome = await eventually(
+      'every record is processed',
+      () => (processed.total >= values.records ? processed.total : undefined),
+      120_000,
     ).catch((error: unknown) => String(error));
     if (outcome !== values.records)
       faults.push(`processed ${processed.total} of ${values.records}: ${outcome}`);

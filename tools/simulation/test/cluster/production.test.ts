@@ -14,9 +14,7 @@ const FIRST = Number(process.env['SEED'] ?? 1);
 const COUNT = Number(process.env['SEEDS'] ?? 4);
 const REGRESSIONS = new URL('../regressions/', import.meta.url);
 
-describe('a simulated cluster of production nodes', function () {
-  this.timeout(120_000);
-
+describe('a simulated cluster of production nodes', () => {
   it('produces the same trace for the same seed', async () => {
     const run = () => runSeed({ seed: FIRST, factory: productionNodes(FIRST), minEvents: 3_000 });
     const [first, second] = [await run(), await run()];
