@@ -1,6 +1,6 @@
 # All targets work in a fresh clone with Node >= 20.19 and npm. `node_modules` is installed when it is first needed.
 .DEFAULT_GOAL := help
-.PHONY: help build generate verify test test-fast test-kubernetes suite sim mutants chaos bench demo pack publish clean
+.PHONY: help build generate verify test test-extended test-all test-fast test-kubernetes suite sim mutants chaos bench demo pack publish clean
 # The steps of `verify` and `test`, which run in parallel.
 .PHONY: check-format check-build check-lint check-types run-tests
 BIN := node_modules/.bin
@@ -62,16 +62,19 @@ check-types: check-build
 	$(TSC) -p tools/build/tsconfig.test.json
 
 # The slow checks run in parallel with the tests.
-test: node_modules/.package-lock.json ## Run verify and all tests
+test: node_modules/.package-lock.json ## Run verify and the tests that need only Node
 	@$(MAKE) --no-print-directory -j2 check-format check-build check-lint run-tests check-types
 
-# The tests are listed here instead of in Mocha's configuration, because Mocha would add them to every `npx mocha FILE`.
-TESTS = '{packages,tools}/*/test/**/*.test.ts' 'test/integration/**/*.test.ts'
-
 run-tests: check-build
-	node tools/build/run-tests.js $(TESTS)
+	node tools/build/run-tests.js
 
-test-fast: build ## Run the quick tests on simulated time
+test-extended: build ## Run only the tests that `test-all` adds
+	node tools/build/run-tests.js --extended
+
+test-all: test ## Also run exhaustive tests and those that need a browser, S3, Helm or other clients
+	@$(MAKE) --no-print-directory test-extended
+
+test-fast: build ## Run only the tests of `test` that use simulated time
 	node tools/build/run-tests.js --fast
 
 suite: build ## Run a test that needs other programs or takes minutes: NAME=compose

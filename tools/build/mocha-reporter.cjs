@@ -1,5 +1,5 @@
 // Mocha's spec reporter with more lines at the end: `SLOW title: N of N s` for each test that used more than half of its timeout and would fail
-// on a slower machine, `FAILED title: error` for each failed test, and a summary: `N passed, N failed[, N skipped]`.
+// on a slower machine, `SKIPPED title: reason` (see test/requirements.ts), `FAILED title: error`, and `N passed, N failed[, N skipped]`.
 const { reporters } = require('mocha');
 
 /** Longest line for a failed test, in characters. */
@@ -9,11 +9,15 @@ const seconds = (ms) => (ms / 1_000).toFixed(1);
 
 module.exports = class SpecWithCounts extends reporters.Spec {
   #slow = [];
+  #skipped = new Set();
 
   constructor(runner, options) {
     super(runner, options);
     runner.on('pass', (test) => {
       if (test.timeout() > 0 && test.duration > test.timeout() / 2) this.#slow.push(test);
+    });
+    runner.on('pending', (test) => {
+      this.#skipped.add(test.ctx.skipReason ?? `${test.fullTitle()}: no reason given`);
     });
   }
 
@@ -25,6 +29,7 @@ module.exports = class SpecWithCounts extends reporters.Spec {
         `SLOW ${test.fullTitle()}: ${seconds(test.duration)} of ${seconds(test.timeout())} s\n`,
       );
     }
+    for (const reason of this.#skipped) process.stdout.write(`SKIPPED ${reason}\n`);
     for (const test of this.failures) {
       process.stdout.write(
         `FAILED ${`${test.fullTitle()}: ${test.err?.message}`.replaceAll(/\s+/g, ' ').slice(0, LINE)}\n`,

@@ -1,26 +1,20 @@
-// Runs test files from a queue in a few processes, and prints the output of each file when it is done. The last lines name the slow and the
+// Runs test files from a queue in a few processes, and prints the output of each file when it is done. The last lines name the slow, skipped and
 // failed tests, because a log may be cut, and have the sum: `N passed, N failed`.
 //
-//   node tools/build/run-tests.js PATTERN...
-//   node tools/build/run-tests.js --fast       only the tests on a simulated clock, without the exhaustive ones
+//   node tools/build/run-tests.js [PATTERN...]              the tests without `@extended` in their title or in that of their suite
+//   node tools/build/run-tests.js --extended [PATTERN...]   the other tests
+//   node tools/build/run-tests.js --fast                    like the first form, with only the tests on a simulated clock
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { promisify } from 'node:util';
+import { parseArgs, promisify } from 'node:util';
 import { lookupFiles } from 'mocha/lib/cli/lookup-files.js';
 
+/** These patterns are not in Mocha's configuration, because Mocha would add them to every `npx mocha FILE`. */
+const ALL = ['{packages,tools}/*/test/**/*.test.ts', 'test/integration/**/*.test.ts'];
 const SIMULATED =
   '{packages,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,coordinators,node,simulation}/test/**/*.test.ts';
-/** Tests that try every crash point, interleaving or kind of damage, or many seeds. Mocha expands braces only in a pattern with a wildcard. */
-const EXHAUSTIVE = [
-  'packages/controller/test/controller-properties.test.ts',
-  'packages/log/test/**/{compaction-crash,damaged-files,interleavings,log-model,pairs,search-model}.test.ts',
-  'packages/{queue,replication}/test/**/model.test.ts',
-  'packages/record/test/fuzz.test.ts',
-  'packages/quorum/test/quorum-crash.test.ts',
-  'tools/simulation/test/**/{clients/client-load,cluster/production,conformance-mutants,crash-points,fault-points}.test.ts',
-];
 /**
  * The order of the queues. Long files come first, so that all processes end at about the same time. Files that run the same code are
  * neighbors, so that only one process has to optimize it.
@@ -35,25 +29,29 @@ const FIRST = [
 
 const { mocha } = JSON.parse(readFileSync('package.json', 'utf8'));
 const NODE_OPTIONS = mocha['node-option'].map((option) => `--${option}`);
-/** @typedef {{ nodeOptions: readonly string[], timeoutMs: number }} Kind */
+const { values: flags, positionals } = parseArgs({
+  options: { extended: { type: 'boolean' }, fast: { type: 'boolean' } },
+  allowPositionals: true,
+});
+/** One filter and its inverse, so that each test is in exactly one tier. Only extended tests may be skipped. */
+const TIER = { fgrep: '@extended', invert: !flags.extended, forbidPending: !flags.extended };
+/** @typedef {readonly string[]} Kind The options of Node for a kind of tests. */
 /** Most objects of a simulation are short-lived. A larger young generation halves the cost of garbage collection. */
-const SIMULATED_TIME = { nodeOptions: ['--max-semi-space-size=64'], timeoutMs: 120_000 };
+const SIMULATED_TIME = ['--max-semi-space-size=64'];
 /** With this condition, `@tidemark/cli/command` is the result of `bundle-command.js`. */
-const REAL_TIME = { nodeOptions: ['--conditions=@tidemark/bundle'], timeoutMs: mocha.timeout };
-/** These tests wait for about half of the time, so two processes and one simulation fill two cores. With more, timeouts can expire. */
+const REAL_TIME = ['--conditions=@tidemark/bundle'];
+/** These tests wait for about half of the time, so two processes and one simulation fill two cores. */
 const REAL_TIME_PROCESSES = 2;
 
 /** The last line of the output for a file. */
 const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/;
-const NAMED = /^(?:SLOW|FAILED) /;
+const NAMED = /^(?:SLOW|SKIPPED|FAILED) /;
 
 const totals = { passed: 0, failed: 0, skipped: 0 };
 const named = [];
 const write = (/** @type {readonly string[]} */ lines) => void process.stdout.write(`${lines.join('\n')}\n`);
 const filesOf = (/** @type {readonly string[]} */ patterns) =>
   new Set(patterns.flatMap((pattern) => lookupFiles(pattern, ['ts'])));
-/** Looked up in every run, so that CI notices a pattern without files. */
-const exhaustive = filesOf(EXHAUSTIVE);
 
 /** @param {readonly string[]} patterns */
 function inOrder(patterns) {
@@ -69,7 +67,8 @@ function inOrder(patterns) {
 async function work(kind, next) {
   let file = next();
   if (file === undefined) return;
-  const args = [...NODE_OPTIONS, ...kind.nodeOptions, 'tools/build/test-worker.js', `${kind.timeoutMs}`];
+  const options = JSON.stringify({ ...TIER, timeout: mocha.timeout });
+  const args = [...NODE_OPTIONS, ...kind, 'tools/build/test-worker.js', options];
   const worker = spawn(process.execPath, args);
   const closed = once(worker, 'close');
   const output = [];
@@ -85,7 +84,8 @@ async function work(kind, next) {
     totals.passed += Number(counts[1]);
     totals.failed += Number(counts[2]);
     totals.skipped += Number(counts[3] ?? 0);
-    write(['', file, ...output.splice(0)]);
+    const printed = output.splice(0);
+    if (line !== '0 passed, 0 failed') write(['', file, ...printed]);
     file = next();
     if (file === undefined) worker.stdin.end();
     else worker.stdin.write(`${file}\n`);
@@ -99,7 +99,7 @@ async function work(kind, next) {
 }
 
 async function fastTests() {
-  const files = inOrder([SIMULATED]).filter((file) => !exhaustive.has(file));
+  const files = inOrder([SIMULATED]);
   await Promise.all([work(SIMULATED_TIME, () => files.shift()), work(SIMULATED_TIME, () => files.pop())]);
 }
 
@@ -122,7 +122,8 @@ async function allTests(patterns) {
   ]);
 }
 
-await (process.argv[2] === '--fast' ? fastTests() : allTests(process.argv.slice(2)));
+await (flags.fast ? fastTests() : allTests(positionals.length > 0 ? positionals : ALL));
 const { passed, failed, skipped } = totals;
-write([...named, `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`]);
+const byKind = ['SLOW', 'SKIPPED', 'FAILED'].flatMap((kind) => named.filter((line) => line.startsWith(kind)));
+write([...byKind, `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`]);
 process.exitCode = failed === 0 && passed > 0 ? 0 : 1;

@@ -1,5 +1,5 @@
 // Runs the test files that `run-tests.js` names on stdin, one after another, so that modules are loaded and optimized once for all of them.
-// The argument is the default timeout in milliseconds.
+// The argument is JSON with options for Mocha.
 import { createInterface } from 'node:readline';
 import Mocha from 'mocha';
 import reporter from './mocha-reporter.cjs';
@@ -7,7 +7,7 @@ import reporter from './mocha-reporter.cjs';
 await import('./mocha-hooks.ts');
 
 for await (const file of createInterface({ input: process.stdin })) {
-  const mocha = new Mocha({ reporter, forbidOnly: true, timeout: Number(process.argv[2]) });
+  const mocha = new Mocha({ reporter, forbidOnly: true, ...JSON.parse(process.argv[2]) });
   await mocha.addFile(file).lazyLoadFiles(true).loadFilesAsync();
   if (mocha.suite.total() === 0) throw new Error(`${file} has no tests`);
   // If a test waits for something that cannot happen any more, stdin must not keep the process running.

@@ -2,6 +2,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { expect } from 'chai';
+import { needs } from '../../../test/requirements.ts';
 import { freePorts, isFreePort, rangeOutside } from '../src/free-ports.ts';
 
 describe('freePorts', () => {
@@ -25,10 +26,10 @@ describe('freePorts', () => {
     expect(outcome).to.include('EADDRINUSE');
   });
 
-  it('avoids the ephemeral range of this machine', async function () {
+  it('avoids the ephemeral range of this machine @extended', async function () {
     const file = '/proc/sys/net/ipv4/ip_local_port_range';
     const [first = 0, last = 0] = existsSync(file) ? readFileSync(file, 'utf8').split(/\s+/).map(Number) : [];
-    if (first < 12_000) this.skip();
+    needs(this, 'ephemeral-ports', first >= 12_000);
     for (const port of await freePorts(5, reservation.signal)) expect(port).not.to.be.within(first, last);
   });
 

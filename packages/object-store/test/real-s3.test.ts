@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import type { ObjectStore } from '@tidemark/core';
 import { S3Server } from '@tidemark/harness';
 import { objectStoreConformance } from '@tidemark/simulation';
+import { needs } from '../../../test/requirements.ts';
 import { s3Options } from '../src/s3/s3-options.ts';
 import { S3Store, type S3Options } from '../src/s3/s3-store.ts';
 import { configOf, outcomeOf, type Settings } from './fake-server.ts';
@@ -15,7 +16,7 @@ async function deleteAll(store: ObjectStore, folder: string, after?: string): Pr
   if (next !== undefined) await deleteAll(store, folder, next);
 }
 
-describe('S3Store with a real store', () => {
+describe('S3Store with a real store @extended', () => {
   const bucket = process.env['TEST_S3_BUCKET'];
   const pageEntries = 4;
   const clients: ObjectStore[] = [];
@@ -35,7 +36,7 @@ describe('S3Store with a real store', () => {
 
   before(async function () {
     if (bucket !== undefined) return;
-    if (!S3Server.isInstalled) this.skip();
+    needs(this, 'minio', S3Server.isInstalled);
     server = await S3Server.start();
   });
   beforeEach(async () => (options = await optionsWith()));
@@ -70,23 +71,23 @@ describe('S3Store with a real store', () => {
   });
 
   it('names the right region', async function () {
-    if (server === undefined) this.skip();
+    needs(this, 'own-minio', server !== undefined);
     expect(await outcomeOf(connect({ region: 'eu-west-1' }).list(''))).to.match(
       /^rejected.*region to us-east-1/,
     );
   });
 
   it('fails while the store is frozen or down, and continues after its restart', async function () {
-    if (server === undefined) this.skip();
+    needs(this, 'own-minio', server !== undefined);
     const store = connect();
     await store.put('key', [Uint8Array.of(7)]);
-    server.freeze();
+    server!.freeze();
     expect(await outcomeOf(connect({ timeoutMs: 50 }).put('other', [new Uint8Array(2_000_000)]))).to.match(
       /^unavailable.*50 ms/,
     );
-    await server.kill();
+    await server!.kill();
     expect(await outcomeOf(store.get('key', 0, 1))).to.match(/^unavailable.*ECONNREFUSED/);
-    await server.restart();
+    await server!.restart();
     expect(await store.get('key', 0, 1)).to.deep.equal(Uint8Array.of(7));
   });
 });

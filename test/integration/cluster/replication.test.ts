@@ -5,6 +5,7 @@ import { Consumer, Producer, stringDeserializer, type Admin } from '@tidemark/cl
 import { TidemarkError } from '@tidemark/core';
 import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
+import { needs } from '../../requirements.ts';
 import { Cluster } from '../cluster.ts';
 
 const ACKS = ['all', '1'] as const;
@@ -81,8 +82,8 @@ describe('partitions with three replicas', () => {
     }
   }
 
-  it('need few system calls per append', async function () {
-    if (process.platform !== 'linux') this.skip();
+  it('need few system calls per append @extended', async function () {
+    needs(this, 'linux', process.platform === 'linux');
     this.timeout(300_000);
     const configs = { 'flush.policy': 'os' };
     await admin.createTopic({ name: 'calls', assignments: [[1, 2, 3]], configs });

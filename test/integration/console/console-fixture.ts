@@ -3,6 +3,7 @@ import { Admin } from '@tidemark/client';
 import { LocalCluster, type ServerSettings } from '@tidemark/launcher';
 import { expect } from 'chai';
 import { FakeRegistry } from '../../../packages/console/test/fake-registry.ts';
+import { needs } from '../../requirements.ts';
 import { CLI } from '../start-server.ts';
 import { BROWSER, ConsoleBrowser } from './console-browser.ts';
 
@@ -39,7 +40,7 @@ export function useConsole(): ConsoleTest {
     return client;
   };
   before(async function () {
-    if (BROWSER === undefined) this.skip();
+    needs(this, 'chromium', BROWSER !== undefined);
     cluster = await LocalCluster.start({
       command: [CLI],
       nodes: 3,

@@ -12,7 +12,7 @@ import { testSchedules } from './pages/schedules.ts';
 import { testTopics } from './pages/topics.ts';
 import { testTransactions } from './pages/transactions.ts';
 
-describe('the console', () => {
+describe('the console @extended', () => {
   const test = useConsole();
   describe('clients', () => testClients(test));
   describe('topics', () => testTopics(test));

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { Issuer } from '../../../packages/broker/test/issuer.ts';
 import { until } from '../../eventually.ts';
+import { needs } from '../../requirements.ts';
 import { Authority } from '../certificates.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 import { BROWSER, ConsoleBrowser } from './console-browser.ts';
@@ -68,8 +69,8 @@ describe('the security of the console', () => {
     });
     after(() => server.dispose());
 
-    it('opens a shared link after the login, and returns to the login when the session ends', async function () {
-      if (BROWSER === undefined) this.skip();
+    it('opens a shared link after the login, and returns to the login when the session ends @extended', async function () {
+      needs(this, 'chromium', BROWSER !== undefined);
       await newUser('zoë');
       const ui = await ConsoleBrowser.start(server.listeners.CONSOLE!);
       const login = async (password: string): Promise<void> => {

@@ -6,6 +6,7 @@ import { parseAllDocuments } from 'yaml';
 import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/config';
 import { nodeProperties } from '../../../packages/cli/src/commands/kubernetes/node-settings.ts';
 import type { Release } from '../../../packages/cli/src/commands/kubernetes/release.ts';
+import { needs } from '../../requirements.ts';
 import { SAMPLE_RELEASE } from './sample-release.ts';
 
 const CHART = fileURLToPath(new URL('../../../deploy/helm', import.meta.url));
@@ -60,11 +61,11 @@ function configOf({ node }: Release, nodeId: number): BrokerConfig {
   return resolved.ok ? resolved.config : expect.fail(describeProblems(resolved.problems));
 }
 
-describe('the Helm chart', () => {
+describe('the Helm chart @extended', () => {
   let full: ReturnType<typeof render>;
 
   before(function () {
-    if (spawnSync('helm', ['version']).error !== undefined) this.skip();
+    needs(this, 'helm', spawnSync('helm', ['version']).error === undefined);
     full = render(ALL_OPTIONS);
   });
 

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { CompressionTypes, Kafka, logLevel, type SASLOptions } from 'kafkajs';
+import { needs } from '../../requirements.ts';
 import { Authority } from '../certificates.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
@@ -124,9 +125,6 @@ describe('Kafka clients', () => {
     expect(values).to.deep.equal(['now', 'later', 'last']);
     // It waits at the control records instead of requesting them again and again.
     expect(fetches).to.be.below(50);
-    if (!hasKcat) return;
-    const read = await run('kcat', ['-b', address, '-C', '-t', topic, '-o', 'beginning', '-e', '-q']);
-    expect(read.trim().split('\n')).to.deep.equal(['now', 'later', 'last']);
   });
 
   describe('with a password', () => {
@@ -154,8 +152,8 @@ describe('Kafka clients', () => {
       });
     }
 
-    it('kcat authenticates with scram-sha-256, also before librdkafka 2.6.1', async function () {
-      if (!hasKcat) this.skip();
+    it('kcat authenticates with scram-sha-256, also before librdkafka 2.6.1 @extended', async function () {
+      needs(this, 'kcat', hasKcat);
       const login = ['sasl.mechanism=SCRAM-SHA-256', 'sasl.username=ann', 'sasl.password=secret'];
       const settings = ['security.protocol=SASL_PLAINTEXT', ...login].flatMap((each) => ['-X', each]);
       const users = (server.listeners as unknown as Record<string, string>)['KAFKA_USERS']!;
@@ -203,21 +201,31 @@ describe('Kafka clients', () => {
     }
   });
 
-  it('kafka-python writes, and reads in a group', async function () {
-    if (spawnSync(PYTHON, ['-c', 'import kafka']).status !== 0) this.skip();
+  it('kafka-python writes, and reads in a group @extended', async function () {
+    needs(this, 'kafka-python', spawnSync(PYTHON, ['-c', 'import kafka']).status === 0);
     const printed = await run(PYTHON, ['-c', PYTHON_GROUP, address]);
     const record = (offset: number): string => `${offset} b'k' b'${offset + 1}' [('h', b'x')]`;
     const sent = [0, 1, 2].map((offset) => `from-python ${offset}`);
     expect(printed.trim().split('\n')).to.deep.equal([...sent, ...[0, 1, 2].map(record)]);
   });
 
-  describe('kcat', () => {
+  describe('kcat @extended', () => {
     const kcat = (args: readonly string[], input = ''): Promise<string> =>
       run('kcat', ['-b', address, '-m', '10', ...args], input);
     const lines = Array.from({ length: 1000 }, (_, at) => `${at}`).join('\n') + '\n';
 
     before(function () {
-      if (!hasKcat) this.skip();
+      needs(this, 'kcat', hasKcat);
+    });
+
+    it('receives scheduled records when they are due', async () => {
+      const producer = kafkajs().producer();
+      await producer.connect();
+      const [topic, headers] = ['scheduled-for-kcat', { 'tidemark.delay.ms': '100' }];
+      await producer.send({ topic, messages: [{ value: 'now' }, { value: 'later', headers }] });
+      await producer.send({ topic, messages: [{ value: 'last', headers }] });
+      await producer.disconnect();
+      expect(await kcat(['-C', '-t', topic, '-o', 'beginning', '-c', '3', '-q'])).to.equal('now\nlater\nlast\n');
     });
 
     for (const codec of ['none', 'gzip', 'snappy', 'lz4', 'zstd']) {

@@ -9,6 +9,7 @@ import type { ConsumeJoin, ConsumeRecordsRequest } from '@tidemark/messages';
 import { eventually } from '../../eventually.ts';
 import { SecuredBroker, type Binding } from '../../../packages/broker/test/security-harness.ts';
 import { examples, isAvailable, processed } from '../../clients/examples.ts';
+import { needs } from '../../requirements.ts';
 import { Member, producing, valuesOf } from './record-client.ts';
 
 const SETTINGS = {
@@ -312,9 +313,9 @@ describe('RecordService', () => {
     });
   }
 
-  it('is all that the Python example needs', async function () {
+  it('is all that the Python example needs @extended', async function () {
     const { python } = examples;
-    if (!(await isAvailable(python!))) this.skip();
+    needs(this, 'grpc-python', await isAvailable(python!));
     await broker.broker.createTopic('orders');
     const folder = mkdtempSync(join(tmpdir(), 'tidemark-python-'));
     try {

@@ -10,6 +10,7 @@ import {
   type CellResult,
 } from '@tidemark/bench';
 import { parseOptions, processUsage } from '@tidemark/harness';
+import { needs } from '../../../test/requirements.ts';
 
 const cells = (args: readonly string[]) => matrixOf(parseOptions(CLIENT_OPTIONS, args));
 
@@ -34,8 +35,8 @@ describe('benchmark comparison', () => {
     expect(() => cells(['--replicas', '3'])).to.throw('only 1 brokers');
   });
 
-  it('measures CPU time and memory of a process', function () {
-    if (process.platform !== 'linux') this.skip();
+  it('measures CPU time and memory of a process @extended', function () {
+    needs(this, 'linux', process.platform === 'linux');
     const { cpuSeconds, rssBytes } = processUsage(process.pid);
     expect(cpuSeconds).to.be.greaterThan(0);
     expect(rssBytes).to.be.closeTo(process.memoryUsage().rss, 64 * 1_048_576);

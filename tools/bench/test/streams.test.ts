@@ -14,6 +14,7 @@ import {
   type Results,
 } from '@tidemark/bench';
 import { familyOf, familyUsage, parseOptions, processUsage, signalOwn } from '@tidemark/harness';
+import { needs } from '../../../test/requirements.ts';
 
 const parseStreamOptions = (args: readonly string[]) =>
   resolveStreamOptions(parseOptions(STREAM_OPTIONS, args));
@@ -97,8 +98,8 @@ describe('a turn of the stream benchmark', () => {
 });
 
 describe('a process family', () => {
-  it('is measured and signalled with its children', async function () {
-    if (process.platform !== 'linux') this.skip();
+  it('is measured and signalled with its children @extended', async function () {
+    needs(this, 'linux', process.platform === 'linux');
     const parent = spawn('sh', ['-c', 'sleep 60 & echo started; wait']);
     await once(parent.stdout, 'data');
     const family = familyOf(parent.pid!);

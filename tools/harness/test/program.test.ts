@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { needs } from '../../../test/requirements.ts';
 
 const programWith = (body: string): string => `
   import { spawn } from 'node:child_process';
@@ -69,8 +70,8 @@ describe('a program of scenarios', () => {
     });
   }
 
-  it('cleans up after a signal', function () {
-    if (process.platform !== 'linux') this.skip();
+  it('cleans up after a signal @extended', function () {
+    needs(this, 'linux', process.platform === 'linux');
     // The child shares stdout, so `run` times out unless it is killed.
     const result = run(`
       spawn('sleep', ['60'], { stdio: 'inherit' });

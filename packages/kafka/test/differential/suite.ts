@@ -1,5 +1,5 @@
 // `make suite NAME=differential`: sends all sequences to Apache Kafka and to Tidemark, and compares the responses. With `--record`, also replaces the
-// recording that `make test` replays. See README.md.
+// recording that `make test-all` replays. See README.md.
 
 import { KAFKA_VERSION, requireKafka } from '@tidemark/bench';
 import { defineScenario, option, print, type OptionValues, type Verdict } from '@tidemark/harness';
@@ -12,7 +12,7 @@ import { allSequences } from './scenarios/index.ts';
 import { runOnTidemark } from './tidemark-target.ts';
 
 const OPTIONS = {
-  record: option.flag('replace the recording that `make test` replays'),
+  record: option.flag('replace the recording that `make test-all` replays'),
 };
 type Options = OptionValues<typeof OPTIONS>;
 

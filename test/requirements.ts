@@ -1,0 +1,29 @@
+// Skips a test if the machine lacks something. The reporter prints the reason at the end of the run.
+import type { Context } from 'mocha';
+
+/** Completes "needs ...". `.ci/run` installs the programs. */
+const REQUIREMENTS = {
+  chromium: 'Chromium or Chrome: apt-get install chromium fonts-liberation',
+  helm: 'Helm: micromamba install -c conda-forge kubernetes-helm, or see https://helm.sh/docs/intro/install',
+  kcat: 'kcat: apt-get install kcat',
+  'kafka-python': 'kafka-python: apt-get install python3-kafka',
+  'grpc-python':
+    'gRPC for Python: apt-get install python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc',
+  minio: 'MinIO: micromamba install -c conda-forge minio-server',
+  'own-minio': 'a store that it can control: unset TEST_S3_BUCKET',
+  ps: 'ps: apt-get install procps',
+  linux: 'Linux',
+  'ephemeral-ports': 'Linux with net.ipv4.ip_local_port_range above 12000',
+};
+
+/** Call this in a test or in `before`. Throws without the tag `@extended`, even if nothing is missing, because `make test` must run anywhere. */
+export function needs(context: Context, requirement: keyof typeof REQUIREMENTS, isMet: boolean): void {
+  const test = context.test!;
+  if (!test.fullTitle().includes('@extended')) {
+    throw new Error(`the test needs ${requirement}: add @extended to its title`);
+  }
+  if (isMet) return;
+  const title = ('type' in test && test.type === 'test' ? test : test.parent!).fullTitle();
+  context['skipReason'] = `${title}: needs ${REQUIREMENTS[requirement]}`;
+  context.skip();
+}
