@@ -31,6 +31,19 @@ type ChannelOptions = Pick<ClusterOptions, 'credentials'>;
 
 const TRIES = 4;
 
+/**
+ * Settings with which a slow node is never taken for a failed one. A killed node is still replaced within a second, because its host refuses
+ * connections. A frozen node is not replaced.
+ */
+export const ONLY_KILLS_FAIL_OVER: Readonly<Record<string, string>> = {
+  'controller.quorum.election.timeout.ms': '300',
+  'controller.quorum.fetch.timeout.ms': '600000',
+  'broker.heartbeat.interval.ms': '300',
+  'broker.session.timeout.ms': '600000',
+  'broker.unreachable.timeout.ms': '0',
+  'disk.hang.timeout.ms': '0',
+};
+
 export class ClusterNode {
   readonly id: number;
   readonly roles: Roles;

@@ -97,13 +97,13 @@ describe('AclAuthorizer', () => {
     });
   });
 
-  it('authorizes 64 names of 16,000 characters within 2 s', () => {
+  it('authorizes 64 names of 16,000 characters with less than 2 s of CPU time', () => {
     const some = authorizer(binding('app-'));
-    const startedMs = performance.now();
+    const before = process.cpuUsage();
     // The number of names that fit into a 1 MB request. Looking up every prefix of each name took 12 s.
     for (let at = 0; at < 64; at++) {
       expect(some.allows(caller, 'read', 'group', `${at}`.padStart(16_000, 'x'))).to.equal(false);
     }
-    expect(performance.now() - startedMs).to.be.below(2_000);
+    expect(process.cpuUsage(before).user / 1_000).to.be.below(2_000);
   });
 });

@@ -3,7 +3,8 @@ import { status, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { authService, clusterService, healthService, logService, securityService } from '@tidemark/grpc';
 import { ScramClient, scramKeysOf } from '@tidemark/net';
-import { batchOf } from './harness.ts';
+import { until } from '../../../test/eventually.ts';
+import { batchOf, withStoppedClock } from './harness.ts';
 import { SecuredBroker, type TestCaller } from './security-harness.ts';
 
 const statusOf = (promise: Promise<unknown>): Promise<status | 'served'> =>
@@ -189,24 +190,24 @@ describe('a SASL listener', () => {
       deletions: [{ user: 'mallory', mechanism: 'SCRAM-SHA-256' }],
     });
     // The broker detects the deleted credential within a second and resets the stream within another one.
-    const untilMs = performance.now() + 5_000;
-    while (!stream.destroyed && performance.now() < untilMs) {
+    await until(() => {
       send('ACKS_NONE');
-      await end();
-    }
-    const isEnded = stream.destroyed;
+      return stream.destroyed;
+    });
     session.destroy();
-    expect(isEnded, `last record written: ${await end()}`).to.equal(true);
   });
 
   it('requires clients to authenticate again after connections.max.reauth.ms', async () => {
     const brief = await SecuredBroker.start({ 'connections.max.reauth.ms': '300' });
     try {
-      const ann = await brief.as('ann');
-      expect(await describe_(ann)).to.equal('served');
-      const deadline = performance.now() + 5_000;
-      while ((await describe_(ann)) === 'served' && performance.now() < deadline)
-        await new Promise(setImmediate);
+      await brief.createUser('ann', 'secret');
+      const ann = await withStoppedClock(async () => {
+        const { token } = await brief.authenticate('ann', 'secret');
+        const caller = brief.caller('CLIENT_SASL', { authorization: `Bearer ${token}` });
+        expect(await describe_(caller)).to.equal('served');
+        return caller;
+      });
+      await until(async () => (await describe_(ann)) !== 'served');
       expect(await describe_(ann)).to.equal(status.UNAUTHENTICATED);
     } finally {
       await brief.stop();

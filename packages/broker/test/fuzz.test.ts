@@ -1,4 +1,3 @@
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { Client, credentials, status, type ServiceDefinition, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import {
@@ -13,6 +12,7 @@ import {
   reflectionService,
   securityService,
 } from '@tidemark/grpc';
+import { eventually } from '../../../test/eventually.ts';
 import { batchOf, TestBroker } from './harness.ts';
 import { RandomRequest, requestTypeOf } from './random-request.ts';
 
@@ -20,9 +20,11 @@ import { RandomRequest, requestTypeOf } from './random-request.ts';
 
 const SEED = Number(process.env['FUZZ_SEED'] ?? 1);
 const ROUNDS = Number(process.env['FUZZ_ROUNDS'] ?? 30);
-const DEADLINE_MS = 400;
-/** Includes the load of the client, which runs in the same process, and of other processes on the machine. */
-const MAX_STALL_MS = 2_000;
+/** When the test stops waiting for an RPC in `PATIENT`. */
+const PATIENCE_MS = 100;
+const DEADLINE_MS = 120_000;
+/** Limit for the CPU time of a request. Includes the client, which runs in the same process. */
+const MAX_CPU_MS = 2_000;
 const MAX_GROWTH = 250 * 1024 * 1024;
 
 /** RPCs that may wait until their deadline: for records, for group members, for an internal topic, or for a voter to catch up. */
@@ -95,9 +97,9 @@ describe('a broker that receives random requests', () => {
     await broker.stop();
   });
 
-  const unary = ({ path, port }: Method, bytes: Buffer): Promise<status | undefined> =>
+  const unary = ({ name, path, port }: Method, bytes: Buffer): Promise<status | undefined> =>
     new Promise((resolve) => {
-      const options = { deadline: Date.now() + DEADLINE_MS };
+      const options = { deadline: Date.now() + (PATIENT.includes(name) ? PATIENCE_MS : DEADLINE_MS) };
       clientTo(port).makeUnaryRequest(path, asIs, asIs, bytes, options, (error) =>
         resolve(error === null ? status.OK : error.code),
       );
@@ -127,9 +129,10 @@ describe('a broker that receives random requests', () => {
     const produced = await broker.produce({ topic: 'fine', batches: batchOf(['fine']) });
     expect(produced.error, what).to.equal(null);
     expect(await Promise.race([broker.broker.failed, Promise.resolve('no bug')]), what).to.equal('no bug');
-    const page = await fetch(`http://127.0.0.1:${broker.broker.ports.get('HTTP')}/metrics`);
-    const held = /^tidemark_(response|request)_bytes_in_flight (\d+)/gm;
-    for (const [, , bytes] of (await page.text()).matchAll(held)) expect(bytes, what).to.equal('0');
+    await eventually(`no bytes in flight (${what})`, async () => {
+      const page = await fetch(`http://127.0.0.1:${broker.broker.ports.get('HTTP')}/metrics`);
+      return !/^tidemark_(response|request)_bytes_in_flight [1-9]/m.test(await page.text());
+    });
   };
 
   it('responds to every unary request in time, without a bug or a memory leak', async () => {
@@ -144,24 +147,23 @@ describe('a broker that receives random requests', () => {
     ].flatMap((service) => methodsOf(service, broker.port, false));
     methods.push(...methodsOf(authService, saslPort, false));
     expect(methods.length).to.be.above(40);
-    const delay = monitorEventLoopDelay({ resolution: 10 });
     const rssBefore = process.memoryUsage().rss;
-    delay.enable();
     for (let round = 0; round < ROUNDS; round++) {
       // A random request may have deleted the topic.
       await broker.createTopic('t', 3);
       for (const method of methods) {
         const bytes = round % 16 === 0 ? requests.noise() : requests.of(method.requestType);
         const reported = `${method.name} ${bytes.toString('hex')} (seed ${SEED}, round ${round})`;
+        const before = process.cpuUsage();
         const code = await unary(method, bytes);
+        const { user } = process.cpuUsage(before);
         const responses = PATIENT.includes(method.name)
           ? [...RESPONSES, status.DEADLINE_EXCEEDED]
           : RESPONSES;
         expect(responses, `${reported}: ${status[code ?? status.OK]}`).to.include(code);
-        expect(delay.max / 1e6, reported).to.be.below(MAX_STALL_MS);
+        expect(user / 1_000, reported).to.be.below(MAX_CPU_MS);
       }
     }
-    delay.disable();
     await isWell(`seed ${SEED}`);
     expect(process.memoryUsage().rss - rssBefore).to.be.below(MAX_GROWTH);
   });

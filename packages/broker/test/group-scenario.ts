@@ -35,8 +35,8 @@ export class ScenarioMember {
     const request = {
       groupId: this.groupId,
       clientId: 'story',
-      sessionTimeoutMs: 10_000,
-      rebalanceTimeoutMs: 10_000,
+      sessionTimeoutMs: 60_000,
+      rebalanceTimeoutMs: 60_000,
       protocolType: 'consumer',
       protocols: [
         {

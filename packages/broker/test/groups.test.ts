@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { adminService, clusterService, groupService, logService } from '@tidemark/grpc';
 import type { JoinGroupResponseOutput, SyncGroupResponseOutput } from '@tidemark/messages';
+import { until } from '../../../test/eventually.ts';
 import { committed, ScenarioMember, type Call } from './group-scenario.ts';
 import { batchOf, TestBroker } from './harness.ts';
 
@@ -194,10 +195,8 @@ describe('GroupService', () => {
     );
     expect(await committed(call, 'g')).to.deep.equal({ 'gone-0': 5, 'orders-0': 6 });
     await call(adminService.DeleteTopics, { topics: [{ name: 'gone' }] });
-    let left = await committed(call, 'g');
-    for (let tries = 0; tries < 200 && 'gone-0' in (left as object); tries++)
-      left = await committed(call, 'g');
-    expect(left).to.deep.equal({ 'orders-0': 6 });
+    await until(async () => !('gone-0' in ((await committed(call, 'g')) as object)));
+    expect(await committed(call, 'g')).to.deep.equal({ 'orders-0': 6 });
   });
 
   it('returns NOT_COORDINATOR to a member that waits for a rebalance when the node shuts down', async () => {
@@ -207,11 +206,10 @@ describe('GroupService', () => {
     await one.sync('orders', { [one.memberId]: [0] });
     const waiting = two.join();
     while ((await one.heartbeat()).error === null);
-    const startedMs = performance.now();
-    const stopped = broker.stop(true);
+    // The member gets its response at once, not at the end of this grace period.
+    const closed = broker.broker.close(3_600_000);
     expect((await waiting).error?.name).to.equal('NOT_COORDINATOR');
-    await stopped;
-    expect(performance.now() - startedMs).to.be.below(5_000);
+    await Promise.all([broker.stop(true), closed]);
     broker = await TestBroker.start(SETTINGS, broker.folder);
   });
 

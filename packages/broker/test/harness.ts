@@ -3,10 +3,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import { Client, credentials, type ClientReadableStream, type MethodDefinition } from '@grpc/grpc-js';
 import type { Tracer } from '@opentelemetry/api';
 import { pino } from 'pino';
-import { startBroker, type RunningBroker } from '@tidemark/broker';
+import { NodeClock, startBroker, type RunningBroker } from '@tidemark/broker';
 import { brokerConfigs, describeProblems, resolveConfig, type BrokerConfig } from '@tidemark/config';
 import type { Disk } from '@tidemark/core';
 import { adminService, logService } from '@tidemark/grpc';
@@ -42,6 +43,20 @@ export function testConfig(folder: string, settings: Readonly<Record<string, str
   });
   if (!resolved.ok) throw new Error(describeProblems(resolved.problems));
   return resolved.config;
+}
+
+/** Brokers in this process read the same time until `run` is done, so that nothing expires meanwhile. Their timers still fire. */
+export async function withStoppedClock<T>(run: (wallMs: number) => Promise<T>): Promise<T> {
+  const [wallMs, monotonicMs] = [Date.now(), performance.now()];
+  const methods = [
+    mock.method(NodeClock.prototype, 'wallMs', () => wallMs),
+    mock.method(NodeClock.prototype, 'monotonicMs', () => monotonicMs),
+  ];
+  try {
+    return await run(wallMs);
+  } finally {
+    for (const method of methods) method.mock.restore();
+  }
 }
 
 type Method<I, O> = Pick<MethodDefinition<I, O>, 'path' | 'requestSerialize' | 'responseDeserialize'>;

@@ -1,8 +1,10 @@
 import { once } from 'node:events';
 import { Agent, get, type IncomingMessage } from 'node:http';
 import { connect, Server, type Socket } from 'node:net';
+import { buffer } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
+import { deferred } from '@tidemark/async';
 import { HealthRegistry } from '@tidemark/grpc';
 import { HttpListener } from '../src/listeners/http-listener.ts';
 import { Readiness } from '../src/listeners/readiness.ts';
@@ -41,7 +43,7 @@ describe('HttpListener', () => {
   describe('with several megabytes of metrics', () => {
     const text = '# a line of metrics\n'.repeat(200_000);
     let rendered = 0;
-    let renderMs = 10;
+    let rendering: Promise<void> | undefined;
     let http: HttpListener;
     let port: number;
     beforeEach(() => start(60_000));
@@ -53,7 +55,7 @@ describe('HttpListener', () => {
         readiness: new Readiness(new HealthRegistry()),
         metrics: async () => {
           rendered += 1;
-          await pause(renderMs);
+          await (rendering ?? pause(10));
           return { contentType: 'text/plain', text };
         },
         onError: (cause) => {
@@ -67,11 +69,19 @@ describe('HttpListener', () => {
     const page = (): Promise<Response> => fetch(`http://127.0.0.1:${port}/metrics`);
 
     it('renders one page for concurrent requests', async () => {
-      renderMs = 500;
-      const pages = await Promise.all([page(), page(), page()]);
-      for (const each of pages) expect((await each.text()).length).to.equal(text.length);
+      const release = deferred();
+      rendering = release.promise;
+      const requests = [1, 2, 3].map(() => get({ port, path: '/metrics', agent: false }));
+      const responses = requests.map((request) => once(request, 'response') as Promise<[IncomingMessage]>);
+      await Promise.all(requests.map((request) => once(request, 'finish')));
+      // The listener has read those requests when it responds to a later one.
+      await fetch(`http://127.0.0.1:${port}/healthz`);
+      release.resolve();
+      rendering = undefined;
+      for (const [response] of await Promise.all(responses)) {
+        expect((await buffer(response)).length).to.equal(text.length);
+      }
       expect(rendered).to.equal(1);
-      renderMs = 10;
     });
 
     /** Sends requests and reads only what the system buffers. */
@@ -89,9 +99,7 @@ describe('HttpListener', () => {
       for (let at = 0; at < 40; at++) slow.push(await slowReader());
       expect(rendered).to.be.at.least(8);
       for (const path of ['healthz', 'metrics']) {
-        const response = await fetch(`http://127.0.0.1:${port}/${path}`, {
-          signal: AbortSignal.timeout(5_000),
-        });
+        const response = await fetch(`http://127.0.0.1:${port}/${path}`);
         expect(response.status, path).to.equal(200);
         if (path === 'metrics') expect((await response.text()).length).to.equal(text.length);
       }
@@ -107,9 +115,7 @@ describe('HttpListener', () => {
         await once(socket, 'connect');
         silent.push(socket);
       }
-      const response = await fetch(`http://127.0.0.1:${port}/healthz`, {
-        signal: AbortSignal.timeout(5_000),
-      });
+      const response = await fetch(`http://127.0.0.1:${port}/healthz`);
       expect(response.status).to.equal(200);
       for (const socket of silent) socket.destroy();
     });

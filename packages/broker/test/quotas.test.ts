@@ -2,7 +2,8 @@ import { on } from 'node:events';
 import { expect } from 'chai';
 import { adminService, clusterService, logService, securityService, CLIENT_ID_HEADER } from '@tidemark/grpc';
 import { THROTTLE_CORRELATION_ID, type ProduceStreamResponseOutput } from '@tidemark/messages';
-import { batchOf, TestBroker } from './harness.ts';
+import { until } from '../../../test/eventually.ts';
+import { TestBroker, batchOf, withStoppedClock } from './harness.ts';
 import { TestCaller } from './security-harness.ts';
 
 describe('client quotas', () => {
@@ -31,63 +32,55 @@ describe('client quotas', () => {
   const MIB = 1024 * 1024;
   const batch = batchOf(['x'.repeat(64 * 1024)]);
 
-  /** Sends for `forMs` and ignores all throttling. Returns the number of acknowledged bytes and the longest throttle time received. */
-  async function flood(from: TestCaller, forMs: number): Promise<{ bytes: number; throttleMs: number }> {
+  /** Sends until `stop` is called, and ignores all throttling. Counts the acknowledged bytes and keeps the longest throttle time. */
+  function flood(from: TestCaller): { bytes: number; throttleMs: number; readonly stop: () => void } {
     const { path, requestSerialize, responseDeserialize } = logService.ProduceStream;
     const stream = from.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-    let bytes = 0;
-    let throttleMs = 0;
+    const flooding = { bytes: 0, throttleMs: 0, stop: () => stream.cancel() };
     let sent = 0;
+    const send = (): void => {
+      const partitions = [{ topic: 'flooded', partition: 0, batches: batch }];
+      stream.write({ correlationId: ++sent, request: { acks: 'ACKS_LEADER', partitions } });
+    };
     stream.on('error', () => undefined);
     stream.on('data', ({ response }: ProduceStreamResponseOutput) => {
-      bytes += batch.length;
-      throttleMs = Math.max(throttleMs, response!.throttleMs);
+      flooding.bytes += batch.length;
+      flooding.throttleMs = Math.max(flooding.throttleMs, response!.throttleMs);
+      send();
     });
-    const until = performance.now() + forMs;
-    while (performance.now() < until) {
-      const partitions = [{ topic: 'flooded', partition: 0, batches: batch }];
-      const more = stream.write({ correlationId: ++sent, request: { acks: 'ACKS_LEADER', partitions } });
-      await new Promise((resolve) => (more ? setImmediate(resolve) : setTimeout(resolve, 5)));
-    }
-    stream.cancel();
-    return { bytes, throttleMs };
+    while (sent < 32) send();
+    return flooding;
   }
 
   it('throttle all produce streams of a client that ignores throttling, but no other client', async () => {
-    // Low enough that the unlimited producer is faster on any machine.
     const rate = MIB / 8;
     await limit('greedy-flooder', 'producer_byte_rate', rate);
     const startedMs = performance.now();
-    const [first, second, other] = await Promise.all([
-      flood(caller('greedy-flooder'), 1_800),
-      flood(caller('greedy-flooder'), 1_800),
-      flood(caller('other'), 1_800),
-    ]);
-    const seconds = (performance.now() - startedMs) / 1000;
-    const greedy = first.bytes + second.bytes;
-    // The rate, the burst of one second, and the last request of each stream, which may overdraw the quota.
-    expect(greedy).to.be.at.most((seconds + 1) * rate + 4 * batch.length);
-    expect(greedy).to.be.at.least(rate);
-    expect(Math.max(first.throttleMs, second.throttleMs)).to.be.greaterThan(0);
-    expect(other.bytes).to.be.greaterThan(2 * greedy);
+    const [first, second] = [flood(caller('greedy-flooder')), flood(caller('greedy-flooder'))];
+    await until(() => first.throttleMs > 0 || second.throttleMs > 0);
+    const other = flood(caller('other'));
+    await until(() => other.bytes > 4 * MIB);
+    other.stop();
     expect(other.throttleMs).to.equal(0);
+    await until(() => first.bytes + second.bytes > 4 * batch.length);
+    for (const { stop } of [first, second]) stop();
+    const seconds = (performance.now() - startedMs) / 1000;
+    // The rate, the burst of one second, and the last request of each stream, which may overdraw the quota.
+    expect(first.bytes + second.bytes).to.be.at.most((seconds + 1) * rate + 4 * batch.length);
   });
 
   it('delay unary calls over the limit', async () => {
     await limit('greedy-caller', 'producer_byte_rate', 64 * 1024);
     const greedy = caller('greedy-caller');
-    const quarter = batchOf(['x'.repeat(16 * 1024)]);
-    const produce = async (batches = quarter): Promise<number> => {
-      const partitions = [{ topic: 'single', partition: 0, batches }];
+    const produce = async (bytes: number): Promise<number> => {
+      const partitions = [{ topic: 'single', partition: 0, batches: batchOf(['x'.repeat(bytes)]) }];
       return (await greedy.call(logService.Produce, { partitions })).throttleMs;
     };
-    // The burst covers four batches of a quarter second each. Another two seconds' worth overdraws the quota, so the next call waits.
-    for (let sent = 0; sent < 4; sent++) await produce();
-    const throttleMs = await produce(batchOf(['x'.repeat(128 * 1024)]));
-    expect(throttleMs).to.be.within(100, 2_100);
     const startedMs = performance.now();
-    await produce();
-    expect(performance.now() - startedMs).to.be.at.least(100);
+    // The burst covers one second. The request exceeds it by half a second, so the next call waits.
+    expect(await withStoppedClock(() => produce(96 * 1024))).to.be.within(500, 600);
+    await produce(1);
+    expect(performance.now() - startedMs).to.be.at.least(500);
   });
 
   it('count headers towards producer_byte_rate', async () => {
@@ -95,7 +88,9 @@ describe('client quotas', () => {
     const header = { key: 'h', value: Buffer.alloc(16 * 1024) };
     const records = [{ headers: [header, header, header, header, header] }];
     const partitions = [{ topic: 'single', partition: 0, records }];
-    const { throttleMs, results } = await caller('heads').call(logService.Produce, { partitions });
+    const { throttleMs, results } = await withStoppedClock(() =>
+      caller('heads').call(logService.Produce, { partitions }),
+    );
     expect(results[0]?.error).to.equal(null);
     // The burst covers one second. The request exceeds it by a quarter of a second.
     expect(throttleMs).to.be.within(100, 1_000);
@@ -104,32 +99,33 @@ describe('client quotas', () => {
   it('throttle a consumer', async () => {
     for (let sent = 0; sent < 64; sent++)
       await broker.produce({ topic: 'read', partition: 0, batches: batch });
-    await limit('greedy-reader', 'consumer_byte_rate', MIB);
-    const read = async (from: TestCaller): Promise<number> => {
-      const { path, requestSerialize, responseDeserialize } = logService.FetchStream;
-      const stream = from.client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-      let bytes = 0;
-      stream.on('error', () => undefined);
-      stream.on('data', (push: { results: { batches: Buffer }[] }) => {
-        for (const { batches } of push.results) bytes += batches.length;
-      });
-      stream.write({
-        add: [{ topic: 'read', partition: 0, fetchOffset: 0, positionId: 1, partitionMaxBytes: 128 * 1024 }],
-        creditBytes: 100 * MIB,
-        maxBytes: 128 * 1024,
-      });
-      const until = performance.now() + 700;
-      while (performance.now() < until && bytes < 64 * batch.length) {
-        await new Promise((resolve) => setTimeout(resolve, 5));
-      }
-      stream.cancel();
-      return bytes;
-    };
-    expect(await read(caller('other'))).to.equal(64 * batch.length);
-    expect(await read(caller('greedy-reader'))).to.be.within(MIB / 2, 3 * MIB);
+    await limit('greedy-reader', 'consumer_byte_rate', 2 * MIB);
+    const { path, requestSerialize, responseDeserialize } = logService.FetchStream;
+    const stream = caller('greedy-reader').client.makeBidiStreamRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+    );
+    let bytes = 0;
+    stream.on('error', () => undefined);
+    stream.on('data', (push: { results: { batches: Buffer }[] }) => {
+      for (const { batches } of push.results) bytes += batches.length;
+    });
+    const startedMs = performance.now();
+    stream.write({
+      add: [{ topic: 'read', partition: 0, fetchOffset: 0, positionId: 1, partitionMaxBytes: 128 * 1024 }],
+      creditBytes: 100 * MIB,
+      maxBytes: 128 * 1024,
+    });
+    await until(() => bytes === 64 * batch.length);
+    stream.cancel();
+    // The burst covers half of the 4 MiB, and the last response may overdraw the quota.
+    expect(performance.now() - startedMs).to.be.at.least(900);
+
+    await limit('slow-reader', 'consumer_byte_rate', 1_000);
     const fetch = { maxBytes: MIB, partitions: [{ topic: 'read', partition: 0, fetchOffset: 0 }] };
-    const greedy = caller('greedy-reader');
-    expect((await greedy.call(logService.Fetch, fetch)).throttleMs).to.be.greaterThan(0);
+    expect((await caller('slow-reader').call(logService.Fetch, fetch)).throttleMs).to.be.greaterThan(0);
+    expect((await caller('other').call(logService.Fetch, fetch)).throttleMs).to.equal(0);
   });
 
   it('notify a throttled producer when the quota is increased', async () => {
@@ -158,7 +154,7 @@ describe('client quotas', () => {
   });
 
   it('reject topic changes above controller_mutation_rate', async () => {
-    await limit('greedy-changer', 'controller_mutation_rate', 1);
+    await limit('greedy-changer', 'controller_mutation_rate', 0.01);
     const greedy = caller('greedy-changer');
     const create = async (name: string, partitionCount: number): Promise<string | undefined> => {
       const { results } = await greedy.call(adminService.CreateTopics, {
@@ -168,7 +164,6 @@ describe('client quotas', () => {
       return results[0]!.error?.name;
     };
     expect(await create('a', 10)).to.equal(undefined);
-    expect(await create('b', 10)).to.equal(undefined);
     expect(await create('c', 1)).to.equal('THROTTLING_QUOTA_EXCEEDED');
     const { results } = await greedy.call(adminService.DeleteTopics, { topics: [{ name: 'a' }] });
     expect(results[0]!.error?.name).to.equal('THROTTLING_QUOTA_EXCEEDED');
@@ -176,7 +171,7 @@ describe('client quotas', () => {
   });
 
   it('apply to automatically created topics', async () => {
-    await limit('greedy-asker-of-topics', 'controller_mutation_rate', 1);
+    await limit('greedy-asker-of-topics', 'controller_mutation_rate', 0.01);
     const greedy = caller('greedy-asker-of-topics');
     const sendRequest = async (
       from: TestCaller,

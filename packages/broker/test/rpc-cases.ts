@@ -242,8 +242,8 @@ export const cases: Readonly<Record<string, Case>> = {
     groupService.JoinGroup,
     {
       groupId: 'payers',
-      sessionTimeoutMs: 10_000,
-      rebalanceTimeoutMs: 10_000,
+      sessionTimeoutMs: 60_000,
+      rebalanceTimeoutMs: 60_000,
       protocolType: 'consumer',
       protocols: [{ name: 'range', metadata: Buffer.alloc(0) }],
     },
@@ -270,7 +270,7 @@ export const cases: Readonly<Record<string, Case>> = {
   ),
   'GroupService/ConsumerGroupHeartbeat': on(
     groupService.ConsumerGroupHeartbeat,
-    { groupId: 'payers', memberId: 'm', rebalanceTimeoutMs: 10_000, subscribedTopics: { names: [] } },
+    { groupId: 'payers', memberId: 'm', rebalanceTimeoutMs: 60_000, subscribedTopics: { names: [] } },
     group('read'),
     GROUP,
   ),

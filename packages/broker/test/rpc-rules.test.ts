@@ -135,7 +135,7 @@ describe('RPC authorization', () => {
       await until(async () => {
         const found = { transactionalIds: ['copy'] };
         await secured.admin.call(transactionService.FindTransactionCoordinators, found);
-        const requested = { transactionalId: 'copy', transactionTimeoutMs: 10_000 };
+        const requested = { transactionalId: 'copy', transactionTimeoutMs: 60_000 };
         const { error } = await secured.admin.call(logService.InitProducerId, requested);
         return error === null;
       });
@@ -341,7 +341,7 @@ describe('RPC authorization', () => {
       const ids = { transactionalId: 'copy', producerId: 9_999, producerEpoch: 0 };
       const offset = { ...partition, offset: 1 };
       const requested = [
-        () => ann.call(logService.InitProducerId, { transactionalId: 'copy', transactionTimeoutMs: 10_000 }),
+        () => ann.call(logService.InitProducerId, { transactionalId: 'copy', transactionTimeoutMs: 60_000 }),
         () => ann.call(transactionService.AddPartitionsToTxn, { ...ids, partitions: [partition] }),
         () => ann.call(transactionService.AddOffsetsToTxn, { ...ids, groupId: 'payers' }),
         () => ann.call(transactionService.TxnOffsetCommit, { ...ids, groupId: 'payers', offsets: [offset] }),
@@ -376,7 +376,8 @@ describe('RPC authorization', () => {
       const kept = await secured.admin.call(logService.InitProducerId, { ...started, keepPreparedTxn: true });
       expect(kept.error?.name).to.equal('INVALID_TXN_STATE');
       // The producer has 1 ms to end the transaction.
-      await new Promise((resolve) => setTimeout(resolve, 2));
+      const preparedMs = Date.now();
+      await until(() => Date.now() > preparedMs + 1);
       const sendRequest = async (caller: TestCaller): Promise<readonly object[]> =>
         (await caller.call(transactionService.PollPreparedTransactions, { transactionalIdPrefix: 'co' }))
           .transactions;

@@ -22,7 +22,7 @@ describe('share groups over gRPC', () => {
   after(() => broker.stop());
 
   const join = async (memberId: string): Promise<void> => {
-    const member = { groupId: 'workers', memberId, maxWaitMs: 5_000 };
+    const member = { groupId: 'workers', memberId, maxWaitMs: 60_000 };
     let memberEpoch = 0;
     for (;;) {
       const subscribedTopics = memberEpoch === 0 ? { names: ['orders'] } : null;
@@ -64,7 +64,7 @@ describe('share groups over gRPC', () => {
 
   it('deliver records, and take each kind of acknowledgement', async () => {
     await join('a');
-    const waiting = fetch('a', { maxWaitMs: 10_000 });
+    const waiting = fetch('a', { maxWaitMs: 60_000 });
     await broker.produce({ topic: 'orders', batches: batchOf(['0', '1', '2', '3', '4', '5']) });
     expect(await waiting).to.equal('0-5 #1');
     const first = [

@@ -38,7 +38,8 @@ describe('the admin requests of the Kafka protocol', () => {
     ...rest,
   });
   const create = async (version: number, ...topics: ReturnType<typeof newTopic>[]) =>
-    (await client.send(apis.createTopics, version, { topics, timeoutMs: 5000, validateOnly: false })).topics;
+    (await client.send(apis.createTopics, version, { topics, timeoutMs: 60_000, validateOnly: false }))
+      .topics;
 
   describe('CreateTopics', () => {
     it('creates topics with defaults, assignments and configs, and returns their configs', async () => {
@@ -80,7 +81,7 @@ describe('the admin requests of the Kafka protocol', () => {
     });
 
     it('creates nothing if the request only validates', async () => {
-      const request = { topics: [newTopic('tried')], timeoutMs: 5000, validateOnly: true };
+      const request = { topics: [newTopic('tried')], timeoutMs: 60_000, validateOnly: true };
       const { topics } = await client.send(apis.createTopics, 7, request);
       expect(topics[0]).to.include({ errorCode: 0, numPartitions: 1 });
       expect(context.metadata.image.topicByName('tried')).to.equal(undefined);
@@ -91,7 +92,7 @@ describe('the admin requests of the Kafka protocol', () => {
     const [, second] = await create(7, newTopic('first'), newTopic('second'));
     const byName = await client.send(apis.deleteTopics, 5, {
       topicNames: ['first', 'nowhere'],
-      timeoutMs: 5000,
+      timeoutMs: 60_000,
     });
     expect(byName.responses.map(({ name, errorCode }) => [name, errorCode])).to.deep.equal([
       ['first', 0],
@@ -99,7 +100,7 @@ describe('the admin requests of the Kafka protocol', () => {
     ]);
     const unknown = Buffer.alloc(16, 9).toString('base64url');
     const topics = [second!.topicId, unknown].map((topicId) => ({ name: null, topicId }));
-    const byId = await client.send(apis.deleteTopics, 6, { topics, timeoutMs: 5000 });
+    const byId = await client.send(apis.deleteTopics, 6, { topics, timeoutMs: 60_000 });
     expect(byId.responses.map(({ name, topicId, errorCode }) => [name, topicId, errorCode])).to.deep.equal([
       ['second', second!.topicId, 0],
       [null, unknown, errorTable.UNKNOWN_TOPIC_ID.code],
@@ -299,7 +300,7 @@ describe('the admin requests of the Kafka protocol', () => {
       (
         await client.send(apis.createPartitions, 3, {
           topics: [{ name, count, assignments }],
-          timeoutMs: 5000,
+          timeoutMs: 60_000,
           validateOnly: false,
         })
       ).results[0]!.errorCode;
@@ -316,7 +317,7 @@ describe('the admin requests of the Kafka protocol', () => {
     const send = async (offset: number) => {
       const partitions = [{ partitionIndex: 0, offset }];
       const topics = [{ name: 'shrinking', partitions }];
-      const response = await client.send(apis.deleteRecords, 2, { topics, timeoutMs: 5000 });
+      const response = await client.send(apis.deleteRecords, 2, { topics, timeoutMs: 60_000 });
       return response.topics[0]!.partitions[0]!;
     };
     expect(await send(2)).to.deep.equal({ partitionIndex: 0, lowWatermark: 2, errorCode: 0 });
@@ -447,19 +448,22 @@ describe('the admin requests of the Kafka protocol', () => {
     await create(7, newTopic('moving'));
     const reassign = async (replicas: number[] | null) => {
       const topics = [{ name: 'moving', partitions: [{ partitionIndex: 0, replicas }] }];
-      const response = await client.send(apis.alterPartitionReassignments, 1, { timeoutMs: 5000, topics });
+      const response = await client.send(apis.alterPartitionReassignments, 1, { timeoutMs: 60_000, topics });
       return response.errorCode || response.responses[0]!.partitions[0]!.errorCode;
     };
     expect(await reassign([1])).to.equal(0);
     expect(await reassign([9])).to.equal(39);
     expect(await reassign([])).to.equal(39);
     expect(await reassign(null)).to.equal(errorTable.NO_REASSIGNMENT_IN_PROGRESS.code);
-    const ongoing = await client.send(apis.listPartitionReassignments, 0, { timeoutMs: 5000, topics: null });
+    const ongoing = await client.send(apis.listPartitionReassignments, 0, {
+      timeoutMs: 60_000,
+      topics: null,
+    });
     expect(ongoing).to.deep.include({ errorCode: 0, topics: [] });
     const elect = (version: number) =>
       client.send(apis.electLeaders, version, {
         electionType: 0,
-        timeoutMs: 5000,
+        timeoutMs: 60_000,
         topicPartitions: [{ topic: 'moving', partitions: [0, 7] }],
       });
     for (const version of [0, 2]) {

@@ -27,7 +27,7 @@ describe('a full queue over the Kafka protocol', () => {
       const { responses } = await client.send(produce, 9, {
         transactionalId: null,
         acks: -1,
-        timeoutMs: 10_000,
+        timeoutMs: 60_000,
         topicData: [{ name: 'jobs', topicId: '', partitionData }],
       });
       return responses[0]!.partitionResponses[0]!;

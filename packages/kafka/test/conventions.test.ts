@@ -85,7 +85,7 @@ describe('Kafka’s conventions on a single broker', () => {
     };
     const configs = Object.entries(given).map(([name, value]) => ({ name, value }));
     const topics = [{ name: 'payments', numPartitions: 1, replicationFactor: -1, assignments: [], configs }];
-    await client.send(apis.createTopics, 7, { topics, timeoutMs: 5000, validateOnly: false });
+    await client.send(apis.createTopics, 7, { topics, timeoutMs: 60_000, validateOnly: false });
     expect(await configsOf(TOPIC, 'payments')).include(given);
   });
 
@@ -93,7 +93,7 @@ describe('Kafka’s conventions on a single broker', () => {
     await metadata(['orders']);
     const { responses } = await client.send(apis.deleteTopics, 5, {
       topicNames: ['orders'],
-      timeoutMs: 5000,
+      timeoutMs: 60_000,
     });
     expect(responses[0]!.errorCode).equal(errorTable.TOPIC_DELETION_DISABLED.code);
   });

@@ -28,7 +28,7 @@ describe('large requests of Kafka clients', () => {
     broker = started.broker;
     client = await KafkaClient.connect(started.context);
     const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }];
-    await client.send(apis.createTopics, 7, { topics, timeoutMs: 5000, validateOnly: false });
+    await client.send(apis.createTopics, 7, { topics, timeoutMs: 60_000, validateOnly: false });
   });
 
   after(async () => {

@@ -43,7 +43,7 @@ describe('the Kafka listener', () => {
   const produceTo = (client: RawClient, records: Uint8Array, acks = -1) =>
     client.send(produce, 9, {
       acks,
-      timeoutMs: 10_000,
+      timeoutMs: 60_000,
       transactionalId: null,
       topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 0, records }] }],
     });
@@ -122,7 +122,7 @@ describe('the Kafka listener', () => {
     const names = ['last-1', 'last-2', 'last-3'];
     for (const name of names) {
       const topic = { name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
-      leaving.send(createTopics, 7, { topics: [topic], timeoutMs: 10_000, validateOnly: false });
+      leaving.send(createTopics, 7, { topics: [topic], timeoutMs: 60_000, validateOnly: false });
     }
     leaving.socket.end();
     let found = 0;
@@ -334,19 +334,25 @@ describe('the Kafka listener', () => {
       held = Number(/^tidemark_request_bytes_arriving\{of="clients"\} (\d+)$/m.exec(await page())?.[1]);
   });
 
-  it('closes idle connections, and those above the limit per address', async () => {
-    const strict = await TestBroker.start({
-      listeners: LISTENERS,
-      'connections.max.idle.ms': '50',
-      'max.connections.per.ip': '1',
-    });
+  it('closes idle connections', async () => {
+    const strict = await TestBroker.start({ listeners: LISTENERS, 'connections.max.idle.ms': '50' });
+    try {
+      await (
+        await connected(strict)
+      ).closed;
+    } finally {
+      await strict.stop();
+    }
+  });
+
+  it('closes connections above the limit per address', async () => {
+    const strict = await TestBroker.start({ listeners: LISTENERS, 'max.connections.per.ip': '1' });
     try {
       const first = await connected(strict);
       await (
         await connected(strict)
       ).closed;
       expect((await first.call(metadata, 1, { topics: [] })).brokers).to.have.length(1);
-      await first.closed;
     } finally {
       await strict.stop();
     }
@@ -357,7 +363,8 @@ describe('the Kafka listener', () => {
     await other.createTopic('orders');
     const client = await connected(other);
     const responded = fetchFrom(client, 0, { maxWaitMs: 100, minBytes: 1 });
-    const { responses } = await Promise.all([responded, other.stop()]).then(([response]) => response);
+    const [{ responses }] = await Promise.all([responded, other.broker.close(120_000)]);
+    await other.stop();
     expect(responses).to.have.length(1);
     await client.closed;
   });

@@ -33,7 +33,7 @@ describe('records with timestamps before 1970', () => {
     const topicData = [
       { name: 'history', topicId: '', partitionData: [{ index: 0, records: batchAt(MOON_LANDING) }] },
     ];
-    const { responses } = await client.call(produce, 9, { acks: -1, timeoutMs: 10_000, topicData });
+    const { responses } = await client.call(produce, 9, { acks: -1, timeoutMs: 60_000, topicData });
     client.socket.destroy();
     return responses[0]!.partitionResponses[0]!;
   }

@@ -21,7 +21,7 @@ import { encoded, framed } from './raw-client.ts';
 const produceOf = (value: string): Buffer =>
   encoded(produce, 9, {
     acks: -1,
-    timeoutMs: 10_000,
+    timeoutMs: 60_000,
     transactionalId: null,
     topicData: [{ name: 'orders', topicId: '', partitionData: [{ index: 0, records: batchOf([value]) }] }],
   });

@@ -8,7 +8,7 @@ import { expect } from 'chai';
 import { Kafka, logLevel } from 'kafkajs';
 import { errorTable } from '@tidemark/core';
 import { clusterService } from '@tidemark/grpc';
-import { temporaryFolder } from '../../broker/test/harness.ts';
+import { temporaryFolder, withStoppedClock } from '../../broker/test/harness.ts';
 import { Issuer } from '../../broker/test/issuer.ts';
 import { SecuredBroker } from '../../broker/test/security-harness.ts';
 import { fetch, metadata, saslAuthenticate, saslHandshake } from '../src/generated/apis.ts';
@@ -87,12 +87,14 @@ describe('SASL on a Kafka listener', () => {
     });
 
     it('closes an expired connection at its next request, and keeps it if the client authenticates again', async () => {
-      const soon = { exp: Date.now() / 1000 + 0.05 };
       const [expiring, renewed] = [await connected(), await connected()];
-      for (const client of [expiring, renewed]) {
-        const response = await authenticate(client, 'OAUTHBEARER', bearer(await tokenOf('ann', soon)));
-        expect(response.sessionLifetimeMs).to.be.within(1, 50);
-      }
+      await withStoppedClock(async (nowMs) => {
+        const token = await tokenOf('ann', { exp: nowMs / 1000 + 0.05 });
+        for (const client of [expiring, renewed]) {
+          const response = await authenticate(client, 'OAUTHBEARER', bearer(token));
+          expect(response.sessionLifetimeMs).to.be.within(1, 50);
+        }
+      });
       const useUntilClosed = async (): Promise<never> => {
         for (;;) await expiring.call(metadata, 1, { topics: [] });
       };

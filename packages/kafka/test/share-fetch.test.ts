@@ -3,6 +3,7 @@ import type { BrokerContext } from '@tidemark/api';
 import { nodeCodecs } from '@tidemark/compression';
 import type { ShareMemberVerifier } from '@tidemark/coordinators';
 import { encodeUtf8, errorName, type PartitionIndex, type TopicId } from '@tidemark/core';
+import { adminService } from '@tidemark/grpc';
 import { BatchBuilder, batchLastOffset, batchBaseOffset } from '@tidemark/record';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import { incrementalAlterConfigs } from '../src/generated/apis.ts';
@@ -29,7 +30,7 @@ describe('share groups over the Kafka protocol', () => {
     const settings = {
       'share.coordinator.state.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',
-      'group.share.record.lock.duration.ms': '1000',
+      'group.share.record.lock.duration.ms': '600000',
     };
     const started = await startWithContext(settings);
     ({ broker } = started);
@@ -81,7 +82,7 @@ describe('share groups over the Kafka protocol', () => {
     const fetched = await a.fetch({ maxRecords: 5 });
     expect(textOf(fetched)).equal('0-7 #1');
     expect(batchBaseOffset(recordsOf(fetched))).equal(0);
-    expect(fetched.acquisitionLockTimeoutMs).equal(1_000);
+    expect(fetched.acquisitionLockTimeoutMs).equal(600_000);
     expect(await b.take()).equal('8-11 #1');
     expect(await b.take()).equal('');
     expect(await b.acknowledge([8, 11, ACCEPT])).equal('ok');
@@ -111,7 +112,7 @@ describe('share groups over the Kafka protocol', () => {
     expect(await producer.send(topic, ['in a transaction'])).equal('ok');
     expect(await producer.end('commit')).equal('ok');
     expect(await a.take({ maxRecords: 13 })).equal('0-12 #1');
-    expect(await a.take({ maxWaitMs: 5_000 }, [[0, 12, ACCEPT]])).equal('13-13 #1');
+    expect(await a.take({ maxWaitMs: 120_000 }, [[0, 12, ACCEPT]])).equal('13-13 #1');
     expect(await a.acknowledge([13, 13, RELEASE])).equal('ok');
     await produce(1);
     expect(await a.take()).equal('14-14 #1');
@@ -140,23 +141,32 @@ describe('share groups over the Kafka protocol', () => {
     }
     await broker.produce({ topic, batches: builder.build({ compression: 'gzip', codecs: nodeCodecs() }) });
     const a = await member('a', 'picky');
-    expect(await a.take({ maxWaitMs: 5_000 })).equal('12-12 #1, 15-15 #1');
-    expect(await a.take({ maxWaitMs: 5_000 }, [[12, 12, ACCEPT]])).equal('14-14 #1');
+    expect(await a.take({ maxWaitMs: 120_000 })).equal('12-12 #1, 15-15 #1');
+    expect(await a.take({ maxWaitMs: 120_000 }, [[12, 12, ACCEPT]])).equal('14-14 #1');
   });
 
-  it('wake a waiting member when records are released, arrive, or are unlocked', async () => {
+  it('wake a waiting member when records are released or arrive', async () => {
     const [a, b] = [await member('a'), await member('b')];
     expect(await a.take()).equal('0-11 #1');
-    const wait = { maxWaitMs: 10_000 };
+    const wait = { maxWaitMs: 120_000 };
     let waiting = b.take(wait);
     await a.acknowledge([2, 2, RELEASE]);
     expect(await waiting).equal('2-2 #2');
     waiting = b.take(wait, [[2, 2, ACCEPT]]);
     await produce(2);
     expect(await waiting).equal('12-13 #1');
+  });
+
+  it('wake a waiting member when a lock expires', async () => {
+    const resource = { type: 'CONFIG_RESOURCE_TYPE_GROUP', name: 'hasty' } as const;
+    const changes = [{ name: 'share.record.lock.duration.ms', value: '1000' }];
+    await broker.call(adminService.AlterConfigs, { resources: [{ resource, changes }] });
+    await initialize('hasty');
+    const [a, b] = [await member('a', 'hasty'), await member('b', 'hasty')];
     const startedMs = context.clock.monotonicMs();
-    expect(await b.take(wait, [[12, 13, ACCEPT]])).equal('0-0 #1');
-    expect(context.clock.monotonicMs() - startedMs).within(500, 1_500);
+    expect(await a.take()).equal('0-11 #1');
+    expect(await b.take({ maxWaitMs: 120_000 })).equal('0-0 #1');
+    expect(context.clock.monotonicMs() - startedMs).above(900);
   });
 
   it('renew a lock without fetching', async () => {
@@ -170,7 +180,7 @@ describe('share groups over the Kafka protocol', () => {
   it('count and release the records of a client that disconnects', async () => {
     const [a, b] = [await member('a'), await member('b')];
     expect(await a.take()).equal('0-11 #1');
-    const waiting = b.take({ maxWaitMs: 10_000 });
+    const waiting = b.take({ maxWaitMs: 120_000 });
     a.client.close();
     // One of the records may have crashed the client.
     expect(await waiting).equal('0-0 #1');

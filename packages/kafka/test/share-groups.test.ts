@@ -23,6 +23,8 @@ describe('share groups over the Kafka protocol', () => {
     ({ broker, context } = await startWithContext({
       'offsets.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',
+      'share.coordinator.state.topic.num.partitions': '1',
+      'group.share.session.timeout.ms': '600000',
     }));
     await broker.createTopic('orders', 2);
     const { topics } = await broker.call(clusterService.GetMetadata, { topics: [{ name: 'orders' }] });
@@ -55,10 +57,27 @@ describe('share groups over the Kafka protocol', () => {
   };
   const partitionsOf = ({ assignment }: ResponseOf<typeof messages.shareGroupHeartbeat>) =>
     assignment?.topicPartitions.flatMap(({ partitions }) => partitions);
+  /** Sends heartbeats until the member has both partitions. A heartbeat waits only a second for their share states. */
+  const untilAssigned = async (
+    client: KafkaClient,
+    memberId: string,
+    memberEpoch: number,
+    fields: Beat = {},
+  ) => {
+    let response = await beat(client, memberId, memberEpoch, fields);
+    while (partitionsOf(response)?.length !== 2) {
+      expect(response.errorCode).to.equal(0);
+      response = await beat(client, memberId, response.memberEpoch, {
+        ...fields,
+        subscribedTopicNames: null,
+      });
+    }
+    return response;
+  };
 
-  it('gives a new member its partitions in the first response, and shares them with others', async () => {
+  it('gives a new member its partitions, and shares them with others in their first response', async () => {
     const [one, two, three] = [await connect(), await connect(), await connect()];
-    const first = await beat(one, 'a', 0);
+    const first = await untilAssigned(one, 'a', 0);
     expect(first.assignment).to.deep.equal({ topicPartitions: [{ topicId, partitions: [0, 1] }] });
     expect(partitionsOf(await beat(two, 'b', 0))).to.deep.equal([0, 1]);
     expect(partitionsOf(await beat(three, 'c', 0))).to.deep.equal([0, 1]);
@@ -82,7 +101,7 @@ describe('share groups over the Kafka protocol', () => {
     const configs = [{ name: 'share.isolation.level', value: 'read_committed', configOperation: 0 }];
     const resources = [{ resourceType: GROUP_RESOURCE, resourceName: groupId, configs }];
     await client.send(messages.incrementalAlterConfigs, 1, { resources, validateOnly: false });
-    await beat(client, 'a', 0, { groupId, subscribedTopicNames: ['payments'] });
+    await untilAssigned(client, 'a', 0, { groupId, subscribedTopicNames: ['payments'] });
     const producer = new TransactionalProducer(client, 'payments');
     await producer.init();
     expect(await producer.send('payments', ['open'])).to.equal('ok');
@@ -136,9 +155,7 @@ describe('share groups over the Kafka protocol', () => {
     ]);
     const joined = await beat(client, 'a', 0, { groupId: 'queue' });
     expect(partitionsOf(joined)).to.deep.equal([0]);
-    expect(partitionsOf(await beat(client, 'a', joined.memberEpoch, { groupId: 'queue' }))).to.deep.equal([
-      0, 1,
-    ]);
+    await untilAssigned(client, 'a', joined.memberEpoch, { groupId: 'queue' });
     expect(states.get('queue 1')).to.include({ startOffset: 0 });
     expect(await offsets([1]), 'a partition without records').to.deep.equal([[1, -1, -1]]);
     expect(states.get('queue 0'), 'not replaced').to.deep.equal({ stateEpoch: 2, startOffset: 1 });

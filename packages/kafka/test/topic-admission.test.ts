@@ -40,7 +40,7 @@ describe('settings of a topic that reject records', () => {
 
   async function send(name: string, records: Buffer) {
     const topicData = [{ name, topicId: '', partitionData: [{ index: 0, records }] }];
-    const { responses } = await kafka.call(produce, 9, { acks: -1, timeoutMs: 10_000, topicData });
+    const { responses } = await kafka.call(produce, 9, { acks: -1, timeoutMs: 60_000, topicData });
     return responses[0]!.partitionResponses[0]!;
   }
 

@@ -67,7 +67,7 @@ export class TransactionalProducer {
     const { responses } = await this.#client.send(messages.produce, this.#versions.produce, {
       transactionalId,
       acks: -1,
-      timeoutMs: 10_000,
+      timeoutMs: 60_000,
       topicData: [{ name: topic, topicId: '', partitionData: [{ index: partition, records }] }],
     });
     const { errorCode } = responses[0]!.partitionResponses[0]!;

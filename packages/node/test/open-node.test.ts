@@ -8,6 +8,7 @@ import { nodeSettings, openNode, StartupError, type FatalErrorHandler, type Open
 import { upgradeMetadata } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
 import { fileDamages, SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
+import { noClients, startCluster } from './node-cluster.ts';
 
 const peer: Listener = { name: 'PEER', kind: 'PEER', host: 'localhost', port: 9291 };
 
@@ -102,6 +103,16 @@ describe('a node', () => {
     expect(second.metadata.self.directoryId).to.equal(directoryId);
     expect(second.clusterId).to.equal(first.clusterId);
     expect(second.broker!.epoch).to.be.above(first.broker!.epoch);
+  });
+
+  it('hands the controller role over without an election timeout when it shuts down', async () => {
+    const { clock, controller, machines } = await startCluster(3);
+    const { node } = controller();
+    const closed = node.close(noClients);
+    while (node.metadata.isActive) await clock.advance(10);
+    await clock.advance(100);
+    expect(machines.filter((each) => each.node.metadata.isActive)).to.have.length(1);
+    await clock.settle(closed);
   });
 
   it('does not transfer its leaderships after a fatal failure', async () => {

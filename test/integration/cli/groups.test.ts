@@ -118,7 +118,7 @@ describe('tidemark group and consume -g', () => {
     // Above the limit of the console, the dead letter stays open.
     const context = {
       admin,
-      brokerTimeoutMs: 2_000,
+      brokerTimeoutMs: 60_000,
       signal: new AbortController().signal,
       clientOptions: () => ({ brokers }),
     };

@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect } from 'chai';
-import { FAST_FAILOVER, freePorts } from '@tidemark/launcher';
+import { freePorts } from '@tidemark/launcher';
 import { until } from '../../eventually.ts';
+import { ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 import { runInProcess, ServerProcess, startCommand, type RunningCommand } from '../start-server.ts';
 
 interface Host {
@@ -31,7 +32,7 @@ describe('a host with two brokers', () => {
   it('grows from one node, restarts a broker and shuts down cleanly', async () => {
     const [peer, nextPeer] = (await freePorts(2)).toSorted((a, b) => a - b) as [number, number];
     const settings = {
-      ...FAST_FAILOVER,
+      ...ONLY_KILLS_FAIL_OVER,
       listeners: `CLIENT://127.0.0.1:0,PEER://127.0.0.1:${peer},HTTP://127.0.0.1:0`,
       'host.port.step': `${nextPeer - peer}`,
       'log.dirs': join(folder, 'data'),

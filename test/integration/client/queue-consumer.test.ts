@@ -1,21 +1,20 @@
-// Queue consumers of the client library with a real broker. Locks are short, so that tests can wait for them.
+// Queue consumers of the client library with a real broker. `tools/simulation/test/clients/job-signal.test.ts` tests the renewal of locks.
 import { expect } from 'chai';
 import { Admin, Consumer, Producer, QueueConsumer, stringDeserializer, type Job } from '@tidemark/client';
 import { groupService } from '@tidemark/grpc';
 import { freePorts } from '@tidemark/launcher';
 import { TestBroker } from '../../../packages/broker/test/harness.ts';
+import { until } from '../../eventually.ts';
 
-const LOCK_MS = 1_000;
 const SETTINGS = {
   'offsets.topic.num.partitions': '1',
   'share.coordinator.state.topic.num.partitions': '1',
-  'group.share.record.lock.duration.ms': String(LOCK_MS),
+  'group.share.record.lock.duration.ms': '600000',
 };
 
 type Queue = QueueConsumer<Uint8Array, string>;
 type Options = Partial<ConstructorParameters<typeof QueueConsumer<Uint8Array, string>>[0]>;
 
-const later = (delayMs: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, delayMs));
 const shown = ({ record, deliveryCount }: Job<Uint8Array, string>): string =>
   `${record.value} #${deliveryCount}`;
 
@@ -84,7 +83,8 @@ describe('queue consumers with a real broker', () => {
         async ({ record }) => {
           workers.add(queue);
           done.push(record.value!);
-          await later(2);
+          // One worker must not finish all jobs before the other one has joined.
+          await until(() => workers.size === 2);
         },
         { concurrency: 2 },
       );
@@ -94,7 +94,7 @@ describe('queue consumers with a real broker', () => {
     const runs = queues.map(work);
     const values = Array.from({ length: 200 }, (_, at) => `job ${at}`);
     for (let at = 0; at < values.length; at += 10) await write(...values.slice(at, at + 10));
-    while (done.length < values.length) await later(10);
+    await until(() => done.length >= values.length);
     await Promise.all(queues.map((queue) => queue.close()));
     await Promise.all(runs);
     expect(done.toSorted()).to.deep.equal(values.toSorted());
@@ -115,7 +115,7 @@ describe('queue consumers with a real broker', () => {
     ]);
     expect(results).to.deep.equal([true, true, true, true, true]);
     const again = await take(queue, 3);
-    expect(again.map(shown)).to.deep.equal(['failed #2', 'released #1', 'delayed #2']);
+    expect(again.map(shown)).to.have.members(['failed #2', 'released #1', 'delayed #2']);
     expect(performance.now() - startedMs).to.be.at.least(300);
     for (const job of again) await job.accept();
     expect(() => again[0]!.accept()).to.throw(/accept\(\) was called after accept\(\)/);
@@ -138,28 +138,27 @@ describe('queue consumers with a real broker', () => {
     expect(reported).to.deep.equal(['unlucky: Error: no luck']);
   });
 
-  it('keep the lock of a job that takes long', async () => {
-    await write('long', 'other');
-    const [one, two] = [consumer(), consumer()];
-    const [long, other] = await take(one, 2);
-    await other!.accept();
-    const stop = new AbortController();
-    const stolen = two.run((job) => void errors.push(shown(job)), { signal: stop.signal });
-    await later(2.5 * LOCK_MS);
-    expect(await long!.accept()).to.equal(true);
-    stop.abort();
-    await stolen;
-  });
-
   it('report an acknowledgement that comes too late', async () => {
     await write('slow');
     const late: string[] = [];
-    const queue = consumer({ maxProcessingMs: 0, onLate: (_job, { message }) => late.push(message) });
+    const lockFor = (durationMs: number) => {
+      const changes = {
+        'share.auto.offset.reset': 'earliest',
+        'share.record.lock.duration.ms': `${durationMs}`,
+      };
+      return admin.alterConfigs([{ resource: { type: 'group', name: 'hasty' }, changes }]);
+    };
+    await lockFor(1_000);
+    const queue = consumer({
+      groupId: 'hasty',
+      maxProcessingMs: 0,
+      onLate: (_job, { message }) => late.push(message),
+    });
     const [slow] = await take(queue, 1);
-    const lost = new Promise((resolve) => slow!.signal.addEventListener('abort', resolve));
-    const [again] = await take(consumer(), 1);
-    expect(shown(again!)).to.equal('slow #2');
-    await lost;
+    await lockFor(600_000);
+    const [again] = await take(consumer({ groupId: 'hasty' }), 1);
+    expect(again!.deliveryCount).to.be.above(slow!.deliveryCount);
+    await until(() => slow!.signal.aborted);
     expect(await slow!.accept()).to.equal(false);
     expect(late.join()).to.match(/jobs-\d+-0@0: the acknowledgement had no effect/);
     expect(await again!.accept()).to.equal(true);
@@ -192,10 +191,8 @@ describe('queue consumers with a real broker', () => {
   });
 
   it('keep their records and continue after a restart of the broker', async () => {
-    const changes = { 'share.auto.offset.reset': 'earliest', 'share.record.lock.duration.ms': '60000' };
-    await admin.alterConfigs([{ resource: { type: 'group', name: 'patient' }, changes }]);
     await write('before', 'held');
-    const queue = consumer({ groupId: 'patient' });
+    const queue = consumer();
     const [before, held] = await take(queue, 2);
     await before!.accept();
     const { folder } = broker;
@@ -217,8 +214,7 @@ describe('queue consumers with a real broker', () => {
     await write('new');
     const [job] = await take(queue, 1);
     expect([old!.record.offset, job!.record.offset, job!.record.value]).to.deep.equal([0, 0, 'new']);
-    const results = [old!.accept(), later(50).then(() => job!.accept())];
-    expect(await Promise.all(results)).to.deep.equal([false, true]);
+    expect([await old!.accept(), await job!.accept()]).to.deep.equal([false, true]);
     expect(late).to.deep.equal(['old']);
   });
 
@@ -237,7 +233,7 @@ describe('queue consumers with a real broker', () => {
     const config = { 'group.protocol': 'consumer' } as const;
     const reader = new Consumer({ brokers, groupId: 'readers', config });
     reader.subscribe([topic]);
-    await reader.poll({ timeoutMs: 2_000 });
+    while (reader.assignment.length === 0) await reader.poll({ timeoutMs: 20 });
     const queue = new QueueConsumer({
       brokers,
       groupId: 'readers',
@@ -254,7 +250,7 @@ describe('queue consumers with a real broker', () => {
     }
     const other = new Consumer({ brokers, groupId: 'workers', config });
     other.subscribe([topic]);
-    expect(await other.poll({ timeoutMs: 5_000 }).catch(String)).to.match(/GROUP_ID_NOT_FOUND/);
+    expect(await other.poll({ timeoutMs: 60_000 }).catch(String)).to.match(/GROUP_ID_NOT_FOUND/);
     await other.close();
   });
 });

@@ -4,9 +4,8 @@ import { readFile, writeFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 import { startCommand } from '../start-server.ts';
 
 const RECORDS = 40_000;
@@ -44,7 +43,10 @@ describe('tidemark produce --receipts and tidemark verify', function () {
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'tidemark-receipts-'));
     receipts = join(folder, 'receipts.jsonl');
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: FAST_FAILOVER });
+    cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
+      settings: ONLY_KILLS_FAIL_OVER,
+    });
     const created = await cluster.cli(['topic', 'create', 'orders', '-p', '3', '-r', '3']);
     expect(created.code, created.stderr).to.equal(0);
   });

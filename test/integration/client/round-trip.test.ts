@@ -60,7 +60,7 @@ describe('client library with a real broker', () => {
     reader.assign([{ topic, partition, position: 'start' }]);
     const values: string[] = [];
     while (values.length < end!.offset) {
-      for (const record of await reader.poll({ timeoutMs: 5000 })) {
+      for (const record of await reader.poll({ timeoutMs: 60_000 })) {
         expect(record.offset).to.equal(values.length);
         values.push(record.value!);
       }
@@ -146,10 +146,10 @@ describe('client library with a real broker', () => {
     const at = { topic: 'times', partition: 0 };
     const reader = consumer({ 'auto.offset.reset': 'earliest' });
     reader.assign([{ ...at, position: { timestampMs: 1500 } }]);
-    expect((await reader.poll({ timeoutMs: 5000, maxRecords: 1 }))[0]!.value).to.equal('at 2000');
+    expect((await reader.poll({ timeoutMs: 60_000, maxRecords: 1 }))[0]!.value).to.equal('at 2000');
     await admin.deleteRecords([{ ...at, beforeOffset: 2 }]);
     reader.seek(at, 0);
-    expect((await reader.poll({ timeoutMs: 5000, maxRecords: 1 }))[0]!.value).to.equal('at 3000');
+    expect((await reader.poll({ timeoutMs: 60_000, maxRecords: 1 }))[0]!.value).to.equal('at 3000');
   });
 
   it('continues across a broker restart without lost, duplicated or reordered records', async () => {

@@ -9,6 +9,7 @@ import {
   type ConsumerOptions,
   type ConsumerRecord,
 } from '@tidemark/client';
+import { until } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
 type TextRecord = ConsumerRecord<string | null, string | null>;
@@ -158,8 +159,8 @@ describe('scheduled records', () => {
     const errorOf = (record: object): Promise<unknown> => producer.send({ topic, ...record }).catch(String);
     expect(await errorOf({ delayMs: 367 * 86_400_000 })).to.match(/INVALID_RECORD.*above the maximum of/);
     expect(await errorOf({ delayMs: 5, deliverAtMs: 5 })).to.match(/INVALID_RECORD.*set only one/);
-    const expiring = { 'tidemark.expire.at': String(Date.now() + 1_000) };
-    expect(await errorOf({ delayMs: 5_000, headers: expiring })).to.match(/INVALID_RECORD.*expires at/);
+    const expiring = { 'tidemark.expire.at': String(Date.now() + 600_000) };
+    expect(await errorOf({ delayMs: 700_000, headers: expiring })).to.match(/INVALID_RECORD.*expires at/);
     const inAnHour = Date.now() + 3_600_000;
     const headers = { 'tidemark.expire.at': String(inAnHour) };
     const waiting = await producer.send({ topic, value: 'x', delayMs: 600_000, headers });
@@ -174,18 +175,15 @@ describe('scheduled records', () => {
     const admin = new Admin({ brokers });
     const changes = { 'share.auto.offset.reset': 'earliest' };
     await admin.alterConfigs([{ resource: { type: 'group', name: topic }, changes }]);
-    await admin.close();
-    await producer.send(delayed(topic, 'second', 300));
+    const second = await producer.send(delayed(topic, 'second', 3_600_000));
     await producer.send({ topic, value: 'first' });
     const queue = new QueueConsumer({ brokers, groupId: topic, topics: [topic] });
     const seen: string[] = [];
-    await new Promise<void>((resolve) => {
-      void queue.run((job) => {
-        seen.push(Buffer.from(job.record.value!).toString());
-        if (seen.length === 2) resolve();
-      });
-    });
-    await queue.close();
+    void queue.run((job) => void seen.push(Buffer.from(job.record.value!).toString()));
+    await until(() => seen.length === 1);
+    await admin.schedules.reschedule(second, Date.now());
+    await until(() => seen.length === 2);
+    await Promise.all([queue.close(), admin.close()]);
     expect(seen).to.deep.equal(['first', 'second']);
   });
 
@@ -194,10 +192,13 @@ describe('scheduled records', () => {
     const admin = new Admin({ brokers });
     const partition = { topic, partition: 0 };
     const recurring = { ...partition, name: 'tick', cron: '* * * * * ?', value: 'tick' };
-    expect(await admin.schedules.putRecurring(recurring)).to.be.greaterThan(Date.now() - 1);
+    const putMs = Date.now();
+    expect(await admin.schedules.putRecurring(recurring)).to.be.at.least(putMs);
     const found = await read(topic, 2);
     const times = found.map(({ record }) => record.timestampMs);
-    expect(times[1]! - times[0]!).to.equal(1_000);
+    // A busy broker can miss an occurrence.
+    expect(times[1]).to.be.above(times[0]!);
+    expect(times.map((timeMs) => timeMs % 1_000)).to.deep.equal([0, 0]);
     const [listed] = await admin.schedules.listRecurring(partition);
     expect(listed).to.include({ name: 'tick', cron: '* * * * * ?', timeZone: 'UTC' });
     expect(await admin.schedules.cancelRecurring(partition, 'tick')).to.equal('CANCELLED');

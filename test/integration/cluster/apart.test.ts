@@ -3,9 +3,8 @@
 import { expect } from 'chai';
 import { Consumer, Producer, stringDeserializer, type Admin } from '@tidemark/client';
 import { adminService, logService, quorumService } from '@tidemark/grpc';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
-import { Cluster, figures, type ClusterNode } from '../cluster.ts';
+import { Cluster, figures, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
 
 const ACTIVE = 'this node is the active controller';
 
@@ -24,7 +23,7 @@ describe('three controllers and two separate brokers', () => {
         { id: 1, roles: 'broker' },
         { id: 2, roles: 'broker' },
       ],
-      settings: FAST_FAILOVER,
+      settings: ONLY_KILLS_FAIL_OVER,
     });
     controllers = cluster.nodes.filter(({ roles }) => roles === 'controller');
     brokers = cluster.nodes.filter(({ roles }) => roles === 'broker');

@@ -4,9 +4,8 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { adminService } from '@tidemark/grpc';
 import type { DescribeQuorumResponseOutput } from '@tidemark/messages';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 
 const MIB = 1024 * 1024;
 
@@ -28,7 +27,7 @@ describe('a controller that lost its disk', () => {
   before(async () => {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
-      settings: FAST_FAILOVER,
+      settings: ONLY_KILLS_FAIL_OVER,
       hasHttp: true,
     });
   });
@@ -84,7 +83,7 @@ describe('a node that missed many metadata changes', () => {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
       settings: {
-        ...FAST_FAILOVER,
+        ...ONLY_KILLS_FAIL_OVER,
         'metadata.log.segment.bytes': `${MIB}`,
         'metadata.max.retention.bytes': `${MIB}`,
         'metadata.log.max.record.bytes.between.snapshots': `${MIB}`,

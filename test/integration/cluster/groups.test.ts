@@ -3,14 +3,13 @@
 import { expect } from 'chai';
 import { Consumer } from '@tidemark/client';
 import { groupService } from '@tidemark/grpc';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { committed, ScenarioMember, type Call } from '../../../packages/broker/test/group-scenario.ts';
 import { eventually } from '../../eventually.ts';
-import { Cluster, type ClusterNode } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
 
 const GROUP = 'payments';
 const TOPIC = 'orders';
-const SESSION_MS = 20_000;
+const SESSION_MS = 120_000;
 
 /** Errors after which a client retries or looks up the coordinator again. */
 const RETRIABLE: ReadonlySet<string> = new Set([
@@ -26,7 +25,7 @@ describe('consumer groups in a cluster', function () {
   before(async () => {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
-      settings: { ...FAST_FAILOVER, 'group.initial.rebalance.delay.ms': '100' },
+      settings: { ...ONLY_KILLS_FAIL_OVER, 'group.initial.rebalance.delay.ms': '100' },
     });
     await cluster.admin().createTopic({ name: TOPIC, partitions: 4, replicationFactor: 3 });
   });

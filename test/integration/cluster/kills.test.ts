@@ -1,17 +1,16 @@
-// Three nodes, each both broker and controller, with default timeouts and continuous writes. A killed broker is fenced long before its
-// session expires, because its host refuses connections, and a frozen one because it does not respond to other nodes.
+// Three nodes, each both broker and controller, with continuous writes. Sessions outlast the tests: a killed broker is fenced because its host
+// refuses connections, and a frozen one because it does not respond to other nodes. `packages/quorum/test` checks the times on a simulated clock.
 import { expect } from 'chai';
 import { Producer, type Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import { eventually } from '../../eventually.ts';
-import { Cluster, figures, type ClusterNode } from '../cluster.ts';
+import { eventually, until } from '../../eventually.ts';
+import { Cluster, figures, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
 
 const KILLS = 2;
 const PARTITIONS = 3;
 const TOPIC = 'orders';
 const REJECTED = 'a broker sends no heartbeats and refuses connections: fencing it';
 const ACTIVE = 'this node is the active controller';
-const SESSION_MS = 9_000;
 
 interface Acknowledged {
   readonly sentMs: number;
@@ -58,13 +57,16 @@ class Writers {
   }
 }
 
-describe('failover of a broker with default timeouts', () => {
+describe('failover of a killed broker', () => {
   let cluster: Cluster;
   let admin: Admin;
   let writers: Writers;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }] });
+    cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
+      settings: ONLY_KILLS_FAIL_OVER,
+    });
     admin = cluster.admin();
     await admin.createTopics([
       {
@@ -135,7 +137,7 @@ describe('failover of a broker with default timeouts', () => {
   }
 
   for (const who of ['another node', 'the active controller'] as const) {
-    it(`takes less than 6 s after a kill of ${who}`, async () => {
+    it(`lets writes continue after a kill of ${who}`, async () => {
       const gapsMs: number[] = [];
       const backMs: number[] = [];
       for (let round = 0; round < KILLS; round++) {
@@ -148,43 +150,37 @@ describe('failover of a broker with default timeouts', () => {
       }
       process.stdout.write(`      ${figures(`kill of ${who} to next write`, gapsMs)}\n`);
       process.stdout.write(`      ${figures('start to unfenced', backMs)}\n`);
-      expect(Math.max(...gapsMs)).to.be.below(6_000);
     });
   }
 
-  it('does not delay a broker that restarts immediately', async function () {
-    // On a busy machine, a single start can take longer.
-    this.retries(2);
+  it('lets a broker restart before the session of its previous process expires', async () => {
     await whole();
     const active = await cluster.leader();
     const victim = cluster.nodes.find((node) => node !== active)!;
     await victim.server.kill();
     const startedMs = Date.now();
-    // The node is ready after it has registered. The session of its previous incarnation must not delay this.
+    // The node is ready after it has registered.
     await victim.start();
     const backMs = Date.now() - startedMs;
     process.stdout.write(`      start to ready: ${backMs} ms\n`);
-    expect(backMs).to.be.below(6_000);
   });
+});
 
-  it('fences a frozen broker before its session expires', async () => {
-    await whole();
-    const active = await cluster.leader();
-    const frozen = cluster.nodes.find((node) => node !== active)!;
-    frozen.server.freeze();
-    const frozenMs = Date.now();
+describe('failover of a frozen broker', () => {
+  it('does not wait for its session to expire', async () => {
+    const settings = { ...ONLY_KILLS_FAIL_OVER, 'broker.unreachable.timeout.ms': '1200' };
+    const cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings });
     try {
-      await eventually('the frozen broker fenced', async () => (await isFenced(frozen)) || undefined);
-      const fencedMs = Date.now() - frozenMs;
-      process.stdout.write(`      freeze to fenced: ${fencedMs} ms\n`);
-      // The last heartbeat was at most two seconds before the freeze.
-      expect(fencedMs).to.be.below(SESSION_MS - 2_500);
-    } finally {
+      const active = await cluster.leader();
+      const frozen = cluster.nodes.find((node) => node !== active)!;
+      frozen.server.freeze();
+      await until(async () =>
+        (await active.cluster()).brokers.some(({ id, fenced }) => id === frozen.id && fenced),
+      );
       frozen.server.resume();
+      expect(active.logged(REJECTED)).to.deep.equal([]);
+    } finally {
+      await cluster.dispose();
     }
-    const reported = cluster.nodes.flatMap(({ server }) =>
-      server.log.filter(({ msg, time }) => msg === REJECTED && Date.parse(time) >= frozenMs),
-    );
-    expect(reported).to.deep.equal([]);
   });
 });

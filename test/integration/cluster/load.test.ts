@@ -3,9 +3,8 @@ import { PassThrough } from 'node:stream';
 import { expect } from 'chai';
 import { Interruption, makeProgram } from '@tidemark/cli';
 import { Consumer } from '@tidemark/client';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 
 const CLEAR_SCREEN = '\u001b[H\u001b[2J';
 
@@ -15,7 +14,10 @@ describe('tidemark top and disk', function () {
   let cluster: Cluster;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: FAST_FAILOVER });
+    cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
+      settings: ONLY_KILLS_FAIL_OVER,
+    });
   });
 
   afterEach(function () {
@@ -96,7 +98,7 @@ describe('tidemark top and disk', function () {
     });
     consumer.assign([{ topic: 'single', partition: 0 }]);
     let count = 0;
-    while (count < 120) count += (await consumer.poll({ timeoutMs: 5000 })).length;
+    while (count < 120) count += (await consumer.poll({ timeoutMs: 60_000 })).length;
     await consumer.close();
     const [reader, ...others] = await top('consumers');
     expect(others).to.deep.equal([]);

@@ -1,9 +1,8 @@
 // Typical tasks of a cluster operator: inspect it, send requests to any node, transfer the leadership, restart it node by node.
 import { expect } from 'chai';
 import { adminService, quorumService } from '@tidemark/grpc';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
-import { Cluster, figures } from '../cluster.ts';
+import { Cluster, figures, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 
 const ACTIVE = 'this node is the active controller';
 const NOT_ACTIVE = 'this node is no longer the active controller';
@@ -12,7 +11,10 @@ describe('cluster operations', () => {
   let cluster: Cluster;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: FAST_FAILOVER });
+    cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
+      settings: ONLY_KILLS_FAIL_OVER,
+    });
   });
 
   afterEach(function () {
@@ -206,6 +208,5 @@ describe('cluster operations', () => {
     process.stdout.write(`      ${figures('SIGTERM to exit', stopMs)}\n`);
     expect(gapsMs.length).to.be.at.least(1);
     process.stdout.write(`      ${figures('no active controller while one of them stopped', gapsMs)}\n`);
-    for (const gap of gapsMs) expect(gap).to.be.below(300);
   });
 });

@@ -2,9 +2,8 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 
 interface Explained {
   readonly topic: string;
@@ -25,7 +24,10 @@ describe('tidemark partition', () => {
   let cluster: Cluster;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: FAST_FAILOVER });
+    cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
+      settings: ONLY_KILLS_FAIL_OVER,
+    });
     await eventually('a topic with three replicas', async () => {
       const { code } = await cluster.cli([
         'topic',

@@ -2,9 +2,8 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
-import { Cluster, type ClusterNode } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
 import { runCommand } from '../start-server.ts';
 
 const settingsOf = ({ id, server }: ClusterNode): string[] =>
@@ -14,7 +13,10 @@ describe('a cluster that has lost two of three voters', () => {
   let cluster: Cluster;
 
   before(async () => {
-    cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings: FAST_FAILOVER });
+    cluster = await Cluster.start({
+      nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
+      settings: ONLY_KILLS_FAIL_OVER,
+    });
   });
 
   afterEach(function () {

@@ -4,9 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 import { runCommand, ServerProcess, type CommandResult } from '../start-server.ts';
 
 const ANYWHERE = 'CLIENT://127.0.0.1:0,PEER://127.0.0.1:0';
@@ -67,7 +66,7 @@ describe('startup of a cluster node', () => {
   it('rejects a broker of another cluster, and the log directory of another node', async () => {
     const cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
-      settings: FAST_FAILOVER,
+      settings: ONLY_KILLS_FAIL_OVER,
     });
     try {
       const { voters } = cluster;

@@ -3,10 +3,9 @@ import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { Consumer, Producer, stringDeserializer, type Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
 import { needs } from '../../requirements.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 
 const ACKS = ['all', '1'] as const;
 const MINIMA = [1, 2, 3] as const;
@@ -28,8 +27,10 @@ describe('partitions with three replicas', () => {
 
   before(async () => {
     const brokers = [1, 2, 3].map((id) => ({ id, roles: 'broker' as const }));
-    const settings = { ...FAST_FAILOVER, 'replica.lag.time.max.ms': '3000' };
-    cluster = await Cluster.start({ nodes: [...brokers, { id: 10, roles: 'controller' }], settings });
+    cluster = await Cluster.start({
+      nodes: [...brokers, { id: 10, roles: 'controller' }],
+      settings: ONLY_KILLS_FAIL_OVER,
+    });
     admin = cluster.admin(cluster.addresses(cluster.node(10)));
   });
 

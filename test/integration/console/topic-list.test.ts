@@ -69,7 +69,7 @@ describe('the topic list, for a user who may only describe', () => {
             return Reflect.apply(Reflect.get(admin, method) as () => unknown, admin, args);
           },
       });
-      await summarizeTopics({ admin: counting, brokerTimeoutMs: 10_000 }, topics);
+      await summarizeTopics({ admin: counting, brokerTimeoutMs: 60_000 }, topics);
       return calls;
     };
     expect(await callsFor(names)).to.equal(await callsFor(names.slice(0, 1)));

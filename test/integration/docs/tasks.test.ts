@@ -4,8 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { FAST_FAILOVER } from '@tidemark/launcher';
-import { Cluster } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 import { CLI } from '../start-server.ts';
 import { ROOT } from './installed-project.ts';
 
@@ -31,7 +30,7 @@ describe('docs/operations/tasks.md', function () {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }, { id: 4, roles: 'broker' }],
       settings: {
-        ...FAST_FAILOVER,
+        ...ONLY_KILLS_FAIL_OVER,
         'authorizer.class.name': 'StandardAuthorizer',
         'super.users': 'User:ANONYMOUS',
         'group.initial.rebalance.delay.ms': '0',

@@ -98,7 +98,7 @@ describe('users of namespaces, without ACLs', () => {
     const fetched = await first.call(logService.Fetch, {
       partitions: [{ topic: 'slow.a' }],
       minBytes: 1_500,
-      maxWaitMs: 5_000,
+      maxWaitMs: 60_000,
     });
     expect(fetched.throttleMs).to.be.above(0);
     await broker.operator.namespaces.alter('slow', { limits: { producerByteRate: null } });

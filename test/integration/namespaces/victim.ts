@@ -67,7 +67,7 @@ export async function populate(
     memberId: 'x',
     partitions: [partition],
     maxRecords: 1,
-    maxWaitMs: 5_000,
+    maxWaitMs: 60_000,
   });
 
   await call(transactionService.FindTransactionCoordinators, { transactionalIds: [transactionalId] });

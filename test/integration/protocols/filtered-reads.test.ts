@@ -135,7 +135,7 @@ describe('reading with bindings', () => {
       transport: (address) => new ToOlderBroker(address, {}),
     });
     consumer.assign([{ topic, partition: 0, position: 0 }]);
-    const outcome = await consumer.poll({ timeoutMs: 10_000 }).catch(String);
+    const outcome = await consumer.poll({ timeoutMs: 60_000 }).catch(String);
     await consumer.close();
     expect(outcome).to.include('UNSUPPORTED_VERSION');
   });

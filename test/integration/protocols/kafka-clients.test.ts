@@ -107,6 +107,7 @@ describe('Kafka clients', () => {
     await producer.send({ topic, messages: [{ value: 'last', headers }] });
     await producer.disconnect();
     const consumer = kafkajs().consumer({ groupId: topic, maxWaitTimeInMs: 200 });
+    const startedMs = performance.now();
     let fetches = 0;
     consumer.on(consumer.events.FETCH, () => (fetches += 1));
     await consumer.connect();
@@ -124,7 +125,7 @@ describe('Kafka clients', () => {
     await consumer.disconnect();
     expect(values).to.deep.equal(['now', 'later', 'last']);
     // It waits at the control records instead of requesting them again and again.
-    expect(fetches).to.be.below(50);
+    expect(fetches).to.be.below(20 + (performance.now() - startedMs) / 100);
   });
 
   describe('with a password', () => {
@@ -225,7 +226,9 @@ describe('Kafka clients', () => {
       await producer.send({ topic, messages: [{ value: 'now' }, { value: 'later', headers }] });
       await producer.send({ topic, messages: [{ value: 'last', headers }] });
       await producer.disconnect();
-      expect(await kcat(['-C', '-t', topic, '-o', 'beginning', '-c', '3', '-q'])).to.equal('now\nlater\nlast\n');
+      expect(await kcat(['-C', '-t', topic, '-o', 'beginning', '-c', '3', '-q'])).to.equal(
+        'now\nlater\nlast\n',
+      );
     });
 
     for (const codec of ['none', 'gzip', 'snappy', 'lz4', 'zstd']) {

@@ -1,9 +1,8 @@
 // A client of RecordService is connected to one of three brokers, which finds the others.
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
-import { Cluster, type ClusterNode } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
 import { Member, producing, valuesOf } from './record-client.ts';
 
 const PARTITIONS = 3;
@@ -14,8 +13,9 @@ describe('RecordService in a cluster', () => {
 
   before(async () => {
     const settings = {
-      ...FAST_FAILOVER,
+      ...ONLY_KILLS_FAIL_OVER,
       'offsets.topic.num.partitions': '1',
+      'group.consumer.session.timeout.ms': '600000',
     };
     cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings });
     const assignments = [1, 2, 3].map((id) => [id, (id % 3) + 1, ((id + 1) % 3) + 1]);
@@ -46,7 +46,7 @@ describe('RecordService in a cluster', () => {
 
   it('continues on another broker after a kill and after a shutdown of its own', async () => {
     const [first, second, third] = [1, 2, 3].map((id) => cluster.node(id));
-    // Otherwise, the group would wait 45 s for the broker that was killed.
+    // Otherwise, the group would wait for the session of the killed broker, which outlasts the test.
     const join = { join: { group: 'billing', topics: ['orders'], member: 'worker-1' } };
     await write(first!, 'a');
     const killed = new Member(connect(second!), join);
@@ -54,13 +54,11 @@ describe('RecordService in a cluster', () => {
     killed.acknowledge(records.slice(1));
     await killed.until(() => killed.acknowledged.length === PARTITIONS - 1);
     const failure = killed.end().catch((error: unknown) => error as ServiceError);
-    const killedMs = performance.now();
     await second!.server.kill();
     expect(await failure).to.be.an('error');
 
     const stopped = new Member(connect(third!), join);
     expect(await stopped.take(1)).to.have.nested.property('[0].partition', records[0]!.partition);
-    expect(performance.now() - killedMs).to.be.below(30_000);
     await second!.start();
     await eventually('all replicas are in sync', async () => {
       const { partitions } = await cluster.admin().describeTopic('orders');

@@ -2,9 +2,8 @@
 import { expect } from 'chai';
 import { Kafka, logLevel, type EachMessagePayload, type Producer } from 'kafkajs';
 import { PreparedTransactionEnded, Producer as TidemarkProducer } from '@tidemark/client';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 
 const TOPICS = ['debits', 'credits'];
 const GROUP = 'clearing';
@@ -18,7 +17,7 @@ describe('transactions in a cluster', () => {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
       settings: {
-        ...FAST_FAILOVER,
+        ...ONLY_KILLS_FAIL_OVER,
         'group.initial.rebalance.delay.ms': '0',
         'offsets.topic.num.partitions': '3',
         'transaction.state.log.num.partitions': '3',

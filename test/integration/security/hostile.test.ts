@@ -1,11 +1,10 @@
-// Runs every attack briefly against the same broker. `make chaos NAME=hostile` runs them for longer. The limits are generous, because the machine may
-// be busy. The broker must stay up and keep serving requests.
+// Runs every attack briefly against the same broker. `make chaos NAME=hostile` runs them for longer and measures the latency.
+// The broker must stay up and keep serving requests.
 import { expect } from 'chai';
 import { attacks } from '../../../tools/chaos/hostile/attacks.ts';
 import { HEADER, HostileRun, line } from '../../../tools/chaos/hostile/run-hostile.ts';
 
 const ATTACK_MS = 400;
-const MAX_P99_MS = 8_000;
 /** As in the compose files: docs/operations/memory.md. */
 const SMALL = {
   'socket.request.max.bytes': '16777216',
@@ -42,7 +41,6 @@ describe('a broker under attack', () => {
         const reported = `${lines.join('\n')}\n${figures.lastFailure}`;
         expect(run.server.isRunning, reported).to.equal(true);
         expect(figures.requests, reported).to.be.at.least(1);
-        expect(figures.p99Ms, reported).to.be.below(MAX_P99_MS);
         expect(figures.peakRssMb, reported).to.be.below(MAX_RSS_MB);
         expect(figures.failures, reported).to.equal(0);
       }

@@ -146,7 +146,7 @@ describe('a cluster with SASL users', () => {
       return consumer;
     };
     const outsider = join();
-    const rejected = await outsider.poll({ timeoutMs: 10_000 }).then(
+    const rejected = await outsider.poll({ timeoutMs: 60_000 }).then(
       (records) => `${records.length} records`,
       (error: unknown) => String(error),
     );

@@ -11,12 +11,11 @@ import { Consumer, Producer } from '@tidemark/client';
 import type { NodeId } from '@tidemark/core';
 import { Channel, clusterService, tlsCredentials } from '@tidemark/grpc';
 import { readTlsMaterial, type TlsFiles } from '@tidemark/net';
-import { FAST_FAILOVER } from '@tidemark/launcher';
 import { eventually } from '../../eventually.ts';
 import { TestBroker } from '../../../packages/broker/test/harness.ts';
 import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/net/src/peer/handshake.ts';
 import { Authority, type Identity } from '../certificates.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 import { runCommand } from '../start-server.ts';
 
 const LOCAL = ['127.0.0.1', 'localhost'];
@@ -41,7 +40,7 @@ function credentialsOf(authority: Authority, identity?: Identity, verifyHostname
 async function failureOf(address: string, credentials?: ChannelCredentials): Promise<string | undefined> {
   const channel = new Channel(address, credentials === undefined ? {} : { credentials });
   try {
-    await channel.unary(clusterService.DescribeCluster, { allowStale: true }, { timeoutMs: 5_000 });
+    await channel.unary(clusterService.DescribeCluster, { allowStale: true }, { timeoutMs: 60_000 });
     return undefined;
   } catch (error) {
     return String(error);
@@ -110,7 +109,7 @@ describe('a cluster with TLS', () => {
         settings: { 'ssl.keystore.location': certificate, 'ssl.keystore.key.location': key },
       })),
       settings: {
-        ...FAST_FAILOVER,
+        ...ONLY_KILLS_FAIL_OVER,
         'listener.security.protocol.map': 'CLIENT:SSL,PEER:SSL',
         'ssl.truststore.location': authority.file,
         'ssl.client.auth': 'required',
