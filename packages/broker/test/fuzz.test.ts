@@ -56,7 +56,7 @@ function methodsOf(service: object, port: number, isStream: boolean): Method[] {
 
 const asIs = (bytes: Buffer): Buffer => bytes;
 
-describe('a broker that receives random requests', () => {
+describe('a broker that receives random requests @extended', () => {
   let broker: TestBroker;
   let requests: RandomRequest;
   let saslPort: number;

@@ -183,7 +183,7 @@ describe('a broker that receives hostile input', () => {
     }
   });
 
-  it('limits the memory of streams whose clients stop reading', async () => {
+  it('limits the memory of streams whose clients stop reading @extended', async () => {
     await broker.createTopic('backlog');
     const batch = batchOf(['x'.repeat(1_000_000)]);
     for (let at = 0; at < 48; at++) await broker.produce({ topic: 'backlog', batches: batch });

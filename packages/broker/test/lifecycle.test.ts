@@ -235,7 +235,7 @@ describe('the server process', () => {
     return chunks.join('');
   };
 
-  it('prints its ports, and exits with 0 after a clean shutdown on SIGTERM', async () => {
+  it('prints its ports, and exits with 0 after a clean shutdown on SIGTERM @extended', async () => {
     const folder = temporaryFolder();
     const child = serve({ 'log.dirs': folder, listeners: 'CLIENT://127.0.0.1:0,HTTP://127.0.0.1:0' });
     try {
@@ -257,7 +257,7 @@ describe('the server process', () => {
     }
   });
 
-  it('exits with 1 and a one-line error if the configuration is invalid', async () => {
+  it('exits with 1 and a one-line error if the configuration is invalid @extended', async () => {
     const child = serve({ 'log.retention.msec': '5' });
     const [stderr, [code]] = await Promise.all([
       read(child.stderr),

@@ -37,7 +37,7 @@ function corpus(name: (typeof names)[number]): Uint8Array[] {
 
 describe('damaged compressed data', () => {
   for (const name of names) {
-    it(`${name}: yields data or a documented error, ${ROUNDS / names.length} times (SEED=${seed})`, () => {
+    it(`${name}: yields data or a documented error, ${ROUNDS / names.length} times (SEED=${seed}) @extended`, () => {
       const random = randomFrom(seed);
       const sources = corpus(name);
       const seen = { accepted: 0, CORRUPT_MESSAGE: 0, MESSAGE_TOO_LARGE: 0 };

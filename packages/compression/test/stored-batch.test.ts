@@ -9,7 +9,7 @@ describe('a stored batch above the default of max.inflated.batch.bytes', () => {
   const valueBytes = 64 * 1024 * 1024 + 1;
 
   for (const compression of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
-    it(`is read with ${compression}`, () => {
+    it(`is read with ${compression}${compression === 'snappy' ? '' : ' @extended'}`, () => {
       const builder = new BatchBuilder({ capacityBytes: valueBytes + 100 });
       builder.append(1, null, new Uint8Array(valueBytes));
       const cursor = new RecordCursor({ codecs });

@@ -129,7 +129,7 @@ describe('the encoding of controller commands', () => {
     expect(decodeResponse('fenceBroker', Uint8Array.from(inherited))).to.deep.equal(expected);
   });
 
-  it('decodes arbitrary bytes to a command or an error and allocates nothing for impossible counts', () => {
+  it('decodes arbitrary bytes to a command or an error and allocates nothing for impossible counts @extended', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.constantFrom(...commandTypes), (bytes, type) => {
         const { code } = commandSchemas.find((schema) => schema.type === type)!;

@@ -30,7 +30,7 @@ describe('the recorded responses of Apache Kafka', () => {
     expect(recorded).to.have.length(sequences.length);
   });
 
-  it("differ from Tidemark's only as intended", async () => {
+  it("differ from Tidemark's only as intended @extended", async () => {
     const { unintended, unused } = verdictOf(recorded, await runOnTidemark(recorded));
     expect(unintended.join('\n'), 'unintended differences').to.equal('');
     expect(unused, 'intended differences that did not occur').to.eql([]);

@@ -57,7 +57,7 @@ describe('large requests of Kafka clients', () => {
     expect(codesOf(results)).deep.equal([69]);
   });
 
-  it('fetch the offsets of many partitions for many groups, but not of one group again and again', async () => {
+  it('fetch the offsets of many partitions for many groups, but not of one group again and again @extended', async () => {
     const topics = [{ name: 'orders', partitionIndexes: times(150, (at) => at) }];
     const groups = ids.map((groupId) => ({ groupId, topics }));
     const fetched = await client.send(apis.offsetFetch, 8, { groups } as never);

@@ -13,7 +13,7 @@ const firstSeed = Number(process.env['SEED'] ?? 1);
 const seeds = Array.from({ length: Number(process.env['SEEDS'] ?? 1) }, (_, at) => firstSeed + at);
 const STEPS = 120;
 
-describe('a compacted log with disk faults', () => {
+describe('a compacted log with disk faults @extended', () => {
   for (const seed of seeds) {
     it(`keeps the last value of each key after a crash at any disk operation (seed ${seed})`, async () => {
       const report = await exploreCompactionPoints({ seed, steps: STEPS });
@@ -44,7 +44,7 @@ describe('the compaction checker detects', () => {
     console.log(`      caught as: ${report.faults[0]!.replace(/\s+/g, ' ').slice(0, 150)}`);
   };
 
-  it('a swap before the cleaned segment is synced', async () => {
+  it('a swap before the cleaned segment is synced @extended', async () => {
     await caught({ disguise: unsyncedCleaned }, /C2|C3|cannot be read|CORRUPT/);
   });
 
@@ -52,11 +52,11 @@ describe('the compaction checker detects', () => {
     await caught({ disguise: (disk) => lyingDisk(disk, 'directory-sync-does-nothing') }, /./);
   });
 
-  it('old segments that remain beside their replacement', async () => {
+  it('old segments that remain beside their replacement @extended', async () => {
     await caught({ seed: 2, disguise: keepingOld }, /./);
   });
 
-  it('a tombstone that is dropped too early', async () => {
+  it('a tombstone that is dropped too early @extended', async () => {
     await caught({ seed: 2, config: { deleteRetentionMs: 0 } }, /C2.*tombstone/);
   });
 

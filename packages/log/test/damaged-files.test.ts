@@ -154,7 +154,7 @@ for (const [policy, config] of Object.entries(configs)) {
       });
 
       for (const damage of fileDamages) {
-        it(`is restored if any file but a segment is ${damage}`, async () => {
+        it(`is restored if any file but a segment is ${damage}${damage === 'zeroed' && !isClean ? '' : ' @extended'}`, async () => {
           for (const path of filesOf(intact).filter((each) => !each.endsWith('.log'))) {
             const disk = copyOf(intact);
             disk.damage(path, damage);

@@ -198,7 +198,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 describe('the log model', () => {
   for (const flushPolicy of ['ack', 'os'] as const) {
     for (const tailBytes of [0, 1500, 1 << 20]) {
-      it(`matches the log after any operations (flush.policy=${flushPolicy}, a tail of ${tailBytes} bytes)`, async () => {
+      it(`matches the log after any operations (flush.policy=${flushPolicy}, a tail of ${tailBytes} bytes)${tailBytes === 1500 ? '' : ' @extended'}`, async () => {
         await fc.assert(
           fc.asyncProperty(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
             const scenario = new Scenario({ ...smallSegments, flushPolicy, segmentBytes: 1400 }, tailBytes);

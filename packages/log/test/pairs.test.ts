@@ -297,7 +297,7 @@ function isPair(first: string, second: string): boolean {
   return !(ends(first) && ends(second)) && !isSpoilt(first, second) && !isSpoilt(second, first);
 }
 
-describe('concurrent log operations', () => {
+describe('concurrent log operations @extended', () => {
   for (const [at, first] of names.entries()) {
     it(`keep the log consistent: ${first} with every other operation`, async function () {
       this.timeout(1_200_000);

@@ -121,7 +121,7 @@ const steps: readonly fc.WeightedArbitrary<Step>[] = [
   },
 ];
 
-describe('searches with indexes', () => {
+describe('searches with indexes @extended', () => {
   it('never skip a record with the terms, after any operations', async () => {
     let indexed = 0;
     const scenario = fc.array(fc.oneof(...steps), { minLength: 20, maxLength: 80, size: 'max' });

@@ -91,7 +91,7 @@ function count(cursor: RecordCursor, bytes: Uint8Array): number {
   return records;
 }
 
-describe('Damaged batches', () => {
+describe('Damaged batches @extended', () => {
   it(`cause only documented results in the validator and the cursor (${ROUNDS} batches, SEED=${seed})`, () => {
     const random = randomFrom(seed);
     const sources = corpus();

@@ -192,7 +192,7 @@ describe('a search with indexes', () => {
     expect(rejected.error).equal('NOT_LEADER_OR_FOLLOWER');
   });
 
-  it(`have the same result as without, for random records and conditions (SEED=${seed})`, async () => {
+  it(`have the same result as without, for random records and conditions (SEED=${seed}) @extended`, async () => {
     const prng = new SimPrng(seed);
     const pick = <T>(values: readonly T[]): T => values[prng.below(values.length)]!;
     const names = ['a', 'b', 'JMSPriority'];

@@ -13,7 +13,7 @@ function runs(count: number, options: Omit<ModelOptions, 'seed'>): ReadonlyMap<s
 }
 
 describe('the replication model with the real controller (P1, P2, P7, P8, P9, P10)', () => {
-  it('loses no acknowledged record through crashes and network faults', () => {
+  it('loses no acknowledged record through crashes and network faults @extended', () => {
     const counts = runs(1500, { flush: 'ack' });
     for (const what of ['elections', 'truncations', 'commits', 'crashes', 'deletions', 'proposals taken']) {
       expect(counts.get(what), what).to.be.greaterThan(1000);
@@ -23,7 +23,7 @@ describe('the replication model with the real controller (P1, P2, P7, P8, P9, P1
     }
   });
 
-  it('loses no acknowledged record while replicas are reassigned and min.insync.replicas changes', () => {
+  it('loses no acknowledged record while replicas are reassigned and min.insync.replicas changes @extended', () => {
     expect(runs(1500, { flush: 'ack', hasOperator: true, steps: 600 }).get('operations')).to.be.greaterThan(
       1000,
     );

@@ -177,7 +177,7 @@ describe('scheduled records', () => {
   });
 
   // With a linear search for each record, this takes about a minute.
-  it('are loaded in linear time if some are out of order', () => {
+  it('are loaded in linear time if some are out of order @extended', () => {
     const { shard } = new Schedules();
     const count = 300_000;
     for (let at = 0; at < count; at++) {

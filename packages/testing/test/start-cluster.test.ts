@@ -64,7 +64,7 @@ describe('startCluster', () => {
       isolated: { begin: 'isolate', end: 'heal' },
     } as const;
     for (const [what, { begin, end }] of Object.entries(faults)) {
-      it(`elects a new leader when the current one is ${what}, and restarts that one at the same address`, async () => {
+      it(`elects a new leader when the current one is ${what}, and restarts that one at the same address${what === 'killed' ? '' : ' @extended'}`, async () => {
         await inSync(3);
         const led = await leader();
         const broker = cluster.broker(led);
@@ -103,7 +103,7 @@ describe('startCluster', () => {
     expect(String(error)).to.contain('no.such.setting');
   });
 
-  it('stops all processes and removes all files when the test process is killed, even with a frozen broker', async () => {
+  it('stops all processes and removes all files when the test process is killed, even with a frozen broker @extended', async () => {
     const code = `
       import { startCluster } from '@tidemark/testing';
       const cluster = await startCluster();

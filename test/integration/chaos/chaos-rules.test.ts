@@ -1,6 +1,6 @@
 // Tests the chaos runner: it must detect planted violations of its liveness rules, its links must work, and it must clean up.
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
+import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { connect, createServer, type AddressInfo } from 'node:net';
@@ -15,6 +15,7 @@ import { AckWatch } from '../../../tools/chaos/ack-watch.ts';
 import { FaultLog, type Strike } from '../../../tools/chaos/fault-log.ts';
 import type { Fault, FaultContext } from '../../../tools/chaos/faults.ts';
 import { RecordedHistory } from '../../../tools/chaos/recorded-history.ts';
+import { needs } from '../../requirements.ts';
 import { cleanEnvironment } from '../start-server.ts';
 
 const MAIN = fileURLToPath(new URL('../../../tools/chaos/main.ts', import.meta.url));
@@ -143,7 +144,8 @@ describe('chaos test tools', () => {
     }
   };
 
-  it('leave no processes or files when interrupted', async () => {
+  it('leave no processes or files when interrupted @extended', async function () {
+    needs(this, 'ps', spawnSync('ps').error === undefined);
     const child = chaos('--profile', 'fast');
     const end = ended(child);
     const pids = await eventually('three servers', async () => {
@@ -158,7 +160,7 @@ describe('chaos test tools', () => {
     await eventually('all of them ended', () => (pids.some(isAlive) ? undefined : true));
   });
 
-  it('report why a run could not start in the last line', async () => {
+  it('report why a run could not start in the last line @extended', async () => {
     const [code, last] = await ended(chaos('--faults', 'kill-leader,flood'));
     assert.equal(code, 1);
     assert.match(last, /^FAILED: error: unknown fault flood; use one of kill-leader, /);

@@ -9,7 +9,7 @@ import { profileOf } from '../../../tools/chaos/profile.ts';
 import { replay } from '../../../tools/chaos/recorded-history.ts';
 import { runChaos } from '../../../tools/chaos/run-chaos.ts';
 
-describe('chaos run', () => {
+describe('chaos run @extended', () => {
   let folder: string;
 
   before(async () => {

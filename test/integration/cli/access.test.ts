@@ -2,7 +2,7 @@
 import { expect } from 'chai';
 import { startServer, type CommandResult, type ServerProcess } from '../start-server.ts';
 
-describe('tidemark acl', function () {
+describe('tidemark acl @extended', function () {
   this.timeout(300_000);
   let server: ServerProcess | undefined;
 

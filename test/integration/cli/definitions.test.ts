@@ -4,7 +4,7 @@ import { startServer, type ServerProcess } from '../start-server.ts';
 
 const UNCHANGED = 'No changes: the cluster matches the file.\n';
 
-describe('the definitions of a cluster on the command line', () => {
+describe('the definitions of a cluster on the command line @extended', () => {
   let server: ServerProcess;
   before(async () => {
     server = await startServer();

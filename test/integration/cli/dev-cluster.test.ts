@@ -45,7 +45,7 @@ async function lineWith(next: () => Promise<string>, text: string): Promise<stri
   }
 }
 
-describe('tidemark dev --brokers 3', function () {
+describe('tidemark dev --brokers 3 @extended', function () {
   this.timeout(300_000);
   let folder: string;
   let dev: RunningCommand;

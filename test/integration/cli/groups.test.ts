@@ -97,7 +97,7 @@ describe('tidemark group and consume -g', () => {
     expect(await cli(['group', 'alter', 'workers', '--set', `${name}=none`])).to.include({ code: 1 });
   });
 
-  it('consumes a topic as a queue, and shows the records that the group has archived', async () => {
+  it('consumes a topic as a queue, and shows the records that the group has archived @extended', async () => {
     const brokers = [server.address];
     await admin.createTopic({ name: 'orders-dead' });
     const changes = {
@@ -154,7 +154,7 @@ describe('tidemark group and consume -g', () => {
     expect(unread.stderr).to.include('no share group strangers reads orders:0');
   });
 
-  it('does not resend a record of a topic that was deleted and created again', async () => {
+  it('does not resend a record of a topic that was deleted and created again @extended', async () => {
     const produce = (): Promise<unknown> => cli(['produce', 'tasks'], 'task\n');
     await admin.createTopic({ name: 'tasks-dead' });
     await admin.createTopic({ name: 'tasks', partitions: 1 });
@@ -179,7 +179,7 @@ describe('tidemark group and consume -g', () => {
     expect(thrown).to.include({ error: 'OFFSET_OUT_OF_RANGE' });
   });
 
-  it('shows the jobs of a queue, resends its dead ones, and cancels by ID', async () => {
+  it('shows the jobs of a queue, resends its dead ones, and cancels by ID @extended', async () => {
     const tidemark = connect(server.address, { onError: () => undefined });
     const queue = tidemark.queue('letters');
     await queue.add('hello', { id: 'letter-1' });
@@ -214,7 +214,7 @@ describe('tidemark group and consume -g', () => {
     expect(await cli(['queue', 'cancel', 'letters', 'letter-1'])).to.include({ code: 4 });
   });
 
-  it('changes where a share group continues', async () => {
+  it('changes where a share group continues @extended', async () => {
     // The group begins at the end of the topic.
     const worker = new QueueConsumer({
       brokers: [server.address],
@@ -239,7 +239,7 @@ describe('tidemark group and consume -g', () => {
     }
   });
 
-  it('shows why dead letters are paused, and which belong to a deleted topic', async () => {
+  it('shows why dead letters are paused, and which belong to a deleted topic @extended', async () => {
     const setting = 'errors.deadletterqueue.topic.name';
     const resource = { type: 'group', name: 'mailers' } as const;
     for (const name of ['mails', 'mails-dead']) await admin.createTopic({ name });
@@ -293,7 +293,7 @@ describe('tidemark group and consume -g', () => {
     }
   });
 
-  it('shows what waits for an open transaction, and reads up to it', async () => {
+  it('shows what waits for an open transaction, and reads up to it @extended', async () => {
     await cli(['topic', 'create', 'payments']);
     const brokers = [server.address];
     const producer = new Producer<string, string>({ brokers, config: { 'transactional.id': 'copy-1' } });

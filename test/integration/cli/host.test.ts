@@ -15,7 +15,7 @@ interface Host {
   readonly nodes: readonly { readonly nodeId: number; readonly pid: number }[];
 }
 
-describe('a host with two brokers', () => {
+describe('a host with two brokers @extended', () => {
   let host: RunningCommand | undefined;
   let folder: string;
 

@@ -13,7 +13,7 @@ interface Outcome {
   readonly stderr: string;
 }
 
-describe('tidemark message', () => {
+describe('tidemark message @extended', () => {
   let server: ServerProcess;
   let admin: Admin;
   let producer: Producer;

@@ -74,7 +74,7 @@ describe('tidemark produce and consume', () => {
     ).to.equal(true);
   });
 
-  it('copies a range of a topic, and filters records', async () => {
+  it('copies a range of a topic, and filters records @extended', async () => {
     await topic('source', 2);
     const input = Array.from(
       { length: 20 },
@@ -115,7 +115,7 @@ describe('tidemark produce and consume', () => {
     expect(await cli(whole)).to.include({ code: 0, stdout: '' });
   });
 
-  it('keeps a large file in order with compression', async () => {
+  it('keeps a large file in order with compression @extended', async () => {
     const content = Array.from({ length: 20_000 }, (_, at) => `line ${at} ${'x'.repeat(at % 97)}\n`).join('');
     await topic('large');
     expect((await cli(['produce', 'large', '-z', 'zstd'], content)).code).to.equal(0);
@@ -157,7 +157,7 @@ describe('tidemark produce and consume', () => {
     expect(JSON.parse((await cli(['consume', 'full', '-e', '-o', 'json'])).stdout)).to.have.length(2);
   });
 
-  it('copies records to another topic without loss', async () => {
+  it('copies records to another topic without loss @extended', async () => {
     await topic('original', 2);
     const records = [
       '{"partition":1,"timestamp":1767225600000,"key":"k","value":"","headers":{"trace":"a","2":"x","trace":"b","1":null}}',
@@ -263,7 +263,7 @@ describe('tidemark produce and consume', () => {
     expect(before).to.deep.equal(['early', 'late']);
   });
 
-  it('waits for an offset that does not exist yet, and stops after -n records', async () => {
+  it('waits for an offset that does not exist yet, and stops after -n records @extended', async () => {
     await numbers('future', 2);
     const waiting = startCommand([
       'consume',
@@ -303,7 +303,7 @@ describe('tidemark produce and consume', () => {
     expect(JSON.parse((await cli(['produce', 'receipts', '-o', 'json'], '')).stdout)).to.deep.equal([]);
   });
 
-  it('delivers all records on Ctrl-C, and exits with 0', async () => {
+  it('delivers all records on Ctrl-C, and exits with 0 @extended', async () => {
     await topic('interrupted');
     const producing = startCommand(
       [
@@ -342,7 +342,7 @@ describe('tidemark produce and consume', () => {
     expect(values[0]).to.equal('kept');
   });
 
-  describe('while a broker is frozen', () => {
+  describe('while a broker is frozen @extended', () => {
     afterEach(() => server.resume());
 
     /** Writes records until the command shows progress, which it does at most once a second after reading input. */
@@ -383,7 +383,7 @@ describe('tidemark produce and consume', () => {
     }
   });
 
-  it('counts --delay from each record', async () => {
+  it('counts --delay from each record @extended', async () => {
     await topic('later');
     const producing = startCommand(['produce', 'later', '--delay', '500ms', '--brokers', server.address], {
       interactive: true,
@@ -399,7 +399,7 @@ describe('tidemark produce and consume', () => {
     expect(await producing.result).to.include({ code: 0 });
   });
 
-  it('stops a consumer without an error on Ctrl-C and when the pipe is closed', async () => {
+  it('stops a consumer without an error on Ctrl-C and when the pipe is closed @extended', async () => {
     await numbers('quiet', 5);
     const following = startCommand(['consume', 'quiet', '-f', '%v\\n', '--brokers', server.address]);
     await once(following.process.stdout!, 'data');

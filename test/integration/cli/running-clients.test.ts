@@ -8,7 +8,7 @@ import { until } from '../../eventually.ts';
 import { Member, valuesOf } from '../protocols/record-client.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
-describe('running clients', () => {
+describe('running clients @extended', () => {
   const orders = { topic: 'orders', partition: 0 };
   const cleanups: (() => unknown)[] = [];
   const ignore = (): void => undefined;

@@ -39,7 +39,7 @@ describe('tidemark server', () => {
     }
   });
 
-  it('stores no duplicates if it is killed during a produce command', async () => {
+  it('stores no duplicates if it is killed during a produce command @extended', async () => {
     const server = await startServer();
     const cli = (...args: readonly string[]) => runCommand([...args, '--brokers', server.address]);
     try {
@@ -91,7 +91,7 @@ describe('tidemark server', () => {
     }
   });
 
-  it('prints the effective configuration and its sources with --print-config, without starting', async () => {
+  it('prints the effective configuration and its sources with --print-config, without starting @extended', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'tidemark-config-'));
     try {
       const file = join(folder, 'server.properties');
@@ -124,7 +124,7 @@ describe('tidemark server', () => {
     }
   });
 
-  it('starts a temporary broker with `tidemark dev`, and removes its data afterwards', async () => {
+  it('starts a temporary broker with `tidemark dev`, and removes its data afterwards @extended', async () => {
     const dev = startCommand(['dev', '--port', '0', '-o', 'json']);
     const [chunk] = (await once(dev.process.stdout!, 'data')) as [Buffer];
     const { addresses, data } = JSON.parse(chunk.toString()) as {

@@ -23,7 +23,7 @@ describe('tidemark topic, cluster, log and bench', () => {
     return JSON.parse(stdout) as T;
   }
 
-  it('exports topics and applies the file to another cluster or to the same one', async () => {
+  it('exports topics and applies the file to another cluster or to the same one @extended', async () => {
     await cli(['topic', 'create', 'exported', '-p', '2', '-r', '1', '-c', 'retention.ms=60000']);
     await cli(['quota', 'set', '--user', 'ann', '--set', 'producer_byte_rate=5MB']);
     const { stdout: file } = await cli(['topic', 'export']);
@@ -205,7 +205,7 @@ describe('tidemark topic, cluster, log and bench', () => {
     }
   });
 
-  it('shows the cluster, and reports it as unhealthy if no broker responds', async () => {
+  it('shows the cluster, and reports it as unhealthy if no broker responds @extended', async () => {
     const info = await json<{ clusterId: string; brokers: readonly object[] }>(['cluster', 'info']);
     expect(info.clusterId).to.match(/^[\w-]{22}$/);
     expect(info.brokers).to.have.length(1);
@@ -255,7 +255,7 @@ describe('tidemark topic, cluster, log and bench', () => {
     ]);
   });
 
-  it('measures produce, consume and end-to-end latency, and removes its topics', async () => {
+  it('measures produce, consume and end-to-end latency, and removes its topics @extended', async () => {
     interface Result {
       readonly records: number;
       readonly recordsPerSecond: number;

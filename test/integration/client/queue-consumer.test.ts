@@ -138,7 +138,7 @@ describe('queue consumers with a real broker', () => {
     expect(reported).to.deep.equal(['unlucky: Error: no luck']);
   });
 
-  it('report an acknowledgement that comes too late', async () => {
+  it('report an acknowledgement that comes too late @extended', async () => {
     await write('slow');
     const late: string[] = [];
     const lockFor = (durationMs: number) => {
@@ -204,7 +204,7 @@ describe('queue consumers with a real broker', () => {
     expect(await Promise.all([after!.accept(), held!.accept()])).to.deep.equal([true, true]);
   });
 
-  it('do not acknowledge records of a recreated topic with the results of the old one', async () => {
+  it('do not acknowledge records of a recreated topic with the results of the old one @extended', async () => {
     await write('old');
     const late: string[] = [];
     const queue = consumer({ onLate: ({ record }) => late.push(String(record.value)) });

@@ -33,7 +33,7 @@ interface Document {
   };
 }
 
-describe('tidemark produce --receipts and tidemark verify', function () {
+describe('tidemark produce --receipts and tidemark verify @extended', function () {
   this.timeout(300_000);
 
   let cluster: Cluster;

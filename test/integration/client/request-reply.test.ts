@@ -50,7 +50,7 @@ describe('requests and replies', () => {
     expect(Buffer.from(reply.header('currency')!).toString()).to.equal('EUR');
   });
 
-  it('time out, and do not reach workers of a share group after that', async () => {
+  it('time out, and do not reach workers of a share group after that @extended', async () => {
     const requester = opened(new Requester({ brokers }));
     const late = await requester
       .request({ topic: 'prices', value: 'late' }, { timeoutMs: 1_000 })
@@ -67,7 +67,7 @@ describe('requests and replies', () => {
     expect(seen).not.to.include('late');
   });
 
-  it('notify workers when the requester is gone', async () => {
+  it('notify workers when the requester is gone @extended', async () => {
     const consumer = opened(new Consumer({ brokers }));
     consumer.assign([{ topic: 'prices', partition: 0, position: 'end' }]);
     await consumer.position({ topic: 'prices', partition: 0 });

@@ -152,7 +152,7 @@ describe('client library with a real broker', () => {
     expect((await reader.poll({ timeoutMs: 60_000, maxRecords: 1 }))[0]!.value).to.equal('at 3000');
   });
 
-  it('continues across a broker restart without lost, duplicated or reordered records', async () => {
+  it('continues across a broker restart without lost, duplicated or reordered records @extended', async () => {
     await admin.createTopic({ name: 'restart', partitions: 1 });
     const writer = producer({ 'batch.size': 100 });
     const reader = consumer();

@@ -187,7 +187,7 @@ describe('scheduled records', () => {
     expect(seen).to.deep.equal(['first', 'second']);
   });
 
-  it('can be repeated', async () => {
+  it('can be repeated @extended', async () => {
     const topic = await newTopic();
     const admin = new Admin({ brokers });
     const partition = { topic, partition: 0 };

@@ -124,7 +124,7 @@ describe('transactions of the client library', () => {
     expect(requested).to.deep.equal([token]);
   });
 
-  it('continue at once after a crash in the example of the documentation, which stops cleanly', async () => {
+  it('continue at once after a crash in the example of the documentation, which stops cleanly @extended', async () => {
     const page = await readFile(join(ROOT, 'docs/guides/transactions.md'), 'utf8');
     const example = examplesIn('docs/guides/transactions.md', page)[0]!
       .code.replace("'localhost:9290'", JSON.stringify(cluster.brokers[0]))

@@ -8,7 +8,7 @@ import { Cluster, figures, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../clu
 
 const ACTIVE = 'this node is the active controller';
 
-describe('three controllers and two separate brokers', () => {
+describe('three controllers and two separate brokers @extended', () => {
   let cluster: Cluster;
   let controllers: readonly ClusterNode[];
   let brokers: readonly ClusterNode[];

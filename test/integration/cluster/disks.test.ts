@@ -21,7 +21,7 @@ const member = (
 ): DescribeQuorumResponseOutput['voters'][number] | undefined =>
   members.find((each) => each.nodeId === nodeId);
 
-describe('a controller that lost its disk', () => {
+describe('a controller that lost its disk @extended', () => {
   let cluster: Cluster;
 
   before(async () => {
@@ -61,7 +61,7 @@ describe('a controller that lost its disk', () => {
   });
 });
 
-describe('a node that missed many metadata changes', () => {
+describe('a node that missed many metadata changes @extended', () => {
   const TOPICS = 100;
   const RECORDS = 100_000;
   const KEYS = [

@@ -62,7 +62,7 @@ class Creator {
   }
 }
 
-describe('failover of the active controller', function () {
+describe('failover of the active controller @extended', function () {
   this.timeout(300_000);
 
   let cluster: Cluster;

@@ -49,7 +49,7 @@ describe('consumer groups in a cluster', function () {
     });
   }
 
-  it('read new topics and partitions well before metadata.max.age.ms', async () => {
+  it('read new topics and partitions well before metadata.max.age.ms @extended', async () => {
     const members = [1, 2].map(
       () =>
         new Consumer({

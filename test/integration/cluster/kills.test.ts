@@ -137,7 +137,7 @@ describe('failover of a killed broker', () => {
   }
 
   for (const who of ['another node', 'the active controller'] as const) {
-    it(`lets writes continue after a kill of ${who}`, async () => {
+    it(`lets writes continue after a kill of ${who}${who === 'the active controller' ? '' : ' @extended'}`, async () => {
       const gapsMs: number[] = [];
       const backMs: number[] = [];
       for (let round = 0; round < KILLS; round++) {
@@ -153,7 +153,7 @@ describe('failover of a killed broker', () => {
     });
   }
 
-  it('lets a broker restart before the session of its previous process expires', async () => {
+  it('lets a broker restart before the session of its previous process expires @extended', async () => {
     await whole();
     const active = await cluster.leader();
     const victim = cluster.nodes.find((node) => node !== active)!;

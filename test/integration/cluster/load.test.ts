@@ -8,7 +8,7 @@ import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 
 const CLEAR_SCREEN = '\u001b[H\u001b[2J';
 
-describe('tidemark top and disk', function () {
+describe('tidemark top and disk @extended', function () {
   this.timeout(300_000);
 
   let cluster: Cluster;

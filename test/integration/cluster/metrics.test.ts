@@ -126,7 +126,7 @@ describe('metrics of a running node', () => {
   });
 });
 
-describe('metrics.max.partitions', () => {
+describe('metrics.max.partitions @extended', () => {
   it('replaces partition metrics by totals above the limit', async () => {
     for (const [limit, shown] of [
       ['0', 0],

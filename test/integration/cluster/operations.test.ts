@@ -7,7 +7,7 @@ import { Cluster, figures, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 const ACTIVE = 'this node is the active controller';
 const NOT_ACTIVE = 'this node is no longer the active controller';
 
-describe('cluster operations', () => {
+describe('cluster operations @extended', () => {
   let cluster: Cluster;
 
   before(async () => {

@@ -20,7 +20,7 @@ interface Explained {
   readonly candidates: readonly { readonly brokerId: number; readonly by: string }[];
 }
 
-describe('tidemark partition', () => {
+describe('tidemark partition @extended', () => {
   let cluster: Cluster;
 
   before(async () => {

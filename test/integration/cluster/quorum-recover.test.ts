@@ -9,7 +9,7 @@ import { runCommand } from '../start-server.ts';
 const settingsOf = ({ id, server }: ClusterNode): string[] =>
   [`node.id=${id}`, `log.dirs=${server.dataDirectory}`].flatMap((setting) => ['--set', setting]);
 
-describe('a cluster that has lost two of three voters', () => {
+describe('a cluster that has lost two of three voters @extended', () => {
   let cluster: Cluster;
 
   before(async () => {

@@ -31,7 +31,7 @@ describe('startup of a cluster node', () => {
     ]);
   };
 
-  it('rejects an invalid configuration with a hint', async () => {
+  it('rejects an invalid configuration with a hint @extended', async () => {
     const several = { 'cluster.id': 'c', 'controller.quorum.voters': VOTERS };
     const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
       [{ 'controller.quorum.voters': VOTERS }, /cluster\.id is not set.*set the same cluster\.id/],
@@ -63,7 +63,7 @@ describe('startup of a cluster node', () => {
     }
   });
 
-  it('rejects a broker of another cluster, and the log directory of another node', async () => {
+  it('rejects a broker of another cluster, and the log directory of another node @extended', async () => {
     const cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
       settings: ONLY_KILLS_FAIL_OVER,

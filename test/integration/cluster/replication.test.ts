@@ -185,7 +185,7 @@ describe('partitions with three replicas', () => {
     expect(new Set(offsets).size, `${offsets.join()}: equal log end offsets`).to.equal(1);
   });
 
-  it('move to another broker completely, at the throttled rate', async () => {
+  it('move to another broker completely, at the throttled rate @extended', async () => {
     await admin.createTopic({ name: 'large', assignments: [[1]] });
     const writer = producer();
     const value = 'x'.repeat(10_000);

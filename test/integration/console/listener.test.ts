@@ -21,7 +21,7 @@ process.on('exit', () => {
   console.error('loaded:', urls.some((url) => /^file:.*(packages.console|node_modules.zod)/.test(url)));
 });`;
 
-describe('the listener of the console', () => {
+describe('the listener of the console @extended', () => {
   it('is the only reason to load its code', async () => {
     const isLoaded = async (listeners: string): Promise<string> => {
       const server = new ServerProcess(await mkdtemp(join(tmpdir(), 'tidemark-test-')), {

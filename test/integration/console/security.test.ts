@@ -244,7 +244,7 @@ describe('the security of the console', () => {
         await expectResponse(visitor().send(method, path, body), 401, 'LOGIN_REQUIRED');
     });
 
-    describe('and few permissions', () => testPermissions({ server: () => server, cli, newUser }));
+    describe('and few permissions @extended', () => testPermissions({ server: () => server, cli, newUser }));
   });
 
   describe('with certificates, in read-only mode', () => {

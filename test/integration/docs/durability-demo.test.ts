@@ -31,7 +31,7 @@ function expectTradeOff(output: string): void {
 describe('the durability demo', function () {
   this.timeout(600_000);
 
-  it('loses records only with acks below all or min.insync.replicas=1, and refuses them otherwise', async () => {
+  it('loses records only with acks below all or min.insync.replicas=1, and refuses them otherwise @extended', async () => {
     const demo = join(ROOT, 'examples/durability/demo.js');
     const { stdout } = await promisify(execFile)(process.execPath, [demo, '--short']).catch(
       (error: unknown) => {

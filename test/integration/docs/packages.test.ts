@@ -61,7 +61,7 @@ async function readmes(): Promise<readonly Example[]> {
   return found.flat();
 }
 
-describe('published packages', () => {
+describe('published packages @extended', () => {
   let project: InstalledProject;
   let server: ServerProcess;
   const sourceOf = new Map<Example, string>();

@@ -11,7 +11,7 @@ import { ROOT } from './installed-project.ts';
 const EXAMPLE =
   /^\$ (?<command>.*)\n(?<shown>(?:(?!\$ |```).*\n)*)|^```js\n(?<program>[^]*?)^```\n(?:\n```text\n(?<printed>[^]*?)^```)?/gm;
 
-describe('docs/guides/queue-concepts.md', function () {
+describe('docs/guides/queue-concepts.md @extended', function () {
   this.timeout(300_000);
   let server: ServerProcess;
 

@@ -20,7 +20,7 @@ const SETTINGS = {
   'group.share.record.lock.duration.ms': '4000',
 };
 
-describe('the example shop', function () {
+describe('the example shop @extended', function () {
   this.timeout(600_000);
 
   let cluster: TestCluster | undefined;

@@ -11,7 +11,7 @@ import { ROOT } from './installed-project.ts';
 
 const FOLDER = join(ROOT, 'examples/tutorials');
 
-describe('the tutorials', () => {
+describe('the tutorials @extended', () => {
   let server: ServerProcess;
   const children: ChildProcess[] = [];
   before(async () => {

@@ -123,7 +123,7 @@ describe('tidemark kubernetes', () => {
     expect(code, stderr).to.equal(0);
   });
 
-  describe('with a cluster', () => {
+  describe('with a cluster @extended', () => {
     let cluster: Cluster;
     let admin: Admin;
     const prepare = (changes: Partial<Release>, ...options: string[]) =>

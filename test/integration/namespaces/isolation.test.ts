@@ -66,7 +66,7 @@ function firstResponse({ client }: TestCaller, method: MethodSchema, request: ob
   });
 }
 
-describe('isolation of namespaces', () => {
+describe('isolation of namespaces @extended', () => {
   let broker: NamespaceBroker;
   let intruder: TestCaller;
   let kafka: RawClient;

@@ -105,7 +105,7 @@ describe('users of namespaces, without ACLs', () => {
     expect((await second.call(logService.Produce, request)).throttleMs).to.equal(0);
   });
 
-  it('are throttled for moving scheduled records, also in a read-only topic', async () => {
+  it('are throttled for moving scheduled records, also in a read-only topic @extended', async () => {
     const options = await broker.create('mover');
     const { offset } = await broker
       .own(new Producer(options))
@@ -204,7 +204,7 @@ describe('users of namespaces, without ACLs', () => {
     });
   });
 
-  it('work with the command line', async () => {
+  it('work with the command line @extended', async () => {
     const created = await operatorCli(
       'namespace create team --user ann --allow-anonymous --max-storage 1GiB --topic-default retention.ms=2d',
     );

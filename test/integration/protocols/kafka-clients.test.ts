@@ -97,7 +97,7 @@ describe('Kafka clients', () => {
     expect(second).to.deep.include({ key: 'b', value: null });
   });
 
-  it('schedule records with a header, and receive them when they are due', async () => {
+  it('schedule records with a header, and receive them when they are due @extended', async () => {
     const topic = 'scheduled';
     const producer = kafkajs().producer();
     await producer.connect();

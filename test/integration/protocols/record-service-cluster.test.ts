@@ -7,7 +7,7 @@ import { Member, producing, valuesOf } from './record-client.ts';
 
 const PARTITIONS = 3;
 
-describe('RecordService in a cluster', () => {
+describe('RecordService in a cluster @extended', () => {
   let cluster: Cluster;
   const clients: Client[] = [];
 

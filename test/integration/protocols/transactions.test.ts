@@ -8,7 +8,7 @@ import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 const TOPICS = ['debits', 'credits'];
 const GROUP = 'clearing';
 
-describe('transactions in a cluster', () => {
+describe('transactions in a cluster @extended', () => {
   let cluster: Cluster;
   let kafka: Kafka;
   let producer: Producer;

@@ -26,7 +26,7 @@ const YOUNG_HEAP_MB = 48;
  */
 const MAX_RSS_MB = HEAP_MB + YOUNG_HEAP_MB + 96 + 32 + 3 * 32 + 2 * 32 + 2 * 32 + 16;
 
-describe('a broker under attack', () => {
+describe('a broker under attack @extended', () => {
   it('serves a healthy client within its memory limits', async () => {
     const run = await HostileRun.start({
       settings: SMALL,

@@ -216,7 +216,7 @@ describe('a cluster with TLS', () => {
     expect(cluster.node(2).logged(REJECTED)).to.not.be.empty;
   });
 
-  it('rejects a broker with a client certificate', async () => {
+  it('rejects a broker with a client certificate @extended', async () => {
     const impostor = authority.issue({ commonName: 'mallory', names: LOCAL });
     const late = await Cluster.start({
       nodes: [
@@ -296,7 +296,7 @@ describe('a cluster with TLS', () => {
   });
 });
 
-describe('startup of a node with TLS', () => {
+describe('startup of a node with TLS @extended', () => {
   it('fails if the certificate cannot be read', async () => {
     const settings = { 'listener.security.protocol.map': 'CLIENT:SSL', 'ssl.keystore.location': '/no/file' };
     const failure = await TestBroker.start(settings).then(

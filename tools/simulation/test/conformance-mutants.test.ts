@@ -461,7 +461,7 @@ const keyValueCrashMutants: Readonly<Record<string, (store: SimKeyValueStore) =>
   }),
 };
 
-describe('conformance suites', () => {
+describe('conformance suites @extended', () => {
   it('accept correct implementations', async () => {
     expect(await firstFailure(diskConformance, () => onDisk(() => ({})))).to.equal(undefined);
     const clock = new SimClock();

@@ -22,7 +22,7 @@ function summary(report: CrashPointReport): string {
 describe('a log after a crash at every step', () => {
   for (const flushPolicy of ['ack', 'os'] as const) {
     for (const seed of seeds) {
-      it(`keeps all guarantees with flush.policy=${flushPolicy} (seed ${seed})`, async () => {
+      it(`keeps all guarantees with flush.policy=${flushPolicy} (seed ${seed})${flushPolicy === 'ack' ? '' : ' @extended'}`, async () => {
         const report = await exploreCrashPoints({ seed, steps: STEPS, flushPolicy });
         console.log(`      ${flushPolicy}, seed ${seed}: ${summary(report)}`);
         expect(report.faults.join('\n')).to.equal('');

@@ -38,7 +38,7 @@ describe('a read-only topic', () => {
   );
 
   it(
-    'gets its scheduled records and dead letters afterwards, also after a restart',
+    'gets its scheduled records and dead letters afterwards, also after a restart @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<number>('jobs');
       await queue.add(1);
@@ -78,7 +78,7 @@ describe('a read-only topic', () => {
 
 describe('a write-only topic', () => {
   it(
-    'stops running workers, which continue afterwards without a lost attempt',
+    'stops running workers, which continue afterwards without a lost attempt @extended',
     scenario(async (fixture, tidemark, errors) => {
       const queue = tidemark.queue<number>('jobs');
       const seen: string[] = [];

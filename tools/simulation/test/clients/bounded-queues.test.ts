@@ -176,7 +176,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'exceeds its limit by at most one request per broker',
+    'exceeds its limit by at most one request per broker @extended',
     scenario({ jobs: 12 }, 3, async (q, fixture) => {
       const producers = range(0, 45).map(
         () => new Producer({ ...fixture.main.options, config: { ...config, 'enable.idempotence': false } }),
@@ -208,7 +208,7 @@ describe('a queue that rejects jobs', () => {
   }
 
   it(
-    'stores the parts of a split batch once and in order while brokers fail',
+    'stores the parts of a split batch once and in order while brokers fail @extended',
     scenario({ jobs: 1 }, 1, async (q, fixture) => {
       const producer = new Producer(fixture.main.options);
       const sent = Promise.all(range(0, 80).map((job) => producer.send(q.record(job))));
@@ -234,7 +234,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'gets pipelined batches above its limit once and in order',
+    'gets pipelined batches above its limit once and in order @extended',
     scenario({ jobs: 2 }, 1, async (q, fixture) => {
       const producer = new Producer({
         ...fixture.main.options,
@@ -296,7 +296,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'takes all of a transaction that it has begun, and frees the space of an aborted one',
+    'takes all of a transaction that it has begun, and frees the space of an aborted one @extended',
     scenario({ jobs: 2 }, 3, async (q) => {
       const producer = q.transactional();
       const run = (end: () => Promise<void>) =>
@@ -333,7 +333,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'stays full through a failover and a restart, without counting finished jobs',
+    'stays full through a failover and a restart, without counting finished jobs @extended',
     scenario({ jobs: 6 }, 3, async (q, fixture) => {
       for (const job of range(0, 6)) await q.queue.add(job, { priority: job % 2 === 0 ? 1 : 9 });
       const seen: number[] = q.work(() => (seen.length > 3 ? never() : undefined));
@@ -358,7 +358,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'is empty after its topic was recreated, and unlimited after its group was deleted',
+    'is empty after its topic was recreated, and unlimited after its group was deleted @extended',
     scenario({ jobs: 1 }, 1, async (q, fixture) => {
       await q.send([1]);
       await fixture.admin.deleteTopics(['jobs']);
@@ -384,7 +384,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'rejects only records that are routed to it, and only if their topic names it',
+    'rejects only records that are routed to it, and only if their topic names it @extended',
     scenario({ jobs: 2 }, 1, async (q, fixture) => {
       const send = (routingKey: string) => failureOf(q.tidemark.topic('events').send(0, { routingKey }));
       await send('paid.before');
@@ -408,7 +408,7 @@ describe('a queue that dead-letters its oldest jobs', () => {
   const overflow = 'dead-letter';
 
   it(
-    'shrinks to exactly a lower limit, also across a restart',
+    'shrinks to exactly a lower limit, also across a restart @extended',
     scenario({ jobs: 5_000, overflow }, 3, async (q, fixture) => {
       for (let at = 0; at < 1_500; at += 100)
         await Promise.all(range(at, at + 100).map((job) => q.producer.send(q.record(job))));
@@ -435,7 +435,7 @@ describe('a queue that dead-letters its oldest jobs', () => {
   );
 
   it(
-    'keeps them until the transaction of newer ones is committed',
+    'keeps them until the transaction of newer ones is committed @extended',
     scenario({ jobs: 2, overflow }, 1, async (q, fixture) => {
       await q.send([1, 2]);
       const producer = q.transactional();
@@ -458,7 +458,7 @@ describe('a queue that dead-letters its oldest jobs', () => {
   );
 
   it(
-    'runs or dead-letters each job of a key, never both',
+    'runs or dead-letters each job of a key, never both @extended',
     scenario({ jobs: 5, overflow }, 3, async (q, fixture) => {
       const seen = q.work(() => fixture.pause(100), 2);
       for (const job of range(0, 150)) await q.queue.add(job, { key: `${job % 4}` });

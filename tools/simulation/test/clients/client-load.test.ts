@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { scenarioForSeed, productionNodes, runSeed } from '@tidemark/simulation';
 import { ClientLoad } from '../../src/clients/client-load.ts';
 
-describe('production clients in a simulated cluster', () => {
+describe('production clients in a simulated cluster @extended', () => {
   it('receive all records, and behave identically with the same seed', async () => {
     const seed = 2;
     const run = () =>

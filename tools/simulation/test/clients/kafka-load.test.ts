@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { scenarioForSeed } from '@tidemark/simulation';
 import { runProduction } from '../../src/cluster/production-run.ts';
 
-describe('Kafka clients in a simulated cluster', () => {
+describe('Kafka clients in a simulated cluster @extended', () => {
   it('write, read and commit through faults, and behave identically with the same seed', async () => {
     const seed = 1;
     const drawn = scenarioForSeed(seed, 'never', 'kafka').loads;

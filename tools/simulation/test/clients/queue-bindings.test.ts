@@ -72,7 +72,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'counts, lists and delivers its backlog after an unbind, a pause and a restart',
+    'counts, lists and delivers its backlog after an unbind, a pause and a restart @extended',
     scenario(async ({ fixture, tidemark, queue, send, work }) => {
       await queue.bind('events', 'order.*');
       expect((await fixture.admin.describeTopics(['events']))[0]!.partitions).to.have.length(2);
@@ -117,7 +117,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'retries and resends jobs without repeating them for other queues',
+    'retries and resends jobs without repeating them for other queues @extended',
     scenario(async ({ fixture, tidemark, queue, send, work }) => {
       await queue.bind('events', '#');
       await tidemark.queue('audit').bind('events', '#');
@@ -144,7 +144,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'gets nothing from a recreated topic until it is bound again',
+    'gets nothing from a recreated topic until it is bound again @extended',
     scenario(async ({ fixture, queue, send, work }) => {
       await fixture.configureGroup('mails', { 'share.session.timeout.ms': '60000' });
       await queue.bind('events', 'order.*');
@@ -210,7 +210,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'holds retention only for its own jobs while it has no worker',
+    'holds retention only for its own jobs while it has no worker @extended',
     scenario(
       async ({ fixture, queue, send, work }) => {
         const logStartOffset = async (): Promise<number> => {
@@ -239,7 +239,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'uses no rate limit and writes no dead letters for the records of other queues',
+    'uses no rate limit and writes no dead letters for the records of other queues @extended',
     scenario(async ({ fixture, tidemark, send, work }) => {
       const queue = tidemark.queue('slow', { rateLimit: { max: 2, per: '1m' } });
       await queue.bind('events', 'order.*');

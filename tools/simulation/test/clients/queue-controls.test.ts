@@ -131,7 +131,7 @@ describe('the rate limit of a queue', () => {
     [14, 13, 13],
     [0, 40, 0],
   ]) {
-    it(`is reached but not exceeded with ${counts.join(', ')} jobs in the partitions, and counts retries`, () =>
+    it(`is reached but not exceeded with ${counts.join(', ')} jobs in the partitions, and counts retries @extended`, () =>
       ClientFixture.run(async (fixture) => {
         const options = { partitions: 3, backoff: 0, attempts: 2, rateLimit: { max: 10, per: '1s' } };
         const startsMs: number[] = [];
@@ -226,7 +226,7 @@ describe('retention of a queue', () => {
       { resource: { type: 'topic', name: 'jobs' }, changes: { 'retention.bytes': '0' } },
     ]);
 
-  it('keeps jobs on all replicas until they are finished, also without a worker and after a restart', () =>
+  it('keeps jobs on all replicas until they are finished, also without a worker and after a restart @extended', () =>
     ClientFixture.run(
       async (fixture) => {
         const queue = queueIn(fixture, 'application', { backoff: '3s' });

@@ -25,7 +25,7 @@ describe('a worker of a queue', () => {
       expect(new Set(startsMs).size).to.be.below(30);
     }));
 
-  it('leaves the jobs behind a long one to others, without using their attempts', () =>
+  it('leaves the jobs behind a long one to others, without using their attempts @extended', () =>
     ClientFixture.run(async (fixture) => {
       const first = queueOf(fixture, 'first');
       await fill(first);
@@ -42,7 +42,7 @@ describe('a worker of a queue', () => {
       expect(new Set(attempts)).to.deep.equal(new Set([1]));
     }));
 
-  it('fetches nothing ahead while jobs are long, so that an urgent job is next', () =>
+  it('fetches nothing ahead while jobs are long, so that an urgent job is next @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueOf(fixture, 'worker');
       await fill(queue);

@@ -13,7 +13,7 @@ async function complaints(faults: RaftNodeFaults, seeds: number): Promise<Set<st
 }
 
 describe('a simulated cluster of minimal nodes', () => {
-  it('produces the same trace for the same seed, and another one for another seed', async () => {
+  it('produces the same trace for the same seed, and another one for another seed @extended', async () => {
     const run = async (seed: number) =>
       (await runSeed({ seed, factory: raftNode(), minEvents: 3_000 })).digest;
     expect(await run(11)).to.equal(await run(11));

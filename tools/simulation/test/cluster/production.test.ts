@@ -15,14 +15,14 @@ const COUNT = Number(process.env['SEEDS'] ?? 4);
 const REGRESSIONS = new URL('../regressions/', import.meta.url);
 
 describe('a simulated cluster of production nodes', () => {
-  it('produces the same trace for the same seed', async () => {
+  it('produces the same trace for the same seed @extended', async () => {
     const run = () => runSeed({ seed: FIRST, factory: productionNodes(FIRST), minEvents: 3_000 });
     const [first, second] = [await run(), await run()];
     expect([first.digest, first.events]).to.deep.equal([second.digest, second.events]);
   });
 
   for (let seed = FIRST; seed < FIRST + COUNT; seed++) {
-    it(`passes all checks with seed ${seed}, makes progress, and recovers`, async () => {
+    it(`passes all checks with seed ${seed}, makes progress, and recovers${seed % 2 === 0 ? '' : ' @extended'}`, async () => {
       const result = await runSeed({ seed, factory: productionNodes(seed), minEvents: 8_000 });
       expect(result.violation).to.equal(undefined);
       expect(result.acknowledged).to.be.above(20);
@@ -30,14 +30,14 @@ describe('a simulated cluster of production nodes', () => {
     });
   }
 
-  it('removes compacted and expired records from logs, memory and lookups', async () => {
+  it('removes compacted and expired records from logs, memory and lookups @extended', async () => {
     const seed = 13;
     expect(scenarioForSeed(seed).loads.upkeep).not.to.equal(undefined);
     const { violation } = await runSeed({ seed, factory: productionNodes(seed), minEvents: 5_000 });
     expect(violation).to.equal(undefined);
   });
 
-  it('raises metadata.version during a run', async () => {
+  it('raises metadata.version during a run @extended', async () => {
     const seed = 2;
     const loads = { ...scenarioForSeed(seed).loads, upgradeAtMs: 1_000 };
     const schedule = { durationMs: 2_000, faults: [] };
@@ -57,7 +57,7 @@ describe('a simulated cluster of production nodes', () => {
     const { seed, schedule, loads, note } = JSON.parse(
       readFileSync(new URL(name, REGRESSIONS), 'utf8'),
     ) as Regression;
-    it(`passes the regression ${name}: ${note}`, async () => {
+    it(`passes the regression ${name}: ${note} @extended`, async () => {
       const { violation } = await runProduction({ seed, schedule, loads });
       expect(violation).to.equal(undefined);
     });
