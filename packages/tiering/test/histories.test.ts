@@ -153,13 +153,17 @@ describe('a deposed leader', () => {
 
 describe('a leader whose metadata lacks uploads', () => {
   /** The metadata of node 1 goes back in time, but the disk of the leader does not. */
-  async function withGap(uploadedBefore: number): Promise<TieredCluster> {
+  async function withGap(
+    uploadedBefore: number,
+    atBackup?: (cluster: TieredCluster) => void,
+  ): Promise<TieredCluster> {
     const cluster = await TieredCluster.start();
     cluster.store.inject({ state: uploadedBefore === 0 ? 'down' : 'up' });
     await cluster.create(TIERED);
     await cluster.upload(0, uploadedBefore);
     await cluster.stopNode(1);
     const rollBack = cluster.backUpMetadata(1);
+    atBackup?.(cluster);
     cluster.store.clearFaults();
     await cluster.startNode(1);
     await cluster.clock.advance(500);
@@ -219,6 +223,25 @@ describe('a leader whose metadata lacks uploads', () => {
     await cluster.deleteRecords(30);
     await cluster.clock.advance(3_000);
     expect(cluster.partition.log.remoteEndOffset).to.equal(40);
+  });
+
+  it('keeps the records before the gap when the newer objects are deleted on purpose', async () => {
+    const older = new Map<string, Uint8Array>();
+    const cluster = await withGap(10, ({ store: { bucket } }) => {
+      for (const key of bucket.keys()) older.set(key, bucket.get(key)!);
+    });
+    const { bucket } = cluster.store;
+    await restart(cluster, () => {
+      for (const key of bucket.keys()) bucket.delete(key);
+      for (const [key, bytes] of older) bucket.put(key, bytes);
+    });
+    await cluster.clock.advance(3 * CLEANUP_DELAY_MS);
+    expect(cluster.problems('upload')).to.include('Offsets 10 to 29 of t-0 are neither');
+    expect(await cluster.listOffset({ kind: 'start' })).to.equal(0);
+    await cluster.alter({ 'retention.ms': 1_000 });
+    await cluster.clock.advance(CLEANUP_DELAY_MS);
+    expect(cluster.partition.log.remoteEndOffset).to.equal(40);
+    expect(cluster.problems()).to.equal('');
   });
 
   it('does not skip the gap if uploads are disabled', async () => {

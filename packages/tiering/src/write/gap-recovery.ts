@@ -1,4 +1,5 @@
-// Finds the uploads that recovered metadata lacks, for a detached partition whose local log starts above its remote end.
+// A local log that starts above the remote end, usually because recovered metadata lacks uploads. Contract: a gap is closed by finding these
+// uploads, by retention or by an operator. A leader never deletes the records before it.
 
 import { borrowedPrefixesOf, type RemoteLogState } from '@tidemark/controller';
 import { TidemarkError, type Offset } from '@tidemark/core';
@@ -31,4 +32,12 @@ export async function findLostUploads(leadership: Leadership): Promise<RemoteLog
     throw new TidemarkError('KAFKA_STORAGE_ERROR', message);
   }
   return undefined;
+}
+
+/** Throws TidemarkError with the next step. */
+export function assertNoGap({ partition: { index, localLog, log, topic } }: Leadership): void {
+  const [from, to] = [log.remoteEndOffset, localLog.logStartOffset];
+  if (to <= from) return;
+  const message = `Offsets ${from} to ${to - 1} of ${log.name} are neither on the disk nor in the store. Uploads resume when the records before them have expired. To resume now, save offsets ${log.logStartOffset} to ${from - 1}, and delete them for good: delete the records of partition ${index} of ${topic} before offset ${to}.`;
+  throw new TidemarkError('KAFKA_STORAGE_ERROR', message);
 }

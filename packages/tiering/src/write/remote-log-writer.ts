@@ -15,7 +15,7 @@ import { encodeObject, manifestCodec, type Extent, type Manifest } from '../form
 import { isBelow, randomName } from '../format/object-keys.ts';
 import { DamagedObjectError } from '../read/read-errors.ts';
 import { BorrowedObjects } from './borrowed-objects.ts';
-import { findLostUploads } from './gap-recovery.ts';
+import { assertNoGap, findLostUploads } from './gap-recovery.ts';
 import type { Leadership } from './leadership.ts';
 import { ManifestDraft } from './manifest-draft.ts';
 import { MissingObjects, type MissingObject } from './missing-objects.ts';
@@ -109,11 +109,13 @@ export class RemoteLogWriter {
     try {
       this.#leadership.assertLeading();
       // Also while the store is down, so that the next leader does not take expired records for lost uploads.
-      if (!log.mayLackUploads && this.#state.startOffset === this.#state.endOffset)
-        await this.#commitLocalStart();
+      if (!log.mayLackUploads) await this.#commitLocalStart();
       if (!ownership.isConfirmed) await ownership.check();
       this.#proposal ??= ownership.isClaimed ? await this.#prepare() : await this.#claim();
-      if (this.#proposal === undefined) return false;
+      if (this.#proposal === undefined) {
+        assertNoGap(this.#leadership);
+        return false;
+      }
       await this.#commit(this.#proposal);
       await ownership.check();
     } catch (cause) {
@@ -164,13 +166,11 @@ export class RemoteLogWriter {
     return { change: this.#change({ ...(recovered ?? state), version: state.version + 1 }), droppedKeys: [] };
   }
 
-  /**
-   * Deletes the records before a local log that starts above the remote end. The metadata must be known to have all uploads. The local ones
-   * have then expired while this replica knew of no uploads, and all earlier ones with them.
-   */
+  /** Records that have expired on the disk, while the partition had no remote ones. The metadata must be known to have all uploads. */
   async #commitLocalStart(): Promise<void> {
-    const startOffset = this.#partition.localLog.logStartOffset;
-    if (startOffset <= this.#state.endOffset) return;
+    const { localLog } = this.#partition;
+    const [state, startOffset] = [this.#state, localLog.logStartOffset];
+    if (state.startOffset < state.endOffset || startOffset <= state.endOffset) return;
     const failed = await this.#context.commits.commit({ ...this.#change(undefined), startOffset });
     if (failed !== undefined) throw TidemarkError.from(failed);
   }
