@@ -50,6 +50,10 @@ export function connect(brokers: string | readonly string[], options: ConnectOpt
     );
   }
   requireKnownProperties('connect', connectOptions, options);
+  if (Object.hasOwn(options.config ?? {}, 'acks')) {
+    const text = 'connect() always uses acks=all; remove `acks`, or set it in the config of a `Producer`';
+    throw new TidemarkError('INVALID_CONFIG', text);
+  }
   resolveClientConfig(clientConfigs, options.config);
   const { onError = warnOfError, sendTimeout, ...shared } = options;
   const sendTimeoutMs = sendTimeout === undefined ? undefined : durationMs('sendTimeout', sendTimeout);
