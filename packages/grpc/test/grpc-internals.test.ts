@@ -1,7 +1,8 @@
 // One test for each internal of grpc-js that packages/grpc/src/grpc-internals uses. If one fails after an upgrade of grpc-js, the module that
 // it names has to be adapted.
 import { once } from 'node:events';
-import type { Socket } from 'node:net';
+import { createSecureServer } from 'node:http2';
+import type { AddressInfo, Socket } from 'node:net';
 import {
   Client,
   credentials,
@@ -15,6 +16,7 @@ import {
   type ServerInterceptor,
 } from '@grpc/grpc-js';
 import { expect } from 'chai';
+import { Channel, healthService } from '@tidemark/grpc';
 import { ConnectorCredentials } from '../src/grpc-internals/connector-credentials.ts';
 import { asBuffer } from '../src/grpc-internals/copied-message.ts';
 import { allowPreframedMessages, type FramingMessage } from '../src/grpc-internals/preframed-messages.ts';
@@ -27,6 +29,7 @@ import {
   withoutWrapper,
   type BaseCall,
 } from '../src/grpc-internals/server-call.ts';
+import { selfSigned } from './self-signed.ts';
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
 
@@ -227,5 +230,31 @@ describe('grpc-js internals', () => {
     stream.resume();
     await once(stream, 'end');
     expect(hosts).to.deep.equal(['127.0.0.1']);
+  });
+
+  it('server-name.ts: a channel sends no IP address as the server name, but verifies the address', async () => {
+    const { key, certificate } = selfSigned;
+    const names: string[] = [];
+    const secureServer = createSecureServer({
+      key,
+      cert: certificate,
+      SNICallback: (name, done) => {
+        names.push(name);
+        done(null);
+      },
+    });
+    secureServer.on('stream', (stream) =>
+      stream.respond({ 'grpc-status': status.UNIMPLEMENTED }, { endStream: true }),
+    );
+    await once(secureServer.listen(0, '127.0.0.1'), 'listening');
+    const verified: string[] = [];
+    const checkServerIdentity = (host: string): undefined => void verified.push(host);
+    const channel = new Channel(`127.0.0.1:${(secureServer.address() as AddressInfo).port}`, {
+      credentials: credentials.createSsl(Buffer.from(certificate), null, null, { checkServerIdentity }),
+    });
+    await Promise.all([once(secureServer, 'stream'), channel.unary(healthService.Check, {}).catch(String)]);
+    channel.close();
+    secureServer.close();
+    expect({ names, verified }).to.deep.equal({ names: [], verified: ['127.0.0.1'] });
   });
 });

@@ -4,6 +4,7 @@ import { Socket, connect, isIP } from 'node:net';
 import { TLSSocket, connect as connectTls } from 'node:tls';
 import { credentials as grpcCredentials, experimental, type ChannelCredentials } from '@grpc/grpc-js';
 import type { Clock, Timer } from '@tidemark/core';
+import { WithoutIpServerName } from '../grpc-internals/server-name.ts';
 import { nodeClock } from './node-clock.ts';
 
 export type AddressState =
@@ -66,7 +67,7 @@ type Greeted = 'http2' | 'tls' | 'kafka' | 'silent' | 'other' | `HTTP/${string}`
 /** `address` is `host:port`. Besides DNS lookups it takes up to 7 s, but less than 2 s if a server is listening there. Never rejects. */
 export function probeAddress(address: string, options: ProbeOptions = {}): Promise<AddressFinding> {
   const { credentials = grpcCredentials.createInsecure(), clock = nodeClock } = options;
-  return new Probe(address, clock).find(credentials);
+  return new Probe(address, clock).find(new WithoutIpServerName(credentials));
 }
 
 const SILENT: AddressFinding = { state: 'silent', cause: 'accepts connections, but does not respond' };

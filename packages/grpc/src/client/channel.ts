@@ -17,6 +17,7 @@ import { MAX_TIMER_MS, TidemarkError, VERSION, type Clock, type Timer } from '@t
 import { secureConnection, type TlsConnectionOptions } from '@tidemark/net';
 import { ConnectorCredentials } from '../grpc-internals/connector-credentials.ts';
 import { allowPreframedMessages } from '../grpc-internals/preframed-messages.ts';
+import { WithoutIpServerName } from '../grpc-internals/server-name.ts';
 import { probeAddress, type AddressFinding, hostNameOf } from './address-probe.ts';
 import type { CallDefinition } from './call-definition.ts';
 import { ChannelIdentity, type ScramLogin } from './channel-identity.ts';
@@ -211,7 +212,8 @@ export class Channel {
   }
 
   #connect(): Client {
-    const client = new Client(this.address, this.#options.credentials ?? credentials.createInsecure(), {
+    const secured = new WithoutIpServerName(this.#options.credentials ?? credentials.createInsecure());
+    const client = new Client(this.address, secured, {
       ...grpcOptions(this.#options),
       ...this.#interceptors(),
     });
@@ -301,8 +303,7 @@ function abortReason(signal: AbortSignal): Error {
 }
 
 /**
- * TLS credentials for a channel. Unlike the credentials of grpc-js, they read the certificates for each connection, and never send an IP
- * address as the server name.
+ * TLS credentials for a channel. Unlike the credentials of grpc-js, they read the certificates for each connection.
  */
 export function tlsCredentials(options: Omit<TlsConnectionOptions, 'alpn'>): ChannelCredentials {
   const withHttp2 = { ...options, alpn: ['h2'] };
