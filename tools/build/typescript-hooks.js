@@ -3,14 +3,14 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { transform, version } from 'esbuild';
+import { transformSync, version } from 'esbuild';
 
 const OPTIONS = { loader: 'ts', target: 'es2023', sourcemap: 'inline', sourcesContent: false };
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/tidemark-tests/', import.meta.url));
 mkdirSync(CACHE, { recursive: true });
 
-/** @type {import('node:module').LoadHook} */
-export async function load(url, context, nextLoad) {
+/** Works both in the thread of `register` and with `registerHooks`. */
+export function load(url, context, nextLoad) {
   if (!url.startsWith('file:') || !url.endsWith('.ts')) return nextLoad(url, context);
   const options = { ...OPTIONS, sourcefile: fileURLToPath(url) };
   const source = readFileSync(options.sourcefile);
@@ -23,7 +23,7 @@ export async function load(url, context, nextLoad) {
   if (!existsSync(cached)) {
     // Other processes must not read a partly written file.
     const temporary = `${cached}.${process.pid}`;
-    writeFileSync(temporary, (await transform(source, options)).code);
+    writeFileSync(temporary, transformSync(source, options).code);
     renameSync(temporary, cached);
   }
   return { format: 'module', source: readFileSync(cached, 'utf8'), shortCircuit: true };
