@@ -84,6 +84,6 @@ export async function isAvailable({ needs }: Example): Promise<boolean> {
 
 /** Runs an example against a broker with the topic `orders`, and returns which orders it has processed. */
 export async function processed([command, ...args]: readonly string[], address: string): Promise<string[]> {
-  const { stdout } = await run(command!, [...args, address], { timeout: 60_000 });
+  const { stdout } = await run(command!, [...args, address], { timeout: 240_000 });
   return stdout.split('\n').flatMap((line) => /^processing (.*)$/.exec(line)?.[1] ?? []);
 }

@@ -389,12 +389,16 @@ describe('GroupService with random requests', () => {
         .map((request) => () => broker.call(groupService.FindCoordinator, request)),
     );
     // Some requests are still waiting for other members to join.
-    const requested = fc.sample(calls, { numRuns: 400, seed: 7 }).map((call) => call());
-    const responded = Promise.all(requested.map((response) => response.catch(() => undefined)));
+    const requested: Promise<unknown>[] = [];
+    for (const call of fc.sample(calls, { numRuns: 400, seed: 7 })) {
+      requested.push(call().catch(() => undefined));
+      // A request that waits too long behind the others would be rejected without being read.
+      if (requested.length % 20 === 0) await broker.call(groupService.FindCoordinator, { groupIds: [] });
+    }
     const outside = new ScenarioMember((method, request) => broker.call(method, request), 'sound', []);
     expect((await outside.commit({ topic: 'orders', partition: 0, offset: 3 })).error).to.equal(null);
     await broker.stop();
-    await responded;
+    await Promise.all(requested);
     expect(failed).to.equal(undefined);
   });
 });

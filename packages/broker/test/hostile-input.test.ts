@@ -5,6 +5,7 @@ import { Client, credentials, status, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { nodeCodecs } from '@tidemark/compression';
 import { adminService, clusterService, logService } from '@tidemark/grpc';
+import { eventually } from '../../../test/eventually.ts';
 import { batchOf, TestBroker } from './harness.ts';
 
 const MIB = 1024 * 1024;
@@ -234,13 +235,17 @@ describe('a broker that receives hostile input', () => {
     head.writeUInt32BE(message.length, 1);
     const COUNT = 20;
     const onResponse = async (): Promise<number> => {
-      const page = await globalThis.fetch(`http://127.0.0.1:${broker.broker.ports.get('HTTP')}/metrics`);
+      // The listener can close the connection while these requests block the process.
+      const page = await eventually('the metrics', () =>
+        globalThis.fetch(`http://127.0.0.1:${broker.broker.ports.get('HTTP')}/metrics`),
+      );
       const count = /^tidemark_request_latency_seconds_count\{rpc="ProduceStream"\} (\d+)/m;
       return Number(count.exec(await page.text())?.[1] ?? 0);
     };
     const before = await onResponse();
     for (let sent = 0; sent < COUNT; sent++) stream.write(Buffer.concat([head, message]));
     let seen = 0;
+    await eventually('a processed request', async () => (await onResponse()) > before);
     for (let attempt = 0; attempt < 40; attempt++) seen = (await onResponse()) - before;
     session.destroy();
     expect(seen).to.be.within(1, 5);

@@ -49,14 +49,14 @@ describe('HttpListener', () => {
     beforeEach(() => start(60_000));
     afterEach(() => http.close());
 
-    async function start(readTimeoutMs: number): Promise<void> {
+    async function start(readTimeoutMs: number, metrics = text): Promise<void> {
       rendered = 0;
       http = new HttpListener({
         readiness: new Readiness(new HealthRegistry()),
         metrics: async () => {
           rendered += 1;
           await (rendering ?? pause(10));
-          return { contentType: 'text/plain', text };
+          return { contentType: 'text/plain', text: metrics };
         },
         onError: (cause) => {
           throw cause;
@@ -130,12 +130,14 @@ describe('HttpListener', () => {
 
     it('closes a connection that reads too slowly', async () => {
       await http.close();
-      await start(50);
+      // More than the buffers of the sockets can hold.
+      const large = text.repeat(8);
+      await start(50, large);
       const socket = await slowReader();
       await pause(100);
       socket.resume();
       if (!socket.closed) await once(socket, 'close');
-      expect(socket.bytesRead).to.be.below(text.length);
+      expect(socket.bytesRead).to.be.below(large.length);
     });
 
     it('serves many requests on one connection', async () => {

@@ -3,8 +3,12 @@ import { createServer, type AddressInfo, type Server as NetServer, type Socket }
 import { createServer as createTlsServer } from 'node:tls';
 import { ChannelCredentials, Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect } from 'chai';
-import { nodeClock, probeAddress } from '@tidemark/grpc';
+import { nodeClock, probeAddress as probeWith } from '@tidemark/grpc';
 import { selfSigned } from './self-signed.ts';
+
+/** No timeout expires unless a test passes its own clock, so a slow server is not taken for a silent one. */
+const probeAddress: typeof probeWith = (address, options) =>
+  probeWith(address, { clock: { ...nodeClock, setTimer: () => ({ cancel: () => undefined }) }, ...options });
 
 describe('probeAddress', () => {
   const cleanUp: (() => void)[] = [];

@@ -70,14 +70,14 @@ describe('partitions with three replicas', () => {
 
   /** Sends one record. Returns 'stored' or the error. */
   async function responseOf(topic: string, acks: string, value: string): Promise<string> {
-    const config = { acks, 'delivery.timeout.ms': '1500', 'request.timeout.ms': '1000', 'linger.ms': '0' };
+    const config = { acks, 'not.enough.replicas.timeout.ms': '0', 'linger.ms': '0' };
     const writer = producer(config);
     try {
       await writer.send({ topic, partition: 0, value });
       return 'stored';
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
-      return /NOT_ENOUGH_REPLICAS/.exec(error.message)?.[0] ?? error.message;
+      return error.error;
     } finally {
       await writer.close({ timeoutMs: 0 });
     }

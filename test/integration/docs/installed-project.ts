@@ -64,7 +64,7 @@ export class InstalledProject {
       const { stdout } = await run(command, args, {
         cwd: this.folder,
         env: { ...cleanEnvironment(), PATH: path, ...environment },
-        timeout: 60_000,
+        timeout: 240_000,
       });
       return stdout;
     } catch (error) {

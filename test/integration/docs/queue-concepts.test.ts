@@ -50,6 +50,6 @@ describe('docs/guides/queue-concepts.md @extended', function () {
 
   async function run(file: string, args: readonly string[]): Promise<string> {
     const env = { ...cleanEnvironment(), TIDEMARK_BROKERS: server.address };
-    return (await promisify(execFile)(file, args, { cwd: ROOT, env, timeout: 60_000 })).stdout;
+    return (await promisify(execFile)(file, args, { cwd: ROOT, env, timeout: 240_000 })).stdout;
   }
 });

@@ -1,7 +1,7 @@
 // The README's walk-through without Docker and grpcurl: three local processes stand in for the containers, and `buf` sends the gRPC requests.
 import { expect } from 'chai';
 import { eventually } from '../../eventually.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, ONLY_KILLS_FAIL_OVER } from '../cluster.ts';
 import { cleanEnvironment, CLI } from '../start-server.ts';
 import { followReadme } from './walk-through.ts';
 
@@ -20,6 +20,7 @@ describe('the walk-through of the README', function () {
 
   before(async () => {
     const settings = {
+      ...ONLY_KILLS_FAIL_OVER,
       'group.initial.rebalance.delay.ms': '0',
       'offsets.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',

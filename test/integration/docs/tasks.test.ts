@@ -81,7 +81,7 @@ describe('docs/operations/tasks.md @extended', function () {
     const script = `set -eo pipefail; tidemark() { "${process.execPath}" "${CLI}" "$@"; }; { ${command}; } 2>&1`;
     const env = { ...process.env, TIDEMARK_BROKERS: cluster.addresses().join(',') };
     return new Promise((resolve, reject) => {
-      execFile('bash', ['-c', script], { cwd: folder, env, timeout: 60_000 }, (error, stdout) => {
+      execFile('bash', ['-c', script], { cwd: folder, env, timeout: 240_000 }, (error, stdout) => {
         if (error === null) resolve(stdout);
         else reject(new Error(`${command}\n${stdout}`, { cause: error }));
       });

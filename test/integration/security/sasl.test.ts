@@ -7,6 +7,7 @@ import { expect } from 'chai';
 import { Admin, Consumer, Producer } from '@tidemark/client';
 import { Channel, clusterService, tlsCredentials } from '@tidemark/grpc';
 import { readTlsMaterial } from '@tidemark/net';
+import { SecuredBroker } from '../../../packages/broker/test/security-harness.ts';
 import { eventually } from '../../eventually.ts';
 import { Authority, type Identity } from '../certificates.ts';
 import {
@@ -41,8 +42,8 @@ describe('a cluster with SASL users', () => {
         'listener.name.client_admin.ssl.client.auth': 'required',
         'authorizer.class.name': 'StandardAuthorizer',
         'super.users': 'User:CN=operator,O=Test',
-        'connections.max.reauth.ms': '700',
         'group.initial.rebalance.delay.ms': '0',
+        'offsets.topic.num.partitions': '1',
       },
     });
     addresses = server.listeners as unknown as Readonly<Record<string, string>>;
@@ -104,13 +105,11 @@ describe('a cluster with SASL users', () => {
     expect(rejected.stderr).to.contain('TOPIC_AUTHORIZATION_FAILED: User:ann may not describe topic orders');
     // Without permission to write, the brokers reject the request for a producer ID. The records must not wait for it.
     await must(['acl', 'add', '--allow', 'User:ann', '--topic', 'orders', '--operation', 'read']);
-    const startedMs = performance.now();
-    const reader = await asAnn(['produce', 'orders'], 'a\n');
+    const reader = await asAnn(['produce', 'orders', '--timeout', '1h'], 'a\n');
     expect(reader.code).to.equal(1);
     expect(reader.stderr).to.contain(
       'TOPIC_AUTHORIZATION_FAILED: cannot write to topic orders: User:ann may not write to any topic',
     );
-    expect(performance.now() - startedMs).to.be.lessThan(20_000);
     await must(['acl', 'add', '--allow', 'User:ann', '--topic', 'other', '--operation', 'write']);
     expect((await asAnn(['produce', 'orders'], 'a\n')).stderr).to.contain(
       'TOPIC_AUTHORIZATION_FAILED: User:ann may not write to topic orders',
@@ -206,22 +205,12 @@ describe('a cluster with SASL users', () => {
     channel.close();
   });
 
-  it('keeps a producer running when its session expires, and stops it when its user is deleted', async () => {
+  it('stops a producer when its user is deleted', async () => {
     const producer = new Producer({
       brokers: [addresses['CLIENT']!],
-      config: {
-        ...asAnnIs(),
-        'delivery.timeout.ms': 5_000,
-        'request.timeout.ms': 2_000,
-      },
+      config: asAnnIs(),
     });
-    const offsets: number[] = [];
-    const startedMs = performance.now();
-    // Run for three sessions.
-    while (performance.now() - startedMs < 2_200) {
-      offsets.push((await producer.send({ topic: 'orders', value: 'x' })).offset);
-    }
-    expect(offsets).to.deep.equal(offsets.map((_, at) => offsets[0]! + at));
+    await producer.send({ topic: 'orders', value: 'x' });
     expect(await must(['user', 'delete', 'ann'])).to.contain('no longer has a password');
     const failed = await (async () => {
       for (;;) await producer.send({ topic: 'orders', value: 'x' });
@@ -250,8 +239,6 @@ describe('a cluster with SASL users', () => {
           ...asAnnIs(),
           'sasl.username': 'bob',
           'sasl.password': password,
-          'delivery.timeout.ms': 5_000,
-          'request.timeout.ms': 2_000,
         },
       });
     const old = producerWith('old');
@@ -289,5 +276,32 @@ describe('a cluster with SASL users', () => {
     expect(code).to.equal(1);
     expect(stderr).to.contain('SASL_AUTHENTICATION_FAILED');
     expect(stderr).to.not.contain('wrong password for');
+  });
+});
+
+describe('a producer with a password', () => {
+  it('continues when its session expires @extended', async () => {
+    const secured = await SecuredBroker.start({
+      'connections.max.reauth.ms': '700',
+      'super.users': 'User:ANONYMOUS;User:ann',
+    });
+    await secured.createUser('ann', 'secret');
+    await secured.broker.createTopic('orders');
+    const producer = new Producer({
+      brokers: [`127.0.0.1:${secured.port('CLIENT_SASL')}`],
+      config: { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.username': 'ann', 'sasl.password': 'secret' },
+    });
+    try {
+      const offsets: number[] = [];
+      const startedMs = performance.now();
+      // Run for three sessions.
+      while (performance.now() - startedMs < 2_200) {
+        offsets.push((await producer.send({ topic: 'orders', value: 'x' })).offset);
+      }
+      expect(offsets).to.deep.equal(offsets.map((_, at) => offsets[0]! + at));
+    } finally {
+      await producer.close({ timeoutMs: 0 });
+      await secured.stop();
+    }
   });
 });

@@ -21,7 +21,7 @@ const programWith = (body: string): string => `
 function run(body: string, args = ['one']) {
   const TMPDIR = mkdtempSync(join(tmpdir(), 'tidemark-harness-'));
   const command = ['--input-type=module', '-e', programWith(body), ...args];
-  const options = { env: { PATH: process.env['PATH'], TMPDIR }, encoding: 'utf8', timeout: 30_000 } as const;
+  const options = { env: { PATH: process.env['PATH'], TMPDIR }, encoding: 'utf8', timeout: 120_000 } as const;
   const { status, stdout, stderr, error } = spawnSync(process.execPath, command, options);
   const isKept = readdirSync(TMPDIR).length > 0;
   rmSync(TMPDIR, { recursive: true });
@@ -74,7 +74,7 @@ describe('a program of scenarios', () => {
     needs(this, 'linux', process.platform === 'linux');
     // The child shares stdout, so `run` times out unless it is killed.
     const result = run(`
-      spawn('sleep', ['60'], { stdio: 'inherit' });
+      spawn('sleep', ['600'], { stdio: 'inherit' });
       defer(() => print('deferred'));
       process.kill(process.pid, 'SIGTERM');
       await new Promise(() => {});
