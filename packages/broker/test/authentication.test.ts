@@ -149,7 +149,7 @@ describe('a SASL listener', () => {
     );
   });
 
-  it('resets the stream of a deleted user who does not read responses', async () => {
+  it('resets the stream of a deleted user who does not read responses @extended', async () => {
     await secured.broker.createTopic('his');
     await secured.createUser('mallory', 'secret');
     await secured.allow(

@@ -17,7 +17,7 @@ describe('each codec', () => {
   for (const name of names) {
     const codec = codecs[name];
 
-    it(`${name}: round-trips any input that is within the size limit`, () => {
+    it(`${name}: round-trips any input that is within the size limit @extended`, () => {
       fc.assert(
         fc.property(input, fc.nat(1000), (bytes, more) => {
           const packed = codec.compress(bytes);

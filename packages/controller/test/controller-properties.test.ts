@@ -308,7 +308,7 @@ const plain = ({ brokers, ...lists }: ReplicaIndex) => ({
 });
 
 describe('random cluster histories', () => {
-  it('never elect a leader cleanly that lacks a committed record', () => {
+  it('never elect a leader cleanly that lacks a committed record @extended', () => {
     fc.assert(
       fc.property(fc.array(anyStep, { minLength: 5, maxLength: 60 }), (steps) => {
         const life = new Life();

@@ -14,7 +14,7 @@ function framed(length: number, fill: number): Buffer {
 }
 
 describe('MessageAssembler', () => {
-  it('returns messages unchanged for any fragmentation, and reports the memory used', () => {
+  it('returns messages unchanged for any fragmentation, and reports the memory used @extended', () => {
     const lengths = fc.array(
       fc.oneof(fc.integer({ min: 0, max: 300 }), fc.integer({ min: 0, max: 3_000_000 })),
       {

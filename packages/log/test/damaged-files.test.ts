@@ -131,7 +131,7 @@ async function expectRejected(disk: SimDisk, config: LogConfig, what: string): P
 
 for (const [policy, config] of Object.entries(configs)) {
   for (const isClean of [true, false]) {
-    describe(`a log with cleanup.policy=${policy} after ${isClean ? 'a clean shutdown' : 'a power failure'}`, () => {
+    describe(`a log with cleanup.policy=${policy} after ${isClean ? 'a clean shutdown @extended' : 'a power failure'}`, () => {
       let intact: SimDisk;
       let expected: unknown;
       before(async () => {
@@ -154,7 +154,7 @@ for (const [policy, config] of Object.entries(configs)) {
       });
 
       for (const damage of fileDamages) {
-        it(`is restored if any file but a segment is ${damage}${damage === 'zeroed' && !isClean ? '' : ' @extended'}`, async () => {
+        it(`is restored if any file but a segment is ${damage}${damage === 'zeroed' ? '' : ' @extended'}`, async () => {
           for (const path of filesOf(intact).filter((each) => !each.endsWith('.log'))) {
             const disk = copyOf(intact);
             disk.damage(path, damage);

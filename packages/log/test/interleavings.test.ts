@@ -43,7 +43,7 @@ async function turns(count: number): Promise<void> {
   for (let turn = 0; turn < count; turn++) await Promise.resolve();
 }
 
-describe('a queued truncation', () => {
+describe('a queued truncation @extended', () => {
   it('makes the log busy and rejects appends as soon as it is requested', async () => {
     const world = await openLogManager();
     const log = await openLog(world, smallSegments);
@@ -72,7 +72,7 @@ describe('a queued truncation', () => {
   });
 });
 
-describe('a full disk during retention', () => {
+describe('a full disk during retention @extended', () => {
   it('leaves no data of a failed write, even if retention has rolled the segment', async () => {
     const world = await openLogManager();
     const config = { ...smallSegments, retentionMs: 1_000 };
@@ -138,7 +138,7 @@ describe('a full disk during retention', () => {
   });
 });
 
-describe('retention', () => {
+describe('retention @extended', () => {
   it('makes progress while records are constantly appended', async () => {
     const world = await openLogManager();
     const log = await openLog(world, { ...smallSegments, retentionBytes: 2_000 });
@@ -155,7 +155,7 @@ describe('retention', () => {
   });
 });
 
-describe('a reader', () => {
+describe('a reader @extended', () => {
   it('does not interfere with a recreated partition of the same name', async () => {
     for (let turn = 0; turn < 60; turn++) {
       const world = await openLogManager();
@@ -207,7 +207,7 @@ describe('a reader', () => {
   });
 });
 
-describe('a reader that rebuilds an index', () => {
+describe('a reader that rebuilds an index @extended', () => {
   const config = { ...smallSegments, retentionMs: 1_000 };
 
   /** Opens a log with five rolled segments whose index files are missing. */
@@ -269,7 +269,7 @@ describe('a reader that rebuilds an index', () => {
   }
 });
 
-describe('flush.ms', () => {
+describe('flush.ms @extended', () => {
   it('applies to records that are written during another sync', async () => {
     const world = await openLogManager();
     const log = await openLog(world, { ...smallSegments, flushPolicy: 'os', flushMs: 1_000 });

@@ -56,7 +56,7 @@ describe('truncation', () => {
     }
   });
 
-  it('does not treat new records as synced because of a concurrent sync, at any step', async () => {
+  it('does not treat new records as synced because of a concurrent sync, at any step @extended', async () => {
     for (let requested = 0; ; requested++) {
       const world = await openLogManager();
       const log = await openLog(world, { ...smallSegments, flushPolicy: 'os' });

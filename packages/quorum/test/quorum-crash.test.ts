@@ -97,7 +97,7 @@ async function recover({ disk, store, acknowledged }: CrashState): Promise<void>
   expect(group.fatal).to.deep.equal([]);
 }
 
-describe('a single-node quorum after a crash at any disk operation', () => {
+describe('a single-node quorum after a crash at any disk operation @extended', () => {
   it('has all acknowledged commands, complete and in order, and continues', async () => {
     const states = await crashStates();
     expect(states.length).to.be.greaterThan(100);

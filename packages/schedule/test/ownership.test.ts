@@ -107,7 +107,7 @@ describe('the owner of a record', () => {
     expect(['d', 'e'].map((name) => put(schedules, 'ann', name))).to.deep.equal(['ok', 'POLICY_VIOLATION']);
   });
 
-  it('is kept when the records of many other owners are removed', () => {
+  it('is kept when the records of many other owners are removed @extended', () => {
     const owned = Array.from({ length: 3_000 }, (_, at) => ({
       ...record(at, at % 1_000 === 999 ? 9_000 : 1),
       owner: `User:${at}`,

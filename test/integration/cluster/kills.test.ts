@@ -166,7 +166,7 @@ describe('failover of a killed broker', () => {
   });
 });
 
-describe('failover of a frozen broker', () => {
+describe('failover of a frozen broker @extended', () => {
   it('does not wait for its session to expire', async () => {
     const settings = { ...ONLY_KILLS_FAIL_OVER, 'broker.unreachable.timeout.ms': '1200' };
     const cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings });

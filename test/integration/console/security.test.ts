@@ -247,7 +247,7 @@ describe('the security of the console', () => {
     describe('and few permissions @extended', () => testPermissions({ server: () => server, cli, newUser }));
   });
 
-  describe('with certificates, in read-only mode', () => {
+  describe('with certificates, in read-only mode @extended', () => {
     let server: ServerProcess;
     let authority: Authority;
 

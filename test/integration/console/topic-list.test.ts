@@ -4,7 +4,7 @@ import { summarizeTopics } from '@tidemark/operations';
 import { expect } from 'chai';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
-describe('the topic list, for a user who may only describe', () => {
+describe('the topic list, for a user who may only describe @extended', () => {
   const names = Array.from({ length: 10 }, (_, at) => `orders-${at}`);
   let server: ServerProcess;
   let admin: Admin;

@@ -29,7 +29,7 @@ const COMPILER_OPTIONS = {
   noEmit: true,
 };
 
-describe('docstrings of the published packages', () => {
+describe('docstrings of the published packages @extended', () => {
   let declarations: readonly PublicDeclaration[];
   const namesOf = (matches: (each: PublicDeclaration) => boolean): string[] =>
     declarations.filter(matches).map(({ name }) => name);

@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { until } from '../../eventually.ts';
 import { NamespaceBroker } from '../namespaces/namespace-broker.ts';
 
-describe('a bound queue with ACLs', () => {
+describe('a bound queue with ACLs @extended', () => {
   let broker: NamespaceBroker;
   const warnings: string[] = [];
   const onWarning = ({ message }: Error): void => void warnings.push(message);

@@ -84,7 +84,7 @@ function shownBy(address: string, identity: Identity, authority: Authority): Pro
   });
 }
 
-describe('a cluster with TLS', () => {
+describe('a cluster with TLS @extended', () => {
   let folder: string;
   let authority: Authority;
   let stranger: Authority;
@@ -216,7 +216,7 @@ describe('a cluster with TLS', () => {
     expect(cluster.node(2).logged(REJECTED)).to.not.be.empty;
   });
 
-  it('rejects a broker with a client certificate @extended', async () => {
+  it('rejects a broker with a client certificate', async () => {
     const impostor = authority.issue({ commonName: 'mallory', names: LOCAL });
     const late = await Cluster.start({
       nodes: [

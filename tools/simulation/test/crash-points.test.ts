@@ -22,7 +22,7 @@ function summary(report: CrashPointReport): string {
 describe('a log after a crash at every step', () => {
   for (const flushPolicy of ['ack', 'os'] as const) {
     for (const seed of seeds) {
-      it(`keeps all guarantees with flush.policy=${flushPolicy} (seed ${seed})${flushPolicy === 'ack' ? '' : ' @extended'}`, async () => {
+      it(`keeps all guarantees with flush.policy=${flushPolicy} (seed ${seed}) @extended`, async () => {
         const report = await exploreCrashPoints({ seed, steps: STEPS, flushPolicy });
         console.log(`      ${flushPolicy}, seed ${seed}: ${summary(report)}`);
         expect(report.faults.join('\n')).to.equal('');
@@ -32,6 +32,12 @@ describe('a log after a crash at every step', () => {
       });
     }
   }
+
+  it('keeps all guarantees in a short story', async () => {
+    const report = await exploreCrashPoints({ seed: 2, steps: 60, flushPolicy: 'ack' });
+    expect(report.faults.join('\n')).to.equal('');
+    expect(report.states).to.be.greaterThan(500);
+  });
 
   it('produces the same run for the same seed', async () => {
     const run = (seed: number): Promise<CrashPointReport> =>

@@ -61,7 +61,7 @@ describe('a read-only topic', () => {
   );
 
   it(
-    'delays a processor that writes to it, without dead letters',
+    'delays a processor that writes to it, without dead letters @extended',
     scenario(async (fixture, tidemark, errors) => {
       const [carts, orders] = [tidemark.topic('carts'), tidemark.topic('orders')];
       await setMode(fixture, 'orders', 'read-only');

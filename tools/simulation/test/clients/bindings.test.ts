@@ -114,7 +114,7 @@ const cases: Readonly<Record<string, (group: BoundGroup, fixture: ClientFixture)
 };
 
 for (const type of ['share', 'consumer'] as const) {
-  describe(`the bindings of a ${type} group${type === 'share' ? '' : ' @extended'}`, () => {
+  describe(`the bindings of a ${type} group @extended`, () => {
     for (const [name, body] of Object.entries(cases)) it(name, scenario(type, body));
   });
 }

@@ -117,7 +117,7 @@ describe('a backlog limit', () => {
     ['dead-letter', [1, 2]],
   ] as const) {
     it(
-      `with ${overflow} counts retrying jobs, but not active ones`,
+      `with ${overflow} counts retrying jobs, but not active ones @extended`,
       scenario({ jobs: 2, overflow }, 1, async (q, fixture) => {
         const failures: ((error: Error) => void)[] = [];
         q.work(() => new Promise((_, reject) => failures.push(reject)), 2);
@@ -192,7 +192,7 @@ describe('a queue that rejects jobs', () => {
     [{ jobs: 10 }, 3, 12],
   ] as const) {
     it(
-      `stops concurrent calls at ${JSON.stringify(limit)} with ${partitions} leaders, and stores only the confirmed jobs`,
+      `stops concurrent calls at ${JSON.stringify(limit)} with ${partitions} leaders, and stores only the confirmed jobs @extended`,
       scenario(limit, partitions, async (q) => {
         const jobs = range(240, 300);
         const outcomes = await Promise.all(
@@ -221,7 +221,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'counts the jobs that a seek brings back, also in a write-only topic',
+    'counts the jobs that a seek brings back, also in a write-only topic @extended',
     scenario({ jobs: 2 }, 1, async (q, fixture) => {
       await q.send([1]);
       await q.queue.drain();
@@ -282,7 +282,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'takes due jobs and dead letters, which were accepted before',
+    'takes due jobs and dead letters, which were accepted before @extended',
     scenario({ jobs: 1 }, 1, async (q, fixture) => {
       await q.queue.add(1, { delay: '1s' });
       await q.queue.add(2);
@@ -318,7 +318,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'delays a processor that adds to it, without dead letters',
+    'delays a processor that adds to it, without dead letters @extended',
     scenario({ jobs: 1 }, 1, async (q, fixture) => {
       await q.send([1]);
       const orders = q.tidemark.topic<number>('orders');
@@ -373,7 +373,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'counts and rejects only records that match its filter',
+    'counts and rejects only records that match its filter @extended',
     scenario({ jobs: 1 }, 1, async (q, fixture) => {
       await q.send([1]);
       await fixture.configureGroup('jobs', { 'share.filter.tags': 'paid' });

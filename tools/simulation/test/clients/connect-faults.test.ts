@@ -58,7 +58,7 @@ async function deadLetters(fixture: ClientFixture, topic: string, count = 1): Pr
   );
 }
 
-describe('a handler that does not return', () => {
+describe('a handler that does not return @extended', () => {
   it(
     'fails its job or request after maxProcessingTime, and the worker continues',
     scenario(async (fixture, tidemark) => {
@@ -110,7 +110,7 @@ describe('a handler that does not return', () => {
   );
 });
 
-describe('the attempts at a record of a topic', () => {
+describe('the attempts at a record of a topic @extended', () => {
   it(
     'include crashes of the process, and the other records are written once',
     scenario(async (fixture, tidemark) => {
@@ -163,7 +163,7 @@ describe('the attempts at a record of a topic', () => {
   );
 });
 
-describe('close() of connect()', () => {
+describe('close() of connect() @extended', () => {
   it(
     'ends soon after its timeout if no broker responds',
     scenario(async (fixture, tidemark) => {
@@ -203,7 +203,7 @@ describe('close() of connect()', () => {
   );
 });
 
-describe('the setup of a queue', () => {
+describe('the setup of a queue @extended', () => {
   it(
     'is repeated by a call that looks for jobs in a deleted topic',
     scenario(async (fixture, tidemark) => {
@@ -304,7 +304,7 @@ describe('the setup of a queue', () => {
   );
 });
 
-describe('a worker of a queue', () => {
+describe('a worker of a queue @extended', () => {
   it(
     'rejects a handler with the done callback of Bull',
     scenario(async (_fixture, tidemark) => {
@@ -370,7 +370,7 @@ describe('a worker of a queue', () => {
   );
 });
 
-describe('a transaction of connect()', () => {
+describe('a transaction of connect() @extended', () => {
   it('is committed although the transactional ID has expired since the last one', () =>
     ClientFixture.run(
       async (fixture) => {
@@ -385,7 +385,7 @@ describe('a transaction of connect()', () => {
     ));
 });
 
-describe('a new job', () => {
+describe('a new job @extended', () => {
   it(
     'can recur on named weekdays with the six fields of BullMQ',
     scenario(async (_fixture, tidemark) => {
@@ -433,7 +433,7 @@ describe('a new job', () => {
   );
 });
 
-describe('a record for a partition that the metadata lacks', () => {
+describe('a record for a partition that the metadata lacks @extended', () => {
   it(
     'is delivered if the metadata is from a broker that lags',
     scenario(async (fixture, tidemark) => {

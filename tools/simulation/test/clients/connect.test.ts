@@ -326,7 +326,7 @@ describe('the processor of a topic', () => {
   );
 
   it(
-    'writes each result once while workers are killed, cut off and closed',
+    'writes each result once while workers are killed, cut off and closed @extended',
     scenario(async (fixture, tidemark) => {
       const orders = tidemark.topic<number>('orders', { partitions: 3 });
       const all = Array.from({ length: 120 }, (_, at) => at);

@@ -50,7 +50,7 @@ function startMember(
 
 describe('moving a running group', () => {
   for (const protocol of ['classic', 'consumer', 'share'] as const) {
-    it(`with the ${protocol} protocol survives a crash after the response, and a failover before it`, () =>
+    it(`with the ${protocol} protocol survives a crash after the response, and a failover before it @extended`, () =>
       ClientFixture.run(async (fixture) => {
         const seen: number[] = [];
         const expectSeen = async (expected: readonly number[]): Promise<void> => {
@@ -120,7 +120,7 @@ describe('draining a queue', () => {
       expect(seen).to.deep.equal([0, 2]);
     }));
 
-  it('removes jobs with retries, keys and priorities for good, and delayed ones on request', () =>
+  it('removes jobs with retries, keys and priorities for good, and delayed ones on request @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = openQueue(fixture);
       const seen: number[] = [];

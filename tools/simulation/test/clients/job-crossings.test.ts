@@ -16,7 +16,7 @@ async function reject(fixture: ClientFixture, queue: Queue<string>, count: numbe
   await worker.close();
 }
 
-describe('a resend', () => {
+describe('a resend @extended', () => {
   it(
     'is completed without a further request if its client and the brokers crash after the decision',
     scenario(async (fixture, tidemark) => {
@@ -40,7 +40,7 @@ describe('a resend', () => {
   );
 });
 
-describe('job IDs with other features', () => {
+describe('job IDs with other features @extended', () => {
   it(
     'are not given to a second unfinished job by a resend, also in a recreated topic',
     scenario(async (fixture, tidemark) => {

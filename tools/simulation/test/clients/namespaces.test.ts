@@ -144,7 +144,7 @@ describe('a namespace', () => {
       ).to.include('must not be in a namespace');
     }));
 
-  it('keeps the target for unroutable records inside, and bounds its queues by a default', () =>
+  it('keeps the target for unroutable records inside, and bounds its queues by a default @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { admin, tidemark } = await createShop(fixture, {
         groupDefaults: { 'share.backlog.max.records': '1' },
@@ -162,7 +162,7 @@ describe('a namespace', () => {
       expect(await queue.counts()).to.include({ waiting: 1 });
     }));
 
-  it('limits new groups and transactional IDs, while existing ones keep working after a restart', () =>
+  it('limits new groups and transactional IDs, while existing ones keep working after a restart @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { admin, options } = await createShop(fixture, {
         limits: { maxGroups: 1, maxTransactionalIds: 1 },
@@ -214,7 +214,7 @@ describe('a namespace', () => {
       }
     }));
 
-  it('stores dead letters and recurring records only up to twice its limit', () =>
+  it('stores dead letters and recurring records only up to twice its limit @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { admin, tidemark } = await createShop(fixture);
       const queue = tidemark.queue<string>('jobs', { partitions: 1 });

@@ -154,7 +154,7 @@ describe('the rate limit of a queue', () => {
       }));
   }
 
-  it('serves the partitions in turn, holds across a restart, and can be changed and removed', () =>
+  it('serves the partitions in turn, holds across a restart, and can be changed and removed @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture, 'worker', { partitions: 3, rateLimit: { max: 1, per: '2s' } });
       const startsMs: number[] = [];
@@ -283,7 +283,7 @@ describe('retention of a queue', () => {
     request: (queue) => failureOf(queue.request(2, { timeout: 500 })),
   };
   for (const [name, use] of Object.entries(uses)) {
-    it(`is set up again by ${name} after the group was deleted`, () =>
+    it(`is set up again by ${name} after the group was deleted @extended`, () =>
       ClientFixture.run(async (fixture) => {
         const tidemark = connected(fixture.process('application'));
         const queue = tidemark.queue<number>('jobs');
@@ -298,7 +298,7 @@ describe('retention of a queue', () => {
       }));
   }
 
-  it('is set up again by cron for a topic that another client has recreated', () =>
+  it('is set up again by cron for a topic that another client has recreated @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture, 'application');
       await queue.cron('nightly', '0 3 * * *', 1);
@@ -322,7 +322,7 @@ describe('retention of a queue', () => {
     }));
 });
 
-describe('the dead letters of a queue', () => {
+describe('the dead letters of a queue @extended', () => {
   it('stay in their topic after a change of deadLetterTopic, until the dead jobs are closed', () =>
     ClientFixture.run(async (fixture) => {
       const first = queueIn(fixture, 'first', { attempts: 1 });

@@ -86,7 +86,7 @@ describe('a topic that rejects unroutable records', () => {
 
 describe('a topic that forwards unroutable records', () => {
   it(
-    'moves each once and in order, although all brokers crash at every step',
+    'moves each once and in order, although all brokers crash at every step @extended',
     scenario(FORWARD, async (fixture, producer) => {
       // Scheduled records of the target have a sequence of their own.
       await producer.send({ topic: 'other', value: 'scheduled', delayMs: 1 });
@@ -125,7 +125,7 @@ describe('a topic that forwards unroutable records', () => {
   );
 
   it(
-    'gives each record to the bound group or to the target while the binding changes',
+    'gives each record to the bound group or to the target while the binding changes @extended',
     scenario(FORWARD, async (fixture, producer) => {
       const { admin, main } = fixture;
       const transactional = new Producer({ ...main.options, config: { 'transactional.id': 'shop' } });

@@ -49,7 +49,7 @@ describe('a simulated cluster of minimal nodes', () => {
     );
   });
 
-  it('detects topics that were never requested', async () => {
+  it('detects topics that were never requested @extended', async () => {
     expect([...(await complaints({ ghosts: true }, 5))]).to.deep.equal(['applied-twice']);
   });
 
