@@ -50,7 +50,7 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
     sharePorts: SharePorts,
   ) {
     const shard = new GroupShard(settings);
-    shard.useTopics(topicsOfImage(image()));
+    shard.useTopics(topicsOfImage(image(), options.clock));
     super(options, shard);
     this.#shard = shard;
     this.#settings = settings;
@@ -194,7 +194,7 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
 
   /** Assigns new partitions to the consumers of these topics, and takes deleted ones from them. */
   topicsChanged(image: MetadataImage, names: ReadonlySet<string>): void {
-    this.#shard.useTopics(topicsOfImage(image), names);
+    this.#shard.useTopics(topicsOfImage(image, this.options.clock), names);
     this.#updateTopics();
   }
 
@@ -226,7 +226,7 @@ export class GroupPartition extends CoordinatedPartition<GroupShardTypes> {
       }
     }
     this.#deletedTopics.start();
-    this.#shard.useTopics(topicsOfImage(image));
+    this.#shard.useTopics(topicsOfImage(image, this.options.clock));
     this.#updateTopics();
     this.#shares.start();
   }

@@ -2,18 +2,20 @@
 //
 // Contract: the cost of a pattern is limited for each call, so that it cannot block the event loop for long.
 
-import { failure, isInternalTopic, type Failure } from '@tidemark/core';
+import { isFailure, isInternalTopic, type Clock } from '@tidemark/core';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import type { DirectoryTopic, TopicDirectory } from '@tidemark/group';
-import { RE2JS, RE2JSException } from 're2js';
+import { compileTopicPattern } from './topic-pattern.ts';
 
-const MAX_PATTERN_LENGTH = 1_000;
-/** Length of the pattern times its repetition counts. Compiling takes up to 0.1 s at this limit. */
-const MAX_REPETITION = 10_000;
-/** Instructions of the compiled pattern times the length of the names in one call. At this limit, evaluating takes up to 0.2 s. */
-const MAX_MATCHING_COST = 50_000_000;
+/** One call evaluates names for this long, in ms. */
+const STEP_MS = 50;
+/**
+ * Instructions of the compiled pattern times the length of the names. Up to this worst-case cost, a call does not look at the clock, so that small
+ * clusters get their result in one call also on a busy machine.
+ */
+const UNTIMED_COST = 10_000_000;
 
-export function topicsOfImage(image: MetadataImage): TopicDirectory {
+export function topicsOfImage(image: MetadataImage, clock: Pick<Clock, 'monotonicMs'>): TopicDirectory {
   const describe = (topic: TopicImage | undefined): DirectoryTopic | undefined =>
     topic && {
       id: topic.id,
@@ -27,13 +29,18 @@ export function topicsOfImage(image: MetadataImage): TopicDirectory {
     byId: (id) => describe(image.topicById(id)),
     names: () => [...image.topics()].map(({ name }) => name),
     namespaceOf: (groupId) => image.namespaceOf(groupId)?.name,
-    matching: matchingNames,
+    matching: (pattern, names) => matchingNames(pattern, names, clock),
   };
 }
 
-function matchingNames(pattern: string, names: readonly string[]): ReturnType<TopicDirectory['matching']> {
-  const compiled = compile(pattern);
-  if (!(compiled instanceof RE2JS)) return compiled;
+function matchingNames(
+  pattern: string,
+  names: readonly string[],
+  clock: Pick<Clock, 'monotonicMs'>,
+): ReturnType<TopicDirectory['matching']> {
+  const compiled = compileTopicPattern(pattern);
+  if (isFailure(compiled)) return compiled;
+  const endMs = clock.monotonicMs() + STEP_MS;
   // In Kafka, `.*` also matches internal topics, which applications rarely want.
   const isWanted = (name: string): boolean => !isInternalTopic(name) || pattern.includes('__');
   const matched: string[] = [];
@@ -41,30 +48,9 @@ function matchingNames(pattern: string, names: readonly string[]): ReturnType<To
   let cost = 0;
   for (const name of names) {
     cost += compiled.programSize() * name.length;
-    if (cost > MAX_MATCHING_COST && checkedCount > 0) break;
+    if (cost > UNTIMED_COST && checkedCount > 0 && clock.monotonicMs() >= endMs) break;
     checkedCount += 1;
-    if (isWanted(name) && compiled.matches(name)) matched.push(name);
+    if (isWanted(name) && compiled.testExact(name)) matched.push(name);
   }
   return { matched, checkedCount };
-}
-
-function compile(pattern: string): RE2JS | Failure {
-  if (pattern.length > MAX_PATTERN_LENGTH) {
-    return invalid(pattern, `has ${pattern.length} characters, above the limit of ${MAX_PATTERN_LENGTH}`);
-  }
-  let repetition = pattern.length;
-  for (const [, least, most] of pattern.matchAll(/\{(\d+)(?:,(\d*))?\}/g)) {
-    repetition *= Math.max(1, Number(least), Number(most || 0));
-  }
-  if (repetition > MAX_REPETITION) return invalid(pattern, 'repeats too much');
-  try {
-    return RE2JS.compile(pattern);
-  } catch (error) {
-    if (error instanceof RE2JSException) return invalid(pattern, `is not valid: ${error.message}`);
-    throw error;
-  }
-}
-
-function invalid(pattern: string, why: string): Failure {
-  return failure('INVALID_REGULAR_EXPRESSION', `The topic pattern ${pattern.slice(0, 100)} ${why}.`);
 }

@@ -144,6 +144,8 @@ export class ConsumerGroups {
     this.#updateTopicsFirst(groupId, context);
     const live = known ?? this.#load(groupId, isShare);
     consumerHeartbeat(live, request, this.#context(live, context));
+    if (request.pattern !== undefined && (live.matches.get(request.pattern)?.unchecked.size ?? 0) > 0)
+      this.#outdated.add(groupId);
     if (known === undefined && context.records.length === 0) this.#forget(groupId);
     else this.#schedule(live);
   }
@@ -330,12 +332,13 @@ export class ConsumerGroups {
 
   /** Gives groups whose topics have changed a new assignment. Call it again while it returns records. */
   updateTopics(context: GroupContext, maxRecords: number): void {
-    // A copy, because a group with a costly pattern stays outdated until a later call.
-    for (const groupId of [...this.#outdated]) {
+    for (const groupId of this.#outdated) {
       if (context.records.length >= maxRecords) return;
       this.#updateTopicsOf(groupId, context);
+      // A costly pattern has used up the time of this call. Its group is now the last one in the set.
+      if (this.#outdated.has(groupId)) return;
     }
-    if (this.#outdated.size === 0) this.#newTopics.onAllChecked();
+    this.#newTopics.onAllChecked();
   }
 
   /** A change of the members would assign new topics, too, but without noting that they are new. */

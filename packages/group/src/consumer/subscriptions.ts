@@ -3,12 +3,12 @@
 // Contract: permissions are only kept in memory, and are checked again when topics, ACLs or the member change. A new coordinator learns them from
 // a member's first heartbeat, before it responds. The record of a pattern has the topics that at least one of its members may describe.
 
-import { failure, isFailure, type Failure } from '@tidemark/core';
+import { isFailure, type Failure } from '@tidemark/core';
 import type { MemberId } from '../group-ids.ts';
 import type { ConsumerContext, LiveGroup } from './live-group.ts';
 import { PatternMatches } from './pattern-matches.ts';
 
-/** Evaluates a pattern that is new to the group. Errors: INVALID_REGULAR_EXPRESSION, also if that needs more than one step. */
+/** Takes the first step for a pattern that is new to the group. `matchTopics` takes the others. Errors: INVALID_REGULAR_EXPRESSION. */
 export function addPattern(
   live: LiveGroup,
   pattern: string,
@@ -18,10 +18,6 @@ export function addPattern(
   const matches = new PatternMatches(live.state.groupId, pattern, topics);
   const matched = matches.step(topics);
   if (isFailure(matched)) return matched;
-  if (matches.unchecked.size > 0) {
-    const message = `The topic pattern ${pattern.slice(0, 100)} is too complex for the number of topics.`;
-    return failure('INVALID_REGULAR_EXPRESSION', message);
-  }
   live.matches.set(pattern, matches);
   return undefined;
 }

@@ -126,9 +126,11 @@ describe('a pattern that is too costly for one step', () => {
   );
   const many = { ...Object.fromEntries(others), ...topics };
 
-  it('is rejected if it is new to the group', () => {
+  it('finds its topics in several steps if it is new to the group', () => {
     const scenario = new ConsumerScenario(many);
-    expect(scenario.responseText(scenario.beat('a', 0, PATTERN))).equal('INVALID_REGULAR_EXPRESSION');
+    const member = new Member(scenario, 'a', PATTERN);
+    scenario.advance(1);
+    expect(member.beat()).equal(ALL);
   });
 
   it('keeps finding topics if the group has it, and loses none at the next coordinator', () => {
