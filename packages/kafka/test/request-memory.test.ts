@@ -1,4 +1,4 @@
-// The memory that Produce requests hold while they wait.
+// The memory that requests hold while they wait.
 
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
@@ -6,7 +6,7 @@ import { WireReader } from '@tidemark/codec';
 import { BufferPool } from '@tidemark/core';
 import { ReceiveMemory } from '@tidemark/net';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
-import { apiVersions, produce } from '../src/generated/apis.ts';
+import { apiVersions, describeGroups, produce, syncGroup } from '../src/generated/apis.ts';
 import { handlers } from '../src/requests/index.ts';
 import type { OutgoingMessage } from '../src/server/byte-stream.ts';
 import { Connection } from '../src/server/connection.ts';
@@ -96,6 +96,19 @@ describe('the memory of waiting Kafka requests', () => {
     const { received, receive } = connect();
     receive(Buffer.concat([encoded(apiVersions, 0, {}), large.subarray(0, 20_000)]));
     expect(received.usedBytes).to.be.within(ARRIVED_BYTES, ARRIVED_BYTES + 1_000);
+  });
+
+  it('counts an assignment once, and small elements many times', async () => {
+    const usedBy = async (request: Buffer): Promise<number> => {
+      const { received, receive, responded } = connect();
+      receive(request);
+      await responded;
+      return received.usedBytes / request.length;
+    };
+    const assignments = [{ memberId: 'a', assignment: Buffer.alloc(1_500_000) }];
+    expect(await usedBy(encoded(syncGroup, 3, { groupId: 'g', assignments }))).to.be.within(0.9, 1.1);
+    const groups = Array.from({ length: 30_000 }, (_, at) => `group-${at}`);
+    expect(await usedBy(encoded(describeGroups, 5, { groups }))).to.be.within(8, 10);
   });
 
   it('does not include bytes around the batches, which no limit counts', async () => {

@@ -96,6 +96,12 @@ describe('the headers', () => {
     responseHeader.write(writer, 1, { correlationId: 77 });
     expect(bytesOf(writer).toString('hex')).to.equal('0000004d00');
   });
+
+  it('can have a client ID that is not UTF-8, unlike a name', () => {
+    const latin1 = Buffer.from('000300090000004d0002e931', 'hex');
+    expect(requestHeader.read(new WireReader(latin1), 1)).to.include({ clientId: '\ufffd1' });
+    expect(() => new WireReader(latin1.subarray(-2)).string(2)).to.throw(ProtocolError);
+  });
 });
 
 describe('the types derived from a schema', () => {

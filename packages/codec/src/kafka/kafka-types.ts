@@ -111,17 +111,21 @@ const MAX_CODE_UNITS = Math.floor(MAX_STRING_BYTES / 3);
 /** Error messages can be too long, because they quote what the client has sent. All other strings have their own limits. */
 const cut = (text: string): string => (exceedsMaxStringBytes(text) ? text.slice(0, MAX_CODE_UNITS) : text);
 
-export const string = new Field<string>(
-  { type: 'string' },
-  (version, isFlexible, isNullable) => {
-    return withLength<string, string>(
-      true,
-      (reader, length) => reader.string(length),
-      (writer, value, writeLength) => writer.string(isFlexible ? value : cut(value), writeLength),
-    )(version, isFlexible, isNullable);
-  },
-  '',
-);
+const stringField = (read: (reader: WireReader, length: number) => string) =>
+  new Field<string>(
+    { type: 'string' },
+    (version, isFlexible, isNullable) =>
+      withLength<string, string>(true, read, (writer, value, writeLength) =>
+        writer.string(isFlexible ? value : cut(value), writeLength),
+      )(version, isFlexible, isNullable),
+    '',
+  );
+
+/** Must be valid UTF-8, so that different bytes never name the same thing. */
+export const string = stringField((reader, length) => reader.string(length));
+
+/** A string that is no key, such as the metadata of an offset. As in Kafka, malformed bytes become U+FFFD. */
+export const freeText = stringField((reader, length) => reader.freeText(length));
 
 const EMPTY = new Uint8Array(0);
 

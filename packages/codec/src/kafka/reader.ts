@@ -1,7 +1,15 @@
 // Reads Kafka's primitive types from a received message. Every length and count is checked against the remaining bytes before anything is
 // allocated.
 
-import { decodeUtf8Strict, readInt16, readInt32, readInt64, readUuid, uuidCache } from '@tidemark/core';
+import {
+  decodeUtf8,
+  decodeUtf8Strict,
+  readInt16,
+  readInt32,
+  readInt64,
+  readUuid,
+  uuidCache,
+} from '@tidemark/core';
 
 /** The message is malformed. A connection cannot be used any further, because the meaning of its bytes is unknown. */
 export class ProtocolError extends Error {
@@ -40,9 +48,9 @@ export class WireReader {
   readonly #end: number;
   #at: number;
   /** Shared by all parts of a message. */
-  readonly #items: { count: number; limit: ItemLimit };
+  readonly #items: { count: number; stringBytes: number; limit: ItemLimit };
 
-  constructor(bytes: Uint8Array, items = { count: 0, limit: DEFAULT_LIMIT }) {
+  constructor(bytes: Uint8Array, items = { count: 0, stringBytes: 0, limit: DEFAULT_LIMIT }) {
     this.#bytes = bytes;
     this.#at = 0;
     this.#end = bytes.length;
@@ -51,6 +59,11 @@ export class WireReader {
 
   get remaining(): number {
     return this.#end - this.#at;
+  }
+
+  /** What has been read from the whole message: the number of array elements as weighted by `ItemLimit`, and the size of the strings. */
+  get decoded(): { readonly count: number; readonly stringBytes: number } {
+    return this.#items;
   }
 
   /** Returns the position before the next `length` bytes and skips them. */
@@ -137,16 +150,26 @@ export class WireReader {
   }
 
   string(length: number): string {
+    return this.#decode(length, decodeUtf8Strict);
+  }
+
+  /** Like `string`, but malformed bytes become U+FFFD. */
+  freeText(length: number): string {
+    return this.#decode(length, decodeUtf8);
+  }
+
+  #decode(length: number, decode: (bytes: Uint8Array) => string | undefined): string {
     if (length === 0) return '';
     const at = this.#take(length);
     const end = at + length;
+    this.#items.stringBytes += length;
     if (length <= MAX_SHORT_STRING) {
       const codes = new Array<number>(length);
       let seen = 0;
       for (let index = 0; index < length; index++) seen |= codes[index] = this.#bytes[at + index]!;
       if (seen < 0x80) return String.fromCharCode(...codes);
     }
-    const text = decodeUtf8Strict(this.#bytes.subarray(at, end));
+    const text = decode(this.#bytes.subarray(at, end));
     if (text === undefined) throw new ProtocolError('a string is not valid UTF-8');
     return text;
   }

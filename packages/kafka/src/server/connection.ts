@@ -25,6 +25,7 @@ import {
   responseHeaderVersion,
 } from '../wire/header.ts';
 import type { ByteStream, OutgoingMessage } from './byte-stream.ts';
+import { decodedBytes } from './decoded-bytes.ts';
 import type { FetchSessionCache } from './fetch-session-cache.ts';
 import { FrameDecoder } from './frame-decoder.ts';
 import type { Handler, KafkaCall } from './handler.ts';
@@ -41,11 +42,7 @@ const PRODUCE = produce.key;
 const API_VERSIONS = apiVersions.key;
 /** Frequent requests that are pointless when the client has disconnected. */
 const ONLY_READ: ReadonlySet<number> = new Set([apiVersions.key, fetch.key, metadata.key]);
-/**
- * Decoded requests take much more memory than their encoded form, and keep it until they get a response. Requests of a typical size are not
- * counted. Records stay encoded.
- */
-const OBJECTS_FACTOR = 10;
+/** Smaller requests are handled at once, and their decoded form is not counted. Records stay encoded. */
 const USUAL_REQUEST_BYTES = 64 * 1024;
 /** Most responses fit, without their large batches. Not for Produce, because many of its responses can be unread. */
 const RESPONSE_BUFFER_BYTES = 16 * 1024;
@@ -298,7 +295,7 @@ export class Connection implements ReceiveAllocation {
     else {
       // Handlers may keep the fields that are bytes. A fetch has none.
       if (header.apiKey !== fetch.key) unpoolBytes(message);
-      this.#decodedBytes = Math.max(0, message.length - USUAL_REQUEST_BYTES) * OBJECTS_FACTOR;
+      this.#decodedBytes = decodedBytes(Math.max(0, message.length - USUAL_REQUEST_BYTES), reader);
       void this.#handle(header, handler, request);
     }
   }

@@ -3,10 +3,10 @@
 import { kafkaTypes, MessageSchema } from '@tidemark/codec';
 import type { Api } from './api.ts';
 
-const { int16, int32, string, struct } = kafkaTypes;
+const { freeText, int16, int32, struct } = kafkaTypes;
 
 /** Has a 16-bit length in every version, so that a broker can read it without knowing the API. */
-const clientId = string.inflexible();
+const clientId = freeText.inflexible();
 
 /** Versions 1 and 2. Version 2 only adds tagged fields at the end, so the other fields of any request can be read as version 1. */
 export const requestHeader = new MessageSchema(

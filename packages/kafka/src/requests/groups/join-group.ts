@@ -6,7 +6,7 @@ import type { JoinGroupResponse } from '@tidemark/messages';
 import { errorCode, defineHandler } from '../../server/handler.ts';
 import { defineApi } from '../../wire/api.ts';
 
-const { array, boolean, bytes, int16, int32, string, struct } = kafkaTypes;
+const { array, boolean, bytes, freeText, int16, int32, string, struct } = kafkaTypes;
 
 export const joinGroup = defineApi({
   key: 11,
@@ -21,7 +21,7 @@ export const joinGroup = defineApi({
     groupInstanceId: string.nullable().or(null).since(5),
     protocolType: string,
     protocols: array(struct({ name: string, metadata: bytes })),
-    reason: string.nullable().or(null).since(8),
+    reason: freeText.nullable().or(null).since(8),
   },
   response: {
     throttleTimeMs: int32.or(0).since(2),

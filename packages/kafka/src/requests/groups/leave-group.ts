@@ -5,7 +5,7 @@ import { kafkaTypes } from '@tidemark/codec';
 import { errorCode, defineHandler } from '../../server/handler.ts';
 import { defineApi } from '../../wire/api.ts';
 
-const { array, int16, int32, string, struct } = kafkaTypes;
+const { array, freeText, int16, int32, string, struct } = kafkaTypes;
 
 export const leaveGroup = defineApi({
   key: 13,
@@ -19,7 +19,7 @@ export const leaveGroup = defineApi({
       struct({
         memberId: string,
         groupInstanceId: string.nullable(),
-        reason: string.nullable().or(null).since(5),
+        reason: freeText.nullable().or(null).since(5),
       }),
     ).since(3),
   },

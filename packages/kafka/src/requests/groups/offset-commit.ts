@@ -8,7 +8,7 @@ import { defineHandler } from '../../server/handler.ts';
 import { topicResults } from './offset-results.ts';
 import { defineApi } from '../../wire/api.ts';
 
-const { array, int16, int32, int64, string, struct, uuid } = kafkaTypes;
+const { array, freeText, int16, int32, int64, string, struct, uuid } = kafkaTypes;
 
 export const offsetCommit = defineApi({
   key: 8,
@@ -30,7 +30,7 @@ export const offsetCommit = defineApi({
             partitionIndex: int32,
             committedOffset: int64,
             committedLeaderEpoch: int32.or(-1).since(6),
-            committedMetadata: string.nullable(),
+            committedMetadata: freeText.nullable(),
           }),
         ),
       }),

@@ -8,7 +8,7 @@ import { defineHandler } from '../../server/handler.ts';
 import { topicResults } from '../groups/offset-results.ts';
 import { defineApi } from '../../wire/api.ts';
 
-const { array, int16, int32, int64, string, struct } = kafkaTypes;
+const { array, freeText, int16, int32, int64, string, struct } = kafkaTypes;
 
 export const txnOffsetCommit = defineApi({
   key: 28,
@@ -31,7 +31,7 @@ export const txnOffsetCommit = defineApi({
             partitionIndex: int32,
             committedOffset: int64,
             committedLeaderEpoch: int32.or(-1).since(2),
-            committedMetadata: string.nullable(),
+            committedMetadata: freeText.nullable(),
           }),
         ),
       }),
