@@ -137,7 +137,18 @@ export const layers = {
   },
   kafka: {
     kind: 'edge',
-    imports: ['core', 'codec', 'record', 'messages', 'controller', 'transaction', 'async', 'api', 'net'],
+    imports: [
+      'core',
+      'config',
+      'codec',
+      'record',
+      'messages',
+      'controller',
+      'transaction',
+      'async',
+      'api',
+      'net',
+    ],
     libraries: [],
   },
   client: {

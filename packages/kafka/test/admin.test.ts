@@ -1,4 +1,5 @@
 import { pbkdf2Sync } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
 import { errorTable } from '@tidemark/core';
@@ -10,6 +11,12 @@ import { KafkaClient, startWithContext } from './kafka-client.ts';
 
 const TOPIC = 2;
 const BROKER = 4;
+const GROUP = 32;
+
+/** The settings of Kafka 4.3.1. */
+const kafkaSettings = JSON.parse(
+  readFileSync(new URL('../../config/test/kafka-defaults.json', import.meta.url), 'utf8'),
+) as Record<'topic' | 'group', object>;
 
 describe('the admin requests of the Kafka protocol', () => {
   let broker: TestBroker;
@@ -245,6 +252,44 @@ describe('the admin requests of the Kafka protocol', () => {
     expect(replaced.responses.map(({ errorCode }) => errorCode)).to.deep.equal([0, 42]);
     expect(replaced.responses[1]!.errorMessage).to.include('client metrics (KIP-714) are not supported');
     expect(overrides()).to.deep.equal({ 'retention.ms': '9000' });
+  });
+
+  it('marks the settings that Kafka lacks as read-only, and keeps them when a tool writes the others back', async () => {
+    const own = { name: 'flush.policy', value: 'os' };
+    const [created] = await create(
+      7,
+      newTopic('mirrored', { configs: [own, { name: 'retention.ms', value: '1d' }] }),
+    );
+    const writable = (configs: readonly { name: string; value: string | null; readOnly: boolean }[]) =>
+      configs.filter(({ readOnly }) => !readOnly).map(({ name }) => name);
+    expect(writable(created!.configs!)).to.have.members(Object.keys(kafkaSettings.topic));
+    const resources = [TOPIC, GROUP].map((resourceType) => ({
+      resourceType,
+      resourceName: 'mirrored',
+      configurationKeys: null,
+    }));
+    const { results } = await client.send(apis.describeConfigs, 4, {
+      resources,
+      includeSynonyms: false,
+      includeDocumentation: false,
+    });
+    expect(writable(results[0]!.configs)).to.have.members(Object.keys(kafkaSettings.topic));
+    // Kafka 4.4 has added dead-letter topics (KIP-1191).
+    const ofGroup = writable(results[1]!.configs).filter(
+      (name) => !name.startsWith('errors.deadletterqueue.'),
+    );
+    expect(ofGroup).to.have.members(Object.keys(kafkaSettings.group));
+
+    const replace = async (...configs: { name: string; value: string | null }[]) => {
+      const replaced = [{ resourceType: TOPIC, resourceName: 'mirrored', configs }];
+      await client.send(apis.alterConfigs, 2, { resources: replaced, validateOnly: false });
+      return Object.fromEntries(context.metadata.image.topicConfigs('mirrored'));
+    };
+    expect(await replace({ name: 'segment.ms', value: '60000' })).to.deep.equal({
+      'flush.policy': 'os',
+      'segment.ms': '60000',
+    });
+    expect(await replace({ ...own, value: null })).to.deep.equal({});
   });
 
   it('has configs of groups that need not exist, with their defaults', async () => {

@@ -84,7 +84,7 @@ export const alterConfigs = defineCommand({
     validateOnly: flag,
   },
   /**
-   * `replaced`: resources that also lose the overrides that the command does not name. `owner`: the client, for settings that name a topic.
+   * `replaced`: resources that also lose the overrides of Kafka's settings that the command does not name. `owner`: the client, for settings that name a topic.
    * `expectedAbsent`: the resource is changed only if these configs have no override.
    */
   optional: {
@@ -288,10 +288,12 @@ const itemsOf = (list: string): string[] =>
     .map((item) => item.trim())
     .filter((item) => item !== '');
 
-/** Removes the overrides that the changes do not name. */
-function unnamed({ current }: Target, changes: readonly ConfigChange[]): readonly ConfigChange[] {
+/** Removes the overrides that the changes do not name. Tidemark's own settings stay, because Kafka's tools leave out what is marked as read-only. */
+function unnamed({ table, current }: Target, changes: readonly ConfigChange[]): readonly ConfigChange[] {
   const named = new Set(changes.map(({ name }) => name));
-  return [...current.keys()].filter((name) => !named.has(name)).map((name) => ({ name }));
+  return [...current.keys()]
+    .filter((name) => !named.has(name) && specOf(table, name)?.own !== true)
+    .map((name) => ({ name }));
 }
 
 function alter(

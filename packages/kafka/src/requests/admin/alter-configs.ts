@@ -1,4 +1,4 @@
-// AlterConfigs, which replaces all overrides of a resource. Deprecated in Kafka in favor of IncrementalAlterConfigs, but still in use.
+// AlterConfigs, which replaces all overrides of Kafka's settings. Deprecated in Kafka in favor of IncrementalAlterConfigs, but still in use.
 
 import { requests } from '@tidemark/api';
 import { kafkaTypes } from '@tidemark/codec';

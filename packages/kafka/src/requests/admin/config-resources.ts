@@ -1,5 +1,6 @@
 // Kafka's numbers for the resources that have configs, and for the sources and types of configs.
 
+import { brokerConfigs, groupConfigs, specOf, topicConfigs, type ConfigKeys } from '@tidemark/config';
 import { errorTable } from '@tidemark/core';
 import type { ConfigEntry, ConfigResourceOutput, ResponseError } from '@tidemark/messages';
 import { errorCode } from '../../server/handler.ts';
@@ -71,19 +72,36 @@ const TYPES: Readonly<Record<string, number>> = {
   password: 9,
 };
 
-/** An entry as CreateTopics and DescribeConfigs return it. Sensitive values are null. */
-export const configEntry = ({
-  name = '',
-  value = '',
-  source = 'CONFIG_SOURCE_UNSPECIFIED',
-  readOnly = false,
-  sensitive = false,
-  type = '',
-  documentation = '',
-  dynamicDefault = false,
-}: ConfigEntry) => ({
+const TABLES = new Map<number, ConfigKeys>([
+  [TOPIC_RESOURCE, topicConfigs],
+  [BROKER_RESOURCE, brokerConfigs],
+  [GROUP_RESOURCE, groupConfigs],
+]);
+
+function isOwnSetting(resourceType: number, name: string): boolean {
+  const table = TABLES.get(resourceType);
+  return table !== undefined && specOf(table, name)?.own === true;
+}
+
+/**
+ * An entry as CreateTopics and DescribeConfigs return it. Sensitive values are null. Settings that Kafka does not have are marked as read-only,
+ * although they can be altered. MirrorMaker copies all others, and Kafka rejects a topic with a setting that it does not know.
+ */
+export const configEntry = (
+  resourceType: number,
+  {
+    name = '',
+    value = '',
+    source = 'CONFIG_SOURCE_UNSPECIFIED',
+    readOnly = false,
+    sensitive = false,
+    type = '',
+    documentation = '',
+    dynamicDefault = false,
+  }: ConfigEntry,
+) => ({
   name,
-  readOnly,
+  readOnly: readOnly || isOwnSetting(resourceType, name),
   documentation,
   value: sensitive ? null : value,
   configSource: dynamicDefault ? DYNAMIC_DEFAULT_BROKER : (SOURCES[source] ?? 0),

@@ -111,7 +111,7 @@ export const createTopicsHandler = defineHandler(createTopics, {
           topicConfigErrorCode: errorCode(configs?.error),
           numPartitions: partitionCount ?? -1,
           replicationFactor: replicationFactor ?? -1,
-          configs: (configs?.entries ?? []).map(configEntry),
+          configs: (configs?.entries ?? []).map((entry) => configEntry(TOPIC_RESOURCE, entry)),
         };
       }),
     };

@@ -80,11 +80,11 @@ export const describeConfigsHandler = defineHandler(describeConfigs, {
           configs: entries
             .filter(({ name = '' }) => keys.size === 0 || keys.has(name))
             .map((entry) => {
-              const { documentation, ...shown } = configEntry(entry);
+              const { documentation, ...shown } = configEntry(resource.resourceType, entry);
               return {
                 ...shown,
                 synonyms: (entry.synonyms ?? []).map((synonym) => {
-                  const { name, value, configSource } = configEntry(synonym);
+                  const { name, value, configSource } = configEntry(resource.resourceType, synonym);
                   return { name, value: shown.isSensitive ? null : value, source: configSource };
                 }),
                 documentation: includeDocumentation ? documentation : null,
