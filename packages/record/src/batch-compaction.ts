@@ -220,7 +220,8 @@ function shifted(records: Uint8Array, kept: readonly number[], shift: number): U
   for (let index = 0; index < kept.length; index += 2) {
     const [at, end] = [kept[index]!, kept[index + 1]!];
     frame.read(records, at, end);
-    const delta = frame.timestampDelta + shift;
+    // In a batch with LogAppendTime, the client's timestamps are ignored and can have any size.
+    const delta = Number.isSafeInteger(frame.timestampDelta + shift) ? frame.timestampDelta + shift : 0;
     frame.varint(records, at, end);
     const attributesAt = frame.position;
     let restAt = attributesAt + 1;

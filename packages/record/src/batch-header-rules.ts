@@ -30,8 +30,7 @@ export function validateBatchHeader(
     attributesFault(batch, fromClient, fromBroker) ??
     (fromClient ? clientCountFault(batch) : replicaCountFault(batch)) ??
     spaceFault(batch) ??
-    validateTimestamp(batch.baseTimestamp, rules) ??
-    validateTimestamp(batch.maxTimestamp, rules) ??
+    timestampsFault(batch, rules) ??
     producerFault(batch, fromBroker)
   );
 }
@@ -54,11 +53,7 @@ function attributesFault(
   if (batch.isControl && !controlAccepted) {
     return invalid('is a control batch, which only a coordinator may write. Send data batches.');
   }
-  if (!fromClient) return undefined;
-  if (batch.timestampType === 'LogAppendTime') {
-    return untimely('has the timestamp type LogAppendTime, which only brokers set. Use CreateTime.');
-  }
-  if ((batch.attributes & DELETE_HORIZON_BIT) !== 0) {
+  if (fromClient && (batch.attributes & DELETE_HORIZON_BIT) !== 0) {
     return invalid('has a delete horizon, which only compaction sets. Leave attribute bit 6 at 0.');
   }
   return undefined;
@@ -101,6 +96,12 @@ function spaceFault(batch: BatchHeader): BatchValidationError | undefined {
   return invalid(
     `has a record count of ${batch.recordCount} in ${bytes} bytes. A record has at least ${MIN_RECORD_BYTES} bytes.`,
   );
+}
+
+/** The timestamps of a client are checked with its records, because the broker replaces some of them. */
+function timestampsFault(batch: BatchHeader, rules: ValidationRules): BatchValidationError | undefined {
+  if (rules.origin !== 'replica' && rules.inspectRecords !== false) return undefined;
+  return validateTimestamp(batch.baseTimestamp, rules) ?? validateTimestamp(batch.maxTimestamp, rules);
 }
 
 /** Leaves a margin for the difference to the current time, relative to which compaction stores the timestamps of a batch. */

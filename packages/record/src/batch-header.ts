@@ -175,6 +175,12 @@ export function rewriteMaxTimestamp(bytes: Uint8Array, at: number, maxTimestamp:
   writeInt32(bytes, at + batchField.crc, computeBatchCrc(bytes, at));
 }
 
+/** For a batch without a producer whose last records were removed. Recomputes the CRC. */
+export function rewriteLastOffset(batch: Uint8Array, lastOffset: Offset): void {
+  writeInt32(batch, batchField.lastOffsetDelta, lastOffset - batchBaseOffset(batch));
+  writeInt32(batch, batchField.crc, computeBatchCrc(batch));
+}
+
 /** For unsent batches of a producer whose epoch was raised (KIP-360). Recomputes the CRC. */
 export function rewriteProducerState(
   bytes: Uint8Array,

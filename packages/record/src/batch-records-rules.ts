@@ -122,11 +122,20 @@ function walkFault(
   }
   if (recordCount === 0) return undefined;
   const [smallest, largest] = [baseTimestamp + minDelta, baseTimestamp + maxDelta];
-  const fault =
+  const unstorable =
+    validateTimestamp(baseTimestamp, rules) ??
     validateTimestamp(smallest, rules) ??
-    validateTimestamp(largest, rules) ??
-    maximumFault(batch, largest, rules);
-  if (fault !== undefined || rules.origin === 'replica') return fault;
+    validateTimestamp(largest, rules);
+  if (rules.origin === 'replica') {
+    // Readers ignore the timestamps in the records of a batch with LogAppendTime.
+    return batch.timestampType === 'LogAppendTime' ? undefined : (unstorable ?? maximumFault(batch, largest));
+  }
+  if (unstorable !== undefined) {
+    batch.timestampType = 'LogAppendTime';
+    return rules.replacesTimestamps === true ? undefined : unstorable;
+  }
+  batch.timestampType = 'CreateTime';
+  batch.maxTimestamp = Math.max(-1, largest);
   const text = outOfLimits(baseTimestamp + minTimedDelta, largest, rules);
   if (text === undefined) return undefined;
   return { error: 'INVALID_TIMESTAMP', text, records: invalidRecords(bytes, start, end, batch, rules) };
@@ -144,17 +153,8 @@ const markLongRoutingKey: HeaderVisitor<ValidatedBatch> = (
   batch.hasLongRoutingKey ||= ROUTING_KEY.every((byte, at) => byte === bytes[keyAt + at]);
 };
 
-/**
- * The maximum timestamp goes into the time index, so it must be correct. That of a client is corrected. As in Kafka, it is -1 if all records are
- * from before 1970. Batches with LogAppendTime have the broker's timestamp.
- */
-function maximumFault(
-  batch: ValidatedBatch,
-  largest: number,
-  { origin }: ValidationRules,
-): BatchValidationError | undefined {
-  if (batch.timestampType !== 'CreateTime') return undefined;
-  if (origin !== 'replica') batch.maxTimestamp = Math.max(-1, largest);
+/** The maximum timestamp goes into the time index, so it must be correct. As in Kafka, it is -1 if all records are from before 1970. */
+function maximumFault(batch: ValidatedBatch, largest: number): BatchValidationError | undefined {
   if (Math.max(-1, batch.maxTimestamp) === Math.max(-1, largest)) return undefined;
   const text = `has max timestamp ${batch.maxTimestamp}, but the largest timestamp of its records is ${largest}. Set it to that value.`;
   return { error: 'INVALID_TIMESTAMP', text };

@@ -23,6 +23,7 @@ export {
   batchSizeBytes,
   readBatchHeader,
   rewriteBatch,
+  rewriteLastOffset,
   rewriteProducerState,
   rewriteMaxTimestamp,
   rewriteTimestampToLogAppendTime,
@@ -106,3 +107,4 @@ export * from './schedule-headers.ts';
 export * from './job-headers.ts';
 export { MAX_ROUTING_KEY_BYTES, ROUTING_KEY_HEADER, routingKeyOf } from './routing-key.ts';
 export { MAX_INVALID_RECORDS } from './batch-records-rules.ts';
+export { correctTimestamps } from './timestamp-correction.ts';

@@ -1,7 +1,7 @@
 // The options of batch validation, and the types that its parts share.
 
 import type { ErrorName, TimestampMs } from '@tidemark/core';
-import type { BatchHeader } from './batch-header.ts';
+import type { BatchHeader, TimestampType } from './batch-header.ts';
 import type { Codecs } from './compression-type.ts';
 import type { RecordHeader } from './record-header.ts';
 
@@ -27,6 +27,8 @@ export interface ValidationRules {
   readonly latestTimestampMs?: number | undefined;
   /** Accepts timestamps before 1970 from clients. Default: false. Replicas always accept them. */
   readonly acceptNegativeTimestamps?: boolean | undefined;
+  /** For topics with LogAppendTime: accepts any timestamps from clients. The caller must then call `correctTimestamps`. */
+  readonly replacesTimestamps?: boolean | undefined;
   /** Sets `hasMarkedHeader` of batches with a record header whose key begins with these bytes. */
   readonly markedHeader?: Uint8Array | undefined;
   readonly headerRule?: HeaderRule | undefined;
@@ -42,8 +44,10 @@ export interface HeaderRule {
 }
 
 /** A valid batch and its position in the input. */
-export type ValidatedBatch = Omit<BatchHeader, 'maxTimestamp'> & {
+export type ValidatedBatch = Omit<BatchHeader, 'maxTimestamp' | 'timestampType'> & {
   readonly at: number;
+  /** For the batch of a client, whatever its attributes say: LogAppendTime if its timestamps cannot be stored, otherwise CreateTime. */
+  timestampType: TimestampType;
   /**
    * The largest timestamp of the records. Some clients, such as kafkajs, write that of the last record into the header. The log must then
    * correct it, as Kafka does (`rewriteMaxTimestamp`).

@@ -175,8 +175,8 @@ describe('Validating incoming batches', () => {
       }
     });
 
-    it("must not contain LogAppendTime or a delete horizon in a client's batch", () => {
-      rejected(patched(batch, { attributes: 0x08 }), 'INVALID_TIMESTAMP', 'LogAppendTime');
+    it("must not contain a delete horizon in a client's batch", () => {
+      accepted(patched(batch, { attributes: 0x08 }));
       rejected(patched(batch, { attributes: 0x40 }), 'INVALID_RECORD', 'delete horizon');
       accepted(patched(batch, { attributes: 0x08 }), { origin: 'replica' });
       accepted(patched(batch, { attributes: 0x40 }), { origin: 'replica' });
@@ -307,7 +307,9 @@ describe('Validating incoming batches', () => {
       accepted(times(-1, -1));
       accepted(times(0, Number.MAX_SAFE_INTEGER));
       rejected(patched(times(5), { baseTimestamp: -2 }), 'INVALID_TIMESTAMP', 'timestamp -2');
-      rejected(patched(times(5), { maxTimestamp: 2n ** 62n }), 'INVALID_TIMESTAMP', 'timestamp 46116');
+      const wrongMaximum = patched(times(5), { maxTimestamp: 2n ** 62n });
+      accepted(wrongMaximum);
+      rejected(wrongMaximum, 'INVALID_TIMESTAMP', 'timestamp 46116', { origin: 'replica' });
       const huge = patched(times(0, 1), {
         baseTimestamp: Number.MAX_SAFE_INTEGER,
         maxTimestamp: Number.MAX_SAFE_INTEGER,

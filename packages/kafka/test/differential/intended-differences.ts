@@ -44,7 +44,7 @@ const records: readonly IntendedDifference[] = [
     ],
   },
   {
-    text: 'A batch is rejected if it has unknown attribute bits, the timestamp type LogAppendTime, or a positive epoch or sequence without a producer ID. Kafka ignores these fields.',
+    text: 'A batch is rejected if it has unknown attribute bits, or a positive epoch or sequence without a producer ID. Kafka ignores these fields.',
     matches: [
       match(
         `${PRODUCED}.errorCode`,
@@ -52,7 +52,6 @@ const records: readonly IntendedDifference[] = [
         'INVALID_RECORD',
         /^Produce\/batch (unknown attribute|(sequence|epoch) without producer)/,
       ),
-      match(`${PRODUCED}.errorCode`, 'NONE', 'INVALID_TIMESTAMP', /^Produce\/batch log append time/),
     ],
   },
   {
@@ -84,7 +83,7 @@ const records: readonly IntendedDifference[] = [
     matches: [match(`${PRODUCED}.logAppendTimeMs`, '1700000000000', '-1', /^Produce\/idempotent duplicate/)],
   },
   {
-    text: 'Record timestamps range from -2^52 to 2^53 - 1, and those before 1970 need `metadata.version` 2. Other 64-bit numbers, such as committed offsets, are limited to 2^53 - 1.',
+    text: 'Record timestamps range from -2^52 to 2^53 - 1, and those before 1970 need `metadata.version` 2. From that level on, topics with LogAppendTime accept any timestamp. Other 64-bit numbers, such as committed offsets, are limited to 2^53 - 1.',
   },
   {
     text: 'ListOffsets for the largest timestamp considers only records that exist and have a timestamp. Kafka can return the offset of a deleted record.',
@@ -132,7 +131,7 @@ const groups: readonly IntendedDifference[] = [
     ],
   },
   {
-    text: 'Topic patterns of such consumers can have at most 1,000 characters. They are evaluated before the first response, and match internal topics only if they contain `__`.',
+    text: 'Topic patterns of such consumers have [limits](groups.md#limits). They are normally evaluated before the first response, and match internal topics only if they contain `__`.',
   },
   {
     text: 'Such groups compute a new assignment at once when a member leaves or changes its rack or assignor. Kafka waits for the next heartbeat after a member has left, and ignores the other changes until the next rebalance.',
@@ -254,6 +253,9 @@ const transactions: readonly IntendedDifference[] = [
     matches: [match('OffsetFetch.groups.topics', 'missing', 'orders', /^TxnOffsetCommit\/added/)],
   },
   {
+    text: 'Readers of `__consumer_offsets` get the offsets of a transaction only when it has committed, as ordinary records. Kafka writes them in transactional batches.',
+  },
+  {
     text: 'ListTransactions rejects patterns. Its duration filter selects only unfinished transactions; Kafka also selects producers that have never begun one.',
     matches: [
       match(
@@ -335,6 +337,9 @@ const administration: readonly IntendedDifference[] = [
         /includeSynonyms=true/,
       ),
     ],
+  },
+  {
+    text: 'Settings that only Tidemark has are described as read-only, so that MirrorMaker does not copy them to Kafka. They can be altered nevertheless. AlterConfigs, which removes all other overrides, keeps them unless it names them.',
   },
   {
     text: 'CreateTopics with `validateOnly` returns neither a topic ID nor configs.',

@@ -17,6 +17,7 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import {
+  correctTimestamps,
   validateBatches,
   type Codecs,
   type HeaderRule,
@@ -170,6 +171,8 @@ export class ProducePath {
   ): ValidationRules {
     const createTime = settings.timestampType === 'CreateTime';
     const { maxBatchBytes } = settings;
+    // Followers of the previous version reject timestamps outside of their range, also those that were replaced.
+    const acceptNegativeTimestamps = this.#image().allows('negativeTimestamps');
     return {
       // An error names the limit of the topic.
       maxBatchBytes: bytes.length <= maxBatchBytes + addedBytes ? maxBatchBytes + addedBytes : maxBatchBytes,
@@ -177,7 +180,8 @@ export class ProducePath {
       maxBatches: this.#limits.maxBatchesPerPartition,
       codecs: this.#codecs,
       requireKeys: settings.requiresKeys,
-      acceptNegativeTimestamps: this.#image().allows('negativeTimestamps'),
+      acceptNegativeTimestamps,
+      replacesTimestamps: !createTime && acceptNegativeTimestamps,
       earliestTimestampMs: createTime ? nowMs - settings.timestampBeforeMaxMs : undefined,
       latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
       markedHeader: this.schedules === undefined ? undefined : SCHEDULE_HEADER_PREFIX,
@@ -233,6 +237,7 @@ export class ProducePath {
     const valid =
       validated ?? this.validate(partition.settings, bytes, nowMs, addedBytes, production.headerRule);
     if (!valid.ok) return reject(valid);
+    correctTimestamps(bytes, valid.batches, nowMs);
     const unwritable =
       checkWritable(partition, valid.batches) ?? checkStorage(this.storageLimit, partition, valid.batches);
     if (unwritable !== undefined) return reject(unwritable);
