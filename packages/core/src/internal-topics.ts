@@ -4,6 +4,8 @@ import type { TopicName } from './ids.ts';
 
 /** Consumer groups and their committed offsets. */
 export const OFFSETS_TOPIC = '__consumer_offsets' as TopicName;
+/** Records of `__consumer_offsets` that Kafka does not have use key versions from this one on. Kafka clients do not get them. */
+export const FIRST_OWN_KEY_VERSION = 10_000;
 
 /** Transactional IDs and their transactions. */
 export const TRANSACTIONS_TOPIC = '__transaction_state' as TopicName;

@@ -6,6 +6,7 @@
 import { MalformedRecord, StoredFormat, storedTypes, versionOf } from '@tidemark/codec';
 import {
   failure,
+  FIRST_OWN_KEY_VERSION,
   topicIdFromBytes,
   topicIdToBytes,
   type DecodedShardRecord,
@@ -29,8 +30,7 @@ const { array, branded, bytes, int16, int32, int64, optional, rest, string, stru
 
 const OFFSET_KEY_VERSION = 1;
 const GROUP_KEY_VERSION = 2;
-/** Not in Kafka. Its tools skip records of unknown types. */
-const PENDING_OFFSET_KEY_VERSION = 10_000;
+const PENDING_OFFSET_KEY_VERSION = FIRST_OWN_KEY_VERSION;
 /** The last version without tagged fields. */
 const VALUE_VERSION = 3;
 /** Used for offsets with a topic id, as in Kafka 4.1 (KAFKA-19141). Tools of Kafka 3.5 and later can read it and ignore the id. */

@@ -2,7 +2,8 @@
 
 import { ANONYMOUS_CALLER, type BrokerContext, type ApiCall } from '@tidemark/api';
 import { Producer, ProducerFenced } from '@tidemark/client';
-import { errorName, failure } from '@tidemark/core';
+import { errorName, failure, OFFSETS_TOPIC } from '@tidemark/core';
+import { batchCrcIsValid, batchSizeBytes, forEachRecord } from '@tidemark/record';
 import { expect } from 'chai';
 import type { TestBroker } from '../../broker/test/harness.ts';
 import * as messages from '../src/generated/apis.ts';
@@ -162,6 +163,47 @@ describe('transactions over the Kafka protocol', () => {
       expect(await producer.commitOffset('offsets-only', topic, offset)).to.equal('ok');
       expect(await producer.end(outcome)).to.equal('ok');
       expect(await settled('offsets-only', topic)).to.equal(expected);
+    }
+  });
+
+  it("shows readers of __consumer_offsets only Kafka's records, and lets them reach the end", async () => {
+    const [topic, groupId] = [await newTopic(), 'monitored'];
+    await groupServed(groupId);
+    const producer = new TransactionalProducer(client, groupId);
+    await producer.init();
+    /** Like kafkajs, it continues after the last record or marker. Returns the key versions of the topic's offsets and of unknown records. */
+    const readAll = async (partitionMaxBytes: number): Promise<number[]> => {
+      const versions: number[] = [];
+      for (const partition of [0, 1]) {
+        for (let [fetchOffset, end] = [0, 1]; fetchOffset < end;) {
+          const partitions = [{ partition, fetchOffset, partitionMaxBytes }];
+          const request = { maxBytes: 1_000_000, topics: [{ topic: OFFSETS_TOPIC, partitions }] };
+          const { responses } = await client.send(messages.fetch, 12, request as never);
+          const { records, highWatermark } = responses[0]!.partitions[0]!;
+          const bytes = records as Uint8Array;
+          const from = fetchOffset;
+          end = highWatermark;
+          for (let at = 0; at < bytes.length; at += batchSizeBytes(bytes, at)) {
+            const batch = bytes.subarray(at, at + batchSizeBytes(bytes, at));
+            expect(batchCrcIsValid(batch)).to.equal(true);
+            forEachRecord(batch, { codecs: undefined }, ({ bytes: all, keyAt, keyLength, offset }) => {
+              if (offset < fetchOffset) return;
+              fetchOffset = offset + 1;
+              const key = Buffer.from(all.subarray(keyAt, keyAt + keyLength));
+              if (key.readInt16BE() > 15 || key.includes(topic)) versions.push(key.readInt16BE());
+            });
+          }
+          if (from < end) expect(fetchOffset, 'the next offset').to.be.above(from);
+        }
+      }
+      return versions;
+    };
+    for (const outcome of ['commit', 'abort'] as const) {
+      expect(await producer.commitOffset(groupId, topic, 5)).to.equal('ok');
+      expect(await readAll(1)).to.deep.equal(outcome === 'commit' ? [] : [1]);
+      expect(await producer.end(outcome)).to.equal('ok');
+      await settled(groupId, topic);
+      for (const maxBytes of [1, 1_000_000]) expect(await readAll(maxBytes)).to.deep.equal([1]);
     }
   });
 

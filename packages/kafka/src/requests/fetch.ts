@@ -12,6 +12,7 @@ import { dedupeKeepingLast, partitionKey } from './duplicate-items.ts';
 import { isolationLevel } from './isolation-level.ts';
 import { leaderEndpoints } from './leaders.ts';
 import { needsNewBrokerNotice, withNewBrokerNotice } from './new-broker-notice.ts';
+import { withoutOwnRecords } from './own-records.ts';
 import { partitionError } from './partition-error.ts';
 
 const { array, int16, int32, int64, int8, records, string, struct, uuid } = kafkaTypes;
@@ -123,7 +124,7 @@ const partitionResponse = (isCommitted: boolean, version: number) => (result: Fe
   abortedTransactions: isCommitted ? abortedResponse(result) : null,
   currentLeader: result.currentLeader,
   preferredReadReplica: result.preferredReadReplica ?? -1,
-  records: result.parts,
+  records: withoutOwnRecords(result),
 });
 
 function partitionsOf({ topics }: RequestOf<typeof fetch>): FetchedPartition[] {
