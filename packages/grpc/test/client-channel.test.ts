@@ -13,16 +13,18 @@ import {
 import { until } from '../../../test/eventually.ts';
 import { HeldLookups } from './held-lookups.ts';
 
-/** A real clock whose timers run only when the test fires them. */
+/** A clock whose timers run only when the test fires them, and whose monotonic time only the test changes. */
 class HandClock implements Clock {
   readonly timers = new Set<{ readonly delayMs: number; readonly callback: () => void }>();
+
+  nowMs = 0;
 
   wallMs(): number {
     return nodeClock.wallMs();
   }
 
   monotonicMs(): number {
-    return nodeClock.monotonicMs();
+    return this.nowMs;
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
@@ -199,6 +201,20 @@ describe('Channel', () => {
     expect((await send()).error, 'the connection attempt hangs').to.equal('NETWORK_EXCEPTION');
     clock.fire(700);
     expect(channel.recreated).to.equal(1);
+    expect((await channel.unary(clusterService.DescribeCluster, {})).clusterId).to.equal('c');
+  });
+
+  it('reaches a server that has returned with the first call, although an attempt from before still hangs', async () => {
+    const gone = await startMute();
+    gone.stop();
+    const channel = channelTo(gone.address);
+    await rejection(channel.unary(clusterService.DescribeCluster, {}));
+    const mute = await startMute(gone.port);
+    closing.push(mute.stop);
+    await until(() => mute.sockets.length === 1);
+    await mute.stopListening();
+    await startServer('answer', gone.port);
+    clock.nowMs += 1_000;
     expect((await channel.unary(clusterService.DescribeCluster, {})).clusterId).to.equal('c');
   });
 

@@ -1,7 +1,7 @@
 // Channel: one HTTP/2 connection to one server, with grpc-js options for fast detection of dead peers and fast reconnects. Every unary call
 // has a deadline. Stuck connection attempts are abandoned and replaced: if a peer accepts TCP but never sends SETTINGS, grpc-js stays in
 // CONNECTING forever (grpc-node#2785; keepalive does not help). If the peer refused a connection before that, it stays in
-// TRANSIENT_FAILURE.
+// TRANSIENT_FAILURE, fails all calls at once, and does not look up the name again.
 import { lookup } from 'node:dns/promises';
 import {
   Client,
@@ -56,6 +56,7 @@ export interface CallOptions {
 export type CallHeaders = Readonly<Record<string, string>>;
 
 const MIB = 1024 * 1024;
+const MAX_RECONNECT_BACKOFF_MS = 1000;
 /** Time without traffic until a ping is sent while a call is open, in ms. */
 const KEEPALIVE_MS = 10_000;
 /** Time to wait for the response to a ping before the connection is closed, in ms. */
@@ -67,7 +68,10 @@ const KEEPALIVE_TIMEOUT_MS = 5000;
  */
 function grpcOptions(options: ChannelOptions): Record<string, number | string> {
   // grpc-js passes these values to Node's timers, which would run after 1 ms if the delay exceeded this limit.
-  const maxReconnectBackoffMs = Math.min(options.maxReconnectBackoffMs ?? 1000, MAX_TIMER_MS);
+  const maxReconnectBackoffMs = Math.min(
+    options.maxReconnectBackoffMs ?? MAX_RECONNECT_BACKOFF_MS,
+    MAX_TIMER_MS,
+  );
   return {
     'grpc.primary_user_agent': `tidemark-js/${VERSION}`,
     'grpc.keepalive_time_ms': KEEPALIVE_MS,
@@ -101,6 +105,8 @@ export class Channel {
   readonly #abandoned = new WeakSet<object>();
   readonly #identity: ChannelIdentity;
   #client: Client;
+  /** When `#client` was created, on the monotonic clock. */
+  #clientSinceMs = 0;
   #watchdog: Timer | undefined;
   #closed = false;
   #recreated = 0;
@@ -122,7 +128,7 @@ export class Channel {
     return this.#closed;
   }
 
-  /** Number of connection attempts that were abandoned after the timeout. */
+  /** Number of connection attempts that were abandoned. */
   get recreated(): number {
     return this.#recreated;
   }
@@ -218,6 +224,7 @@ export class Channel {
       ...this.#interceptors(),
     });
     allowPreframedMessages(client);
+    this.#clientSinceMs = this.#clock.monotonicMs();
     return client;
   }
 
@@ -233,18 +240,32 @@ export class Channel {
     this.#client.close();
   }
 
-  /** Started by a call without a connection. Checks the connection attempt once, after the timeout. */
+  /**
+   * Called before each call. A failing channel may hang at an address that the server no longer has, so it starts anew, as often as the backoff
+   * allows. Any attempt is checked once, after the timeout.
+   */
   #watch(): void {
-    if (this.#watchdog !== undefined || this.#state() === connectivityState.READY) return;
+    const state = this.#state();
+    if (state === connectivityState.READY) return;
+    const backoffMs = this.#options.maxReconnectBackoffMs ?? MAX_RECONNECT_BACKOFF_MS;
+    if (
+      state === connectivityState.TRANSIENT_FAILURE &&
+      this.#clock.monotonicMs() - this.#clientSinceMs >= backoffMs
+    )
+      this.#replaceAttempt();
+    if (this.#watchdog !== undefined) return;
+    const client = this.#client;
     this.#watchdog = this.#clock.setTimer(this.#connectTimeoutMs, () => {
       const host = hostNameOf(this.address);
       // grpc-js does not report whether the attempt still waits for DNS. So it gets as much more time as a lookup takes.
       if (host === undefined || !this.#isConnecting()) this.#replaceAttempt();
-      else void Promise.allSettled([lookup(host)]).then(() => this.#replaceAttempt());
+      else
+        void Promise.allSettled([lookup(host)]).then(() => client === this.#client && this.#replaceAttempt());
     });
   }
 
   #replaceAttempt(): void {
+    this.#watchdog?.cancel();
     this.#watchdog = undefined;
     const isFailing = this.#state() === connectivityState.TRANSIENT_FAILURE;
     if (this.#closed || (!this.#isConnecting() && !isFailing)) return;
