@@ -1,5 +1,6 @@
 // A fault that the broker has dealt with, but whose cause needs an operator. It is logged, and stays in the health check for a while.
 
+import { TidemarkError } from '@tidemark/core';
 import type { WriterContext } from './writer-context.ts';
 
 const REPORTED_MS = 3_600_000;
@@ -23,6 +24,6 @@ export class Incident {
 
   report(message: string): void {
     this.#latest = { message, atMs: this.#context.clock.monotonicMs() };
-    this.#context.onError(new Error(message), this.#doing);
+    this.#context.onError(new TidemarkError('KAFKA_STORAGE_ERROR', message), this.#doing);
   }
 }
