@@ -143,6 +143,16 @@ describe('uploads and deletions', () => {
     expect(await cluster.consume()).to.deep.equal([7]);
   });
 
+  it('put no marker into the folder of a deleted topic that another broker has emptied', async () => {
+    const cluster = await withRemoteRecords(10);
+    const { store } = cluster;
+    store.inject({ listsEmptyFolders: true });
+    await cluster.deleteTopic();
+    for (const key of store.bucket.keys()) store.bucket.delete(key);
+    await cluster.clock.advance(1_000);
+    expect(store.bucket.keys()).to.deep.equal([]);
+  });
+
   it('stop if the bucket is newer than the metadata', async () => {
     const cluster = await withRemoteRecords(10);
     const { key } = cluster.partition.log.remote!.state.manifest!;

@@ -79,8 +79,11 @@ export class PrefixRemover {
         `The store has ${foreign}, so the objects below ${topic.prefix} may have records that the deleted topic lacked, or belong to another cluster. They are kept. Restore them with "tidemark restore", or run "tidemark objects list-doubtful".`,
       );
     } else if (!this.#deletableMs.has(topic.prefix)) {
-      for (const { prefix, partition, claim } of folders)
-        await putMarker(store, markerKey(prefix, partition, claim));
+      for (const { prefix, partition, claim } of folders) {
+        // Some stores list a folder that was just emptied. Its topic is about to be forgotten, so a new marker would stay for good.
+        if ((await listMarkers(store, prefix, partition)).commits.length > 0)
+          await putMarker(store, markerKey(prefix, partition, claim));
+      }
       this.#deletableMs.set(topic.prefix, clock.monotonicMs() + settings.cleanupDelayMs);
       return;
     } else for (const folder of folders) await this.#empty(folder);
