@@ -54,6 +54,20 @@ describe('objects that disappear from the bucket', () => {
     });
   }
 
+  it('keep the orphan of a failed upload that has the same records', async () => {
+    const cluster = await TieredCluster.start();
+    await cluster.create();
+    await cluster.upload(0, 10);
+    const { bucket } = cluster.store;
+    const key = cluster.keys('/segments/')[0]!;
+    const orphan = key.replace(/[\w-]{8}(?=\.\d+-\d+$)/, 'orphaned');
+    bucket.put(orphan, bucket.get(key)!);
+    bucket.delete(key);
+    await restart(cluster);
+    await cluster.clock.advance(3 * CLEANUP_DELAY_MS);
+    expect(cluster.keys('/segments/')).to.include(orphan);
+  });
+
   it('include a segment that was cut short', async () => {
     const cluster = await withTwoCopies();
     const { bucket } = cluster.store;

@@ -17,6 +17,17 @@ const MAX_QUEUED_KEYS = 1_000;
 /** Without a reason, a sweep runs once in this many cleanup delays. */
 const DELAYS_PER_SWEEP = 100;
 
+/** An orphan with the offsets of a missing segment can be the last copy of its records. */
+function mayReplace(key: string, missing: readonly MissingObject[]): boolean {
+  const { offsets } = parseObjectKey(key)!;
+  return (
+    offsets !== undefined &&
+    missing.some(
+      ({ baseOffset, endOffset }) => baseOffset < offsets.endOffset && offsets.baseOffset < endOffset,
+    )
+  );
+}
+
 export class ObjectCollector {
   readonly #leadership: Leadership;
   readonly #ownership: Ownership;
@@ -105,6 +116,7 @@ export class ObjectCollector {
       (key) =>
         !listed.has(key) &&
         !this.#queued.has(key) &&
+        !mayReplace(key, missing) &&
         (parseObjectKey(key)!.version <= state.version || !key.startsWith(prefix)),
     );
   }
