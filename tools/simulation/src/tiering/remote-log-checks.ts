@@ -3,6 +3,7 @@
 import { EMPTY_REMOTE_LOG, type MetadataImage, type RemoteLogState } from '@tidemark/controller';
 import type { LeaderEpoch, PartitionIndex, TopicId } from '@tidemark/core';
 import {
+  conflictKey,
   decodeObject,
   type Extent,
   folderOf,
@@ -15,6 +16,7 @@ import {
 import type { ReportViolation } from '../cluster/checkers/violations.ts';
 import type { SimBucket } from '../ports/sim-bucket.ts';
 import type { TieredHistory } from './tiered-history.ts';
+import { UNCLEAN_TOPIC } from './tiering-options.ts';
 
 /** A partition in one image. */
 export interface RemoteLog {
@@ -44,8 +46,9 @@ export class RemoteLogChecks {
   /** The pages and segments of each manifest and page, at all levels. */
   readonly #listed = new Map<string, readonly Extent[]>();
   readonly #comparedSegments = new Set<string>();
+  readonly #commitIds = new Set<string>();
   #logs: readonly RemoteLog[] = [];
-  /** Each log after each commit of a manifest. */
+  /** Each log after each commit of a version. */
   readonly commits: RemoteLog[] = [];
 
   constructor(
@@ -68,10 +71,12 @@ export class RemoteLogChecks {
         const what = `the start of ${log.prefix}${log.partition} fell from ${before.state.startOffset} to ${log.state.startOffset}`;
         this.#report('deleted-record-back', what);
       }
+      if (log.state.commitId === (before?.state.commitId ?? '')) continue;
+      this.#checkVersion(log, before);
+      this.commits.push(log);
       if (log.state.manifest?.key === before?.state.manifest?.key) continue;
       this.#checkFence(log, before);
       this.#checkRecords(log);
-      this.commits.push(log);
     }
     this.#logs = logs;
   }
@@ -79,7 +84,10 @@ export class RemoteLogChecks {
   /** Readers need the committed manifest. A restore uses the one with the highest key. */
   observe(): void {
     const keys = this.#bucket.keys();
-    for (const { prefix, partition, state } of this.#logs) {
+    for (const log of this.#logs) {
+      const { prefix, partition, state } = log;
+      if (this.#hasConflict(log) && !this.#mayHaveDoubtfulSegment(log))
+        this.#report('false-conflict', `${conflictKey(prefix, partition)} exists without a doubtful segment`);
       const folder = folderOf(prefix, partition, 'manifests');
       for (const manifest of new Set([state.manifest?.key, keys.findLast((key) => key.startsWith(folder))])) {
         const missing = this.#keysOf(manifest).find((key) => this.#bucket.get(key) === undefined);
@@ -88,15 +96,37 @@ export class RemoteLogChecks {
     }
   }
 
-  /** One of `keys` that is in the bucket, although no committed manifest lists it. */
+  /** One of `keys` that is in the bucket, although it belongs to no latest commit. A partition with a conflict keeps all objects. */
   leftoverOf(keys: readonly string[]): string | undefined {
-    const listed = new Set(
-      this.#logs.flatMap(({ prefix, partition, state }) => [
-        markerKey(prefix, partition, state),
-        ...this.#keysOf(state.manifest?.key),
-      ]),
+    const listed = new Set(this.#logs.flatMap(({ state }) => this.#keysOf(state.manifest?.key)));
+    for (const { prefix, partition, state } of this.#logs) listed.add(markerKey(prefix, partition, state));
+    const kept = this.#logs.filter((log) => this.#hasConflict(log));
+    return keys.find(
+      (key) =>
+        !listed.has(key) &&
+        this.#bucket.get(key) !== undefined &&
+        !kept.some(({ prefix, partition }) => key.startsWith(`${prefix}${partition}/`)),
     );
-    return keys.find((key) => !listed.has(key) && this.#bucket.get(key) !== undefined);
+  }
+
+  #hasConflict({ prefix, partition }: RemoteLog): boolean {
+    return this.#bucket.get(conflictKey(prefix, partition)) !== undefined;
+  }
+
+  /** In one history, only an unclean election leaves an orphan with records that the partition lacks. */
+  #mayHaveDoubtfulSegment({ topic, prefix, partition, state }: RemoteLog): boolean {
+    if (topic !== UNCLEAN_TOPIC) return false;
+    const listed = this.#keysOf(state.manifest?.key);
+    return this.#bucket.keys(folderOf(prefix, partition, 'segments')).some((key) => !listed.includes(key));
+  }
+
+  /** Also for the first commit of a leader, which has no manifest of its own. */
+  #checkVersion({ prefix, state: { version, commitId } }: RemoteLog, before: RemoteLog | undefined): void {
+    if (this.#commitIds.has(commitId) || version <= (before?.state.version ?? 0)) {
+      const what = `commit ${commitId} was accepted for ${prefix} as version ${version}, after version ${before?.state.version}`;
+      this.#report('stale-remote-commit', what);
+    }
+    this.#commitIds.add(commitId);
   }
 
   #checkFence({ prefix, state }: RemoteLog, before: RemoteLog | undefined): void {
