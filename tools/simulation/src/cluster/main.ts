@@ -37,8 +37,8 @@ function jobsOf(values: ReturnType<typeof options>): SeedJob[] {
   };
   if (values.replay !== undefined) {
     return savedRuns(values.replay).map((file) => {
-      const { seed, schedule, loads } = JSON.parse(readFileSync(file, 'utf8')) as Regression;
-      return { ...common, seed, schedule, loads, profile: profileOf(seed), shrink: false };
+      const saved = JSON.parse(readFileSync(file, 'utf8')) as Regression;
+      return { ...common, seed: saved.seed, scenario: saved, profile: profileOf(saved.seed), shrink: false };
     });
   }
   const from = Number(values.from);
@@ -46,8 +46,7 @@ function jobsOf(values: ReturnType<typeof options>): SeedJob[] {
     ...common,
     seed: from + at,
     profile: chosenProfile(values) ?? profileOf(from + at),
-    schedule: undefined,
-    loads: undefined,
+    scenario: undefined,
   }));
 }
 
@@ -101,24 +100,18 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-function showViolation({ seed, voters, digest, violation, schedule, shrunk, loads }: SeedReport): void {
+function showViolation({ seed, digest, violation, scenario }: SeedReport): void {
   if (violation === undefined) return;
   const { checker, what, atMs, event, trace } = violation;
   say(`seed ${seed}: ${checker}`);
   say(`  ${what}`);
-  say(`  ${voters} voters, ${atMs.toFixed(3)} ms, event ${event}, trace ${digest}; the last events:`);
+  say(`  ${atMs.toFixed(3)} ms, event ${event}, trace ${digest}; the last events:`);
   for (const line of trace.slice(-SHOWN_EVENTS)) say(`    ${line}`);
-  const faults = shrunk ?? schedule;
-  say(
-    `  ${faults.faults.length} of ${schedule.faults.length} faults are enough to reproduce it. File for test/regressions:`,
-  );
-  const regression: Regression = {
-    checker,
-    note: 'what was wrong, and where',
-    seed,
-    schedule: faults,
-    loads,
-  };
+  if (scenario === undefined) return;
+  const size =
+    'steps' in scenario ? `${scenario.steps.length} steps` : `${scenario.schedule.faults.length} faults`;
+  say(`  ${size} are enough to reproduce it. File for test/regressions:`);
+  const regression: Regression = { checker, note: 'what was wrong, and where', seed, ...scenario };
   say(JSON.stringify(regression, undefined, 1));
 }
 

@@ -69,13 +69,19 @@ export interface SeedOptions {
   readonly trial?: Trial;
 }
 
-export interface SeedResult {
+/** What the runs of all profiles report. */
+export interface RunResult {
   readonly seed: number;
-  readonly voters: number;
   readonly events: number;
   /** Hash of all events. */
   readonly digest: string;
   readonly virtualMs: number;
+  readonly work: Readonly<RunStats>;
+  readonly violation: Violation | undefined;
+}
+
+export interface SeedResult extends RunResult {
+  readonly voters: number;
   readonly acknowledged: number;
   readonly refused: number;
   readonly unknown: number;
@@ -89,10 +95,8 @@ export interface SeedResult {
   readonly generations: number;
   /** Records that production clients received. */
   readonly deliveries: number;
-  readonly work: Readonly<RunStats>;
   readonly schedule: FaultSchedule;
   readonly loads: Workloads;
-  readonly violation: Violation | undefined;
 }
 
 const DEFAULT_MIN_EVENTS = 20_000;

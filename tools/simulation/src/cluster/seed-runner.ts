@@ -3,10 +3,10 @@
 
 import { fork, type ChildProcess } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import type { FaultSchedule } from './faults/faults.ts';
 import type { Profile } from './loads/profiles.ts';
-import type { ClientWorkloadSelection, Workloads } from './loads/workloads.ts';
-import { scenarioForSeed, type SeedResult } from './run-seed.ts';
+import type { ClientWorkloadSelection } from './loads/workloads.ts';
+import type { Scenario } from './regression.ts';
+import type { RunResult } from './run-seed.ts';
 import { emptyRunStats } from './run-stats.ts';
 import { WATCHDOG_SIGNAL } from './seed-watchdog.ts';
 
@@ -16,26 +16,24 @@ export interface SeedJob {
   readonly twice: boolean;
   readonly shrink: boolean;
   readonly minEvents: number | undefined;
-  readonly schedule: FaultSchedule | undefined;
-  readonly loads: Workloads | undefined;
-  /** Ignored if `loads` is set. */
+  /** Undefined: drawn from the seed, for `clients` and `profile`. */
+  readonly scenario: Scenario | undefined;
   readonly clients: ClientWorkloadSelection;
-  /** Ignored if `schedule` and `loads` are set. */
   readonly profile: Profile;
   /** Processor time in milliseconds after which a run is considered hung. */
   readonly limitMs: number;
 }
 
 /** The response of a child process. */
-export interface SeedReport extends SeedResult {
+export interface SeedReport extends RunResult {
   /** Processor time of the run, its repetition and its shrinking, in milliseconds. */
   readonly processorMs: number;
   /** Digest of the second run. Undefined if there was none. */
   readonly secondDigest: string | undefined;
   /** The watchdog ended the run because it used too much processor time. */
   readonly isHung: boolean;
-  /** A smaller schedule that fails in the same way. */
-  readonly shrunk: FaultSchedule | undefined;
+  /** The smallest one that is known to end in the same way. Undefined if a run hung with the scenario of its seed. */
+  readonly scenario: Scenario | undefined;
 }
 
 export interface SeedRunnerOptions {
@@ -117,27 +115,14 @@ class Worker {
   }
 }
 
-function hung({ seed, limitMs, ...given }: SeedJob): SeedReport {
-  const drawn = scenarioForSeed(seed, given.clients, given.profile);
+function hung({ seed, limitMs, scenario }: SeedJob): SeedReport {
   return {
     seed,
-    voters: 0,
+    scenario,
     events: 0,
     digest: '',
     virtualMs: 0,
-    acknowledged: 0,
-    refused: 0,
-    unknown: 0,
-    reads: 0,
-    records: 0,
-    recordsLost: 0,
-    recordsRead: 0,
-    commits: 0,
-    generations: 0,
-    deliveries: 0,
     work: emptyRunStats(),
-    schedule: given.schedule ?? drawn.schedule,
-    loads: given.loads ?? drawn.loads,
     violation: {
       checker: 'liveness',
       what: `the run did not finish within ${limitMs} ms of CPU time`,
@@ -148,6 +133,5 @@ function hung({ seed, limitMs, ...given }: SeedJob): SeedReport {
     processorMs: limitMs,
     secondDigest: undefined,
     isHung: true,
-    shrunk: undefined,
   };
 }

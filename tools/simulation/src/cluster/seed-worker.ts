@@ -1,47 +1,35 @@
 // A child process that runs the seeds it receives. See seed-runner.ts.
 
-import { type ProductionRun, runProduction } from './production-run.ts';
-import { scenarioForSeed, type SeedResult } from './run-seed.ts';
+import type { Scenario } from './regression.ts';
+import { drawScenario, runScenario, shrinkScenario } from './scenarios.ts';
 import { type SeedJob, type SeedReport } from './seed-runner.ts';
 import { cpuTimeMs, SeedWatchdog } from './seed-watchdog.ts';
-import { shrinkSchedule } from './shrink.ts';
 
 const watchdog = new SeedWatchdog();
 // A terminal sends SIGINT to all processes. The parent decides when this one ends.
 process.on('SIGINT', () => undefined);
 
 async function respond(job: SeedJob): Promise<SeedReport> {
-  const { seed, twice, minEvents, shrink: isShrunk, limitMs, clients, profile } = job;
-  const drawn = scenarioForSeed(seed, clients, profile);
-  const { schedule = drawn.schedule, loads = drawn.loads } = job;
+  const { seed, twice, minEvents, shrink, limitMs, clients, profile } = job;
+  const { scenario = drawScenario(seed, clients, profile) } = job;
   const startedMs = cpuTimeMs();
-  const run = (more: Partial<ProductionRun>): Promise<SeedResult> =>
-    watchdog.watch(limitMs, () =>
-      runProduction({
-        seed,
-        ...(minEvents === undefined ? {} : { minEvents }),
-        schedule,
-        loads,
-        ...more,
-      }),
-    );
-  const result = await run({});
-  const second = twice ? await run({}) : undefined;
+  const run = (each: Scenario) => watchdog.watch(limitMs, () => runScenario(seed, each, minEvents));
+  const result = await run(scenario);
+  const second = twice ? await run(scenario) : undefined;
   const { violation } = result;
-  const smaller =
-    violation !== undefined && isShrunk
-      ? await shrinkSchedule(result.schedule, violation.checker, async (candidate) => {
-          // Limit trials to the number of events of the original run, because the failure may occur later with a smaller schedule.
-          const trial = await run({ schedule: candidate });
-          return trial.violation?.checker;
-        })
-      : undefined;
-  const used = cpuTimeMs() - startedMs;
+  const smallest =
+    violation !== undefined && shrink
+      ? await shrinkScenario(
+          scenario,
+          violation.checker,
+          async (each) => (await run(each)).violation?.checker,
+        )
+      : scenario;
   return {
     ...result,
-    processorMs: used,
+    scenario: smallest,
+    processorMs: cpuTimeMs() - startedMs,
     secondDigest: second?.digest,
-    shrunk: smaller?.schedule,
     isHung: false,
   };
 }

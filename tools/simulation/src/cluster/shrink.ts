@@ -27,16 +27,7 @@ export async function shrinkSchedule(
     best = candidate;
     return true;
   };
-  // Remove halves first, then quarters, down to single faults.
-  for (
-    let size = Math.ceil(best.faults.length / 2);
-    size >= 1 && runs < maxRuns;
-    size = Math.floor(size / 2)
-  ) {
-    for (let at = best.faults.length - size; at >= 0 && runs < maxRuns; at -= size) {
-      await attempt(without(best, at, size));
-    }
-  }
+  await shrinkList(schedule.faults, (faults) => attempt({ ...best, faults }));
   if (best.network !== undefined) await attempt({ ...best, network: undefined });
   const end = Math.max(0, ...best.faults.map(({ atMs, forMs }) => atMs + forMs));
   if (end + 200 < best.durationMs) await attempt({ ...best, durationMs: end + 200 });
@@ -44,8 +35,19 @@ export async function shrinkSchedule(
   return { schedule: best, runs };
 }
 
-function without(schedule: FaultSchedule, at: number, size: number): FaultSchedule {
-  return { ...schedule, faults: schedule.faults.filter((_, index) => index < at || index >= at + size) };
+/** Removes halves first, then quarters, down to single items, and keeps each list for which the run still `fails`. */
+export async function shrinkList<T>(
+  items: readonly T[],
+  fails: (candidate: readonly T[]) => Promise<boolean>,
+): Promise<readonly T[]> {
+  let best = items;
+  for (let size = Math.ceil(best.length / 2); size >= 1; size = Math.floor(size / 2)) {
+    for (let at = best.length - size; at >= 0; at -= size) {
+      const candidate = best.toSpliced(at, size);
+      if (await fails(candidate)) best = candidate;
+    }
+  }
+  return best;
 }
 
 function shortened(schedule: FaultSchedule, at: number): FaultSchedule {

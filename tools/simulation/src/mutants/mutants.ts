@@ -16,6 +16,7 @@ import { queueMutants } from './queue-mutants.ts';
 import { reachabilityMutants } from './reachability-mutants.ts';
 import { readMutants } from './read-mutants.ts';
 import { DATA_LOSS_CHECKERS, recordMutants } from './record-mutants.ts';
+import { restoreMutants } from './restore-mutants.ts';
 import { routingMutants } from './routing-mutants.ts';
 import { scheduleMutants } from './schedule-mutants.ts';
 import { tieringMutants } from './tiering-mutants.ts';
@@ -144,4 +145,5 @@ export const mutants: readonly Mutant[] = [
   ...routingMutants,
   ...scheduleMutants,
   ...tieringMutants,
+  ...restoreMutants,
 ];

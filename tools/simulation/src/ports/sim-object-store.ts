@@ -35,6 +35,17 @@ export interface SimObjectStoreOptions {
   readonly timeoutMs?: number;
   /** Called if a caller breaks the port's contract. By default, the code that runs the clock throws. */
   readonly onViolation?: (message: string) => void;
+  /** A bucket that is shared with other stores, which have their own faults. It replaces `onViolation`. */
+  readonly bucket?: SimBucket;
+  /** Called after a PUT, and after a DELETE of an object that existed. */
+  readonly onWrite?: (write: StoreWrite) => void;
+}
+
+export interface StoreWrite {
+  readonly operation: 'put' | 'delete';
+  readonly key: string;
+  /** When the client sent the request, on the world's monotonic clock. */
+  readonly sentMs: number;
 }
 
 const NO_FAULTS: ObjectStoreFaults = {
@@ -68,15 +79,17 @@ export class SimObjectStore {
   readonly timeoutMs: number;
   readonly #clock: SimTime;
   readonly #prng: SimPrng;
+  readonly #onWrite: SimObjectStoreOptions['onWrite'];
   readonly #requests = { put: 0, get: 0, list: 0, delete: 0 };
   #faults = NO_FAULTS;
   #pendingWrites = 0;
 
-  constructor({ clock, prng, timeoutMs = 5_000, onViolation }: SimObjectStoreOptions) {
+  constructor({ clock, prng, timeoutMs = 5_000, onViolation, bucket, onWrite }: SimObjectStoreOptions) {
+    this.#onWrite = onWrite;
     this.#clock = clock;
     this.#prng = prng;
     this.timeoutMs = timeoutMs;
-    this.bucket = new SimBucket(onViolation ?? ((message) => invariant(false, message)));
+    this.bucket = bucket ?? new SimBucket(onViolation ?? ((message) => invariant(false, message)));
   }
 
   /** The number of requests sent so far, including failed ones. */
@@ -157,11 +170,14 @@ export class SimObjectStore {
     const isLate = isWrite && prng.chance(faults.lateWriteOneIn);
     if (faults.state === 'frozen' && !isLate) return;
     const upTo = (maxMs: number): number => 1 + prng.below(Math.max(1, maxMs));
+    const sentMs = this.#clock.monotonicMs();
     if (isWrite) this.#pendingWrites++;
     this.#clock.after(isLate ? this.timeoutMs + upTo(faults.maxLateMs) : upTo(faults.maxDelayMs), () => {
       if (isWrite) this.#pendingWrites--;
       this.#clock.trace.note('object store', operation, key);
+      const isChange = isWrite && (operation === 'put' || this.bucket.get(key) !== undefined);
       const outcome = apply(faults);
+      if (isChange) this.#onWrite?.({ operation, key, sentMs });
       if (isLate) return;
       if (!prng.chance(faults.lostResponseOneIn)) respond(upTo(faults.maxDelayMs), outcome);
       else if (prng.chance(2)) respond(upTo(faults.maxDelayMs), unavailable(request, 'connection reset'));

@@ -15,13 +15,13 @@ const FAULTS: readonly Partial<ObjectStoreFaults>[] = [
   { maxDelayMs: 20, lostResponseOneIn: 20, lateWriteOneIn: 20, flippedBitOneIn: 20 },
 ];
 
-/** Replaces the current faults. */
-export function changeStoreFaults(store: SimObjectStore, prng: SimPrng): void {
+/** Replaces the current faults. With a chance of one in `faultOneIn`, requests fail or are slow. */
+export function changeStoreFaults(store: SimObjectStore, prng: SimPrng, faultOneIn = 2): void {
   store.clearFaults();
   store.inject({
     maxLateMs: MAX_LATE_WRITE_MS,
     shufflesListings: prng.chance(2),
     listsEmptyFolders: prng.chance(2),
-    ...(prng.chance(2) ? prng.pick(FAULTS) : {}),
+    ...(prng.chance(faultOneIn) ? prng.pick(FAULTS) : {}),
   });
 }

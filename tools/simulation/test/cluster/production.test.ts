@@ -7,7 +7,7 @@ import {
   type NodeFactory,
   type Regression,
 } from '@tidemark/simulation';
-import { runProduction } from '../../src/cluster/production-run.ts';
+import { runScenario } from '../../src/cluster/scenarios.ts';
 
 /** `SEED` and `SEEDS` select other seeds or more of them. `make sim` is faster. */
 const FIRST = Number(process.env['SEED'] ?? 1);
@@ -54,11 +54,9 @@ describe('a simulated cluster of production nodes', () => {
   });
 
   for (const name of readdirSync(REGRESSIONS).filter((file) => file.endsWith('.json'))) {
-    const { seed, schedule, loads, note } = JSON.parse(
-      readFileSync(new URL(name, REGRESSIONS), 'utf8'),
-    ) as Regression;
-    it(`passes the regression ${name}: ${note} @extended`, async () => {
-      const { violation } = await runProduction({ seed, schedule, loads });
+    const saved = JSON.parse(readFileSync(new URL(name, REGRESSIONS), 'utf8')) as Regression;
+    it(`passes the regression ${name}: ${saved.note} @extended`, async () => {
+      const { violation } = await runScenario(saved.seed, saved);
       expect(violation).to.equal(undefined);
     });
   }

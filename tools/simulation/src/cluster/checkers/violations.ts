@@ -116,6 +116,12 @@ export const checkerNames = [
   'remote-object-missing',
   /** An object was overwritten, or its key is not valid in every store. */
   'object-key-reused',
+  /** A cluster has deleted the last object with a record that no history has given up, or an object that a cluster still needs. */
+  'last-copy-deleted',
+  /** A record has left a disk although an object that a reader needs for it was missing. */
+  'deleted-without-object',
+  /** A cluster has reported a second history although there is none. */
+  'false-conflict',
   'liveness',
   /** A node threw an error: a violated invariant or an unhandled rejection. */
   'node-failed',

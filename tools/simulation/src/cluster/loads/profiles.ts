@@ -18,6 +18,7 @@ import { drawRouting, type Workloads } from './workloads.ts';
  * - `kafka-racks`, `clients-racks`: like `kafka` and `clients`, with consumers that read from followers.
  * - `tiering`: tiered topics whose settings change, and a small `records` workload on a tiered topic.
  * - `tiered-clients`, `tiered-kafka`: `clients` and `kafka` on tiered topics.
+ * - `restores`: several clusters on one bucket. It has steps instead of a schedule and workloads (`restores/`).
  */
 export const profiles = [
   'metadata',
@@ -30,6 +31,7 @@ export const profiles = [
   'tiering',
   'tiered-clients',
   'tiered-kafka',
+  'restores',
 ] as const;
 export type Profile = (typeof profiles)[number];
 
@@ -45,7 +47,7 @@ const ROTATION: readonly Profile[] = [
   'records',
   'clients-racks',
   'kafka',
-  'records',
+  'restores',
   'outages',
   'kafka-racks',
   'tiering',

@@ -71,7 +71,7 @@ function open(env: NodeEnv, variant: ClusterVariant): Promise<SimulatedNode> {
       openNetwork: () => pooledNetwork(network, env.buffers),
       advertised: variant.hasKafkaListener ? [advertised, kafkaListenerAt(endpoint.host)] : [advertised],
       newDirectoryId: () => self.directoryId,
-      log: logOf(env),
+      log: logOf(env, self.nodeId),
       observer: {
         raft: env.observer,
         onDisk: ({ isWithdrawn }) => {
@@ -110,7 +110,10 @@ function rejectionIn(cause: unknown): TidemarkError | undefined {
   return cause instanceof TidemarkError && fencedErrors.has(cause.error) ? cause : undefined;
 }
 
-function failureOf({ onFenced, onFatal }: NodeEnv): FatalErrorHandler & { raise(cause: unknown): void } {
+export function failureOf({
+  onFenced,
+  onFatal,
+}: Pick<NodeEnv, 'onFatal' | 'onFenced'>): FatalErrorHandler & { raise(cause: unknown): void } {
   let isRaised = false;
   return {
     get isRaised() {
@@ -126,15 +129,13 @@ function failureOf({ onFenced, onFatal }: NodeEnv): FatalErrorHandler & { raise(
 }
 
 /** Adds the process log to the trace. An error that does not come from the disk, the object store or the error table is a bug. */
-function logOf({ clock, self, onFatal }: NodeEnv): NodeLogger {
+export function logOf(
+  { clock, onFatal }: Pick<NodeEnv, 'clock' | 'onFatal'>,
+  node: number | string,
+): NodeLogger {
   const note = (fields: object, message: string): void => {
     const { err } = fields as { readonly err?: unknown };
-    clock.trace.note(
-      'log',
-      self.nodeId,
-      message,
-      err === undefined ? JSON.stringify(fields) : messageOf(err),
-    );
+    clock.trace.note('log', node, message, err === undefined ? JSON.stringify(fields) : messageOf(err));
   };
   return {
     info: note,
