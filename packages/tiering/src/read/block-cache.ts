@@ -26,6 +26,11 @@ const MAX_BLOCKS = 2_048;
 
 const keyOf = (logId: string, { key, position }: LocatedBlock): string => `${logId} ${key} ${position}`;
 
+interface Watcher {
+  readonly offset: number;
+  readonly onLoaded: () => void;
+}
+
 export class BlockCache {
   readonly buffers: BufferPool;
   readonly #store: ObjectStore;
@@ -34,6 +39,7 @@ export class BlockCache {
   readonly #minBlockBytes: number;
   readonly #downloads = new Semaphore(CONCURRENT_DOWNLOADS);
   readonly #byLog = new Map<string, Set<LoadedBlock>>();
+  readonly #watchers = new Map<string, Set<Watcher>>();
 
   constructor(store: ObjectStore, clock: Clock, maxBytes: number, quota: TransferQuota, buffers: BufferPool) {
     this.buffers = buffers;
@@ -65,7 +71,22 @@ export class BlockCache {
   load(logId: string, block: LocatedBlock, isPrefetch = false): Promise<LoadedBlock> {
     const download = (): Promise<LoadedBlock> =>
       this.#downloads.run(() => this.#download(logId, block), !isPrefetch);
-    return this.#cache.get(keyOf(logId, block), Math.max(block.sizeBytes, this.#minBlockBytes), download);
+    const sizeBytes = Math.max(block.sizeBytes, this.#minBlockBytes);
+    return this.#cache.get(keyOf(logId, block), sizeBytes, download).then((loaded) => {
+      for (const { offset, onLoaded } of this.#watchers.get(logId) ?? [])
+        if (offset >= block.baseOffset && offset < block.endOffset) onLoaded();
+      return loaded;
+    });
+  }
+
+  /** Calls `onLoaded` when the block with the offset has been loaded, for any reader or in advance. Returns a function that ends the watch. */
+  watch(logId: string, offset: number, onLoaded: () => void): () => void {
+    const watcher = { offset, onLoaded };
+    const watchers = this.#watchers.get(logId) ?? new Set<Watcher>();
+    this.#watchers.set(logId, watchers.add(watcher));
+    return () => {
+      if (watchers.delete(watcher) && watchers.size === 0) this.#watchers.delete(logId);
+    };
   }
 
   canPrefetch(logId: string, block: LocatedBlock): boolean {

@@ -56,6 +56,9 @@ const SLOW = storageFailure(
   `the download from the object store takes more than ${MAX_WAIT_MS} ms and continues: try again`,
 );
 
+/** Resolves with undefined if the block is no longer needed. */
+type DeferredLoad = (isAwaited: () => boolean) => Promise<Failure | LoadedBlock | undefined>;
+
 export class RemoteReader {
   readonly #options: RemoteReaderOptions;
   /** The downloads of `tryRead` and their errors, by log and offset. */
@@ -82,7 +85,12 @@ export class RemoteReader {
     const logId = this.#idOf(log);
     const block = this.#options.blocks.find(logId, offset);
     if (block !== undefined) return this.#serve(log, block, offset, options);
-    return this.#deferredRead(logId, offset, () => this.#attempt(() => this.#load(logId, log, offset)));
+    return this.#deferredRead(logId, offset, (isAwaited) =>
+      this.#attempt(async () => {
+        const located = await this.#locate(logId, log, offset);
+        return isAwaited() ? this.#options.blocks.load(logId, located) : undefined;
+      }),
+    );
   }
 
   failRead(
@@ -176,12 +184,16 @@ export class RemoteReader {
   }
 
   async #load(logId: string, log: RemotePartition, offset: Offset): Promise<LoadedBlock> {
+    return this.#options.blocks.load(logId, await this.#locate(logId, log, offset));
+  }
+
+  async #locate(logId: string, log: RemotePartition, offset: Offset): Promise<LocatedBlock> {
     const first = await this.#blocksFrom(log, offset).next();
     invariant(first.done !== true && first.value.baseOffset <= offset, 'a manifest has no gaps', {
       logId,
       offset,
     });
-    return this.#options.blocks.load(logId, first.value);
+    return first.value;
   }
 
   /** The batches of each wanted block, between the start of the log and `upTo`. */
@@ -208,29 +220,34 @@ export class RemoteReader {
   }
 
   /** The download that is running or is started for the offset, or its error. */
-  #deferredRead(
-    logId: string,
-    offset: Offset,
-    load: () => Promise<LoadedBlock | Failure>,
-  ): PendingRead | Failure {
+  #deferredRead(logId: string, offset: Offset, load: DeferredLoad): PendingRead | Failure {
     const key = `${logId} ${offset}`;
-    const download = this.#deferred.get(key) ?? this.#defer(key, load);
+    const download = this.#deferred.get(key) ?? this.#defer(key, logId, offset, load);
     if (download instanceof Promise) return { ...emptyRead(offset), download };
     this.#deferred.delete(key);
     return download;
   }
 
-  #defer(key: string, load: () => Promise<LoadedBlock | Failure>): Promise<void> | Failure {
+  /** The wait ends when the block is in memory. A prefetch can deliver it while its location is still being looked up. */
+  #defer(key: string, logId: string, offset: Offset, load: DeferredLoad): Promise<void> | Failure {
     if (this.#deferred.size >= MAX_PENDING_READS) return OVERLOADED;
-    const { sleeper, onFatal } = this.#options;
-    const download = load().then((result) => {
-      this.#deferred.delete(key);
-      if (!isFailure(result)) return;
-      this.#deferred.set(key, result);
-      void sleeper
-        .sleep(ERROR_LIFETIME_MS)
-        .then(() => this.#deferred.get(key) === result && this.#deferred.delete(key));
-    }, onFatal);
+    const { blocks, sleeper, onFatal } = this.#options;
+    const isAwaited = (): boolean => this.#deferred.get(key) === download;
+    const download = new Promise<void>((resolve) => {
+      const end = (result?: Failure | LoadedBlock): void => {
+        unwatch();
+        resolve();
+        if (!isAwaited()) return;
+        this.#deferred.delete(key);
+        if (!isFailure(result)) return;
+        this.#deferred.set(key, result);
+        void sleeper
+          .sleep(ERROR_LIFETIME_MS)
+          .then(() => this.#deferred.get(key) === result && this.#deferred.delete(key));
+      };
+      const unwatch = blocks.watch(logId, offset, end);
+      load(isAwaited).then(end, onFatal);
+    });
     this.#deferred.set(key, download);
     return download;
   }

@@ -1,7 +1,7 @@
 // A Kafka consumer with assigned partitions, like Java's Fetcher. It has one Fetch in flight per broker, and moves partitions that returned
 // records to the end of its list. It reads each partition from offset 0, and follows redirects to other replicas.
 
-import { type ErrorName, partitionName } from '@tidemark/core';
+import { type ErrorName, type NodeId, type PartitionIndex, partitionName } from '@tidemark/core';
 import { kafkaApis, type ResponseOf } from '@tidemark/kafka';
 import { AbortedFilter, RecordCursor } from '@tidemark/record';
 import { FetchFairness, type PartitionFetchSample } from '../cluster/checkers/fetch-fairness.ts';
@@ -160,7 +160,10 @@ export class KafkaConsumer {
       if (client.world.objectStore.requests.get === 0) source.fairness.response(progressList);
       const hasLeftBacklog = progressList.some(
         ({ partition, hasBacklog, isServed }, at) =>
-          hasBacklog && isServed && this.#assigned.get(partition)!.offset < ends[at]!,
+          hasBacklog &&
+          isServed &&
+          this.#assigned.get(partition)!.offset < ends[at]! &&
+          !this.#neededDownload(broker, positions[at]!),
       );
       const hasWaited = client.world.clock.monotonicMs() - sentAtMs >= MAX_WAIT_MS;
       source.delays = this.#faultsStopped && hasLeftBacklog && hasWaited ? source.delays + 1 : 0;
@@ -179,6 +182,12 @@ export class KafkaConsumer {
     }
     source.isBusy = false;
     this.#poll();
+  }
+
+  /** A fetch waits for records that only the object store has. Their download can take any time. */
+  #neededDownload(broker: number, { topic, partition, offset }: FetchPosition): boolean {
+    const replicas = this.#client.world.host(broker as NodeId)?.node?.replicas;
+    return offset < (replicas?.partition(topic, partition as PartitionIndex)?.log.localLogStartOffset ?? 0);
   }
 
   #request(session: ClientFetchSession, positions: readonly FetchPosition[]) {
