@@ -1,7 +1,16 @@
 import { connect as connectHttp2 } from 'node:http2';
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'chai';
-import { authService, clusterService, healthService, logService, securityService } from '@tidemark/grpc';
+import {
+  authService,
+  Channel,
+  clusterService,
+  healthService,
+  logService,
+  securityService,
+} from '@tidemark/grpc';
 import { ScramClient, scramKeysOf } from '@tidemark/net';
 import { until } from '../../../test/eventually.ts';
 import { batchOf, withStoppedClock } from './harness.ts';
@@ -117,6 +126,33 @@ describe('a SASL listener', () => {
     expect((await caller.call(authService.StartAuthentication, noise)).error?.name).to.equal(
       'SASL_AUTHENTICATION_FAILED',
     );
+  });
+
+  it('gets no outdated token from a client that has lost its connection', async () => {
+    await secured.createUser('returning', 'secret');
+    const sockets: Socket[] = [];
+    const proxy = createServer((socket) => {
+      const upstream = connect(secured.broker.broker.ports.get('CLIENT_SASL')!, '127.0.0.1');
+      for (const each of [socket, upstream]) sockets.push(each.on('error', () => undefined));
+      socket.pipe(upstream).pipe(socket);
+    }).listen(0, '127.0.0.1');
+    await once(proxy, 'listening');
+    const login = { mechanism: 'SCRAM-SHA-256', user: 'returning', password: 'secret' } as const;
+    const channel = new Channel(`127.0.0.1:${(proxy.address() as AddressInfo).port}`, { login });
+    const call = () =>
+      channel.unary(clusterService.DescribeCluster, { allowStale: true }).then(() => '', String);
+    try {
+      expect(await call()).to.equal('');
+      for (const socket of sockets) socket.destroy();
+      // Like a restart, a new credential ends the sessions.
+      await secured.createUser('returning', 'secret');
+      for (let error = await call(); error !== ''; error = await call())
+        expect(error).to.not.include('the session has ended');
+    } finally {
+      channel.close();
+      proxy.close();
+      for (const socket of sockets) socket.destroy();
+    }
   });
 
   it('closes sessions and streams when the password changes or is deleted', async () => {

@@ -1,5 +1,5 @@
 // Adds the client id and, on listeners that require authentication, a token to a channel's calls. The token results from a SCRAM exchange
-// with the broker. If the broker rejects the token, because it has expired or the broker was restarted, the affected calls fail with
+// with the broker. If the broker rejects the token, because it has expired or was revoked, the affected calls fail with
 // UNAVAILABLE. They were not executed and can be retried. The next call requests a new token.
 
 import { InterceptingCall, ListenerBuilder, Metadata, status, type Interceptor } from '@grpc/grpc-js';
@@ -42,6 +42,11 @@ export class ChannelIdentity {
 
   constructor(options: ChannelIdentityOptions) {
     this.#options = options;
+  }
+
+  /** Called when the connection is lost. A broker that was restarted would reject the token, and the first call would fail. */
+  forgetToken(): void {
+    this.#token = undefined;
   }
 
   /** Interceptors for a grpc-js client. */

@@ -247,6 +247,7 @@ export class Channel {
   #watch(): void {
     const state = this.#state();
     if (state === connectivityState.READY) return;
+    this.#identity.forgetToken();
     const backoffMs = this.#options.maxReconnectBackoffMs ?? MAX_RECONNECT_BACKOFF_MS;
     if (
       state === connectivityState.TRANSIENT_FAILURE &&
