@@ -36,7 +36,7 @@ export async function emptyBrokers(
     await finishMoves(admin, options);
     const moves = await plan();
     if (moves.plan.length === 0) return;
-    await executeMoves(admin, moves, options);
+    await executeMoves(admin, moves, { ...options, inWaves: true });
   }
 }
 
@@ -47,7 +47,7 @@ export async function fillNewBrokers(admin: Admin, options: ScalingOptions): Pro
   const places = await fetchPartitionPlacements(admin, options.brokerTimeoutMs);
   const plan = expansionPlan(places, availableBrokers(cluster), hostLookup(cluster.nodes));
   if (plan.length === 0) return;
-  await executeMoves(admin, { places, plan }, options);
+  await executeMoves(admin, { places, plan }, { ...options, inWaves: true });
   options.signal.throwIfAborted();
   // The controller repeats failed elections of preferred leaders by itself.
   await changeLeaders(admin, (await planLeaderRebalance(admin)).changes, options.signal);

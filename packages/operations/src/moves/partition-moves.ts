@@ -5,6 +5,7 @@ import type { TidemarkError } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
+import { undefinedOnError } from '../operation-context.ts';
 import {
   targetReplicas,
   planMoveThrottle,
@@ -29,6 +30,12 @@ const MOVES_PER_REQUEST = 1_000;
 const POLL_INTERVAL_MS = 1_000;
 
 const MAX_CHECKS = 3;
+
+const MIN_WAVE_MOVES = 8;
+const MAX_WAVES = 12;
+const WAVE_POLL_INTERVAL_MS = 250;
+/** Moves that take longer are busy copying data, which the throttle limits. */
+const MAX_WAVE_POLLS = 20;
 
 /** The current state of a partition with its size. */
 export interface SizedPartition extends PartitionPlacement {
@@ -94,6 +101,8 @@ export interface FollowMovesOptions {
 export interface MoveOptions extends FollowMovesOptions {
   /** Limit of the data that each broker sends and receives for the moves. Default: no limit. */
   readonly throttleBytesPerSecond?: number | undefined;
+  /** See `startMovesInWaves`. Default: all moves start at once. */
+  readonly inWaves?: boolean;
   /** Called before an error is thrown, if the throttle may still be set. */
   readonly onThrottleLeft?: () => void;
 }
@@ -120,7 +129,11 @@ export async function executeMoves(
       isThrottled = true;
       await setThrottle(admin, planMoveThrottle(places, plan), throttle);
     }
-    const { started, refused } = await startMoves(admin, plan, signal);
+    const { started, refused } = await (options.inWaves === true ? startMovesInWaves : startMoves)(
+      admin,
+      plan,
+      signal,
+    );
     if (started > 0 && !(await followMoves(admin, started, options))) {
       isThrottled = false;
       return { status: 'aborted' };
@@ -162,6 +175,35 @@ export async function startMoves(
     if (error !== undefined) return { started, refused: error };
   }
   return { started, refused: undefined };
+}
+
+/**
+ * Like `startMoves`, but gives each part of the plan a few seconds to finish. Creating and deleting many replicas at once delays all writes of
+ * a broker that is short of CPU. When it is interrupted, it starts the rest at once, so that no half of a plan is left behind.
+ */
+export async function startMovesInWaves(
+  admin: Admin,
+  plan: readonly PlannedPartition[],
+  signal: AbortSignal,
+): ReturnType<typeof startMoves> {
+  const size = Math.max(MIN_WAVE_MOVES, Math.ceil(plan.length / MAX_WAVES));
+  let started = 0;
+  while (started < plan.length && (started > 0 || !signal.aborted)) {
+    const wave = plan.slice(started, signal.aborted ? undefined : started + size);
+    const result = await startMoves(admin, wave, new AbortController().signal);
+    started += result.started;
+    if (result.refused !== undefined) return { started, refused: result.refused };
+    if (started < plan.length) await awaitWave(admin, signal);
+  }
+  return { started, refused: undefined };
+}
+
+async function awaitWave(admin: Admin, signal: AbortSignal): Promise<void> {
+  for (let poll = 0; poll < MAX_WAVE_POLLS && !signal.aborted; poll++) {
+    // An outage of the controller must not end the plan here.
+    if ((await undefinedOnError(admin.listPartitionReassignments()))?.length === 0) return;
+    await setTimeout(WAVE_POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
+  }
 }
 
 /** A move also ends when an operator cancels it. Partitions that were deleted meanwhile do not count. */
