@@ -88,7 +88,7 @@ describe('Batches of other clients', () => {
       it('are valid if a client sends them, except those that only a broker writes', () => {
         for (const batch of batches) {
           const response = validateBatches(bytes.subarray(batch.at, batch.at + batch.sizeBytes), limits);
-          const isFromClient = !batch.isControl && batch.timestampType === 'CreateTime';
+          const isFromClient = !batch.isControl;
           expect(response.ok, response.ok ? 'accepted' : response.message).to.equal(isFromClient);
         }
       });
