@@ -32,12 +32,12 @@ type ChannelOptions = Pick<ClusterOptions, 'credentials'>;
 const TRIES = 4;
 
 /**
- * Settings with which a slow node is never taken for a failed one. A killed node is still replaced within a second, because its host refuses
- * connections. A frozen node is not replaced.
+ * Settings with which a slow or frozen broker is never fenced. A killed node is still replaced soon, because its host refuses connections.
+ * The timeouts of the quorum cannot outlast a test, because it needs them after a split vote and to replace a voter's disk.
  */
 export const ONLY_KILLS_FAIL_OVER: Readonly<Record<string, string>> = {
-  'controller.quorum.election.timeout.ms': '300',
-  'controller.quorum.fetch.timeout.ms': '600000',
+  'controller.quorum.election.timeout.ms': '3000',
+  'controller.quorum.fetch.timeout.ms': '10000',
   'broker.heartbeat.interval.ms': '300',
   'broker.session.timeout.ms': '600000',
   'broker.unreachable.timeout.ms': '0',

@@ -27,7 +27,8 @@ describe('a controller that lost its disk @extended', () => {
   before(async () => {
     cluster = await Cluster.start({
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
-      settings: ONLY_KILLS_FAIL_OVER,
+      // A new disk gets the vote when the old one has been silent for this time.
+      settings: { ...ONLY_KILLS_FAIL_OVER, 'controller.quorum.fetch.timeout.ms': '3000' },
       hasHttp: true,
     });
   });
@@ -110,13 +111,17 @@ describe('a node that missed many metadata changes @extended', () => {
 
     const decidedMs = performance.now();
     let turn = 0;
-    while ((await leader.quorum()).commitOffset < had + RECORDS) {
+    let isApplied = false;
+    while (!isApplied || (await leader.quorum()).commitOffset < had + RECORDS) {
       turn += 1;
       const changes = Object.fromEntries(KEYS.map((key) => [key, `${2_000_000 + turn}`]));
       const altered = await admin.alterConfigs(
         names.map((name) => ({ resource: { type: 'topic', name }, changes })),
       );
-      for (const { error } of altered) expect(error).to.equal(undefined);
+      // A controller that is busy with these changes can lose an election. The next turn overwrites all values.
+      const errors = altered.flatMap(({ error }) => error ?? []);
+      for (const error of errors) expect(error.error).to.equal('REQUEST_TIMED_OUT');
+      isApplied = errors.length === 0;
     }
     const tookMs = performance.now() - decidedMs;
     const { logStartOffset, commitOffset } = await eventually('old log removed', async () => {
