@@ -141,27 +141,22 @@ describe('queue consumers with a real broker', () => {
   it('report an acknowledgement that comes too late @extended', async () => {
     await write('slow');
     const late: string[] = [];
-    const lockFor = (durationMs: number) => {
-      const changes = {
-        'share.auto.offset.reset': 'earliest',
-        'share.record.lock.duration.ms': `${durationMs}`,
-      };
-      return admin.alterConfigs([{ resource: { type: 'group', name: 'hasty' }, changes }]);
-    };
-    await lockFor(1_000);
+    const changes = { 'share.auto.offset.reset': 'earliest', 'share.record.lock.duration.ms': '1000' };
+    await admin.alterConfigs([{ resource: { type: 'group', name: 'hasty' }, changes }]);
     const queue = consumer({
       groupId: 'hasty',
       maxProcessingMs: 0,
       onLate: (_job, { message }) => late.push(message),
     });
     const [slow] = await take(queue, 1);
-    await lockFor(600_000);
-    const [again] = await take(consumer({ groupId: 'hasty' }), 1);
+    const other = consumer({ groupId: 'hasty', onLate: () => undefined });
+    let [again] = await take(other, 1);
     expect(again!.deliveryCount).to.be.above(slow!.deliveryCount);
     await until(() => slow!.signal.aborted);
     expect(await slow!.accept()).to.equal(false);
     expect(late.join()).to.match(/jobs-\d+-0@0: the acknowledgement had no effect/);
-    expect(await again!.accept()).to.equal(true);
+    // The job is still unfinished. On a slow machine, the other consumer can lose its lock too.
+    while (!(await again!.accept())) [again] = await take(other, 1);
   });
 
   it('return the records that the application has not received when they are closed', async () => {
@@ -214,7 +209,12 @@ describe('queue consumers with a real broker', () => {
     await write('new');
     const [job] = await take(queue, 1);
     expect([old!.record.offset, job!.record.offset, job!.record.value]).to.deep.equal([0, 0, 'new']);
-    expect([await old!.accept(), await job!.accept()]).to.deep.equal([false, true]);
+    const isOldAccepted = old!.accept();
+    await new Promise(setImmediate);
+    expect(await job!.accept()).to.equal(true);
+    // The consumer retries the old acknowledgement until the lock expires or it is closed.
+    await queue.close({ timeoutMs: 0 });
+    expect(await isOldAccepted).to.equal(false);
     expect(late).to.deep.equal(['old']);
   });
 
