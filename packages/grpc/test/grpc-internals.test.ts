@@ -231,7 +231,9 @@ describe('grpc-js internals', () => {
     await once(stream, 'end');
     expect(hosts).to.deep.equal(['127.0.0.1']);
   });
+});
 
+describe('the TLS credentials of grpc-js', () => {
   it('server-name.ts: a channel sends no IP address as the server name, but verifies the address', async () => {
     const { key, certificate } = selfSigned;
     const names: string[] = [];

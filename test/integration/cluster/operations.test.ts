@@ -106,9 +106,11 @@ describe('cluster operations @extended', () => {
       const { leaderId } = await json<{ leaderId: number }>('quorum', 'transfer', `${to}`);
       expect(leaderId).to.equal(to);
       expect((await cluster.leader()).id).to.equal(to);
-      const lost = from.logged(NOT_ACTIVE).at(-1);
-      const won = cluster.node(to).logged(ACTIVE).at(-1);
-      if (from.id !== to) tookMs.push(Date.parse(won!.time) - Date.parse(lost!.time));
+      if (from.id === to) continue;
+      // Log lines can arrive after the response.
+      const lost = await eventually('the old leader has logged', () => from.logged(NOT_ACTIVE).at(-1));
+      const won = await eventually('the new leader has logged', () => cluster.node(to).logged(ACTIVE).at(-1));
+      tookMs.push(Date.parse(won.time) - Date.parse(lost.time));
     }
     const { leaderId } = await json<{ leaderId: number }>('quorum', 'transfer');
     expect(leaderId).not.to.equal(3);
@@ -194,7 +196,8 @@ describe('cluster operations @extended', () => {
       if (wasActive) {
         const next = await cluster.leader();
         const lost = node.logged(NOT_ACTIVE).at(-1)!;
-        gapsMs.push(Date.parse(next.logged(ACTIVE).at(-1)!.time) - Date.parse(lost.time));
+        const won = await eventually('the new leader has logged', () => next.logged(ACTIVE).at(-1));
+        gapsMs.push(Date.parse(won.time) - Date.parse(lost.time));
       }
       await admin.deleteTopic(name);
       await node.start();
