@@ -45,6 +45,14 @@ export class ManifestDraft {
     }
   }
 
+  /** Puts the extents that `upload` stores before the first one, if the draft has lost its records from `offset` on. */
+  async extendTo(offset: number, upload: (endOffset: number) => Promise<readonly Extent[]>): Promise<void> {
+    const first = this.#extents[0]?.baseOffset ?? this.#startOffset;
+    if (offset >= first) return;
+    this.#extents.unshift(...(await upload(first)));
+    this.#startOffset = offset;
+  }
+
   /** Drops deleted and expired extents from the start. `remainingBytes` is the size of the extent and all later ones. */
   async trim(
     catalog: Pick<RemoteCatalog, 'page'>,

@@ -200,6 +200,7 @@ export class RemoteLogWriter {
 
     const draft = new ManifestDraft(this.#state, extents, this.#uploaded);
     for (const each of missing) await draft.replace(each, borrowed, () => this.#uploadAgain(each));
+    await this.#dropDeleted(draft, borrowed);
     await this.#trim(draft, borrowed);
     await draft.paginate(settings.extentsPerPage, (bytes) => this.#uploader.put('pages', bytes));
     this.#leadership.assertLeading();
@@ -270,11 +271,20 @@ export class RemoteLogWriter {
     return extents;
   }
 
+  /** Gives up what the owner of borrowed objects has deleted, unless the disk has it: a backup may have been started to undo that. */
+  async #dropDeleted(draft: ManifestDraft, borrowed: BorrowedObjects): Promise<void> {
+    if (this.#borrowedPrefixes.length === 0) return;
+    await draft.trim(borrowed, (extent) => borrowed.isDeleted(extent));
+    const baseOffset = this.#partition.log.localLogStartOffset;
+    await draft.extendTo(baseOffset, (endOffset) =>
+      this.#uploadAgain({ key: `the objects before offset ${endOffset}`, baseOffset, endOffset }),
+    );
+  }
+
   #trim(draft: ManifestDraft, borrowed: BorrowedObjects): Promise<void> {
     const { floors } = this.#context;
     let updating: Promise<unknown> | undefined;
     return draft.trim(borrowed, async (extent, remainingBytes) => {
-      if (await borrowed.isDeleted(extent)) return true;
       if (!this.#exceedsRetention(extent, remainingBytes)) return false;
       await (updating ??= floors.update(this.#partition, 'remoteRetention'));
       return extent.endOffset <= floors.removableEnd(this.#partition, 'remoteRetention');

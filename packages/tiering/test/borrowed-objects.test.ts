@@ -1,0 +1,37 @@
+import { expect } from 'chai';
+import { restore } from './restore-calls.ts';
+import { CLEANUP_DELAY_MS, range, TIERED, TieredCluster } from './tiered-cluster.ts';
+
+const COUNT = 300;
+
+/** The backup has all records in both tiers. The cluster starts from it after the `mistake`, and is detached. */
+async function detachedAfter(mistake: (cluster: TieredCluster) => Promise<unknown>): Promise<TieredCluster> {
+  const cluster = await TieredCluster.start();
+  await cluster.create({ ...TIERED, 'local.retention.ms': -1, 'remote.upload.interval.ms': 200 });
+  await cluster.upload(0, COUNT);
+  const rollBack = cluster.backUp(1);
+  await mistake(cluster);
+  await cluster.clock.advance(CLEANUP_DELAY_MS / 2);
+  await cluster.stopNode(1);
+  rollBack();
+  await cluster.startNode(1);
+  await cluster.clock.advance(500);
+  expect((await restore(cluster, { detach: true })).result).to.equal('detached');
+  return cluster;
+}
+
+async function expectAllInStore(cluster: TieredCluster): Promise<void> {
+  await cluster.clock.advance(2 * CLEANUP_DELAY_MS);
+  await cluster.alter({ 'local.retention.ms': 200 });
+  await cluster.clock.advance(2 * CLEANUP_DELAY_MS);
+  expect(await cluster.consume()).to.deep.equal(range(0, COUNT));
+  expect(cluster.partition.log.localLogStartOffset).to.equal(COUNT);
+}
+
+describe('a detached topic', () => {
+  for (const offset of [170, COUNT]) {
+    it(`keeps the records on its disk although the newer history has deleted those before ${offset}`, async () => {
+      await expectAllInStore(await detachedAfter((cluster) => cluster.deleteRecords(offset)));
+    });
+  }
+});
