@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { restore } from './restore-calls.ts';
-import { CLEANUP_DELAY_MS, range, TIERED, TieredCluster } from './tiered-cluster.ts';
+import { restore, startBeside } from './restore-calls.ts';
+import { CLEANUP_DELAY_MS, range, TIERED, TieredCluster, withRemoteRecords } from './tiered-cluster.ts';
 
 const COUNT = 300;
 
@@ -34,4 +34,39 @@ describe('a detached topic', () => {
       await expectAllInStore(await detachedAfter((cluster) => cluster.deleteRecords(offset)));
     });
   }
+
+  it('uploads its records again if the newer history was removing the topic', async () => {
+    const cluster = await detachedAfter(async (newer) => {
+      await newer.deleteTopic();
+      for (const key of newer.keys('/manifests/')) newer.store.bucket.delete(key);
+    });
+    await expectAllInStore(cluster);
+  });
+});
+
+describe('the objects that a restored topic borrows', () => {
+  for (const index of [0, 5]) {
+    it(`show in the health check if segment ${index} is missing`, async () => {
+      const source = await withRemoteRecords(COUNT);
+      await source.stopNode(1);
+      const cluster = await startBeside(source);
+      await restore(cluster);
+      const key = source.keys('/segments/')[index]!;
+      source.store.bucket.delete(key);
+      await cluster.clock.advance(2 * CLEANUP_DELAY_MS);
+      expect(cluster.problems('inventory')).to.include(`${key} was not found`);
+    });
+  }
+
+  it('are not missing if their owner has deleted them', async () => {
+    const source = await withRemoteRecords(COUNT);
+    const drill = await startBeside(source);
+    await restore(drill);
+    await drill.stopNode(1);
+    await source.deleteRecords(170);
+    await source.clock.advance(CLEANUP_DELAY_MS);
+    await drill.startNode(1);
+    await drill.clock.advance(2 * CLEANUP_DELAY_MS);
+    expect(drill.problems()).to.equal('');
+  });
 });

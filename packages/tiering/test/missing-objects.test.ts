@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { ObjectStoreError } from '@tidemark/core';
 import { CLEANUP_DELAY_MS, range, TIERED, TieredCluster } from './tiered-cluster.ts';
 
 const COUNT = 300;
@@ -77,6 +78,33 @@ describe('objects that disappear from the bucket', () => {
     bucket.put(key, bytes.subarray(0, 100));
     await cluster.alter({ 'local.retention.ms': 200 });
     await expectRepaired(cluster, key);
+  });
+
+  for (const kind of ['/manifests/', '/pages/']) {
+    it(`include damaged ones: all with ${kind}`, async () => {
+      const cluster = await withTwoCopies();
+      const keys = cluster.keys(kind);
+      for (const key of keys) cluster.store.bucket.get(key)![3]! ^= 1;
+      await restart(cluster);
+      await cluster.alter({ 'local.retention.ms': 200 });
+      await expectRepaired(cluster, keys[0]!);
+    });
+  }
+
+  it('are noticed although the store rejects deletions', async () => {
+    const cluster = await TieredCluster.start(0);
+    const client = cluster.store.client();
+    cluster.store.client = () => ({
+      ...client,
+      delete: (key) => Promise.reject(new ObjectStoreError('rejected', 'delete', key, 'denied')),
+    });
+    await cluster.startNode(1);
+    await cluster.create();
+    await cluster.upload(0, 10);
+    const key = cluster.keys('/segments/')[0]!;
+    cluster.store.bucket.delete(key);
+    await cluster.clock.advance(2 * CLEANUP_DELAY_MS);
+    expect(cluster.problems('inventory')).to.include(key);
   });
 
   it('stay in the health check if no disk has their records, until they are back', async () => {

@@ -7,7 +7,7 @@ import { TidemarkError, type ObjectStoreError } from '@tidemark/core';
 import type { Partition } from '@tidemark/replica';
 import { storedBytes } from '../format/extents.ts';
 import type { Extent, Manifest } from '../format/object-formats.ts';
-import { isBelow } from '../format/object-keys.ts';
+import { isBelow, parseObjectKey } from '../format/object-keys.ts';
 import { DamagedObjectError } from '../read/read-errors.ts';
 import { firstValidManifest, isNotFound, isStored, listManifests } from '../read/stored-manifests.ts';
 import { lossRemedy } from './missing-objects.ts';
@@ -32,6 +32,14 @@ export class BorrowedObjects {
     const { key, endOffset } = extent;
     if (endOffset > ((await this.#ownerOf(key))?.startOffset ?? 0)) return false;
     return !(await isStored(this.#context.store, { key, sizeBytes: storedBytes(extent) }));
+  }
+
+  /** Whether the owner accounts for the absence of an object: it replaces manifests and pages at any time, and deletes old segments. */
+  async isExplained(key: string, endOffset: number): Promise<boolean> {
+    const owner = await this.#ownerOf(key);
+    return (
+      owner !== undefined && (parseObjectKey(key)?.offsets === undefined || endOffset <= owner.startOffset)
+    );
   }
 
   /** The committed manifest, or what is left of it. */

@@ -1,4 +1,4 @@
-// The objects that the committed manifest of a led partition lists, but that the store does not have, or not with their size.
+// The objects that the committed manifest of a led partition lists, but that the store does not have, or not intact.
 
 import type { Partition } from '@tidemark/replica';
 import type { OffsetRange } from '../format/object-keys.ts';
@@ -8,6 +8,8 @@ import type { Leadership } from './leadership.ts';
 /** A segment, a page or the manifest, with the offsets that readers need it for. */
 export interface MissingObject extends OffsetRange {
   readonly key: string;
+  /** It exists, but does not match its CRC. */
+  readonly isDamaged?: boolean;
 }
 
 /** The next step for an object that ends at `endOffset`. The advice spares the records that are still on the disk. */
@@ -19,7 +21,8 @@ export function lossRemedy({ log, topic, index }: Partition, endOffset: number):
   return `${check} Put the object back from a backup or an earlier version in the bucket. If it is lost, save what you can read, and delete the records of partition ${index} of ${topic} before offset ${before}. That deletes offsets ${log.logStartOffset} to ${before - 1} for good.`;
 }
 
-const notFound = ({ key }: MissingObject): string => `${key} was not found.`;
+const notFound = ({ key, isDamaged }: MissingObject): string =>
+  `${key} ${isDamaged === true ? 'is damaged' : 'was not found'}.`;
 
 export class MissingObjects {
   readonly #leadership: Leadership;

@@ -3,11 +3,13 @@
 // Contract: a manifest lists only objects of its predecessor and objects that are named after its own version. So if a committed manifest
 // lacks an object of the same or an earlier version, all later ones of this cluster do. `Ownership` rules out those of other clusters.
 
-import { ownedPrefixesOf, type RemoteLogState } from '@tidemark/controller';
+import { borrowedPrefixesOf, ownedPrefixesOf, type RemoteLogState } from '@tidemark/controller';
 import { storedBytes } from '../format/extents.ts';
 import type { Extent } from '../format/object-formats.ts';
 import { folderOf, isBelow, OBJECT_KINDS, parseObjectKey, type ObjectName } from '../format/object-keys.ts';
+import { DamagedObjectError } from '../read/read-errors.ts';
 import { deleteObjects, listSizes } from '../store-listing.ts';
+import { BorrowedObjects } from './borrowed-objects.ts';
 import type { Leadership } from './leadership.ts';
 import type { MissingObject, MissingObjects } from './missing-objects.ts';
 import type { Ownership } from './ownership.ts';
@@ -37,7 +39,7 @@ export class ObjectCollector {
   #nextSweepMs = Infinity;
   /** A sweep must begin at or after this time. */
   #lastWantedSweepMs = -Infinity;
-  /** The last sweep has found obsolete objects, but was not allowed to delete them. */
+  /** The last sweep has found obsolete objects, which are not deleted yet. */
   #hasSpared = false;
 
   constructor(leadership: Leadership, ownership: Ownership, missing: MissingObjects) {
@@ -74,22 +76,31 @@ export class ObjectCollector {
 
   /** Rejects with ObjectStoreError or TidemarkError, and is then still due. */
   async run(): Promise<void> {
-    const { clock, settings, store } = this.#leadership.context;
+    const { clock, store } = this.#leadership.context;
     const ownership = this.#ownership;
     const nowMs = clock.monotonicMs();
     if (nowMs >= ownership.nextCheckMs) await ownership.check();
+    // Before the deletions, so that a store that rejects them does not hide missing objects.
+    const obsolete = nowMs >= this.#nextSweepMs ? await this.#sweep(nowMs) : undefined;
     const superseded = [...ownership.supersededKeys];
     await deleteObjects(store, superseded);
     for (const key of superseded) ownership.supersededKeys.delete(key);
 
     const due = [...this.#queued].filter(([, dueMs]) => dueMs <= nowMs).map(([key]) => key);
     if (await this.#delete(due)) for (const key of due) this.#queued.delete(key);
-    if (nowMs < this.#nextSweepMs && !(this.#hasSpared && nowMs >= ownership.deletableFromMs)) return;
-    this.#hasSpared = !(await this.#delete(await this.inspect()));
+    if (this.#hasSpared && nowMs >= ownership.deletableFromMs)
+      this.#hasSpared = !(await this.#delete(obsolete ?? (await this.#sweep(nowMs))));
+  }
+
+  async #sweep(nowMs: number): Promise<readonly string[]> {
+    const { settings } = this.#leadership.context;
+    const obsolete = await this.inspect();
+    this.#hasSpared = obsolete.length > 0;
     this.#nextSweepMs =
       this.#lastWantedSweepMs > nowMs
         ? this.#lastWantedSweepMs
         : nowMs + DELAYS_PER_SWEEP * settings.cleanupDelayMs;
+    return obsolete;
   }
 
   /**
@@ -151,33 +162,54 @@ export class ObjectCollector {
     return leaderEpoch <= this.#leadership.leaderEpoch && offsets.endOffset <= end;
   }
 
-  /** Follows the manifest through the `owned` prefixes. Without the manifest or a page, the content of the log is not completely known. */
+  /** Follows the manifest. Without an owned manifest or page, it is not completely known which owned objects the log needs. */
   async #walk(
     { manifest, startOffset, endOffset }: RemoteLogState,
     owned: readonly string[],
     stored: ReadonlyMap<string, number>,
   ): Promise<{ listed: ReadonlySet<string>; missing: readonly MissingObject[]; isComplete: boolean }> {
     const found = { listed: new Set<string>(), missing: [] as MissingObject[], isComplete: true };
-    // A borrowed manifest or page lists no owned objects, and may be gone.
-    if (manifest === undefined || !isBelow(owned, manifest.key)) return found;
-    if (stored.get(manifest.key) !== manifest.sizeBytes)
-      return {
-        ...found,
-        missing: [{ key: manifest.key, baseOffset: startOffset, endOffset }],
-        isComplete: false,
-      };
-    const isPresent = (extent: Extent): boolean => {
-      if (!isBelow(owned, extent.key)) return false;
-      found.listed.add(extent.key);
-      if (stored.get(extent.key) === storedBytes(extent)) return true;
-      found.missing.push(extent);
-      found.isComplete &&= extent.level === 0;
-      return false;
-    };
-    const { catalog } = this.#leadership.context;
-    found.listed.add(manifest.key);
-    for await (const { key } of catalog.walk((await catalog.manifest(manifest)).extents, isPresent))
+    if (manifest === undefined) return found;
+    const { context, partition, topic } = this.#leadership;
+    const { catalog, store } = context;
+    const borrowed = new BorrowedObjects(context, borrowedPrefixesOf(topic), partition);
+    const borrowedSizes = new Map<string, number>();
+    for (const each of borrowedPrefixesOf(topic)) {
+      for (const kind of OBJECT_KINDS)
+        for (const entry of await listSizes(store, folderOf(each, partition.index, kind)))
+          borrowedSizes.set(...entry);
+    }
+    const visit = async (
+      object: MissingObject,
+      sizeBytes: number,
+      open?: () => Promise<readonly Extent[]>,
+    ): Promise<void> => {
+      const { key } = object;
       found.listed.add(key);
+      const exists = (stored.get(key) ?? borrowedSizes.get(key)) === sizeBytes;
+      // A download can also be damaged on its way.
+      const content = exists ? ((await unlessDamaged(open)) ?? (await unlessDamaged(open))) : undefined;
+      for (const each of content ?? [])
+        await visit(each, storedBytes(each), each.level > 0 ? () => catalog.page(each) : undefined);
+      if (content !== undefined || (!exists && (await borrowed.isExplained(key, object.endOffset)))) return;
+      found.missing.push({ ...object, isDamaged: exists });
+      // A borrowed manifest or page lists no owned objects.
+      found.isComplete &&= open === undefined || !isBelow(owned, key);
+    };
+    const root = { key: manifest.key, baseOffset: startOffset, endOffset };
+    await visit(root, manifest.sizeBytes, async () => (await catalog.manifest(manifest)).extents);
     return found;
+  }
+}
+
+/** The extents that an object lists. A segment has no `open`, and lists none. */
+async function unlessDamaged(
+  open?: () => Promise<readonly Extent[]>,
+): Promise<readonly Extent[] | undefined> {
+  try {
+    return (await open?.()) ?? [];
+  } catch (cause) {
+    if (cause instanceof DamagedObjectError) return undefined;
+    throw cause;
   }
 }

@@ -13,7 +13,6 @@ import type { Partition, TopicSettings } from '@tidemark/replica';
 import { remoteLogStateOf } from '../format/extents.ts';
 import { encodeObject, manifestCodec, type Extent, type Manifest } from '../format/object-formats.ts';
 import { isBelow, randomName } from '../format/object-keys.ts';
-import { DamagedObjectError } from '../read/read-errors.ts';
 import { BorrowedObjects } from './borrowed-objects.ts';
 import { assertNoGap, findLostUploads } from './gap-recovery.ts';
 import type { Leadership } from './leadership.ts';
@@ -156,10 +155,7 @@ export class RemoteLogWriter {
 
   /** The first commit of a leader has no manifest. It uses up the version after which the orphans of its predecessor are named. */
   async #claim(): Promise<Proposal> {
-    // A damaged page must not stop the uploads. The next sweep reports it.
-    await this.collector.inspect().catch((cause: unknown) => {
-      if (!(cause instanceof DamagedObjectError)) throw cause;
-    });
+    await this.collector.inspect();
     const recovered = await findLostUploads(this.#leadership);
     if (recovered === undefined) await this.#commitLocalStart();
     const state = this.#state;
