@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { restore, startBeside } from './restore-calls.ts';
+import { errorOf, restore, startBeside } from './restore-calls.ts';
 import { CLEANUP_DELAY_MS, range, TIERED, TieredCluster, withRemoteRecords } from './tiered-cluster.ts';
 
 const COUNT = 300;
@@ -68,5 +68,30 @@ describe('the objects that a restored topic borrows', () => {
     await drill.startNode(1);
     await drill.clock.advance(2 * CLEANUP_DELAY_MS);
     expect(drill.problems()).to.equal('');
+  });
+
+  it('stay when the source returns and deletes its topic', async () => {
+    const source = await withRemoteRecords(10);
+    const cluster = await startBeside(source);
+    await restore(cluster);
+    await source.deleteTopic();
+    await source.clock.advance(3 * CLEANUP_DELAY_MS);
+    expect(await cluster.consume()).to.deep.equal(range(0, 10));
+    expect(source.problems('ownership')).to.include('new/t/');
+    await restore(cluster, { takeOver: true });
+    await cluster.deleteTopic();
+    await cluster.clock.advance(2 * CLEANUP_DELAY_MS);
+    expect(cluster.keys('/')).to.deep.equal([]);
+  });
+
+  it('are not taken over by a third cluster without consent', async () => {
+    const source = await withRemoteRecords(10);
+    await source.stopNode(1);
+    const cluster = await startBeside(source);
+    await restore(cluster);
+    const drill = await startBeside(cluster, { 'cluster.id': 'drill' });
+    expect(await errorOf(drill, { takeOver: true }))
+      .to.include('new/t/')
+      .and.include('--accept-loss');
   });
 });

@@ -109,7 +109,8 @@ describe('a restore', () => {
     await restore(cluster, { topic: 'u' });
     expect(await errorOf(cluster, { topic: 'u', takeOver: true })).to.include('Topic t also reads');
     const other = await startBeside(cluster, { 'cluster.id': 'other' });
-    await restore(other, { takeOver: true });
+    const [, loss] = /--accept-loss=(\w+)/.exec(await errorOf(other, { takeOver: true }))!;
+    await restore(other, { takeOver: true, acceptedLosses: [loss!] });
     expect(await errorOf(other, { sourceCluster: 'new', topic: 'u' })).to.include('belong to topic t');
     await other.deleteTopic();
     expect(await errorOf(other)).to.include('is deleting the objects');

@@ -5,11 +5,12 @@ import { firstValidManifest, listManifests } from '../read/stored-manifests.ts';
 import { listFolderNames, listPartitions } from '../store-listing.ts';
 import type { BucketScanner } from './bucket-scanner.ts';
 
-/** For each of `prefixes` that is in use, the prefix of one such topic. Rejects with ObjectStoreError. */
+/** For each of `prefixes` that is in use, the prefix of one such topic. `name` limits the search. Rejects with ObjectStoreError. */
 export async function findPrefixUsers(
   scanner: BucketScanner,
   prefixes: ReadonlySet<string>,
   isIgnored: (prefix: string) => boolean,
+  name?: string,
 ): Promise<ReadonlyMap<string, string>> {
   const { store } = scanner;
   const users = new Map<string, string>();
@@ -24,8 +25,9 @@ export async function findPrefixUsers(
     }
   };
   for (const cluster of (await listFolderNames(store, '')).filter(isClusterFolder)) {
-    await scanner.mapPartitions(await listFolderNames(store, `${cluster}/`), async (name) => {
-      for (const user of await scanner.prefixes(cluster, name)) if (!isIgnored(user)) await visit(user);
+    const names = name === undefined ? await listFolderNames(store, `${cluster}/`) : [name];
+    await scanner.mapPartitions(names, async (each) => {
+      for (const user of await scanner.prefixes(cluster, each)) if (!isIgnored(user)) await visit(user);
     });
   }
   return users;

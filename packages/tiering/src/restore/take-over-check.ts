@@ -1,19 +1,19 @@
 // Decides whether a restored topic may take over the objects of its source. Contract: it refuses whatever can destroy records, and names
 // them, until the request has the ID of exactly that loss. Rejects with ObjectStoreError or TidemarkError.
 
-import type { RestoreSource } from '@tidemark/controller';
+import { checkNotOwned, type RestoreSource } from '@tidemark/controller';
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
 import { crc32cOfParts } from '@tidemark/record';
 import { findRival, listMarkers, takeOverCommits } from '../commit-markers.ts';
 import { generationId, isClusterFolder } from '../format/object-keys.ts';
 import { listFolderNames } from '../store-listing.ts';
-import type { BucketScanner } from './bucket-scanner.ts';
+import type { RestoreContext } from './restore-context.ts';
 import type { RestoreRequest } from './restore-types.ts';
 import { unusedOffsetsText, type UnusedRecords } from './unused-records.ts';
 
 /** `isNew` says that the same request creates the topic. Resolves with warnings. */
 export async function checkTakeOver(
-  scanner: BucketScanner,
+  { scanner, metadata }: RestoreContext,
   request: RestoreRequest,
   { prefixes, borrowedPrefixes, fingerprint }: RestoreSource,
   unused: readonly UnusedRecords[],
@@ -44,6 +44,16 @@ export async function checkTakeOver(
     losses.push(
       `A topic with the generation ${adopter} has already taken over ${prefix}, and may still need its objects.`,
     );
+  // The controller protects the topics of this cluster.
+  const borrowers = generations
+    .filter(({ topic }) => topic.borrowedPrefixes.some((each) => prefixes.includes(each)))
+    .map((each) => each.prefix)
+    .filter((each) => !prefixes.includes(each) && checkNotOwned(metadata.image, [each]) === undefined)
+    .sort();
+  for (const borrower of borrowers)
+    losses.push(
+      `The topic in ${borrower} was also restored from these objects. It loses its restored records when ${request.topic} deletes them.`,
+    );
   if (unlisted !== '')
     losses.push(`These offsets are in objects that ${request.topic} does not use: ${unlisted}.`);
   if (expired !== '')
@@ -51,7 +61,9 @@ export async function checkTakeOver(
 
   // Retention moves on while the operator reads the refusal, so the ID does not depend on the expired offsets.
   const checksums = unused.filter((each) => each.unlisted.length > 0).map(({ checksum }) => checksum);
-  const facts = encodeUtf8([prefix, request.topic, current, adopter, expired !== '', ...checksums].join());
+  const facts = encodeUtf8(
+    [prefix, request.topic, current, adopter, ...borrowers, expired !== '', ...checksums].join(),
+  );
   const id = crc32cOfParts([facts]).toString(16).padStart(8, '0');
   if (losses.length > 0 && !request.acceptedLosses.includes(id)) {
     const lines = [

@@ -125,7 +125,8 @@ export class TopicRestore {
         return [];
       },
     );
-    if (takeOver) this.#warnings.push(...(await checkTakeOver(scanner, this.#request, source, unused, true)));
+    if (takeOver)
+      this.#warnings.push(...(await checkTakeOver(this.#context, this.#request, source, unused, true)));
     else this.#warnOfUnused(unused);
     const partitions = inspected.map(({ leaderEpoch, state }) => ({
       leaderEpoch,
@@ -220,9 +221,7 @@ export class TopicRestore {
     const unused = await this.#findUnused(source, image.topicById(topicId)!.configs, (partition) =>
       this.#context.metadata.image.remoteLog(topicId, partition),
     );
-    this.#warnings.push(
-      ...(await checkTakeOver(this.#context.scanner, this.#request, source, unused, false)),
-    );
+    this.#warnings.push(...(await checkTakeOver(this.#context, this.#request, source, unused, false)));
     await this.#submit({ type: 'takeOverSource', topicId, validateOnly });
     await this.#removeConflicts(source);
   }

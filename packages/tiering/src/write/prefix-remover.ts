@@ -2,11 +2,13 @@
 // `remote.log.cleanup.delay.ms`, so that late uploads arrive and another cluster with the same topic can object.
 // Contract: it deletes all objects of a topic or none. The controller keeps the topic's prefixes until then, also through a restart.
 
-import { ownedPrefixesOf, type RemoteCommit, type RetiredTopic } from '@tidemark/controller';
+import { checkNotOwned, ownedPrefixesOf, type RemoteCommit, type RetiredTopic } from '@tidemark/controller';
 import { isFailure, TidemarkError, type BrokerId } from '@tidemark/core';
 import { findRival, listMarkers, markerKey, putMarker, takeOverCommits } from '../commit-markers.ts';
 import { folderOf, OBJECT_KINDS, parseObjectKey } from '../format/object-keys.ts';
 import { listManifests } from '../read/stored-manifests.ts';
+import { BucketScanner } from '../restore/bucket-scanner.ts';
+import { findPrefixUsers } from '../restore/prefix-users.ts';
 import { deleteObjects, listPages, listPartitions } from '../store-listing.ts';
 import { Incident } from './incident.ts';
 import type { ControllerClient } from './remote-commits.ts';
@@ -86,13 +88,30 @@ export class PrefixRemover {
       }
       this.#deletableMs.set(topic.prefix, clock.monotonicMs() + settings.cleanupDelayMs);
       return;
-    } else for (const folder of folders) await this.#empty(folder);
+    } else await this.#removeUnlessBorrowed(topic.prefix, folders);
     const response = await this.#controller.submit(
       { type: 'forgetRetiredPrefix', prefix: topic.prefix },
       settings.requestTimeoutMs,
     );
     if (isFailure(response)) throw TidemarkError.from(response);
     this.#deletableMs.delete(topic.prefix);
+  }
+
+  /** A search for copies with another name would read a manifest of every topic in the bucket. */
+  async #removeUnlessBorrowed(prefix: string, folders: readonly PartitionFolder[]): Promise<void> {
+    const { image, store } = this.#context;
+    const isOwn = (other: string): boolean => checkNotOwned(image(), [other]) !== undefined;
+    const users = await findPrefixUsers(
+      new BucketScanner(store),
+      new Set([prefix]),
+      isOwn,
+      prefix.split('/')[1],
+    );
+    if (users.has(prefix)) {
+      this.kept.report(
+        `The topic in ${users.get(prefix)} was restored from ${prefix}, so the objects of the deleted topic are kept. Take them over in that cluster, or delete that topic and run "tidemark objects list-doubtful".`,
+      );
+    } else for (const folder of folders) await this.#empty(folder);
   }
 
   /** From the bucket, because a newer history can have more partitions. */
