@@ -100,7 +100,7 @@ export function decodeMetadataRecord(bytes: Uint8Array): DecodedMetadataRecord {
 }
 
 export const NEWER_VERSION_MESSAGE =
-  'It was written by a newer version: use that version to start this node.';
+  'It was written by a newer version, or by an incompatible development build: use that version to start this node.';
 
 /** First byte of the keys of a stored image. */
 export const IMAGE_PREFIX = 0x69;

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { crc32c } from '@tidemark/record';
 import { type ProducerEpoch, type ProducerId } from '@tidemark/core';
 import { attempt, errorOf, restore, restoresOf, startBeside } from './restore-calls.ts';
 import {
@@ -244,6 +245,16 @@ describe('a restore', () => {
       cluster.expectNoLeftovers();
     });
   }
+
+  it('names the format of manifests that another version has written', async () => {
+    const cluster = await afterLoss(10);
+    for (const key of cluster.keys('/manifests/')) {
+      const bytes = Buffer.from(cluster.store.bucket.get(key)!.buffer);
+      bytes[0] = 1;
+      bytes.writeUInt32BE(crc32c(bytes, 0, bytes.length - 4), bytes.length - 4);
+    }
+    expect(await errorOf(cluster)).to.include('has format 1');
+  });
 
   it('needs metadata.version 2, and observes the limits for new topics', async () => {
     const old = await afterLoss(2, { 'metadata.version.initial': 1 });

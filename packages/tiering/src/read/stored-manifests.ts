@@ -39,6 +39,22 @@ export async function firstValidManifest(
   return undefined;
 }
 
+/** Why a listed manifest cannot be read, for example because of its format. Undefined if it can. */
+export async function manifestProblem(
+  store: ObjectStore,
+  { key, sizeBytes }: ObjectReference,
+): Promise<string | undefined> {
+  if (sizeBytes === 0 || sizeBytes > MAX_OBJECT_BYTES) return `${key} has ${sizeBytes} bytes`;
+  try {
+    decodeObject(manifestCodec, await store.get(key, 0, sizeBytes));
+    return undefined;
+  } catch (cause) {
+    if (cause instanceof MalformedRecord) return `${key} ${cause.message}`;
+    if (isNotFound(cause)) return undefined;
+    throw cause;
+  }
+}
+
 /** Undefined if the object is missing or damaged. An outage is never taken for that. */
 export async function readIfIntact<T>(
   store: ObjectStore,

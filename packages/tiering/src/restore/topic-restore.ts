@@ -11,6 +11,7 @@ import {
 import { ObjectStoreError, TidemarkError, type TopicId } from '@tidemark/core';
 import { conflictKey, findRival, listMarkers } from '../commit-markers.ts';
 import { generationId } from '../format/object-keys.ts';
+import { manifestProblem } from '../read/stored-manifests.ts';
 import { deleteObjects, listPartitions } from '../store-listing.ts';
 import type { Generation } from './bucket-scanner.ts';
 import { chooseGeneration } from './generation-choice.ts';
@@ -77,6 +78,7 @@ export class TopicRestore {
       prefixes.filter((each) => checkNotOwned(metadata.image, [each]) === undefined),
     );
     if (found.length === 0) {
+      await this.#assertReadable(prefixes);
       const message =
         checkNotOwned(metadata.image, prefixes)?.message ??
         `The bucket has no valid manifest below ${sourceCluster}/${storedTopic}/${generation}. List its topics with "tidemark restore --dry-run".`;
@@ -88,6 +90,18 @@ export class TopicRestore {
         `The bucket also has an earlier topic with this name. To restore it, use --generation=${generationId(prefix)} and --as.`,
       );
     return chosen;
+  }
+
+  /** A topic whose manifests cannot be read must not pass for a deleted one, which the command skips. */
+  async #assertReadable(prefixes: readonly string[]): Promise<void> {
+    const { scanner } = this.#context;
+    for (const prefix of prefixes) {
+      const [newest] = (await scanner.mapManifests(prefix, (listed) => listed.slice(0, 1))).flat();
+      const problem = newest && (await manifestProblem(scanner.store, newest));
+      if (problem === undefined) continue;
+      const message = `${problem}. Restore the topic with the version that wrote it, or put back an intact manifest.`;
+      throw new TidemarkError('KAFKA_STORAGE_ERROR', message);
+    }
   }
 
   async #finishUploads(generation: Generation): Promise<Generation> {
