@@ -125,7 +125,7 @@ describe('the jobs of a queue', () => {
   );
 });
 
-describe('a dead job', () => {
+describe('a dead job @extended', () => {
   it(
     'is resent once by two processes, also after its record was deleted, and is open again if it fails again',
     scenario(async (fixture, tidemark) => {

@@ -22,7 +22,7 @@ async function namesIn(admin: Admin): Promise<readonly string[]> {
 }
 
 describe('a namespace', () => {
-  it('contains everything that its clients create, until a repeated deletion removes it', () =>
+  it('contains everything that its clients create, until a repeated deletion removes it @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { application, tidemark, admin } = await createShop(fixture);
       const [queue, events] = [tidemark.queue<string, string>('jobs'), tidemark.topic<string>('events')];

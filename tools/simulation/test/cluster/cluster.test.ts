@@ -20,7 +20,7 @@ describe('a simulated cluster of minimal nodes', () => {
     expect(await run(11)).not.to.equal(await run(12));
   });
 
-  it('makes progress under faults, and recovers', async () => {
+  it('makes progress under faults, and recovers @extended', async () => {
     for (let seed = 100; seed < 104; seed++) {
       const result = await runSeed({ seed, factory: raftNode() });
       expect(result.violation, `seed ${seed}`).to.equal(undefined);
