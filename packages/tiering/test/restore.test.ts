@@ -233,8 +233,11 @@ describe('a restore', () => {
       expect(cluster.leader.remoteLogs.uploadStatus(cluster.partition)!.error).to.include(
         'restore t --detach',
       );
-      expect((await restore(cluster, { detach: true })).result).to.equal('detached');
+      const { result, warnings } = await restore(cluster, { detach: true });
+      expect(result).to.equal('detached');
+      expect(warnings.join()).to.include('has records that t may lack');
       await cluster.clock.advance(1_500);
+      expect((await restore(cluster)).warnings.join()).to.include(`partition 0: 10 to ${9 + 2 * rounds}`);
       expect(cluster.partition.log.remoteEndOffset).to.equal(14);
       expect(await cluster.consume()).to.deep.equal([...range(0, 10), ...range(100, 104)]);
       await cluster.deleteTopic();

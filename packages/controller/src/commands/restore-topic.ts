@@ -136,7 +136,7 @@ function checkNotBorrowed(
   for (const other of remoteTopicTable.of(image.parts).values()) {
     const shared = borrowedPrefixesOf(other).find((prefix) => prefixes.includes(prefix));
     if (shared === undefined || other.topicId === self) continue;
-    const message = `Topic ${image.topicById(other.topicId)!.name} also reads the objects below ${shared}. Both topics work without a take-over. Deleting one makes it possible, but loses the records that only this one has, so copy them first.`;
+    const message = `Topic ${image.topicById(other.topicId)!.name} also reads the objects below ${shared}. Both topics work without a take-over. To take over, first copy the records that you need into one of them with "tidemark topic copy", and delete the other one.`;
     return failure('POLICY_VIOLATION', message);
   }
   return undefined;

@@ -3,6 +3,7 @@
 import {
   checkNotOwned,
   EMPTY_REMOTE_LOG,
+  ownedPrefixesOf,
   type ControllerCommand,
   type MetadataImage,
   type RemoteTopic,
@@ -55,6 +56,7 @@ export class TopicRestore {
       return this.#report('exists', '', false);
     const prefix = remote.source.prefixes[0]!;
     const ownsObjects = remote.adoptedPrefixes.length > 0;
+    if (!ownsObjects && !takeOver) await this.#warnOfNewer(image, remote.topicId, remote.source.prefixes);
     if (ownsObjects || !takeOver) return this.#report('already-restored', prefix, ownsObjects);
     await this.#takeOver(image, remote.topicId, remote.source);
     return this.#report('taken-over', prefix, true);
@@ -200,7 +202,7 @@ export class TopicRestore {
   }
 
   #findUnused(
-    { prefixes }: RestoreSource,
+    { prefixes }: Pick<RestoreSource, 'prefixes'>,
     configs: ReadonlyMap<string, string>,
     stateOf: RestoredLogs['stateOf'],
   ): Promise<readonly UnusedRecords[]> {
@@ -225,6 +227,24 @@ export class TopicRestore {
     if (expired !== '')
       this.#warnings.push(
         `These offsets are skipped, or expire at once: ${expired}. They stay in the bucket. To keep expired ones, ${remedy} "-c retention.ms=-1 -c retention.bytes=-1".`,
+      );
+  }
+
+  /** Names the records below `prefixes` that an existing topic lacks. */
+  async #warnOfNewer(image: MetadataImage, topicId: TopicId, prefixes: readonly string[]): Promise<void> {
+    const { configs, name } = image.topicById(topicId)!;
+    const stateOf = (partition: number) => image.remoteLog(topicId, partition);
+    const found = await this.#findUnused({ prefixes }, configs, stateOf).then(
+      (unused) => unusedOffsetsText(unused, 'unlisted'),
+      (cause: unknown) => {
+        // A newer history has deleted the manifest of the topic.
+        if (cause instanceof TidemarkError) return 'see the report of that command';
+        throw cause;
+      },
+    );
+    if (found !== '')
+      this.#warnings.push(
+        `${prefixes[0]} has records that ${name} may lack. Restore them beside it with --as NAME. Their offsets: ${found}.`,
       );
   }
 
@@ -281,6 +301,7 @@ export class TopicRestore {
         findRival(markers, [image.remoteLog(topicId, partition) ?? EMPTY_REMOTE_LOG]) !== undefined,
     );
     if (!isContested) return this.#report('exists', '', false);
+    await this.#warnOfNewer(image, topicId, ownedPrefixesOf(remote));
     if (!this.#request.validateOnly) {
       const fingerprint = (await scanner.generations([prefix]))[0]?.fingerprint ?? 0;
       await this.#submit({ type: 'detachRemoteTopic', topicId, prefix, fingerprint });

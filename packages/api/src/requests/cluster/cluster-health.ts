@@ -314,11 +314,12 @@ function tieringReasons({ tiering = [] }: HealthInputs): HealthReason[] {
       reports.slice(0, MAX_NAMED).map(({ brokerId }) => String(brokerId)),
       reports.length,
     );
+    const describe = first.topic === '' ? 'tidemark cluster info' : `tidemark topic describe ${first.topic}`;
     return {
       severity: 'warning',
       ...reason,
       detail: `${summary(count)} on ${reports.length === 1 ? 'broker' : 'brokers'} ${brokers}: ${first.cause}`,
-      command: first.topic === '' ? 'tidemark cluster info' : `tidemark topic describe ${first.topic}`,
+      command: activity === 'ownership' ? 'tidemark objects list-doubtful' : describe,
     };
   });
 }

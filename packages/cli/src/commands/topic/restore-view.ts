@@ -115,12 +115,12 @@ function nextSteps(
   if (lossFlags.length > 1)
     return ['To accept all these losses, repeat the command with:', `  ${lossFlags.join(' ')}`];
   const borrowing = topics.filter(
-    ({ result, ownsObjects }) => !ownsObjects && (result === 'restored' || result === 'already-restored'),
+    // A topic with another name usually stands beside one that reads the same objects, and then cannot take over.
+    ({ result, ownsObjects, topic, storedTopic }) =>
+      !ownsObjects && topic === storedTopic && (result === 'restored' || result === 'already-restored'),
   );
   if (borrowing.length === 0) return [];
-  const names = borrowing.map(({ topic, storedTopic }) =>
-    topic === storedTopic ? topic : `${storedTopic} --as ${topic}`,
-  );
+  const names = borrowing.map(({ topic }) => topic);
   return [
     "This cluster reads the source's objects, but never deletes them. If the source will never run again:",
     `  ${[command, ...(isSelection ? names : []), '--take-over'].join(' ')}`,
