@@ -1,7 +1,7 @@
 // What must hold some time after the last step, when all sites run with a working store. A partition with one history must work, and
 // repair what it can. Any other partition must either work or report a problem.
 
-import { parseObjectKey } from '@tidemark/tiering';
+import { parseObjectKey, markerKey, takeOverCommits } from '@tidemark/tiering';
 import { HEALING_MS } from '../cluster/run-seed.ts';
 import { isConflictMarker, isMarker, partitionFolderOf, prefixOf } from './bucket-contents.ts';
 import { fetchAndCheck } from './partition-clients.ts';
@@ -87,10 +87,17 @@ export class FinalAudit {
       const adopted = site.partitions.flatMap(({ remote }) => remote?.adoptedPrefixes ?? []);
       const hasConflict = keys.some((key) => isConflictMarker(key) && adopted.includes(prefixOf(key)));
       if (hasConflict || !site.partitions.every((each) => this.#isIntact(each))) continue;
+      // A deleted topic keeps its objects for the same reason. Only its markers still show what it had adopted.
+      const isKeptForSource = (prefix: string): boolean => {
+        const takeOver = markerKey('', 0, takeOverCommits({ prefix, adoptedPrefixes: [] })[0]!)
+          .split('/')
+          .at(-1)!;
+        return keys.some((key) => isConflictMarker(key) && keys.includes(key.replace(/[^/]+$/, takeOver)));
+      };
       const leftover = keys.find((key) => {
         const prefix = prefixOf(key);
         if (!site.owned.has(prefix) || !checks.hasOneHistory(prefix) || listed.has(key)) return false;
-        return !(isMarker(key) && markers.delete(partitionFolderOf(key)));
+        return !(isMarker(key) && markers.delete(partitionFolderOf(key))) && !isKeptForSource(prefix);
       });
       if (leftover !== undefined) return `the removal of ${leftover}`;
     }
