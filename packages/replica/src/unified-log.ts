@@ -2,7 +2,7 @@
 // Contract: a record that is on the disk is read from there, and one read never spans both tiers. A reader never passes
 // records that are in neither tier.
 
-import { EMPTY_REMOTE_LOG, type RemoteLogState, type RemotePartition } from '@tidemark/controller';
+import type { RemoteLogState, RemotePartition } from '@tidemark/controller';
 import { failure, TidemarkError, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
 import {
   LeaderEpochCache,
@@ -64,7 +64,8 @@ export class UnifiedLog {
 
   /** The first readable offset. */
   get logStartOffset(): Offset {
-    const { startOffset, endOffset } = this.remote?.state ?? EMPTY_REMOTE_LOG;
+    if (this.remote === undefined) return this.#local.logStartOffset;
+    const { startOffset, endOffset } = this.remote.state;
     return (
       startOffset < endOffset || this.mayLackUploads
         ? startOffset

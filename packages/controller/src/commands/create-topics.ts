@@ -35,7 +35,7 @@ import {
   replicaAssignments,
   type ReplicaPlacementResult,
 } from '../partitions/replica-assignment.ts';
-import { checkTiering, tieringRecords } from '../tiering/tiering-rules.ts';
+import { checkTiering, newTopicTieringRecords } from '../tiering/tiering-rules.ts';
 import { unroutableRecreationRecords, UnroutableTopicChanges } from '../unroutable-topics.ts';
 import {
   defineCommand,
@@ -141,7 +141,7 @@ export const createTopics = defineCommand({
         records.push({ type: 'topicConfig', topicId, name: key, value: plain });
       }
       replicas.forEach((ids, index) => records.push(partitionRecord(context.image, topicId, index, ids)));
-      records.push(...tieringRecords(context, topicId, name, topic.configs));
+      records.push(...newTopicTieringRecords(context, topicId, name, topic.configs, replicas.length));
       return { ...result, topicId };
     });
     records.push(...deadLetterRecreationRecords(context.image, created, creator));

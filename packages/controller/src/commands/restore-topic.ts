@@ -58,16 +58,13 @@ export const restoreTopic = defineCommand({
     if (!created.ok) return created;
     const result = created.response.topics[0]!;
     if (!result.ok) return failure(result.error, result.message);
-    const remoteLogs: MetadataRecord[] = [];
     const records = created.records.map((record): MetadataRecord => {
       if (record.type === 'remoteTopic') return { ...record, adoptedPrefixes, source };
+      if (record.type === 'remoteLog') return { ...record, state: partitions[record.partition]!.state };
       if (record.type !== 'partition') return record;
-      const { topicId, partition } = record;
-      const { leaderEpoch, state } = partitions[partition]!;
-      remoteLogs.push({ type: 'remoteLog', topicId, partition, state });
-      return { ...record, leaderEpoch };
+      return { ...record, leaderEpoch: partitions[record.partition]!.leaderEpoch };
     });
-    return commandResult({}, [...records, ...remoteLogs]);
+    return commandResult({}, records);
   },
 });
 

@@ -273,7 +273,7 @@ export class MetadataImage {
     return remoteTopicTable.of(this.parts).get(topicId);
   }
 
-  /** Undefined until the first commit of a leader. */
+  /** Undefined until the first commit of a leader, unless the partition was created with a tiered topic. */
   remoteLog(topicId: TopicId, partition: number): RemoteLogState | undefined {
     return remoteLogTable.of(this.parts).get(remoteLogKey(topicId, partition))?.state;
   }

@@ -8,7 +8,14 @@ import {
   topicConfigOf,
   type TopicConfig,
 } from '@tidemark/config';
-import { failure, isInternalTopic, topicIdFromBytes, type Failure, type TopicId } from '@tidemark/core';
+import {
+  failure,
+  isInternalTopic,
+  topicIdFromBytes,
+  type Failure,
+  type PartitionIndex,
+  type TopicId,
+} from '@tidemark/core';
 import type { CommandContext } from '../commands/command.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
@@ -76,6 +83,23 @@ export function tieringRecords(
   if (!isTiered(context, overrides)) return retirementRecords(image, topicId);
   if (image.remoteTopic(topicId) !== undefined) return [];
   return [newRemoteTopicRecord(context, topicId, name)];
+}
+
+/** Also records that the remote logs start at 0, so that recovered metadata tells lost uploads from records that expired before any upload. */
+export function newTopicTieringRecords(
+  context: CommandContext,
+  topicId: TopicId,
+  name: string,
+  overrides: Overrides,
+  partitionCount: number,
+): readonly MetadataRecord[] {
+  if (!isTiered(context, overrides)) return [];
+  const remoteLogs = Array.from(
+    { length: partitionCount },
+    (_, index) =>
+      ({ type: 'remoteLog', topicId, partition: index as PartitionIndex, state: EMPTY_REMOTE_LOG }) as const,
+  );
+  return [newRemoteTopicRecord(context, topicId, name), ...remoteLogs];
 }
 
 /** The first folder in the keys of a cluster. */

@@ -108,10 +108,7 @@ export class TieredHistory {
     const key = `${leaderEpoch} ${prefix}`;
     const deletedBefore = leaderEpoch >= this.#deleted.leaderEpoch ? this.#deleted.before : 0;
     const earlier = Math.max(this.#leaderStarts.get(key) ?? 0, deletedBefore);
-    // Until its first check, a new leader without remote records names an earlier start, but fails all reads below its local one.
-    const isUnchecked = log.mayLackUploads && !log.hasRemoteRecords;
-    if ((isUnchecked ? log.localLogStartOffset : log.logStartOffset) < earlier)
-      this.#report('deleted-record-back', `${what}, after ${earlier}`);
+    if (log.logStartOffset < earlier) this.#report('deleted-record-back', `${what}, after ${earlier}`);
     this.#leaderStarts.set(key, log.logStartOffset);
   }
 
