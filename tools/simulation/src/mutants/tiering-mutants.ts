@@ -97,8 +97,8 @@ const mistakes: readonly Mutant[] = [
   {
     name: 'tiering 5: a sweep does not open pages',
     file: COLLECTOR,
-    find: 'catalog.walk((await catalog.manifest(manifest)).extents, isPresent)',
-    replace: '(await catalog.manifest(manifest)).extents.filter(isPresent)',
+    find: 'each.level > 0 ? () => catalog.page(each) : undefined',
+    replace: 'undefined',
     expected: ['remote-object-missing'],
   },
   {
