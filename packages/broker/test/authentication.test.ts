@@ -97,7 +97,7 @@ describe('a SASL listener', () => {
     );
   });
 
-  it('blocks an address for a user after 30 failed attempts, but not for other users', async () => {
+  it('blocks an address for a user after 30 failed attempts, but not for other users @extended', async () => {
     await secured.createUser('carl', 'secret');
     await secured.createUser('dora', 'secret');
     const caller = secured.caller();
@@ -155,7 +155,7 @@ describe('a SASL listener', () => {
     }
   });
 
-  it('closes sessions and streams when the password changes or is deleted', async () => {
+  it('closes sessions and streams when the password changes or is deleted @extended', async () => {
     const eve = await secured.as('eve');
     await secured.allow({
       resourceType: 'topic',

@@ -310,7 +310,7 @@ describe('GroupService', () => {
 });
 
 describe('GroupService with random requests', () => {
-  it('responds to all of them, and still accepts commits', async () => {
+  it('responds to all of them, and still accepts commits @extended', async () => {
     const broker = await TestBroker.start(SETTINGS);
     let failed: unknown;
     void broker.broker.failed.then((cause) => {

@@ -47,7 +47,7 @@ describe('a broker that receives hostile input', () => {
     expect(await errorOf(Buffer.alloc(0))).to.equal('INVALID_RECORD');
   });
 
-  it('rejects a decompression bomb without decompressing it in full', async () => {
+  it('rejects a decompression bomb without decompressing it in full @extended', async () => {
     const codecs = {
       ...nodeCodecs(),
       gzip: {
@@ -138,7 +138,7 @@ describe('a broker that receives hostile input', () => {
     );
   });
 
-  it('rejects small messages that would decode into large objects', async () => {
+  it('rejects small messages that would decode into large objects @extended', async () => {
     // 400,000 empty records of 2 bytes each, and 600,000 empty topics.
     const records = Buffer.concat(Array.from({ length: 400_000 }, () => Buffer.from('3200', 'hex')));
     const header = Buffer.from([0x1a, 0x80, 0x80, 0x80, 0x00]);
@@ -219,7 +219,7 @@ describe('a broker that receives hostile input', () => {
     while ((await page()) > 0) await broker.fetch({ topic: 'backlog' }, { maxBytes: 1 });
   });
 
-  it('stops processing requests on a stream if the producer does not read the responses', async () => {
+  it('stops processing requests on a stream if the producer does not read the responses @extended', async () => {
     // A window size of 0 prevents the broker from sending any data to this client.
     const session = connectHttp2(`http://127.0.0.1:${broker.port}`, { settings: { initialWindowSize: 0 } });
     const stream = session.request({
@@ -251,7 +251,7 @@ describe('a broker that receives hostile input', () => {
     expect(seen).to.be.within(1, 5);
   });
 
-  it('serves other clients with 1,000 idle streams open', async () => {
+  it('serves other clients with 1,000 idle streams open @extended', async () => {
     const client = new Client(`127.0.0.1:${broker.port}`, credentials.createInsecure(), {
       'grpc.use_local_subchannel_pool': 1,
     });

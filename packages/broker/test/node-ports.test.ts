@@ -64,7 +64,7 @@ describe('NodeDisk is a Disk', () => {
       expect(await disk.list('link')).to.deep.equal([{ name: 'file', kind: 'file' }]);
     }));
 
-  it('locks a folder against other processes, and releases the lock when the process is killed', () =>
+  it('locks a folder against other processes, and releases the lock when the process is killed @extended', () =>
     inFolder(async (folder) => {
       const disk = new NodeDisk(folder);
       const locker = (then: string): Promise<{ stdout: string }> =>

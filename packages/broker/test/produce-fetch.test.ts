@@ -105,7 +105,7 @@ describe('Produce and Fetch', () => {
     expect(bytes).to.equal(size);
   });
 
-  it('reject a fetch of more partitions than a cluster can have', async () => {
+  it('reject a fetch of more partitions than a cluster can have @extended', async () => {
     const partitions = Array.from({ length: 100_001 }, () => ({ topic: 'p' }));
     const thrown: unknown = await broker
       .call(logService.Fetch, { partitions })

@@ -52,7 +52,7 @@ describe('client quotas', () => {
     return flooding;
   }
 
-  it('throttle all produce streams of a client that ignores throttling, but no other client', async () => {
+  it('throttle all produce streams of a client that ignores throttling, but no other client @extended', async () => {
     const rate = MIB / 8;
     await limit('greedy-flooder', 'producer_byte_rate', rate);
     const startedMs = performance.now();
@@ -96,7 +96,7 @@ describe('client quotas', () => {
     expect(throttleMs).to.be.within(100, 1_000);
   });
 
-  it('throttle a consumer', async () => {
+  it('throttle a consumer @extended', async () => {
     for (let sent = 0; sent < 64; sent++)
       await broker.produce({ topic: 'read', partition: 0, batches: batch });
     await limit('greedy-reader', 'consumer_byte_rate', 2 * MIB);

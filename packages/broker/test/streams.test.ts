@@ -73,7 +73,7 @@ describe('ProduceStream', () => {
     expect((await failureOf(stream)).code).to.equal(status.INVALID_ARGUMENT);
   });
 
-  it('acknowledges every request of a producer that is faster than the disk', async () => {
+  it('acknowledges every request of a producer that is faster than the disk @extended', async () => {
     const stream = broker.produceStream();
     const big = batchOf(['x'.repeat(900_000)]);
     const COUNT = 60;

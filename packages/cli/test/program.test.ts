@@ -93,7 +93,7 @@ describe('command line', () => {
     }
   });
 
-  it('rejects contradictory options before connecting', async () => {
+  it('rejects contradictory options before connecting @extended', async () => {
     const cases: readonly (readonly [readonly string[], string])[] = [
       [['consume', 'x', '-f', '%v', '-o', 'json'], '--format and --output exclude each other'],
       [['consume', 'x', '-f', '%z'], 'no %z'],

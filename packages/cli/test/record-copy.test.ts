@@ -82,7 +82,7 @@ const content = (records: readonly (RecordView | ParsedRecord)[]) =>
   }));
 
 describe('copying records from consume to produce', () => {
-  it('preserves everything as JSON lines and as a JSON array', () => {
+  it('preserves everything as JSON lines and as a JSON array @extended', () => {
     fc.assert(
       fc.property(
         fc.array(record, { maxLength: 4 }),

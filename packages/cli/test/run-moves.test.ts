@@ -105,7 +105,7 @@ describe('partition moves', () => {
     expect(admin.configs).to.have.property('size', 0);
   });
 
-  it('report moves that another command cancelled', async () => {
+  it('report moves that another command cancelled @extended', async () => {
     const { stderr, done } = start(new FakeAdmin(() => [1, 2]));
     expect(await done).to.equal(false);
     expect(stderr.text).to.include('1 of 1 partitions were not moved, e.g. orders:0');

@@ -223,7 +223,7 @@ describe('restarting a broker (rule 8, KIP-966)', () => {
     });
   });
 
-  it('removes it from every ISR and ELR, even if only some partitions were settled before', () => {
+  it('removes it from every ISR and ELR, even if only some partitions were settled before @extended', () => {
     const cluster = liveCluster(1);
     for (let batch = 0; batch < 3; batch++) cluster.create({ name: `t${batch}`, partitionCount: 1000 });
     cluster.fence(1);

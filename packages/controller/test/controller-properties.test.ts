@@ -318,7 +318,7 @@ describe('random cluster histories', () => {
     );
   });
 
-  it('give the same image and index when replayed record by record or at once', () => {
+  it('give the same image and index when replayed record by record or at once @extended', () => {
     fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 40 }), (steps) => {
         const life = new Life();

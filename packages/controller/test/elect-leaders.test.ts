@@ -190,7 +190,7 @@ describe('automatic leader rebalancing', () => {
     expect(off.image.replicaCounts(1 as BrokerId).leads).to.equal(0);
   });
 
-  it('continues soon if one pass was not enough', () => {
+  it('continues soon if one pass was not enough @extended', () => {
     const cluster = liveCluster(2, file);
     cluster.create({ name: 'a', partitionCount: 4000, replicationFactor: 2 });
     cluster.fence(1);

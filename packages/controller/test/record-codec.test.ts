@@ -66,7 +66,7 @@ describe('the encoding of metadata records', () => {
     );
   });
 
-  it('decodes arbitrary bytes to a record or an error and allocates nothing for impossible counts', () => {
+  it('decodes arbitrary bytes to a record or an error and allocates nothing for impossible counts @extended', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(22), (bytes, type) => {
         const decoded = decodeMetadataRecord(Uint8Array.of(1, type, ...bytes));

@@ -143,7 +143,7 @@ describe('a stored metadata image', () => {
     );
   });
 
-  it('is updated by incremental writes and by a single difference', () => {
+  it('is updated by incremental writes and by a single difference @extended', () => {
     fc.assert(
       fc.property(anyHistory, fc.nat(8), (records, step) => {
         const first = imageOf([]);
@@ -308,7 +308,7 @@ describe('loading a metadata image', () => {
     expect(loader.build()).to.equal(failed);
   });
 
-  it('turns arbitrary entries into an image or an error', () => {
+  it('turns arbitrary entries into an image or an error @extended', () => {
     const mutation = fc.record({
       entry: fc.nat(entries.length - 1),
       inKey: fc.boolean(),
@@ -370,7 +370,7 @@ describe('loading a metadata image', () => {
 });
 
 describe('the digest of a metadata image', () => {
-  it('is equal for equal images and changes with every record', () => {
+  it('is equal for equal images and changes with every record @extended', () => {
     const digester = new ImageDigester();
     fc.assert(
       fc.property(anyHistory, (records) => {

@@ -240,7 +240,7 @@ describe('deleting topics', () => {
       expect(remembered({ image }, 'a')).to.equal(2_000);
     });
 
-    it('forgets the oldest deletions beyond 10,000', () => {
+    it('forgets the oldest deletions beyond 10,000 @extended', () => {
       const cluster = TestCluster.withBrokers(1);
       allocate(cluster);
       for (const name of ['a', 'b', 'a']) createAndDelete(cluster, name);

@@ -482,7 +482,7 @@ describe('cleanup by a group coordinator', () => {
   let node: GroupNode;
   afterEach(() => node.close());
 
-  it('removes all offsets of a deleted topic', async () => {
+  it('removes all offsets of a deleted topic @extended', async () => {
     node = await GroupNode.start();
     const gone = await node.createTopic('gone');
     for (let count = 0; count < 2_500; count++) void node.commit(`g${count}`, count + 1, 'gone');

@@ -141,14 +141,14 @@ describe('a group with more offsets than fit in a batch', () => {
     return fetched.ok ? fetched.offsets.length : fetched.error;
   };
 
-  it('commits them in one request', async () => {
+  it('commits them in one request @extended', async () => {
     await commitAll();
     expect(countOf()).to.equal(COUNT);
     await node.restart();
     expect(countOf()).to.equal(COUNT);
   });
 
-  it('is never visible as partly deleted', async () => {
+  it('is never visible as partly deleted @extended', async () => {
     await commitAll();
     const removed = remove();
     expect(countOf()).to.equal('COORDINATOR_LOAD_IN_PROGRESS');
@@ -162,7 +162,7 @@ describe('a group with more offsets than fit in a batch', () => {
     expect(node.errors).to.deep.equal([]);
   });
 
-  it('can be deleted again after a crash during the deletion', async () => {
+  it('can be deleted again after a crash during the deletion @extended', async () => {
     await commitAll();
     const before = node.offsets.highWatermark;
     void remove();
@@ -183,7 +183,7 @@ describe('a group with more offsets than fit in a batch', () => {
 });
 
 describe('offsets of a consumer without group membership', () => {
-  it('are kept while it refreshes them, even if the coordinator changes, and expire afterwards', async () => {
+  it('are kept while it refreshes them, even if the coordinator changes, and expire afterwards @extended', async () => {
     const node = await GroupNode.start();
     await node.clock.settle(node.commit('g', 5).response);
     await node.clock.settle(node.commit('other', 6).response);

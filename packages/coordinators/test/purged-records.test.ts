@@ -45,7 +45,7 @@ describe('a compacted partition with a replica that is behind', () => {
     await cluster.inSync(id);
   }
 
-  it('keeps tombstones and markers on leader and followers, and removes them when the replica has them', async () => {
+  it('keeps tombstones and markers on leader and followers, and removes them when the replica has them @extended', async () => {
     await start(NO_LIMIT);
     await missEnds();
     for (const id of [1, 2]) {
@@ -70,7 +70,7 @@ describe('a compacted partition with a replica that is behind', () => {
     expect(cluster.copies(3)).to.equal(0);
   });
 
-  it('gives readers delete.retention.ms for a tombstone that it has copied after its delete horizon', async () => {
+  it('gives readers delete.retention.ms for a tombstone that it has copied after its delete horizon @extended', async () => {
     await start(NO_LIMIT, { 'delete.retention.ms': '6000' });
     await missEnds();
     await cluster.work(LONG);
@@ -161,12 +161,12 @@ describe('a compacted partition with a replica that is behind', () => {
     expect(await cluster.records(4)).to.deep.equal(['bob=2', 'cy=3']);
   }
 
-  it('finishes a throttled copy that outlasts all retention times, without starting again', async () => {
+  it('finishes a throttled copy that outlasts all retention times, without starting again @extended', async () => {
     await copySlowly({ isFenced: false });
     expect(cluster.copies(4)).to.equal(0);
   });
 
-  it('starts a copy again if the leader has purged records while the broker was fenced', async () => {
+  it('starts a copy again if the leader has purged records while the broker was fenced @extended', async () => {
     await copySlowly({ isFenced: true });
     expect(cluster.copies(4)).to.equal(1);
   });

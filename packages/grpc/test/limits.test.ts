@@ -197,7 +197,7 @@ describe('listener limits', () => {
     session.destroy();
   });
 
-  it('count the decompressed size of messages', async () => {
+  it('count the decompressed size of messages @extended', async () => {
     const received = new ReceiveMemory(1_000_000);
     await start({}, received);
     const session = connectHttp2(`http://127.0.0.1:${port}`);

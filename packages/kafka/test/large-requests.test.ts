@@ -68,7 +68,7 @@ describe('large requests of Kafka clients', () => {
     ).deep.equal([42]);
   });
 
-  it('fetch the offsets of one group in several turns, and get each topic once', async () => {
+  it('fetch the offsets of one group in several turns, and get each topic once @extended', async () => {
     const wanted = { orders: times(25_000, (at) => at), other: [0] };
     const topics = Object.entries(wanted).map(([name, partitionIndexes]) => ({ name, partitionIndexes }));
     const { groups } = await client.send(apis.offsetFetch, 8, {

@@ -157,7 +157,7 @@ describe('share groups over the Kafka protocol', () => {
     expect(await waiting).equal('12-13 #1');
   });
 
-  it('wake a waiting member when a lock expires', async () => {
+  it('wake a waiting member when a lock expires @extended', async () => {
     const resource = { type: 'CONFIG_RESOURCE_TYPE_GROUP', name: 'hasty' } as const;
     const changes = [{ name: 'share.record.lock.duration.ms', value: '1000' }];
     await broker.call(adminService.AlterConfigs, { resources: [{ resource, changes }] });

@@ -10,7 +10,7 @@ describe('freePorts', () => {
   beforeEach(() => (reservation = new AbortController()));
   afterEach(() => reservation.abort());
 
-  it('never returns a port twice, although no server has bound it yet', async () => {
+  it('never returns a port twice, although no server has bound it yet @extended', async () => {
     const ports: number[] = [];
     for (let call = 0; call < 400; call++)
       ports.push(...(await freePorts(1, AbortSignal.any([reservation.signal]))));

@@ -60,7 +60,7 @@ describe('the compaction checker detects', () => {
     await caught({ seed: 2, config: { deleteRetentionMs: 0 } }, /C2.*tombstone/);
   });
 
-  it('a last value that is dropped as if it were replaced', async () => {
+  it('a last value that is dropped as if it were replaced @extended', async () => {
     const get = Object.getOwnPropertyDescriptor(OffsetMap.prototype, 'get')!.value as OffsetMap['get'];
     OffsetMap.prototype.get = function (bytes, at, length) {
       const offset = get.call(this, bytes, at, length);

@@ -113,7 +113,7 @@ describe('a search index', () => {
     await world.logManager.close();
   });
 
-  it('finds about 1 % of the keys that a block does not contain, or less', async () => {
+  it('finds about 1 % of the keys that a block does not contain, or less @extended', async () => {
     const world = await openLogManager();
     const log = await openLog(world, { ...smallSegments, segmentBytes: 300_000 });
     const name = (number: number): string => `customer-${number}`;
@@ -276,7 +276,7 @@ describe('the search index of a segment that changes', () => {
     expect(world.offline).deep.equal([]);
   });
 
-  it('is not loaded while the segment is truncated', async () => {
+  it('is not loaded while the segment is truncated @extended', async () => {
     const { world, log } = await filled();
     await indexAll(world, log);
     await world.logManager.close();

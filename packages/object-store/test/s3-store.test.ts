@@ -101,7 +101,7 @@ describe('S3Store', () => {
     expect(await outcomeOf(impatient.get('key', 0, 9))).to.match(/^unavailable.*within 30 ms/);
   });
 
-  it('trusts a private CA only if it is configured', async () => {
+  it('trusts a private CA only if it is configured @extended', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'tidemark-ca-'));
     const authority = new Authority(folder, 'ca');
     const { key, certificate } = authority.issue({ commonName: 'store', names: ['127.0.0.1'] });

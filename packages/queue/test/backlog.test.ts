@@ -4,7 +4,7 @@ import { addSizes, EMPTY_BACKLOG, overflowPosition, subtractSizes } from '@tidem
 import { Fixture } from './fixture.ts';
 
 describe('the backlog of a share partition', () => {
-  it('has the waiting and retrying records after any change', () => {
+  it('has the waiting and retrying records after any change @extended', () => {
     for (let seed = 0; seed < 20; seed++) {
       const prng = new SeededPrng(seed);
       const fixture = new Fixture({ logEnd: 5_000, hasDeadLetters: true, retryDelayMs: () => 100 });

@@ -109,7 +109,7 @@ const offsetsIn = ({ firstOffset, lastOffset }: OffsetRange): number[] =>
   Array.from({ length: lastOffset + 1 - firstOffset }, (_, at) => firstOffset + at);
 
 describe('a share partition with priorities', () => {
-  it('delivers a mixed backlog in their order with a small stored state, also across changes of the leader', () => {
+  it('delivers a mixed backlog in their order with a small stored state, also across changes of the leader @extended', () => {
     const levelOf = (offset: number): number => (offset * 7) % 10;
     const backlog = new Backlog(20_000, levelOf);
     const delivered = [];
@@ -122,7 +122,7 @@ describe('a share partition with priorities', () => {
     expect(backlog.mostBatches).below(120);
   });
 
-  it('finds an urgent record behind two million others with the same priority in a megabyte', () => {
+  it('finds an urgent record behind two million others with the same priority in a megabyte @extended', () => {
     const backlog = new Backlog(2_000_001, (offset) => (offset < 2_000_000 ? 2 : 9), {
       maxIndexBytes: 8_000_000,
     });

@@ -68,7 +68,7 @@ class Backlog {
 }
 
 describe('the stored state of a share partition stays small', () => {
-  it('if one key waits for a retry while another one continues', () => {
+  it('if one key waits for a retry while another one continues @extended', () => {
     const backlog = new Backlog({ keyed: { offsets: all, hashes: all.map((offset) => 1 + (offset % 2)) } });
     backlog.work((offset) => (offset === 0 ? 'fail' : 'accept'));
     expect(backlog.mostBatches).below(MOST_BATCHES);

@@ -86,7 +86,7 @@ describe('a controller command', () => {
     expect(group.node(leader).isActive).to.equal(false);
   });
 
-  it('is executed once despite repeated, lost and delayed messages', async () => {
+  it('is executed once despite repeated, lost and delayed messages @extended', async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const group = await three(seed);
       const [follower] = await group.followers();

@@ -56,7 +56,7 @@ describe('a quorum with a full disk', () => {
     });
   }
 
-  it('acknowledges nothing that the crash of a voter with a full disk could lose', async () => {
+  it('acknowledges nothing that the crash of a voter with a full disk could lose @extended', async () => {
     const group = await QuorumGroup.withBroker({ voters: 3 });
     const [full, down] = await group.followers();
     fill(group, full!, 'both');

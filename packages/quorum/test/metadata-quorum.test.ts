@@ -111,7 +111,7 @@ describe('the metadata quorum', () => {
     expect(group.fatal).to.deep.equal([]);
   });
 
-  it('sends a snapshot in pieces to a node that needs removed log entries', async () => {
+  it('sends a snapshot in pieces to a node that needs removed log entries @extended', async () => {
     const group = await QuorumGroup.withBroker({ voters: 3, keptLogBytes: 4096 });
     await group.clock.settle(group.stop(3));
     for (let at = 0; at < 200; at++) {

@@ -348,7 +348,7 @@ describe('the window of request numbers', () => {
     );
   });
 
-  it('admits no number twice after it has forgotten it, and none that is too old', () => {
+  it('admits no number twice after it has forgotten it, and none that is too old @extended', () => {
     const window = new PeerRequestWindow();
     // The server starts later than its caller, and half of the caller's requests are lost.
     for (let sequence = 1_000_000; sequence < 1_100_000; sequence += 2) {

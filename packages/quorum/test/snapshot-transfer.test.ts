@@ -130,7 +130,7 @@ describe('a snapshot', () => {
     expect(openIterators(group)).to.equal(0);
   });
 
-  it('arrives despite lost, repeated and delayed messages', async () => {
+  it('arrives despite lost, repeated and delayed messages @extended', async () => {
     for (let seed = 1; seed <= 4; seed++) {
       const { group, laggard } = await withLaggard({ seed });
       group.network.faults = { dropOneIn: 8, duplicateOneIn: 4, reorderOneIn: 4 };
@@ -141,7 +141,7 @@ describe('a snapshot', () => {
     }
   });
 
-  it('is installed completely or not at all if its receiver crashes', async () => {
+  it('is installed completely or not at all if its receiver crashes @extended', async () => {
     const { group, laggard } = await withLaggard({ saveAfterMs: 1 });
     const crashes: { readonly where: string; readonly disk: SimDisk; readonly store: SimKeyValueStore }[] =
       [];

@@ -212,7 +212,7 @@ describe('a replica with a damaged batch', () => {
     await cluster.expectRepaired(1, 2);
   });
 
-  it('is kept and stays in sync if the other replica is damaged at another place', async () => {
+  it('is kept and stays in sync if the other replica is damaged at another place @extended', async () => {
     const cluster = await Cluster.start([1, 2]);
     await cluster.flip(1, 5);
     await cluster.flip(2, 15);
@@ -281,7 +281,7 @@ describe('a replica with a damaged batch', () => {
     await cluster.expectRepaired(2);
   });
 
-  it('continues the copy after a restart', async () => {
+  it('continues the copy after a restart @extended', async () => {
     const cluster = await Cluster.start([1, 2, 3]);
     await cluster.flip(1, 5);
     await cluster.read(5);
@@ -303,7 +303,7 @@ describe('a replica with a damaged batch', () => {
     });
   }
 
-  it('is repaired in the compacted partition of a coordinator, which keeps its offsets', async () => {
+  it('is repaired in the compacted partition of a coordinator, which keeps its offsets @extended', async () => {
     const settings =
       'offsets.topic.num.partitions=1\nlog.roll.ms=2000\nlog.cleaner.backoff.ms=1000\nlog.flush.offset.checkpoint.interval.ms=1000';
     const cluster = await Cluster.start([1, 2, 3], settings);

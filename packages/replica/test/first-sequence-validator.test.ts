@@ -76,7 +76,7 @@ describe('the first batches of a producer', () => {
     expect(await outcome(sequenced(0), sequenced(1))).equal(undefined);
   });
 
-  it('can start anywhere if its state has expired, but not those of a new producer', async () => {
+  it('can start anywhere if its state has expired, but not those of a new producer @extended', async () => {
     await expire();
     await node.clock.settle(
       node.replicas.deleteRecords([{ address: at('t'), beforeOffset: 1 as Offset }], 1_000),

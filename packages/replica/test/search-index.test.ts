@@ -143,7 +143,7 @@ describe('a search with indexes', () => {
     expect((await find("JMSXGroupID > 'k7'")).skippedBytes, 'no known term').equal(0);
   });
 
-  it('build no indexes for conditions without terms, and none if the topic disables them', async () => {
+  it('build no indexes for conditions without terms, and none if the topic disables them @extended', async () => {
     for (let number = 0; number < 250; number++) await write([{ key: `k${number}` }]);
     const files = (): string[] => [...node.disk.contents().keys()].filter((path) => path.includes('search'));
     await find("JMSXGroupID > 'k7'");

@@ -351,7 +351,7 @@ describe('an interrupted session', () => {
     expectInStep(link);
   });
 
-  it('delivers all data once, in order and within the window, with random network faults', () => {
+  it('delivers all data once, in order and within the window, with random network faults @extended', () => {
     for (let seed = 0; seed < 300; seed++) {
       const prng = new SeededPrng(seed);
       const link = new SessionLink({ windowBytes: 200, maxReadBytes: 50, maxMessageBytes: 80 });

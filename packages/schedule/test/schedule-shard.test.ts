@@ -27,7 +27,7 @@ describe('scheduled records', () => {
     expect(schedules.delivered).to.have.length(14);
   });
 
-  it('keep their order when the memory of delivered records is freed', () => {
+  it('keep their order when the memory of delivered records is freed @extended', () => {
     const schedules = new Schedules(undefined, {
       ...LIMITS,
       maxDeliveryBytes: 100_000,

@@ -182,7 +182,7 @@ describe('the scheduled records of a batch', () => {
     expect(readBatchHeader(batchAt(NOW_MS + 80_000)).maxTimestamp).to.equal(NOW_MS + 80_000);
   });
 
-  it('can have up to 8 MiB each, also if they are compressed', () => {
+  it('can have up to 8 MiB each, also if they are compressed @extended', () => {
     const stage = (valueBytes: number): string => {
       const bytes = batchOf([{ text: 'a' }, { text: 'x'.repeat(valueBytes), delayMs: 5 }], {
         compression: 'gzip',

@@ -35,7 +35,7 @@ describe('a detached topic', () => {
     });
   }
 
-  it('uploads its records again if the newer history was removing the topic', async () => {
+  it('uploads its records again if the newer history was removing the topic @extended', async () => {
     const cluster = await detachedAfter(async (newer) => {
       await newer.deleteTopic();
       for (const key of newer.keys('/manifests/')) newer.store.bucket.delete(key);
@@ -58,7 +58,7 @@ describe('the objects that a restored topic borrows', () => {
     });
   }
 
-  it('are not missing if their owner has deleted them', async () => {
+  it('are not missing if their owner has deleted them @extended', async () => {
     const source = await withRemoteRecords(COUNT);
     const drill = await startBeside(source);
     await restore(drill);

@@ -61,7 +61,7 @@ describe('doubtful objects', () => {
     ]);
   });
 
-  it('are the newer history of older volumes, after whose deletion the partition resumes', async () => {
+  it('are the newer history of older volumes, after whose deletion the partition resumes @extended', async () => {
     const cluster = await onOlderVolumes();
     await cluster.upload(1_000, 1_002);
     const keys = cluster.keys('/');

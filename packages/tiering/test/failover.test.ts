@@ -5,7 +5,7 @@ import { folderOf, objectKey } from '../src/index.ts';
 import { CLEANUP_DELAY_MS, range, withRemoteRecords } from './tiered-cluster.ts';
 
 describe('the replicas of a tiered log', () => {
-  it('join and lead while the store is down, and know the leader epochs of remote records', async () => {
+  it('join and lead while the store is down, and know the leader epochs of remote records @extended', async () => {
     const cluster = await withRemoteRecords(10, {}, [2, 3]);
     await cluster.stopNode(2);
     await cluster.produce(range(10, 20));
@@ -26,7 +26,7 @@ describe('the replicas of a tiered log', () => {
     expect(await cluster.consume()).to.deep.equal(range(0, 30));
   });
 
-  it('continue at the end of the remote log after an unclean election', async () => {
+  it('continue at the end of the remote log after an unclean election @extended', async () => {
     const cluster = await withRemoteRecords(10, { 'unclean.leader.election.enable': true }, [2, 3]);
     await cluster.stopNode(3);
     await cluster.produce(range(10, 20));
@@ -58,7 +58,7 @@ describe('the replicas of a tiered log', () => {
     expect(await cluster.consume()).to.deep.equal(range(0, 20));
   });
 
-  it('remove a late upload of an earlier leader, although the topic is idle', async () => {
+  it('remove a late upload of an earlier leader, although the topic is idle @extended', async () => {
     const cluster = await withRemoteRecords(10, {}, [2, 3]);
     const { topicId, leaderEpoch, log } = cluster.partition;
     const folder = folderOf(cluster.controller.image.remoteTopic(topicId)!.prefix, 0, 'segments');

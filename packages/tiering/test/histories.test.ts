@@ -141,7 +141,7 @@ describe('a copy of a running cluster', () => {
 });
 
 describe('a deposed leader', () => {
-  it('does not take the commits of its successor for those of another cluster', async () => {
+  it('does not take the commits of its successor for those of another cluster @extended', async () => {
     const cluster = await withRemoteRecords(10, { 'broker.session.timeout.ms': 4_000 }, [2, 3]);
     cluster.network.partition([2 as NodeId], [1, 3] as NodeId[]);
     await cluster.clock.advance(3 * CLEANUP_DELAY_MS);

@@ -69,7 +69,7 @@ describe('objects that disappear from the bucket', () => {
     expect(cluster.keys('/segments/')).to.include(orphan);
   });
 
-  it('include a segment that was cut short', async () => {
+  it('include a segment that was cut short @extended', async () => {
     const cluster = await withTwoCopies();
     const { bucket } = cluster.store;
     const key = cluster.keys('/segments/')[3]!;
@@ -107,7 +107,7 @@ describe('objects that disappear from the bucket', () => {
     expect(cluster.problems('inventory')).to.include(key);
   });
 
-  it('stay in the health check if no disk has their records, until they are back', async () => {
+  it('stay in the health check if no disk has their records, until they are back @extended', async () => {
     const cluster = await TieredCluster.start();
     await cluster.create();
     for (const from of [0, 10]) await cluster.upload(from, from + 10);

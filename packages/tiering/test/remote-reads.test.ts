@@ -5,7 +5,7 @@ import { addressOf, range, TIERED, TieredCluster, valuesOf, withRemoteRecords } 
 const START = [[addressOf(), 0]] as const;
 
 describe('reading a tiered log', () => {
-  it('returns each record once, through several levels of pages and into the local log', async () => {
+  it('returns each record once, through several levels of pages and into the local log @extended', async () => {
     const cluster = await withRemoteRecords(500);
     expect(cluster.store.bucket.keys().filter((key) => key.includes('/pages/')).length).to.be.above(4);
     await cluster.produce(range(500, 510));

@@ -19,7 +19,7 @@ async function afterLoss(count: number, settings: Settings = {}): Promise<Tiered
 }
 
 describe('a restore', () => {
-  it('continues the offsets and epochs on fewer brokers, and survives a failover', async () => {
+  it('continues the offsets and epochs on fewer brokers, and survives a failover @extended', async () => {
     const source = await withRemoteRecords(10, {}, [2, 3, 4, 1]);
     await source.stopNode(2);
     await source.upload(10, 20);

@@ -62,7 +62,7 @@ describe('the transactions of a restored topic', () => {
     expect(await warningsAfterLoss(source)).to.equal('');
   });
 
-  it('are reported if another topic has not uploaded its part, also after a restart and later uploads', async () => {
+  it('are reported if another topic has not uploaded its part, also after a restart and later uploads @extended', async () => {
     const source = await startSource();
     await commit(source, [T0, U0]);
     expect(await warningsAfterLoss(source)).to.equal('');

@@ -36,7 +36,7 @@ async function lostDuringRound(): Promise<TieredCluster> {
 }
 
 describe('a take-over', () => {
-  it('names what the source has uploaded since the restore, lets it be saved, and keeps the new records', async () => {
+  it('names what the source has uploaded since the restore, lets it be saved, and keeps the new records @extended', async () => {
     const source = await withRemoteRecords(10);
     const cluster = await startBeside(source);
     await restore(cluster);

@@ -5,7 +5,7 @@ import { closeDeadLetters } from '@tidemark/operations';
 import { eventually } from '../../eventually.ts';
 import { startServer, type CommandResult, type ServerProcess } from '../start-server.ts';
 
-describe('tidemark group and consume -g', () => {
+describe('tidemark group and consume -g @extended', () => {
   let server: ServerProcess;
   let admin: Admin;
 

@@ -49,7 +49,7 @@ describe('tidemark produce and consume', () => {
     return stdout.split('\n').slice(0, -1);
   }
 
-  it('preserves a file byte for byte', async () => {
+  it('preserves a file byte for byte @extended', async () => {
     await topic('files');
     // Empty lines, CRLF, a tab, bytes that are not valid UTF-8, and no newline at the end.
     const content = Buffer.concat([
@@ -191,7 +191,7 @@ describe('tidemark produce and consume', () => {
     expect(await lines(['consume', 'given', '-e', '-f', '%h\\n'])).to.deep.equal(['a=1,2=x,a=2,1=y']);
   });
 
-  it('sets the routing key, and shows and respects the access mode', async () => {
+  it('sets the routing key, and shows and respects the access mode @extended', async () => {
     await topic('frozen');
     await cli(['produce', 'frozen', '--routing-key', 'a.b', '-H', 'routing-key=old'], 'value');
     await cli(['topic', 'alter', 'frozen', '--set', 'access.mode=read-only']);

@@ -57,7 +57,7 @@ describe('tidemark restore', () => {
     expect(await run(target, `${takeOver} --yes`)).to.include('taken-over');
   });
 
-  it('deletes records only after it has named them', async () => {
+  it('deletes records only after it has named them @extended', async () => {
     await run(
       source,
       'topic create logs -p 1 -c remote.storage.enable=true -c remote.upload.interval.ms=100',

@@ -126,7 +126,7 @@ describe('tidemark topic, cluster, log and bench', () => {
     expect((await cli(['topic', 'producers', 'nowhere'])).code).to.not.equal(0);
   });
 
-  it('deletes records up to an offset after confirmation', async () => {
+  it('deletes records up to an offset after confirmation @extended', async () => {
     await cli(['topic', 'create', 'trimmed', '-p', '2', '-r', '1']);
     for (const partition of ['0', '1']) await cli(['produce', 'trimmed', '-p', partition], 'a\nb\nc\n');
     const starts = async (): Promise<readonly number[]> => {
@@ -216,14 +216,14 @@ describe('tidemark topic, cluster, log and bench', () => {
     expect(nobody.stderr).to.include('the cluster does not respond').and.include('tidemark dev');
   });
 
-  it('reads the brokers from the environment, and completes topic names', async () => {
+  it('reads the brokers from the environment, and completes topic names @extended', async () => {
     await cli(['topic', 'create', 'payments']);
     const environment = { TIDEMARK_BROKERS: server.address };
     const { stdout } = await runCommand(['__complete', '--', 'consume', 'pay'], { environment });
     expect(stdout).to.equal('payments\n');
   });
 
-  it('prints the contents of log files', async () => {
+  it('prints the contents of log files @extended', async () => {
     await cli(['topic', 'create', 'files']);
     await cli(['produce', 'files', '-k', 'key', '-z', 'gzip'], 'first\nsecond\n');
     const folder = join(server.dataDirectory, 'files-0');

@@ -185,7 +185,7 @@ describe('queue consumers with a real broker', () => {
     await repeated!.accept();
   });
 
-  it('keep their records and continue after a restart of the broker', async () => {
+  it('keep their records and continue after a restart of the broker @extended', async () => {
     await write('before', 'held');
     const queue = consumer();
     const [before, held] = await take(queue, 2);
@@ -228,7 +228,7 @@ describe('queue consumers with a real broker', () => {
     expect(() => consumer({ config: { 'group.id': 'x' } as object })).to.throw(/groupId/);
   });
 
-  it('get an error if the group is a consumer group, and its members if it is a share group', async () => {
+  it('get an error if the group is a consumer group, and its members if it is a share group @extended', async () => {
     const brokers = [`127.0.0.1:${broker.port}`];
     const config = { 'group.protocol': 'consumer' } as const;
     const reader = new Consumer({ brokers, groupId: 'readers', config });

@@ -14,7 +14,7 @@ import { startServer, type ServerProcess } from '../start-server.ts';
 
 type TextRecord = ConsumerRecord<string | null, string | null>;
 
-describe('scheduled records', () => {
+describe('scheduled records @extended', () => {
   let server: ServerProcess;
   let brokers: readonly string[];
   let producer: Producer;

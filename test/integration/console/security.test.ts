@@ -104,7 +104,7 @@ describe('the security of the console', () => {
       }
     });
 
-    it('reveals nothing before the login, and limits guesses', async () => {
+    it('reveals nothing before the login, and limits guesses @extended', async () => {
       await newUser('guessed');
       expect((await visitor().get('session')).text).to.equal('{"loginMethods":["password","token"]}');
       const { text } = await visitor().login('unknown', 'wrong');
@@ -138,7 +138,7 @@ describe('the security of the console', () => {
       );
     });
 
-    it('ends a session at the logout, with its user, and after 50 newer ones', async () => {
+    it('ends a session at the logout, with its user, and after 50 newer ones @extended', async () => {
       const client = await newUser('leaver');
       const { cookie } = client;
       const finish = await client.beginPost('clients/close', { id: '1-a-1' });

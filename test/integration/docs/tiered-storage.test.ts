@@ -8,7 +8,7 @@ import { eventually } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 import { ROOT } from './installed-project.ts';
 
-describe('docs/operations/tiered-storage.md', () => {
+describe('docs/operations/tiered-storage.md @extended', () => {
   let server: ServerProcess;
   let admin: Admin;
   let folder: string;

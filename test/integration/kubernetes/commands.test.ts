@@ -14,7 +14,7 @@ import { Cluster } from '../cluster.ts';
 import { runInProcess } from '../start-server.ts';
 import { SAMPLE_RELEASE } from './sample-release.ts';
 
-describe('tidemark kubernetes', () => {
+describe('tidemark kubernetes @extended', () => {
   let folder: string;
   let files = 0;
   const path = (name: string): string => join(folder, name);

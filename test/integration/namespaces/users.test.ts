@@ -11,7 +11,7 @@ import { populate } from './victim.ts';
 
 const failureOf = (promise: Promise<unknown>): Promise<string> => promise.then(() => 'no error', String);
 
-describe('users of namespaces, without ACLs', () => {
+describe('users of namespaces, without ACLs @extended', () => {
   let broker: NamespaceBroker;
   const operatorCli = (line: string) => runInProcess([...line.split(' '), '--brokers', broker.brokers[0]!]);
   const userBrokers = () => [`127.0.0.1:${broker.secured.port('CLIENT_SASL')}`];

@@ -19,7 +19,7 @@ const SETTINGS = {
 const topic = 'logs';
 const partitions = [{ topic, partition: 0 }];
 
-describe('reading with bindings', () => {
+describe('reading with bindings @extended', () => {
   let broker: SecuredBroker;
   let brokers: string[];
   let admin: Admin;

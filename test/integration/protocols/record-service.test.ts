@@ -93,7 +93,7 @@ describe('RecordService', () => {
     });
   });
 
-  it('delivers records later if they have a delay', async () => {
+  it('delivers records later if they have a delay @extended', async () => {
     const stream = producing(client());
     const value = (text: string): Buffer => Buffer.from(text);
     stream.send({
@@ -258,7 +258,7 @@ describe('RecordService', () => {
       await worker.leave();
     });
 
-    it('counts a lost connection only for the record that causes it', async () => {
+    it('counts a lost connection only for the record that causes it @extended', async () => {
       await write('a', 'poison', 'b');
       const first = member({ shared: true });
       first.acknowledge((await first.take(3)).slice(0, 1));
@@ -278,7 +278,7 @@ describe('RecordService', () => {
       await last.leave();
     });
 
-    it('gives the records of a client that has left or lost its connection to others', async () => {
+    it('gives the records of a client that has left or lost its connection to others @extended', async () => {
       await write('a');
       const leaving = member({ shared: true });
       await leaving.take(1);

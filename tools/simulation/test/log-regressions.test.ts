@@ -121,7 +121,7 @@ describe('producer state', () => {
 });
 
 describe('a growing log', () => {
-  it('never starts at a later segment after a crash that lost the names of the first ones', async () => {
+  it('never starts at a later segment after a crash that lost the names of the first ones @extended', async () => {
     const disk = new SimDisk();
     const config = { segmentBytes: 400, flushPolicy: 'os' } as const;
     const { log } = await openLog(disk, config);
@@ -156,7 +156,7 @@ describe('a log truncated within the batch of its log start offset', () => {
 });
 
 describe('truncateFullyAndStartAt', () => {
-  it('leaves either the old or the new log after a crash, not a part of the old one', async () => {
+  it('leaves either the old or the new log after a crash, not a part of the old one @extended', async () => {
     const disk = new SimDisk();
     const config = { segmentBytes: 400 };
     const { log } = await openLog(disk, config);

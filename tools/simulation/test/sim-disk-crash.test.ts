@@ -203,7 +203,7 @@ describe('SimDisk after a crash', () => {
     await (await survivor.lockDirectory('')).release();
   });
 
-  it('never loses synced data in any mode (property)', async () => {
+  it('never loses synced data in any mode (property) @extended', async () => {
     const step = fc.oneof(
       fc.record({
         kind: fc.constant('write' as const),

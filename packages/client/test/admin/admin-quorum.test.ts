@@ -227,7 +227,7 @@ describe('admin requests to an unhealthy cluster', () => {
     expect(cluster.nodes[0]).to.deep.include({ roles: ['broker', 'controller'], membership: 'voter' });
   });
 
-  it('keep the response of one node if the others are down', async () => {
+  it('keep the response of one node if the others are down @extended', async () => {
     node.responses['DescribeCluster'] = () => ({ error: detail('NOT_CONTROLLER'), clusterId: 'c' });
     node.responses['CreateTopics'] = () => ({ results: [{ name: 't', error: detail('NOT_CONTROLLER') }] });
     // Port 1 is reserved, so nothing listens there. The other node's response must win in either order.

@@ -153,7 +153,7 @@ describe('a client that cannot reach any broker', () => {
     expect(message).to.match(/^NETWORK_EXCEPTION: no broker listens at .* \(connection refused\)$/);
   });
 
-  it('waits for bootstrap.timeout.ms', async () => {
+  it('waits for bootstrap.timeout.ms @extended', async () => {
     const config = { 'bootstrap.timeout.ms': 20_000, 'max.block.ms': Number.MAX_SAFE_INTEGER };
     const sent = producerAt([absent], { config }).send({ topic: 'orders', value: 'a' });
     expect((await failureAfter(20_000, sent)).message).to.contain('tried for 20000 ms');

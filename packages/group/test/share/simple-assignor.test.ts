@@ -56,7 +56,7 @@ describe('the simple assignor', () => {
     expect(assign({ t: 1 }, { a: ['t'] }, {}, ['t-0'])).to.deep.equal({ a: [] });
   });
 
-  it('is even and complete, and does not change its own result', () => {
+  it('is even and complete, and does not change its own result @extended', () => {
     const names = ['p', 'q', 'r'];
     const lists = fc.oneof(
       fc.array(fc.constant(names), { minLength: 1, maxLength: 12 }),

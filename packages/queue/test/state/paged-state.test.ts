@@ -136,7 +136,7 @@ const plain = (batches: Iterable<StateBatch>): unknown =>
   JSON.parse(JSON.stringify(mergeBatches([], [...batches], 0)));
 
 describe('the pages of a share state', () => {
-  it('have the same content as a list of batches, after compaction, failed writes and resets', () => {
+  it('have the same content as a list of batches, after compaction, failed writes and resets @extended', () => {
     const prng = new SeededPrng(3);
     const coordinator = new Coordinator(8);
     let [startOffset, batches] = [0, [] as readonly StateBatch[]];

@@ -17,7 +17,7 @@ const scenario =
 const setMode = (fixture: ClientFixture, topic: string, mode: string | null): Promise<void> =>
   fixture.configureTopic(topic, { 'access.mode': mode });
 
-describe('a read-only topic', () => {
+describe('a read-only topic @extended', () => {
   it(
     'rejects records, but lets an open transaction commit',
     scenario(async (fixture) => {
@@ -76,7 +76,7 @@ describe('a read-only topic', () => {
   );
 });
 
-describe('a write-only topic', () => {
+describe('a write-only topic @extended', () => {
   it(
     'stops running workers, which continue afterwards without a lost attempt @extended',
     scenario(async (fixture, tidemark, errors) => {

@@ -119,7 +119,7 @@ for (const type of ['share', 'consumer'] as const) {
   });
 }
 
-describe('stored bindings', () => {
+describe('stored bindings @extended', () => {
   it(
     'need a topic but no group, and ignore CC and BCC',
     scenario('share', async (g, { admin }) => {

@@ -169,7 +169,7 @@ describe('a backlog limit', () => {
 
 describe('a queue that rejects jobs', () => {
   it(
-    'gives all its space to one partition',
+    'gives all its space to one partition @extended',
     scenario({ jobs: 20 }, 3, async (q) => {
       expect(await q.send(range(0, 21).map((job) => 3 * job))).to.have.length(20);
     }),
@@ -267,7 +267,7 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'reports duplicates while it is full, and reuses the space of cancelled, deleted and drained jobs',
+    'reports duplicates while it is full, and reuses the space of cancelled, deleted and drained jobs @extended',
     scenario({ jobs: 2 }, 1, async (q, fixture) => {
       for (const id of ['a', 'a', 'b']) await q.queue.add(1, { id });
       expect(await q.queue.add(2, { id: 'b' })).to.deep.equal({ isDuplicate: true });
@@ -424,7 +424,7 @@ describe('a queue that dead-letters its oldest jobs', () => {
   );
 
   it(
-    'does not pass them around a cycle of full queues',
+    'does not pass them around a cycle of full queues @extended',
     scenario({ jobs: 1, overflow }, 1, async (q, fixture) => {
       await q.tidemark.queue('jobs-dead', { deadLetterTopic: 'jobs' }).setMaxBacklog({ jobs: 1, overflow });
       await q.send([1, 2, 3]);

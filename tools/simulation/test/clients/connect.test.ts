@@ -34,7 +34,7 @@ async function deadLetters(
 
 describe('a queue', () => {
   it(
-    'runs jobs that were added before the first worker, by priority, and delayed ones later',
+    'runs jobs that were added before the first worker, by priority, and delayed ones later @extended',
     scenario(async (fixture, tidemark, errors) => {
       const queue = tidemark.queue<{ name: string }>('jobs');
       await queue.add({ name: 'later' }, { delay: '5s' });
@@ -49,7 +49,7 @@ describe('a queue', () => {
   );
 
   it(
-    'backs off, keeps the order of a key, and keeps failed jobs as dead letters',
+    'backs off, keeps the order of a key, and keeps failed jobs as dead letters @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { attempts: 3, backoff: '1s' });
       await queue.add('bad', { key: 'ann' });
@@ -97,7 +97,7 @@ describe('a queue', () => {
   );
 
   it(
-    'spreads a batch of jobs evenly over its workers',
+    'spreads a batch of jobs evenly over its workers @extended',
     scenario(async (fixture, tidemark) => {
       const counts = [0, 0, 0];
       for (const at of counts.keys()) {
@@ -150,7 +150,7 @@ describe('a queue', () => {
   );
 
   it(
-    'adds jobs at regular times until the schedule is removed',
+    'adds jobs at regular times until the schedule is removed @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs');
       const done: string[] = [];
@@ -164,7 +164,7 @@ describe('a queue', () => {
   );
 
   it(
-    'returns the result or the error of a request, and does not start one that has timed out',
+    'returns the result or the error of a request, and does not start one that has timed out @extended',
     scenario(async (_fixture, tidemark) => {
       const queue = tidemark.queue<number, { half: number } | undefined>('jobs', { backoff: 0 });
       expect(await failureOf(queue.request(8, { timeout: '1s' }))).to.contain('REQUEST_TIMED_OUT');
@@ -184,7 +184,7 @@ describe('a queue', () => {
   );
 
   it(
-    'lets a running handler finish and add a job when it is closed',
+    'lets a running handler finish and add a job when it is closed @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs');
       await queue.add('first');
@@ -207,7 +207,7 @@ describe('a queue', () => {
   );
 
   it(
-    'has a worker that waits for a broker',
+    'has a worker that waits for a broker @extended',
     scenario(async (fixture, tidemark, errors) => {
       await connected(fixture.main).queue('jobs').add(1);
       fixture.isolate('application');
@@ -275,7 +275,7 @@ describe('a queue', () => {
 
 describe('the processor of a topic', () => {
   it(
-    'drops the writes of failed attempts, and continues behind dead letters',
+    'drops the writes of failed attempts, and continues behind dead letters @extended',
     scenario(async (fixture, tidemark) => {
       const [orders, invoices] = [tidemark.topic<string>('orders'), tidemark.topic<string>('invoices')];
       await fixture.admin.createTopic({ name: 'invoices', configs: { 'max.message.bytes': '400' } });
@@ -304,7 +304,7 @@ describe('the processor of a topic', () => {
   );
 
   it(
-    'continues with other partitions while a record waits',
+    'continues with other partitions while a record waits @extended',
     scenario(async (fixture, tidemark) => {
       await fixture.admin.createTopic({ name: 'orders', partitions: 2 });
       const producer = new Producer(fixture.main.options);

@@ -37,7 +37,7 @@ async function start(fixture: ClientFixture, options: Partial<ConsumerOptions>) 
 const committed = (fixture: ClientFixture, offset: number): Promise<void> =>
   fixture.until(async () => (await fixture.admin.groupOffsets('g'))[0]?.offset === offset);
 
-describe('a consumer with its own bindings', () => {
+describe('a consumer with its own bindings @extended', () => {
   it(
     'receives only the matching records of committed transactions',
     scenario(async (fixture) => {
@@ -88,7 +88,7 @@ describe('a consumer with its own bindings', () => {
   );
 });
 
-describe('a consumer group with bindings', () => {
+describe('a consumer group with bindings @extended', () => {
   for (const [protocol, reset] of [
     ['classic', 'latest'],
     ['consumer', 'none'],

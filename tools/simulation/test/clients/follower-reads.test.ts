@@ -146,7 +146,7 @@ describe('a consumer with client.rack', () => {
   );
 
   it(
-    'is throttled by the follower',
+    'is throttled by the follower @extended',
     scenario(async ({ fixture, start, send, seen, receive }) => {
       await fixture.admin.security.alterQuotas({ user: 'ANONYMOUS' }, { consumer_byte_rate: 50 });
       start();

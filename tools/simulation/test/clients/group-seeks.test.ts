@@ -92,7 +92,7 @@ describe('moving a running group', () => {
 });
 
 describe('draining a queue', () => {
-  it('covers a topic that was just bound, whose matching records a seek brings back', () =>
+  it('covers a topic that was just bound, whose matching records a seek brings back @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = openQueue(fixture);
       const producer = new Producer(fixture.main.options);

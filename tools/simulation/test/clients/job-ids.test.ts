@@ -22,7 +22,7 @@ const isDuplicate = async (queue: Queue<string>, id: string): Promise<boolean | 
 
 describe('job IDs', () => {
   it(
-    'let one of many concurrent adds through, whatever their partition, and keep the order of a key',
+    'let one of many concurrent adds through, whatever their partition, and keep the order of a key @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { partitions: 3 });
       await queue.add('first', { key: 'ann' });
@@ -66,7 +66,7 @@ describe('job IDs', () => {
   );
 
   it(
-    'stay taken within the window and while the job is unfinished, also after a restart',
+    'stay taken within the window and while the job is unfinished, also after a restart @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { deduplicationWindow: '3s', backoff: '1h' });
       await queue.add('delayed', { id: 'delayed', delay: '1h' });
@@ -109,7 +109,7 @@ describe('job IDs', () => {
   );
 
   it(
-    'are free after a cancellation, which holds without a worker and after a restart',
+    'are free after a cancellation, which holds without a worker and after a restart @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs');
       // So many separate ranges do not fit into one page of the stored state.
@@ -217,7 +217,7 @@ describe('job IDs', () => {
   );
 
   it(
-    'count only in transactions that commit, and do not fail them',
+    'count only in transactions that commit, and do not fail them @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { partitions: 2 });
       await queue.add('old', { id: 'old' });

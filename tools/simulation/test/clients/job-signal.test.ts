@@ -44,7 +44,7 @@ function abortsOf({ signal }: AnyJob): readonly string[] {
   return reasons;
 }
 
-describe('the signal of a job', () => {
+describe('the signal of a job @extended', () => {
   it('is not aborted while the lock is renewed, or by accept', () =>
     ClientFixture.run(async (fixture) => {
       await prepare(fixture);
@@ -111,7 +111,7 @@ describe('the signal of a job', () => {
     }));
 });
 
-describe('the reason of a failed job', () => {
+describe('the reason of a failed job @extended', () => {
   it('can be any value', () =>
     ClientFixture.run(async (fixture) => {
       const odd: readonly unknown[] = [

@@ -94,7 +94,7 @@ describe('the jobs of a queue', () => {
   );
 
   it(
-    'have their worker and last error, and keep their states after a restart',
+    'have their worker and last error, and keep their states after a restart @extended',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { backoff: '1h' });
       await queue.add('failing', { key: 'ann', priority: 9 });

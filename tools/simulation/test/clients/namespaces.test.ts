@@ -61,7 +61,7 @@ describe('a namespace', () => {
       expect(await namespaces.list()).to.deep.equal([]);
     }));
 
-  it('limits partitions, and the storage on all brokers together, also after a failover', () =>
+  it('limits partitions, and the storage on all brokers together, also after a failover @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { admin, options } = await createShop(fixture, {
         limits: { maxPartitions: 4, maxStorageBytes: 1_000 },
@@ -121,7 +121,7 @@ describe('a namespace', () => {
       ).to.include('INVALID_CONFIG');
     }));
 
-  it('adopts existing names only on request, and allows no collisions or references across its border', () =>
+  it('adopts existing names only on request, and allows no collisions or references across its border @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { admin } = fixture;
       const create = (adopt: boolean) =>
@@ -199,7 +199,7 @@ describe('a namespace', () => {
       await fixture.configureGroup('shop.x', { 'share.delivery.count.limit': '4' });
     }));
 
-  it('counts scheduled and recurring records as storage', () =>
+  it('counts scheduled and recurring records as storage @extended', () =>
     ClientFixture.run(async (fixture) => {
       const { admin, tidemark } = await createShop(fixture);
       const queue = tidemark.queue<string>('jobs', { partitions: 1 });

@@ -54,7 +54,7 @@ async function retentionGroups({ admin }: ClientFixture): Promise<readonly strin
 
 describe('a bound queue', () => {
   it(
-    'reaches a running worker at once, with the matching records that follow the binding',
+    'reaches a running worker at once, with the matching records that follow the binding @extended',
     scenario(async ({ fixture, queue, send, work }) => {
       const done = work();
       await send('order.before');
@@ -104,7 +104,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'gets the records of transactions, and delayed ones when they are due',
+    'gets the records of transactions, and delayed ones when they are due @extended',
     scenario(async ({ fixture, tidemark, queue, work }) => {
       const events = tidemark.topic('events');
       await events.send('', { delay: '3s', routingKey: 'delayed' });
@@ -176,7 +176,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'holds the retention of the topic until its group is deleted',
+    'holds the retention of the topic until its group is deleted @extended',
     scenario(async ({ fixture, tidemark, queue, work }) => {
       await queue.bind('events', '#');
       await Promise.all(['a', 'b', 'c'].map((name) => tidemark.queue(name).bind('events', '#')));
@@ -193,7 +193,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'is retained however it is bound, and is rejected if the topic cannot keep its jobs',
+    'is retained however it is bound, and is rejected if the topic cannot keep its jobs @extended',
     scenario(async ({ fixture, tidemark, queue, send }) => {
       await Promise.all([send('a'), queue.add('own')]);
       const others = Array.from({ length: 999 }, (_, at) => `queue-${at}`);
@@ -263,7 +263,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'shows short names in a namespace',
+    'shows short names in a namespace @extended',
     scenario(async ({ fixture }) => {
       const { brokers, clock, random, transport } = fixture.process('shop').options;
       const shop = connect(brokers, {

@@ -69,7 +69,7 @@ async function warningsOf(work: () => Promise<unknown>): Promise<string> {
 const shortestMs = (startsMs: readonly number[], max: number): number =>
   Math.min(...startsMs.slice(max).map((ms, at) => ms - startsMs[at]!));
 
-describe('a paused queue', () => {
+describe('a paused queue @extended', () => {
   it('hands out no job until it is resumed, also after a restart and a new deployment', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture, 'first', { partitions: 3 });
@@ -126,7 +126,7 @@ describe('a paused queue', () => {
     }));
 });
 
-describe('the rate limit of a queue', () => {
+describe('the rate limit of a queue @extended', () => {
   for (const counts of [
     [14, 13, 13],
     [0, 40, 0],
@@ -181,7 +181,7 @@ describe('the rate limit of a queue', () => {
     }));
 });
 
-describe('a queue with one attempt', () => {
+describe('a queue with one attempt @extended', () => {
   it('repeats neither a failed nor a crashed job, but runs one that was only fetched', () =>
     ClientFixture.run(async (fixture) => {
       await fixture.configureGroup('jobs', { 'share.record.lock.duration.ms': '1000' });
@@ -214,7 +214,7 @@ describe('a queue with one attempt', () => {
     }));
 });
 
-describe('retention of a queue', () => {
+describe('retention of a queue @extended', () => {
   const startsOf = async (fixture: ClientFixture): Promise<readonly number[]> => {
     await fixture.pause(1_500);
     return (await fixture.admin.describeReplicas(['jobs'])).replicas.map(
@@ -377,7 +377,7 @@ describe('the dead letters of a queue @extended', () => {
     }));
 });
 
-describe('a queue at metadata.version 1', () => {
+describe('a queue at metadata.version 1 @extended', () => {
   it('works with a warning about retention, and names the upgrade for the other features', () =>
     ClientFixture.run(
       async (fixture) => {

@@ -15,7 +15,7 @@ async function fill(queue: Queue<number>): Promise<void> {
 }
 
 describe('a worker of a queue', () => {
-  it('needs no round trip for each short job', () =>
+  it('needs no round trip for each short job @extended', () =>
     ClientFixture.run(async (fixture) => {
       const queue = queueOf(fixture, 'worker');
       await fill(queue);

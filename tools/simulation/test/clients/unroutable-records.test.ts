@@ -68,7 +68,7 @@ describe('a topic that rejects unroutable records', () => {
   );
 
   it(
-    'keeps a scheduled record that has lost its binding, and lets a dead letter wait for one',
+    'keeps a scheduled record that has lost its binding, and lets a dead letter wait for one @extended',
     scenario(REJECT, async (fixture, producer) => {
       expect(await failureOf(producer.send({ ...record('us.1'), delayMs: 1_000 }))).to.include('no binding');
       await producer.send({ ...record('eu.2'), delayMs: 1_000 });

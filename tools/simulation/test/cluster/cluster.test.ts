@@ -53,7 +53,7 @@ describe('a simulated cluster of minimal nodes', () => {
     expect([...(await complaints({ ghosts: true }, 5))]).to.deep.equal(['applied-twice']);
   });
 
-  it('detects a cluster that does not recover', async () => {
+  it('detects a cluster that does not recover @extended', async () => {
     expect([...(await complaints({ deafAfterMs: 1_500 }, 3))]).to.deep.equal(['liveness']);
   });
 

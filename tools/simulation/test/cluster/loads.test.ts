@@ -3,7 +3,7 @@ import { scenarioForSeed, runSeed } from '@tidemark/simulation';
 import { raftNode } from './raft-node.ts';
 
 describe('schedule and loads drawn from a seed', () => {
-  it('reproduce the run when passed explicitly', async () => {
+  it('reproduce the run when passed explicitly @extended', async () => {
     const seed = 5;
     const own = await runSeed({ seed, factory: raftNode(), minEvents: 3_000 });
     const given = await runSeed({ seed, ...scenarioForSeed(seed), factory: raftNode(), minEvents: 3_000 });
