@@ -29,6 +29,9 @@ describe('large requests of Kafka clients', () => {
     client = await KafkaClient.connect(started.context);
     const topics = [{ name: 'orders', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }];
     await client.send(apis.createTopics, 7, { topics, timeoutMs: 60_000, validateOnly: false });
+    const request = { keyType: 0, coordinatorKeys: ['any'] };
+    await whenLoaded(async () => (await client.send(apis.findCoordinator, 4, request)).coordinators!);
+    await whenLoaded(async () => (await client.send(apis.describeGroups, 5, { groups: ['any'] })).groups);
   });
 
   after(async () => {

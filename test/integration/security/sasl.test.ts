@@ -134,7 +134,7 @@ describe('a cluster with SASL users', () => {
     expect(consumed.stdout).to.equal('a\nb\n');
   });
 
-  it('allows users to join groups that they may read, with the library and the command line @extended', async () => {
+  it('allows users to join groups that they may read, with the library and the command line', async () => {
     const join = () => {
       const consumer = new Consumer({
         brokers: [addresses['CLIENT']!],
@@ -205,7 +205,7 @@ describe('a cluster with SASL users', () => {
     channel.close();
   });
 
-  it('stops a producer when its user is deleted @extended', async () => {
+  it('stops a producer when its user is deleted', async () => {
     const producer = new Producer({
       brokers: [addresses['CLIENT']!],
       config: asAnnIs(),
@@ -219,7 +219,7 @@ describe('a cluster with SASL users', () => {
     await producer.close();
   });
 
-  it('accepts the old password during a rotation until the operator discards it @extended', async () => {
+  it('accepts the old password during a rotation until the operator discards it', async () => {
     await must(['user', 'create', 'bob'], 'old\n');
     await library.security.createAcls([
       {
@@ -280,7 +280,7 @@ describe('a cluster with SASL users', () => {
 });
 
 describe('a producer with a password', () => {
-  it('continues when its session expires @extended', async () => {
+  it('continues when its session expires', async () => {
     const secured = await SecuredBroker.start({
       'connections.max.reauth.ms': '700',
       'super.users': 'User:ANONYMOUS;User:ann',
