@@ -16,3 +16,9 @@ for await (const file of createInterface({ input: process.stdin })) {
   process.stdin.ref();
   mocha.dispose();
 }
+
+// A test that fails before it closes its clients must not keep the run from printing its result.
+setTimeout(() => {
+  const open = new Set(process.getActiveResourcesInfo());
+  process.stderr.write(`The tests have left resources open: ${[...open].join(', ')}\n`, () => process.exit());
+}, 30_000).unref();
