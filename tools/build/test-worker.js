@@ -1,6 +1,7 @@
 // Runs the test files that `run-tests.js` names on stdin, one after another, so that modules are loaded and optimized once for all of them.
 // The argument is JSON with options for Mocha.
 import { createInterface } from 'node:readline';
+import { setTimeout } from 'node:timers';
 import Mocha from 'mocha';
 import reporter from './mocha-reporter.cjs';
 
