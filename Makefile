@@ -33,10 +33,10 @@ generate: node_modules/.package-lock.json ## Regenerate files from the protos, t
 	node tools/build/sync-layers.js
 	node tools/build/sync-requests.js
 	node tools/build/sync-chart.js
-	node packages/grpc/generate.js
-	$(TSC) -b --stopBuildOnErrors packages/config
-	node packages/config/generate-config-docs.js
-	node --import=tsx packages/kafka/test/differential/generate-docs.ts
+	node packages/server/grpc/generate.js
+	$(TSC) -b --stopBuildOnErrors packages/foundation/config
+	node packages/foundation/config/generate-config-docs.js
+	node --import=tsx packages/server/kafka/test/differential/generate-docs.ts
 
 verify: node_modules/.package-lock.json ## Check formatting, generated files, types and lint
 	@$(MAKE) --no-print-directory -j2 check-format check-build check-lint check-types
@@ -49,11 +49,11 @@ check-build:
 	node tools/build/sync-requests.js --check
 	node tools/build/sync-chart.js --check
 	$(BIN)/buf lint proto
-	node packages/grpc/generate.js --check
+	node packages/server/grpc/generate.js --check
 	$(TSC) -b --stopBuildOnErrors
 	node tools/build/bundle-console.js
-	node packages/config/generate-config-docs.js --check
-	node --import=tsx packages/kafka/test/differential/generate-docs.ts --check
+	node packages/foundation/config/generate-config-docs.js --check
+	node --import=tsx packages/server/kafka/test/differential/generate-docs.ts --check
 
 check-lint: check-build
 	$(BIN)/oxlint -c tools/build/oxlint.config.js --ignore-pattern '**/generated/**'
@@ -115,4 +115,4 @@ publish: pack ## Publish the packages that are not in the registry yet: ARGS=--d
 	node tools/build/publish.js $(ARGS)
 
 clean: ## Remove build output and node_modules
-	rm -rf packages/*/dist tools/*/dist dist coverage node_modules
+	rm -rf packages/*/dist packages/*/*/dist tools/*/dist dist coverage node_modules

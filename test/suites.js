@@ -7,9 +7,9 @@ await runProgram({
   scenarios: {
     clients: () => import('./clients/scenario.ts'),
     compose: () => import('./deploy/compose/scenario.js'),
-    differential: () => import('../packages/kafka/test/differential/suite.ts'),
+    differential: () => import('../packages/server/kafka/test/differential/suite.ts'),
     'follower-reads': () => import('./follower-reads/scenario.ts'),
-    fuzz: () => import('../packages/kafka/test/fuzz.ts'),
+    fuzz: () => import('../packages/server/kafka/test/fuzz.ts'),
     kubernetes: () => import('./deploy/kubernetes/scenario.js'),
     monitoring: () => import('./deploy/monitoring/scenario.js'),
     'rolling-restart': () => import('./deploy/rolling-restart/scenario.js'),

@@ -1,10 +1,10 @@
-// Compiles the pages of the console into packages/console/dist/pages.js. As a module, they need no step of their own in the npm package or the image.
+// Compiles the pages of the console into packages/management/console/dist/pages.js. As a module, they need no step of their own in the npm package or the image.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 
-const SOURCE = 'packages/console-ui/src';
+const SOURCE = 'packages/management/console-ui/src';
 
 const { metafile, outputFiles } = await build({
   entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'styles/main.css'].map((file) => `${SOURCE}/${file}`),
@@ -33,9 +33,9 @@ const files = [...outputFiles, { path: 'licenses.txt', contents: licenses }].map
   basename(path),
   gzipSync(contents, { level: 9 }).toString('base64'),
 ]);
-mkdirSync('packages/console/dist', { recursive: true });
+mkdirSync('packages/management/console/dist', { recursive: true });
 writeFileSync(
-  'packages/console/dist/pages.js',
+  'packages/management/console/dist/pages.js',
   // Bundlers keep such a comment, so the licenses stay readable in every copy.
   `/*! ${licenses} */\nexport const pages = ${JSON.stringify(Object.fromEntries(files))};\n`,
 );

@@ -248,5 +248,18 @@ export const layers = {
   },
 };
 
+/** The folders in `packages/`, which `packages/README.md` explains. The published packages are in none of them. */
+const groups = {
+  foundation: ['core', 'config', 'codec', 'record', 'filter', 'messages', 'async', 'compression'],
+  'state-machines': ['raft', 'controller', 'replication', 'group', 'transaction', 'queue', 'schedule'],
+  engine: ['log', 'quorum', 'replica', 'tiering', 'coordinators', 'node', 'api'],
+  server: ['broker', 'net', 'grpc', 'kafka', 'gateway', 'object-store'],
+  management: ['operations', 'console', 'console-ui', 'launcher'],
+};
+
 /** The folder of a package, from the root of the repository. */
-export const folderOf = (name) => `${layers[name].kind === 'dev' ? 'tools' : 'packages'}/${name}`;
+export function folderOf(name) {
+  if (layers[name].kind === 'dev') return `tools/${name}`;
+  const group = Object.keys(groups).find((each) => groups[each].includes(name));
+  return group === undefined ? `packages/${name}` : `packages/${group}/${name}`;
+}

@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { rollup } from 'rollup';
 import { dts } from 'rollup-plugin-dts';
+import { folderOf } from './layers.js';
 import { published } from './published.js';
 
 const root = new URL('../..', import.meta.url).pathname;
@@ -44,7 +45,7 @@ async function bundle({ source, entries, kind }, folder) {
           banner: { js: "const importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
         }),
   });
-  return new Set(Object.keys(metafile.inputs).map((input) => input.split('/')[1]));
+  return new Set(Object.keys(metafile.inputs).map((input) => /([^/]+)\/(?:src|dist)\//.exec(input)[1]));
 }
 
 function keepDependencies({ onResolve }) {
@@ -61,7 +62,7 @@ async function declarations(source, folder) {
     name: 'workspace',
     resolveId: (id) => {
       const name = /^@tidemark\/([^/]+)$/.exec(id)?.[1];
-      return name === undefined ? null : join(root, `packages/${name}/dist/index.d.ts`);
+      return name === undefined ? null : join(root, `${folderOf(name)}/dist/index.d.ts`);
     },
   };
   const types = await rollup({
@@ -107,7 +108,7 @@ const command = {
 /** The dependencies of all bundled packages. Caret ranges let a project share one copy of each and get the latest fixes. */
 function dependenciesOf(bundled, siblings = []) {
   const all = [...bundled].flatMap((name) =>
-    Object.entries(readJson(join(root, `packages/${name}/package.json`)).dependencies)
+    Object.entries(readJson(join(root, `${folderOf(name)}/package.json`)).dependencies)
       .filter(([dependency]) => !dependency.startsWith('@tidemark/'))
       .map(([dependency, exact]) => [dependency, `^${exact}`]),
   );

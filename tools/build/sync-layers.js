@@ -64,7 +64,7 @@ for (const [name, layer] of Object.entries(layers)) {
     ),
   });
 }
-const versionFile = 'packages/core/src/version.ts';
+const versionFile = 'packages/foundation/core/src/version.ts';
 const versionSource = `// Written by tools/build/sync-layers.js from the root package.json.\n\n/** The version that \`tidemark --version\` prints and that clients see. */\nexport const VERSION = '${version}';\n`;
 if (!existsSync(versionFile) || readFileSync(versionFile, 'utf8') !== versionSource) {
   if (check) stale.push(versionFile);

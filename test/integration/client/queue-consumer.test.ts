@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { Admin, Consumer, Producer, QueueConsumer, stringDeserializer, type Job } from '@tidemark/client';
 import { groupService } from '@tidemark/grpc';
 import { freePorts } from '@tidemark/launcher';
-import { TestBroker } from '../../../packages/broker/test/harness.ts';
+import { TestBroker } from '../../../packages/server/broker/test/harness.ts';
 import { until } from '../../eventually.ts';
 
 const SETTINGS = {

@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import { Consumer } from '@tidemark/client';
 import { groupService } from '@tidemark/grpc';
-import { committed, ScenarioMember, type Call } from '../../../packages/broker/test/group-scenario.ts';
+import { committed, ScenarioMember, type Call } from '../../../packages/server/broker/test/group-scenario.ts';
 import { eventually } from '../../eventually.ts';
 import { Cluster, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
 

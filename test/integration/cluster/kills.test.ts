@@ -1,5 +1,5 @@
 // Three nodes, each both broker and controller, with continuous writes. Sessions outlast the tests: a killed broker is fenced because its host
-// refuses connections, and a frozen one because it does not respond to other nodes. `packages/quorum/test` checks the times on a simulated clock.
+// refuses connections, and a frozen one because it does not respond to other nodes. `packages/engine/quorum/test` checks the times on a simulated clock.
 import { expect } from 'chai';
 import { Producer, type Admin } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';

@@ -2,7 +2,7 @@
 import { Admin } from '@tidemark/client';
 import { LocalCluster, type ServerSettings } from '@tidemark/launcher';
 import { expect } from 'chai';
-import { FakeRegistry } from '../../../packages/console/test/fake-registry.ts';
+import { FakeRegistry } from '../../../packages/management/console/test/fake-registry.ts';
 import { needs } from '../../requirements.ts';
 import { CLI } from '../start-server.ts';
 import { BROWSER, ConsoleBrowser } from './console-browser.ts';

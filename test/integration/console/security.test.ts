@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { Issuer } from '../../../packages/broker/test/issuer.ts';
+import { Issuer } from '../../../packages/server/broker/test/issuer.ts';
 import { until } from '../../eventually.ts';
 import { needs } from '../../requirements.ts';
 import { Authority } from '../certificates.ts';

@@ -4,7 +4,7 @@ import { createServer, type AddressInfo, type Server } from 'node:net';
 import { ConsoleServer } from '@tidemark/console';
 import { SimClock } from '@tidemark/simulation';
 import { expect } from 'chai';
-import { silent, testConfig } from '../../../packages/broker/test/harness.ts';
+import { silent, testConfig } from '../../../packages/server/broker/test/harness.ts';
 import { until } from '../../eventually.ts';
 import { ConsoleClient, expectResponse } from './console-client.ts';
 

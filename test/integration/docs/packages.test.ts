@@ -1,7 +1,7 @@
 // Tests the published packages as installed by users, all examples of their READMEs, and the project of Getting started.
-import { mkdir, readdir, readFile } from 'node:fs/promises';
+import { mkdir, readdir, realpath, readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { ServerProcess } from '@tidemark/launcher';
@@ -50,7 +50,11 @@ void roundTrip();
 const NAMES = 'Admin, Consumer, Producer, stringDeserializer, type Receipt';
 
 async function readmes(): Promise<readonly Example[]> {
-  const folders = (await readdir(join(ROOT, 'packages'))).map((name) => `packages/${name}`);
+  const links = join(ROOT, 'node_modules/@tidemark');
+  const targets = await Promise.all((await readdir(links)).map((name) => realpath(join(links, name))));
+  const folders = targets
+    .map((target) => relative(ROOT, target))
+    .filter((folder) => folder.startsWith('packages/'));
   const files = folders.flatMap((folder) => [join(folder, 'README.md'), join(folder, 'README.npm.md')]);
   const found = await Promise.all(
     files.map(async (file) => {

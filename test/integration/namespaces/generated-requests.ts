@@ -4,7 +4,7 @@ import type { FieldDescription } from '@tidemark/codec';
 import type { PartitionIndex } from '@tidemark/core';
 import { encodeAssignment, encodeSubscription } from '@tidemark/group';
 import type { MessageShape } from '@tidemark/grpc';
-import { batchOf } from '../../../packages/broker/test/harness.ts';
+import { batchOf } from '../../../packages/server/broker/test/harness.ts';
 
 export interface Target {
   readonly topic: string;

@@ -6,9 +6,9 @@
 import { errorTable } from '@tidemark/core';
 import { type MethodSchema, methodSchemas } from '@tidemark/grpc';
 import { expect } from 'chai';
-import type { TestCaller } from '../../../packages/broker/test/security-harness.ts';
-import * as apis from '../../../packages/kafka/src/generated/apis.ts';
-import type { RawClient } from '../../../packages/kafka/test/raw-client.ts';
+import type { TestCaller } from '../../../packages/server/broker/test/security-harness.ts';
+import * as apis from '../../../packages/server/kafka/src/generated/apis.ts';
+import type { RawClient } from '../../../packages/server/kafka/test/raw-client.ts';
 import { type Coverage, grpcCoverage, kafkaCoverage } from './covered-requests.ts';
 import { grpcRequest, kafkaRequest, type Target } from './generated-requests.ts';
 import { NamespaceBroker } from './namespace-broker.ts';

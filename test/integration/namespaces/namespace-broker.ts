@@ -1,8 +1,8 @@
 // A broker in this process for tests of namespaces. Users log in on both protocols. The operator uses a listener without authentication.
 import { Admin, type ClientOptions, type NewNamespace } from '@tidemark/client';
-import { SecuredBroker } from '../../../packages/broker/test/security-harness.ts';
-import { saslAuthenticate, saslHandshake } from '../../../packages/kafka/src/generated/apis.ts';
-import { RawClient } from '../../../packages/kafka/test/raw-client.ts';
+import { SecuredBroker } from '../../../packages/server/broker/test/security-harness.ts';
+import { saslAuthenticate, saslHandshake } from '../../../packages/server/kafka/src/generated/apis.ts';
+import { RawClient } from '../../../packages/server/kafka/test/raw-client.ts';
 
 export const loginOf = (user: string, password = `${user}-password`) =>
   ({

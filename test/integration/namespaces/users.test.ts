@@ -2,8 +2,8 @@
 import { Admin, connect, Consumer, Producer, UnrecoverableError } from '@tidemark/client';
 import { clusterService, groupService, logService, scheduleService } from '@tidemark/grpc';
 import { expect } from 'chai';
-import { batchOf } from '../../../packages/broker/test/harness.ts';
-import { fetch } from '../../../packages/kafka/src/generated/apis.ts';
+import { batchOf } from '../../../packages/server/broker/test/harness.ts';
+import { fetch } from '../../../packages/server/kafka/src/generated/apis.ts';
 import { until } from '../../eventually.ts';
 import { runInProcess } from '../start-server.ts';
 import { loginOf, NamespaceBroker } from './namespace-broker.ts';

@@ -5,7 +5,7 @@ import { nodeCodecs } from '@tidemark/compression';
 import { Channel, groupService, logService, type CallDefinition } from '@tidemark/grpc';
 import type { FetchRequest } from '@tidemark/messages';
 import { RecordCursor } from '@tidemark/record';
-import { SecuredBroker } from '../../../packages/broker/test/security-harness.ts';
+import { SecuredBroker } from '../../../packages/server/broker/test/security-harness.ts';
 import { eventually, until } from '../../eventually.ts';
 import { runCommand } from '../start-server.ts';
 import { Member, valuesOf } from './record-client.ts';

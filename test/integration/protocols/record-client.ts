@@ -9,7 +9,7 @@ import type {
   ProduceRecordsResponseOutput,
   ReceivedRecordOutput,
 } from '@tidemark/messages';
-import { TestStream } from '../../../packages/broker/test/harness.ts';
+import { TestStream } from '../../../packages/server/broker/test/harness.ts';
 
 type ProduceStream = TestStream<ProduceRecordsRequest, ProduceRecordsResponseOutput>;
 

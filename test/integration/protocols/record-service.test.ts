@@ -7,7 +7,7 @@ import { expect } from 'chai';
 import { adminService, groupService } from '@tidemark/grpc';
 import type { ConsumeJoin, ConsumeRecordsRequest } from '@tidemark/messages';
 import { eventually } from '../../eventually.ts';
-import { SecuredBroker, type Binding } from '../../../packages/broker/test/security-harness.ts';
+import { SecuredBroker, type Binding } from '../../../packages/server/broker/test/security-harness.ts';
 import { examples, isAvailable, processed } from '../../clients/examples.ts';
 import { needs } from '../../requirements.ts';
 import { Member, producing, valuesOf } from './record-client.ts';

@@ -7,15 +7,15 @@ import { pino } from 'pino';
 import type { NodeId, PeerEndpoint } from '@tidemark/core';
 import { healthHandlers, HealthRegistry, healthService } from '@tidemark/grpc';
 import { PeerDirectory } from '@tidemark/quorum';
-import { Listeners } from '../../../packages/broker/src/listeners/listeners.ts';
-import { Readiness } from '../../../packages/broker/src/listeners/readiness.ts';
-import { SecurityMetrics } from '../../../packages/broker/src/metrics/security-metrics.ts';
-import { PeerCalls } from '../../../packages/broker/src/network/peer-calls.ts';
-import { openPeerNetwork } from '../../../packages/broker/src/network/peer-network.ts';
-import { NodeClock } from '../../../packages/broker/src/process/node-clock.ts';
-import { testConfig } from '../../../packages/broker/test/harness.ts';
-import type { TcpNetwork } from '../../../packages/net/src/peer/tcp-network.ts';
-import { sendUntilHeard, until } from '../../../packages/net/test/peer-scenario.ts';
+import { Listeners } from '../../../packages/server/broker/src/listeners/listeners.ts';
+import { Readiness } from '../../../packages/server/broker/src/listeners/readiness.ts';
+import { SecurityMetrics } from '../../../packages/server/broker/src/metrics/security-metrics.ts';
+import { PeerCalls } from '../../../packages/server/broker/src/network/peer-calls.ts';
+import { openPeerNetwork } from '../../../packages/server/broker/src/network/peer-network.ts';
+import { NodeClock } from '../../../packages/server/broker/src/process/node-clock.ts';
+import { testConfig } from '../../../packages/server/broker/test/harness.ts';
+import type { TcpNetwork } from '../../../packages/server/net/src/peer/tcp-network.ts';
+import { sendUntilHeard, until } from '../../../packages/server/net/test/peer-scenario.ts';
 import { Authority, type Identity } from '../certificates.ts';
 
 interface Node {

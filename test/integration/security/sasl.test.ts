@@ -7,7 +7,7 @@ import { expect } from 'chai';
 import { Admin, Consumer, Producer } from '@tidemark/client';
 import { Channel, clusterService, tlsCredentials } from '@tidemark/grpc';
 import { readTlsMaterial } from '@tidemark/net';
-import { SecuredBroker } from '../../../packages/broker/test/security-harness.ts';
+import { SecuredBroker } from '../../../packages/server/broker/test/security-harness.ts';
 import { eventually } from '../../eventually.ts';
 import { Authority, type Identity } from '../certificates.ts';
 import {

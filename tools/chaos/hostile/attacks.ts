@@ -9,8 +9,8 @@ import { connect as connectTls } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import type { NodeId } from '@tidemark/core';
 import { adminService, authService, clusterService, logService } from '@tidemark/grpc';
-import { batchOf } from '../../../packages/broker/test/harness.ts';
-import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/net/src/peer/handshake.ts';
+import { batchOf } from '../../../packages/server/broker/test/harness.ts';
+import { encodeHandshake, PROTOCOL_VERSION } from '../../../packages/server/net/src/peer/handshake.ts';
 import { kafkaAttacks } from './kafka-attacks.ts';
 import { FROM, ignore, MIB, running, tcp, type Target, type Timed } from './target.ts';
 

@@ -11,8 +11,8 @@ import {
   produce,
   saslAuthenticate,
   saslHandshake,
-} from '../../../packages/kafka/src/generated/apis.ts';
-import { encoded, framed } from '../../../packages/kafka/test/raw-client.ts';
+} from '../../../packages/server/kafka/src/generated/apis.ts';
+import { encoded, framed } from '../../../packages/server/kafka/test/raw-client.ts';
 import { MIB, running, tcp, type Target, type Timed } from './target.ts';
 
 const REQUEST_BYTES = 12 * MIB;

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { Admin, Producer } from '@tidemark/client';
 import { Channel, logService } from '@tidemark/grpc';
 import { WORKER_ENVIRONMENT } from '../worker-process.ts';
-import { batchOf } from '../../../packages/broker/test/harness.ts';
+import { batchOf } from '../../../packages/server/broker/test/harness.ts';
 import { Authority } from '../../../test/integration/certificates.ts';
 import {
   startServer,

@@ -10,7 +10,7 @@ import { Channel, logService } from '@tidemark/grpc';
 import { defineScenario, option, type OptionValues, type Verdict } from '@tidemark/harness';
 import type { ProduceStreamResponseOutput } from '@tidemark/messages';
 import { WORKER_ENVIRONMENT } from '../worker-process.ts';
-import { batchOf } from '../../../packages/broker/test/harness.ts';
+import { batchOf } from '../../../packages/server/broker/test/harness.ts';
 import { startServer } from '../../../test/integration/start-server.ts';
 
 const RATE = 5_000_000;

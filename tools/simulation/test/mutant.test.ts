@@ -29,7 +29,10 @@ describe('mutants', () => {
 
   it('match the current source code', () => {
     for (const each of mutants) {
-      applyMutant(each, readFileSync(new URL(`../../../packages/${each.file}`, import.meta.url), 'utf8'));
+      applyMutant(
+        each,
+        readFileSync(new URL(`../../../node_modules/@tidemark/${each.file}`, import.meta.url), 'utf8'),
+      );
     }
   });
 

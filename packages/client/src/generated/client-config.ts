@@ -1,4 +1,4 @@
-// Generated from packages/config/src by packages/config/generate-config-docs.js; do not edit.
+// Generated from packages/foundation/config/src by packages/foundation/config/generate-config-docs.js; do not edit.
 import type { ConfigList, ConfigNumber, UnknownSetting } from '../settings/config-values.ts';
 
 /** The settings that all clients have, by Kafka’s names. */

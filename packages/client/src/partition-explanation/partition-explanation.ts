@@ -1,6 +1,6 @@
 // Explains a partition's state to an operator: whether it is writable, which replicas can become leader, what would be lost, and what to
 // do next. Pure. Reports missing information as unknown and makes no assumptions about brokers that do not respond. Candidates are in the
-// controller's order (packages/controller/src/partitions/partition-change.ts).
+// controller's order (packages/state-machines/controller/src/partitions/partition-change.ts).
 import type { PartitionSituation } from '../admin/partition-situation.ts';
 import {
   explainReplica,

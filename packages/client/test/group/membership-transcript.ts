@@ -15,7 +15,7 @@
 import { TidemarkError, type ErrorName } from '@tidemark/core';
 import { defaultGroupSettings } from '@tidemark/group';
 import { groupService, type CallDefinition, type CallOptions } from '@tidemark/grpc';
-import { abortReason } from '../../../async/src/cancellation.ts';
+import { abortReason } from '../../../foundation/async/src/cancellation.ts';
 import type { AssignmentHandler } from '../../src/group/assignment-handler.ts';
 import {
   assignedPartitions,

@@ -2,7 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { connect, Producer, QueueConsumer } from '@tidemark/client';
 import { expect } from 'chai';
-import { AVRO_PAYOUT, framed, PROTOBUF_PAYOUT } from '../../../../packages/console/test/fake-registry.ts';
+import {
+  AVRO_PAYOUT,
+  framed,
+  PROTOBUF_PAYOUT,
+} from '../../../../packages/management/console/test/fake-registry.ts';
 import { until } from '../../../eventually.ts';
 import { runInProcess } from '../../start-server.ts';
 import type { ConsoleBrowser } from '../console-browser.ts';

@@ -10,9 +10,13 @@ import {
   joinGroup,
   metadata,
   syncGroup,
-} from '../../../../packages/kafka/src/generated/apis.ts';
-import { assignmentOf, isLoading, subscriptionTo } from '../../../../packages/kafka/test/kafka-member.ts';
-import { RawClient } from '../../../../packages/kafka/test/raw-client.ts';
+} from '../../../../packages/server/kafka/src/generated/apis.ts';
+import {
+  assignmentOf,
+  isLoading,
+  subscriptionTo,
+} from '../../../../packages/server/kafka/test/kafka-member.ts';
+import { RawClient } from '../../../../packages/server/kafka/test/raw-client.ts';
 
 export type Order =
   | { readonly do: 'connect'; readonly port: number; readonly count: number }

@@ -11,9 +11,9 @@ import { fileURLToPath } from 'node:url';
 import { Admin } from '@tidemark/client';
 import { defineScenario, option, processUsage, type OptionValues, type Verdict } from '@tidemark/harness';
 import { WORKER_ENVIRONMENT } from '../../worker-process.ts';
-import { batchOf } from '../../../../packages/broker/test/harness.ts';
-import { listGroups, produce } from '../../../../packages/kafka/src/generated/apis.ts';
-import { RawClient } from '../../../../packages/kafka/test/raw-client.ts';
+import { batchOf } from '../../../../packages/server/broker/test/harness.ts';
+import { listGroups, produce } from '../../../../packages/server/kafka/src/generated/apis.ts';
+import { RawClient } from '../../../../packages/server/kafka/test/raw-client.ts';
 import { startServer } from '../../../../test/integration/start-server.ts';
 import { PARTITIONS, TOPIC, type Done, type Order } from './clients.ts';
 

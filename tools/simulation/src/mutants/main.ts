@@ -14,8 +14,8 @@ import { runSeeds, type SeedJob, type SeedReport } from '../cluster/seed-runner.
 import { DEFAULT_SEEDS, MUTANT_VARIABLE, applyMutant, type Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
 
-const PACKAGES = new URL('../../../../packages/', import.meta.url);
-const LAST_SEEDS = new URL('../node_modules/.cache/mutant-seeds/', PACKAGES);
+const PACKAGES = new URL('../../../../node_modules/@tidemark/', import.meta.url);
+const LAST_SEEDS = new URL('../.cache/mutant-seeds/', PACKAGES);
 const PLANT = new URL('./plant.js', import.meta.url).href;
 /** Processor time in milliseconds after which a run is considered hung. Normal runs take a few seconds, and ten with clients. */
 const LIMIT_MS = 60_000;

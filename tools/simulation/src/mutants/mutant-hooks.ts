@@ -8,7 +8,7 @@ export const load: LoadHook = async (url, context, nextLoad) => {
   const text = process.env[MUTANT_VARIABLE];
   if (text === undefined) return loaded;
   const mutant = JSON.parse(text) as Mutant;
-  if (!url.endsWith(`/packages/${mutant.file}`)) return loaded;
+  if (!url.endsWith(`/${mutant.file}`)) return loaded;
   return { ...loaded, source: applyMutant(mutant, sourceText(loaded.source)) };
 };
 

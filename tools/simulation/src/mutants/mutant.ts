@@ -7,7 +7,7 @@ import type { ClientWorkloadSelection } from '../cluster/loads/workloads.ts';
 
 export interface Mutant {
   readonly name: string;
-  /** Relative to `packages/`. */
+  /** The name of a package and a path in it, such as `log/dist/index.js`. */
   readonly file: string;
   readonly find: string;
   readonly replace: string;

@@ -449,7 +449,7 @@ export class SimHost {
 const RAFT_CHANNEL = 1;
 const PROBE_CHANNEL = 7;
 const CHANNEL_BYTES = 1;
-/** Message types after which a crash is useful. See packages/raft/src/message-codec.ts. */
+/** Message types after which a crash is useful. See packages/state-machines/raft/src/message-codec.ts. */
 export const raftMessageTypes = {
   vote: 1,
   voteResponse: 2,

@@ -1,0 +1,129 @@
+import { expect } from 'chai';
+import type { BrokerEpoch, NodeId } from '@tidemark/core';
+import { ManualClock } from '../../../foundation/async/test/manual-clock.ts';
+import { FailureDetector } from '../src/peer/failure-detector.ts';
+import { decodeReachabilityMessage, encodeReachabilityMessage } from '../src/peer/reachability-codec.ts';
+
+const TIMEOUT_MS = 1_200;
+const node = (id: number): NodeId => id as NodeId;
+
+/** Nodes 2 and 3 respond immediately unless they are in `deaf`. */
+class Fixture {
+  readonly clock = new ManualClock();
+  readonly deaf = new Set<number>();
+  returns = 0;
+  readonly trips = new FailureDetector({
+    clock: this.clock,
+    channel: {
+      sendPrefixed: (to) => {
+        const respond = (): void => this.trips.onResponse(to);
+        if (!this.deaf.has(to)) this.clock.setTimer(1, respond);
+        return true;
+      },
+    },
+    timeoutMs: TIMEOUT_MS,
+    onRound: () => undefined,
+    onReturn: () => (this.returns += 1),
+  });
+
+  constructor() {
+    this.watch(1);
+  }
+
+  watch(epoch: number): void {
+    this.trips.watch(new Map([2, 3].map((id) => [node(id), epoch as BrokerEpoch])));
+  }
+}
+
+describe('round-trip probes', () => {
+  it('detect an unresponsive node within the timeout', async () => {
+    const fixture = new Fixture();
+    await fixture.clock.advance(5_000);
+    expect(fixture.trips.silent).to.deep.equal([]);
+    fixture.deaf.add(2);
+    await fixture.clock.advance(TIMEOUT_MS - 201);
+    expect(fixture.trips.silent).to.deep.equal([]);
+    await fixture.clock.advance(202);
+    expect(fixture.trips.silent).to.deep.equal([2]);
+    expect(fixture.trips.isLost(node(3))).to.equal(false);
+    fixture.trips.end();
+    expect(fixture.clock.timerCount).to.equal(0);
+  });
+
+  it('accept a node again only after it has responded for the full timeout', async () => {
+    const fixture = new Fixture();
+    await fixture.clock.advance(1_000);
+    fixture.deaf.add(2);
+    await fixture.clock.advance(2_000);
+    fixture.deaf.clear();
+    await fixture.clock.advance(1_000);
+    expect(fixture.trips.silent).to.deep.equal([]);
+    expect(fixture.trips.isLost(node(2))).to.equal(true);
+    await fixture.clock.advance(800);
+    expect(fixture.trips.isLost(node(2))).to.equal(false);
+  });
+
+  it('ignore a node that has never responded, because its version may not support probes', async () => {
+    const fixture = new Fixture();
+    fixture.deaf.add(2);
+    await fixture.clock.advance(5_000);
+    expect(fixture.trips.silentMs(node(2))).to.equal(undefined);
+    expect(fixture.trips.isLost(node(2))).to.equal(false);
+    fixture.trips.probed(node(2));
+    expect(fixture.trips.silentMs(node(2)), 'it supports probes').to.be.at.least(5_000 - 200);
+  });
+
+  it('start anew after a broker restart', async () => {
+    const fixture = new Fixture();
+    await fixture.clock.advance(1_000);
+    fixture.deaf.add(2);
+    await fixture.clock.advance(2_000);
+    fixture.watch(2);
+    expect(fixture.trips.silentMs(node(2))).to.equal(undefined);
+    expect(fixture.trips.isLost(node(2))).to.equal(false);
+  });
+
+  it('do not blame other nodes for a pause of this process', async () => {
+    const fixture = new Fixture();
+    await fixture.clock.advance(1_000);
+    fixture.clock.stall(10_000);
+    expect(fixture.trips.isOnTime(fixture.clock.monotonicMs())).to.equal(false);
+    await fixture.clock.advance(0);
+    expect(fixture.trips.silent).to.deep.equal([]);
+  });
+
+  it('detect that this node was cut off from all others or paused', async () => {
+    const fixture = new Fixture();
+    const cutOffUntilMs = (): number => fixture.trips.cutOffUntilMs(fixture.clock.monotonicMs());
+    await fixture.clock.advance(1_000);
+    fixture.deaf.add(2);
+    await fixture.clock.advance(2_000);
+    expect(cutOffUntilMs(), 'one node still responds').to.equal(-Infinity);
+    fixture.deaf.add(3);
+    await fixture.clock.advance(2_000);
+    expect(cutOffUntilMs(), 'not at the same time').to.equal(-Infinity);
+    fixture.deaf.clear();
+    await fixture.clock.advance(3_000);
+    for (const id of [2, 3]) fixture.deaf.add(id);
+    await fixture.clock.advance(2_000);
+    expect(cutOffUntilMs()).to.equal(10_000);
+    fixture.deaf.clear();
+    await fixture.clock.advance(1_300);
+    expect(cutOffUntilMs()).to.be.within(10_000, 10_300);
+    expect(fixture.returns).to.equal(1);
+    fixture.clock.stall(3_000);
+    expect(cutOffUntilMs(), 'a pause').to.equal(14_300);
+  });
+});
+
+describe('encoded round-trip messages', () => {
+  it('can be decoded, but are ignored if they have another version', () => {
+    const silent = [{ brokerId: 3, brokerEpoch: 2 ** 40 }] as never;
+    for (const message of [{ type: 'probe' }, { type: 'response' }, { type: 'report', silent }] as const) {
+      const bytes = encodeReachabilityMessage(message).subarray(1);
+      expect(decodeReachabilityMessage(bytes)).to.deep.equal(message);
+      expect(decodeReachabilityMessage(Uint8Array.of(2, ...bytes.subarray(1)))).to.equal(undefined);
+      expect(decodeReachabilityMessage(bytes.subarray(0, -1))).to.equal(undefined);
+    }
+  });
+});

@@ -1,0 +1,112 @@
+// Generates docs/reference/configuration.md and the types of the client settings from the config tables in dist/ (run `tsc -b packages/foundation/config` first).
+// `--check` writes nothing and exits with 1 if a committed file is out of date.
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { format } from 'oxfmt';
+import {
+  adminConfigs,
+  brokerConfigs,
+  consumerConfigs,
+  configDescriptors,
+  environmentName,
+  formatSetting,
+  groupConfigs,
+  NO_LIMIT,
+  producerConfigs,
+  queueConsumerConfigs,
+  topicConfigs,
+} from './dist/index.js';
+import { clientConfigTypes } from './client-config-types.js';
+
+const page = fileURLToPath(new URL('../../../docs/reference/configuration.md', import.meta.url));
+const types = fileURLToPath(new URL('../../client/src/generated/client-config.ts', import.meta.url));
+
+const code = (text) => '`' + text + '`';
+
+function bounds({ type, min, max }) {
+  if (!['int', 'long', 'double'].includes(type)) return undefined;
+  const open = max === undefined || max === NO_LIMIT || max === 2 ** 31 - 1;
+  if (min === undefined) return open ? undefined : `at most ${max}`;
+  return open ? `at least ${min}` : `${min} to ${max}`;
+}
+
+function defaultText(descriptor) {
+  if (descriptor.derivedDefault !== undefined) return `default ${descriptor.derivedDefault}`;
+  if (descriptor.default === NO_LIMIT && descriptor.noLimit === undefined) return 'default no limit';
+  const text = formatSetting(descriptor, descriptor.default);
+  return text === '' ? 'default empty' : `default ${code(text)}`;
+}
+
+function facts(descriptor, withEnvironment) {
+  const { type, unit, values, topicOverride, brokerDefault, dynamic, own, scope } = descriptor;
+  return [
+    unit === undefined ? type : `${type}, ${unit}`,
+    brokerDefault === undefined ? defaultText(descriptor) : `overrides ${code(brokerDefault)}`,
+    bounds(descriptor),
+    values === undefined ? undefined : `${type === 'list' ? 'any' : 'one'} of ${values.map(code).join(', ')}`,
+    topicOverride === undefined ? undefined : `topic override ${code(topicOverride)}`,
+    scope === 'broker' || scope === 'both'
+      ? dynamic
+        ? 'can be changed at run time'
+        : 'needs a restart'
+      : undefined,
+    withEnvironment ? code(environmentName(descriptor.name)) : undefined,
+    own ? 'Tidemark only' : undefined,
+  ]
+    .filter((fact) => fact !== undefined)
+    .join(' · ');
+}
+
+function section(title, introduction, table, withEnvironment = false) {
+  const entries = configDescriptors(table).map(
+    (descriptor) =>
+      `- ${code(descriptor.name)}: ${descriptor.doc.replaceAll('<', '\\<')}\n\n  _${facts(descriptor, withEnvironment)}_\n`,
+  );
+  return `## ${title}\n\n${introduction}\n\n${entries.join('\n')}`;
+}
+
+const client = 'Set them in the `config` option of the client, or with `-X name=value` on the command line.';
+const text = `# Configuration
+
+<!-- Generated from packages/foundation/config/src by packages/foundation/config/generate-config-docs.js; do not edit. -->
+
+Most settings have the same names, values and defaults as in Kafka. Settings that Kafka does not have are marked "Tidemark only".
+The defaults of \`default.replication.factor\`, \`min.insync.replicas\`, \`flush.policy\` and \`auto.create.topics.enable\` differ,
+because Kafka's defaults can lose data. Some limits are lower, to keep memory use bounded.
+
+A node reads its settings from command-line flags (\`--set name=value\`), environment variables, a \`.properties\` file and the defaults,
+in this order of priority. To get the name of the environment variable, write the setting in capitals, replace \`.\` with \`_\`, \`_\`
+with \`__\` and \`-\` with \`___\`, and add the prefix \`TIDEMARK_\`. For passwords, you can set the same variable with the suffix \`_FILE\`
+to the path of a file that contains the value. A node does not start if a setting is unknown, out of range or in conflict with
+another one. It reports all such problems at once, with the place where each value was set.
+
+A \`server.properties\` of Kafka and the \`KAFKA_\` variables of its image work, too. Settings that only tune Kafka are ignored, each with
+a line in the log. See [Migrating from Kafka](../guides/migrating-from-kafka.md#reuse-the-configuration).
+
+${section('Node', 'Settings of `tidemark server`.', brokerConfigs, true)}
+${section('Topic', 'Set them when you create a topic, or later with `tidemark topic alter`. A topic without its own value uses the setting of the node.', topicConfigs)}
+${section('Group', 'Set them with `tidemark group alter`, also before the group exists. A group without its own value uses the setting of the node.', groupConfigs)}
+${section('Producer', client, producerConfigs)}
+${section('Consumer', client, consumerConfigs)}
+${section('Queue consumer', client, queueConsumerConfigs)}
+${section('Admin client', client, adminConfigs)}`;
+
+const outputs = [
+  [page, text],
+  [types, clientConfigTypes((descriptor) => facts(descriptor, false))],
+];
+const style = JSON.parse(readFileSync(new URL('../../../.oxfmtrc.json', import.meta.url), 'utf8'));
+for (const [file, content] of outputs) {
+  const { code: formatted, errors } = await format(file, content, style);
+  if (errors.length > 0) throw new Error(`${file} cannot be formatted: ${errors[0].message}`);
+  if (!process.argv.includes('--check')) {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, formatted);
+  } else if (!existsSync(file) || readFileSync(file, 'utf8') !== formatted) {
+    process.stderr.write(
+      `${file} is out of date; run: node packages/foundation/config/generate-config-docs.js\n`,
+    );
+    process.exitCode = 1;
+  }
+}

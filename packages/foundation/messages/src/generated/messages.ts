@@ -1,0 +1,5513 @@
+// Generated from proto/tidemark/v1 by packages/server/grpc/generate.js; do not edit.
+
+export interface AbortedTransaction {
+  'producerId'?: (number);
+  'firstOffset'?: (number);
+}
+
+export interface AbortedTransactionOutput {
+  'producerId': (number);
+  'firstOffset': (number);
+}
+
+export const Acks = {
+  ACKS_UNSPECIFIED: 'ACKS_UNSPECIFIED',
+  ACKS_NONE: 'ACKS_NONE',
+  ACKS_LEADER: 'ACKS_LEADER',
+  ACKS_ALL: 'ACKS_ALL',
+} as const;
+
+export type Acks =
+  | 'ACKS_UNSPECIFIED'
+  | 0
+  | 'ACKS_NONE'
+  | 1
+  | 'ACKS_LEADER'
+  | 2
+  | 'ACKS_ALL'
+  | 3
+
+export type AcksOutput = typeof Acks[keyof typeof Acks]
+
+export interface Acl {
+  'resourceType'?: (string);
+  'resourceName'?: (string);
+  'patternType'?: (string);
+  'principal'?: (string);
+  'host'?: (string);
+  'operation'?: (string);
+  'permission'?: (string);
+}
+
+export interface AclOutput {
+  'resourceType': (string);
+  'resourceName': (string);
+  'patternType': (string);
+  'principal': (string);
+  'host': (string);
+  'operation': (string);
+  'permission': (string);
+}
+
+export interface AcquiredRecords {
+  'firstOffset'?: (number);
+  'lastOffset'?: (number);
+  'deliveryCount'?: (number);
+  'start'?: (ShareStartRule);
+}
+
+export interface AcquiredRecordsOutput {
+  'firstOffset': (number);
+  'lastOffset': (number);
+  'deliveryCount': (number);
+  'start': (ShareStartRuleOutput);
+}
+
+export interface ActivitySample {
+  'timestampMs'?: (number);
+  'bytesInPerSecond'?: (number | string);
+  'bytesOutPerSecond'?: (number | string);
+  'recordsInPerSecond'?: (number | string);
+  'recordsOutPerSecond'?: (number | string);
+  'produceLatencyCounts'?: (number)[];
+  'consumerLag'?: (number);
+  'waitingJobs'?: (number);
+}
+
+export interface ActivitySampleOutput {
+  'timestampMs': (number);
+  'bytesInPerSecond': (number);
+  'bytesOutPerSecond': (number);
+  'recordsInPerSecond': (number);
+  'recordsOutPerSecond': (number);
+  'produceLatencyCounts': (number)[];
+  'consumerLag': (number);
+  'waitingJobs': (number);
+}
+
+export interface AddOffsetsToTxnRequest {
+  'transactionalId'?: (string);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+  'groupId'?: (string);
+}
+
+export interface AddOffsetsToTxnRequestOutput {
+  'transactionalId': (string);
+  'producerId': (number);
+  'producerEpoch': (number);
+  'groupId': (string);
+}
+
+export interface AddOffsetsToTxnResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface AddOffsetsToTxnResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface AddPartitionsToTxnRequest {
+  'transactionalId'?: (string);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+  'partitions'?: (TransactionPartition)[];
+}
+
+export interface AddPartitionsToTxnRequestOutput {
+  'transactionalId': (string);
+  'producerId': (number);
+  'producerEpoch': (number);
+  'partitions': (TransactionPartitionOutput)[];
+}
+
+export interface AddPartitionsToTxnResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (TransactionPartitionResult)[];
+}
+
+export interface AddPartitionsToTxnResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (TransactionPartitionResultOutput)[];
+}
+
+export interface AddVoterRequest {
+  'nodeId'?: (number);
+  'directoryId'?: (string);
+  'host'?: (string);
+  'port'?: (number);
+  'timeoutMs'?: (number);
+}
+
+export interface AddVoterRequestOutput {
+  'nodeId': (number);
+  'directoryId': (string);
+  'host': (string);
+  'port': (number);
+  'timeoutMs': (number);
+}
+
+export interface AddVoterResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface AddVoterResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface AlterBindingsRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'bindings'?: (Binding)[];
+  'remove'?: (boolean);
+  'requestId'?: (string);
+}
+
+export interface AlterBindingsRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+  'bindings': (BindingOutput)[];
+  'remove': (boolean);
+  'requestId': (string);
+}
+
+export interface AlterBindingsResponse {
+  'error'?: (ErrorDetail | null);
+  'isChanged'?: (boolean);
+}
+
+export interface AlterBindingsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'isChanged': (boolean);
+}
+
+export interface AlterClientQuotaResult {
+  'entity'?: (QuotaEntity | null);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface AlterClientQuotaResultOutput {
+  'entity': (QuotaEntityOutput | null);
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface AlterClientQuotasRequest {
+  'alterations'?: (QuotaAlteration)[];
+  'validateOnly'?: (boolean);
+}
+
+export interface AlterClientQuotasRequestOutput {
+  'alterations': (QuotaAlterationOutput)[];
+  'validateOnly': (boolean);
+}
+
+export interface AlterClientQuotasResponse {
+  'results'?: (AlterClientQuotaResult)[];
+}
+
+export interface AlterClientQuotasResponseOutput {
+  'results': (AlterClientQuotaResultOutput)[];
+}
+
+export interface AlterConfigsRequest {
+  'resources'?: (AlterConfigsResource)[];
+  'validateOnly'?: (boolean);
+}
+
+export interface AlterConfigsRequestOutput {
+  'resources': (AlterConfigsResourceOutput)[];
+  'validateOnly': (boolean);
+}
+
+export interface AlterConfigsResource {
+  'resource'?: (ConfigResource | null);
+  'changes'?: (ConfigChange)[];
+  'replace'?: (boolean);
+  'expectedAbsent'?: (string)[];
+}
+
+export interface AlterConfigsResourceOutput {
+  'resource': (ConfigResourceOutput | null);
+  'changes': (ConfigChangeOutput)[];
+  'replace': (boolean);
+  'expectedAbsent': (string)[];
+}
+
+export interface AlterConfigsResponse {
+  'results'?: (AlterConfigsResult)[];
+}
+
+export interface AlterConfigsResponseOutput {
+  'results': (AlterConfigsResultOutput)[];
+}
+
+export interface AlterConfigsResult {
+  'resource'?: (ConfigResource | null);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface AlterConfigsResultOutput {
+  'resource': (ConfigResourceOutput | null);
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface AlterNamespaceRequest {
+  'namespace'?: (string);
+  'create'?: (boolean);
+  'addUsers'?: (string)[];
+  'removeUsers'?: (string)[];
+  'limits'?: (NamespaceLimits | null);
+  'topicDefaults'?: (NamespaceDefault)[];
+  'groupDefaults'?: (NamespaceDefault)[];
+  'adopt'?: (boolean);
+  'allowAnonymous'?: (boolean);
+}
+
+export interface AlterNamespaceRequestOutput {
+  'namespace': (string);
+  'create': (boolean);
+  'addUsers': (string)[];
+  'removeUsers': (string)[];
+  'limits': (NamespaceLimitsOutput | null);
+  'topicDefaults': (NamespaceDefaultOutput)[];
+  'groupDefaults': (NamespaceDefaultOutput)[];
+  'adopt': (boolean);
+  'allowAnonymous': (boolean);
+}
+
+export interface AlterNamespaceResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface AlterNamespaceResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface AlterScramCredentialResult {
+  'user'?: (string);
+  'mechanism'?: (string);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface AlterScramCredentialResultOutput {
+  'user': (string);
+  'mechanism': (string);
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface AlterScramCredentialsRequest {
+  'upsertions'?: (ScramCredential)[];
+  'deletions'?: (ScramCredentialName)[];
+  'rotations'?: (ScramRotation)[];
+  'discardPrevious'?: (ScramCredentialName)[];
+}
+
+export interface AlterScramCredentialsRequestOutput {
+  'upsertions': (ScramCredentialOutput)[];
+  'deletions': (ScramCredentialNameOutput)[];
+  'rotations': (ScramRotationOutput)[];
+  'discardPrevious': (ScramCredentialNameOutput)[];
+}
+
+export interface AlterScramCredentialsResponse {
+  'results'?: (AlterScramCredentialResult)[];
+}
+
+export interface AlterScramCredentialsResponseOutput {
+  'results': (AlterScramCredentialResultOutput)[];
+}
+
+export interface AlterShareGroupOffsetsRequest {
+  'groupId'?: (string);
+  'partitions'?: (ShareGroupStart)[];
+}
+
+export interface AlterShareGroupOffsetsRequestOutput {
+  'groupId': (string);
+  'partitions': (ShareGroupStartOutput)[];
+}
+
+export interface AlterShareGroupOffsetsResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (GroupPartitionResult)[];
+}
+
+export interface AlterShareGroupOffsetsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (GroupPartitionResultOutput)[];
+}
+
+export interface Binding {
+  'type'?: (string);
+  'expression'?: (string);
+}
+
+export interface BindingOutput {
+  'type': (string);
+  'expression': (string);
+}
+
+export interface BoundTopic {
+  'topic'?: (string);
+  'topicId'?: (string);
+}
+
+export interface BoundTopicOutput {
+  'topic': (string);
+  'topicId': (string);
+}
+
+export interface BoundTopics {
+  'topics'?: (BoundTopic)[];
+  'unauthorizedCount'?: (number);
+}
+
+export interface BoundTopicsOutput {
+  'topics': (BoundTopicOutput)[];
+  'unauthorizedCount': (number);
+}
+
+export interface Broker {
+  'id'?: (number);
+  'host'?: (string);
+  'port'?: (number);
+  'rack'?: (string);
+  'fenced'?: (boolean);
+}
+
+export interface BrokerOutput {
+  'id': (number);
+  'host': (string);
+  'port': (number);
+  'rack': (string);
+  'fenced': (boolean);
+}
+
+export const CancelJobOutcome = {
+  CANCEL_JOB_OUTCOME_UNSPECIFIED: 'CANCEL_JOB_OUTCOME_UNSPECIFIED',
+  CANCEL_JOB_OUTCOME_CANCELLED: 'CANCEL_JOB_OUTCOME_CANCELLED',
+  CANCEL_JOB_OUTCOME_ACTIVE: 'CANCEL_JOB_OUTCOME_ACTIVE',
+  CANCEL_JOB_OUTCOME_FINISHED: 'CANCEL_JOB_OUTCOME_FINISHED',
+  CANCEL_JOB_OUTCOME_NOT_FOUND: 'CANCEL_JOB_OUTCOME_NOT_FOUND',
+  CANCEL_JOB_OUTCOME_CANCELLED_EARLIER: 'CANCEL_JOB_OUTCOME_CANCELLED_EARLIER',
+} as const;
+
+export type CancelJobOutcome =
+  | 'CANCEL_JOB_OUTCOME_UNSPECIFIED'
+  | 0
+  | 'CANCEL_JOB_OUTCOME_CANCELLED'
+  | 1
+  | 'CANCEL_JOB_OUTCOME_ACTIVE'
+  | 2
+  | 'CANCEL_JOB_OUTCOME_FINISHED'
+  | 3
+  | 'CANCEL_JOB_OUTCOME_NOT_FOUND'
+  | 4
+  | 'CANCEL_JOB_OUTCOME_CANCELLED_EARLIER'
+  | 5
+
+export type CancelJobOutcomeOutput = typeof CancelJobOutcome[keyof typeof CancelJobOutcome]
+
+export interface CancelJobResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'outcome'?: (CancelJobOutcome);
+}
+
+export interface CancelJobResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'outcome': (CancelJobOutcomeOutput);
+}
+
+export interface CancelJobsRequest {
+  'jobs'?: (JobToCancel)[];
+}
+
+export interface CancelJobsRequestOutput {
+  'jobs': (JobToCancelOutput)[];
+}
+
+export interface CancelJobsResponse {
+  'results'?: (CancelJobResult)[];
+}
+
+export interface CancelJobsResponseOutput {
+  'results': (CancelJobResultOutput)[];
+}
+
+export interface CancelRecurringRecordsRequest {
+  'records'?: (RecurringRecordId)[];
+}
+
+export interface CancelRecurringRecordsRequestOutput {
+  'records': (RecurringRecordIdOutput)[];
+}
+
+export interface CancelRecurringRecordsResponse {
+  'results'?: (ScheduleChange)[];
+}
+
+export interface CancelRecurringRecordsResponseOutput {
+  'results': (ScheduleChangeOutput)[];
+}
+
+export interface CancelScheduledRecordsRequest {
+  'records'?: (ScheduledRecordId)[];
+}
+
+export interface CancelScheduledRecordsRequestOutput {
+  'records': (ScheduledRecordIdOutput)[];
+}
+
+export interface CancelScheduledRecordsResponse {
+  'results'?: (ScheduleChange)[];
+}
+
+export interface CancelScheduledRecordsResponseOutput {
+  'results': (ScheduleChangeOutput)[];
+}
+
+export interface CloseConnectionRequest {
+  'id'?: (string);
+}
+
+export interface CloseConnectionRequestOutput {
+  'id': (string);
+}
+
+export interface CloseConnectionResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface CloseConnectionResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface CloseDeadLettersRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'sourceTopic'?: (string);
+  'offsets'?: (number)[];
+  'resend'?: (boolean);
+  'requestId'?: (string);
+  'isQueue'?: (boolean);
+}
+
+export interface CloseDeadLettersRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'sourceTopic': (string);
+  'offsets': (number)[];
+  'resend': (boolean);
+  'requestId': (string);
+  'isQueue': (boolean);
+}
+
+export interface CloseDeadLettersResponse {
+  'error'?: (ErrorDetail | null);
+  'closedOffsets'?: (number)[];
+  'rejection'?: (ErrorDetail | null);
+  'nextOffset'?: (number);
+  '_nextOffset'?: "nextOffset";
+}
+
+export interface CloseDeadLettersResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'closedOffsets': (number)[];
+  'rejection': (ErrorDetailOutput | null);
+  'nextOffset'?: (number);
+  '_nextOffset'?: "nextOffset";
+}
+
+export interface ClusterNode {
+  'id'?: (number);
+  'roles'?: (NodeRole)[];
+  'rack'?: (string);
+  'brokerEpoch'?: (number);
+  'fenced'?: (boolean);
+  'inControlledShutdown'?: (boolean);
+  'endpoints'?: (NodeEndpoint)[];
+  'membership'?: (QuorumMembership);
+  'drained'?: (boolean);
+  'hostId'?: (string);
+}
+
+export interface ClusterNodeOutput {
+  'id': (number);
+  'roles': (NodeRoleOutput)[];
+  'rack': (string);
+  'brokerEpoch': (number);
+  'fenced': (boolean);
+  'inControlledShutdown': (boolean);
+  'endpoints': (NodeEndpointOutput)[];
+  'membership': (QuorumMembershipOutput);
+  'drained': (boolean);
+  'hostId': (string);
+}
+
+export interface CommitOffsetsRequest {
+  'groupId'?: (string);
+  'generationId'?: (number);
+  'memberId'?: (string);
+  'groupInstanceId'?: (string);
+  'offsets'?: (OffsetToCommit)[];
+  'retentionMs'?: (number);
+  '_retentionMs'?: "retentionMs";
+}
+
+export interface CommitOffsetsRequestOutput {
+  'groupId': (string);
+  'generationId': (number);
+  'memberId': (string);
+  'groupInstanceId': (string);
+  'offsets': (OffsetToCommitOutput)[];
+  'retentionMs'?: (number);
+  '_retentionMs'?: "retentionMs";
+}
+
+export interface CommitOffsetsResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (GroupPartitionResult)[];
+}
+
+export interface CommitOffsetsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (GroupPartitionResultOutput)[];
+}
+
+export interface CommittedOffset {
+  'topic'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+  'leaderEpoch'?: (number);
+  'metadata'?: (string);
+  'commitTimestampMs'?: (number);
+  'topicId'?: (string);
+  'error'?: (ErrorDetail | null);
+  'startsAtBeginning'?: (boolean);
+  '_leaderEpoch'?: "leaderEpoch";
+}
+
+export interface CommittedOffsetOutput {
+  'topic': (string);
+  'partition': (number);
+  'offset': (number);
+  'leaderEpoch'?: (number);
+  'metadata': (string);
+  'commitTimestampMs': (number);
+  'topicId': (string);
+  'error': (ErrorDetailOutput | null);
+  'startsAtBeginning': (boolean);
+  '_leaderEpoch'?: "leaderEpoch";
+}
+
+export interface ConfigChange {
+  'name'?: (string);
+  'value'?: (string);
+  'operation'?: (ConfigOperation);
+  '_value'?: "value";
+}
+
+export interface ConfigChangeOutput {
+  'name': (string);
+  'value'?: (string);
+  'operation': (ConfigOperationOutput);
+  '_value'?: "value";
+}
+
+export interface ConfigEntry {
+  'name'?: (string);
+  'value'?: (string);
+  'source'?: (ConfigSource);
+  'readOnly'?: (boolean);
+  'sensitive'?: (boolean);
+  'type'?: (string);
+  'documentation'?: (string);
+  'dynamicDefault'?: (boolean);
+  'synonyms'?: (ConfigSynonym)[];
+}
+
+export interface ConfigEntryOutput {
+  'name': (string);
+  'value': (string);
+  'source': (ConfigSourceOutput);
+  'readOnly': (boolean);
+  'sensitive': (boolean);
+  'type': (string);
+  'documentation': (string);
+  'dynamicDefault': (boolean);
+  'synonyms': (ConfigSynonymOutput)[];
+}
+
+export const ConfigOperation = {
+  CONFIG_OPERATION_UNSPECIFIED: 'CONFIG_OPERATION_UNSPECIFIED',
+  CONFIG_OPERATION_APPEND: 'CONFIG_OPERATION_APPEND',
+  CONFIG_OPERATION_SUBTRACT: 'CONFIG_OPERATION_SUBTRACT',
+} as const;
+
+export type ConfigOperation =
+  | 'CONFIG_OPERATION_UNSPECIFIED'
+  | 0
+  | 'CONFIG_OPERATION_APPEND'
+  | 1
+  | 'CONFIG_OPERATION_SUBTRACT'
+  | 2
+
+export type ConfigOperationOutput = typeof ConfigOperation[keyof typeof ConfigOperation]
+
+export interface ConfigResource {
+  'type'?: (ConfigResourceType);
+  'name'?: (string);
+}
+
+export interface ConfigResourceOutput {
+  'type': (ConfigResourceTypeOutput);
+  'name': (string);
+}
+
+export const ConfigResourceType = {
+  CONFIG_RESOURCE_TYPE_UNSPECIFIED: 'CONFIG_RESOURCE_TYPE_UNSPECIFIED',
+  CONFIG_RESOURCE_TYPE_TOPIC: 'CONFIG_RESOURCE_TYPE_TOPIC',
+  CONFIG_RESOURCE_TYPE_BROKER: 'CONFIG_RESOURCE_TYPE_BROKER',
+  CONFIG_RESOURCE_TYPE_GROUP: 'CONFIG_RESOURCE_TYPE_GROUP',
+} as const;
+
+export type ConfigResourceType =
+  | 'CONFIG_RESOURCE_TYPE_UNSPECIFIED'
+  | 0
+  | 'CONFIG_RESOURCE_TYPE_TOPIC'
+  | 1
+  | 'CONFIG_RESOURCE_TYPE_BROKER'
+  | 2
+  | 'CONFIG_RESOURCE_TYPE_GROUP'
+  | 3
+
+export type ConfigResourceTypeOutput = typeof ConfigResourceType[keyof typeof ConfigResourceType]
+
+export const ConfigSource = {
+  CONFIG_SOURCE_UNSPECIFIED: 'CONFIG_SOURCE_UNSPECIFIED',
+  CONFIG_SOURCE_DEFAULT: 'CONFIG_SOURCE_DEFAULT',
+  CONFIG_SOURCE_STATIC_BROKER: 'CONFIG_SOURCE_STATIC_BROKER',
+  CONFIG_SOURCE_DYNAMIC_BROKER: 'CONFIG_SOURCE_DYNAMIC_BROKER',
+  CONFIG_SOURCE_DYNAMIC_TOPIC: 'CONFIG_SOURCE_DYNAMIC_TOPIC',
+  CONFIG_SOURCE_DYNAMIC_GROUP: 'CONFIG_SOURCE_DYNAMIC_GROUP',
+} as const;
+
+export type ConfigSource =
+  | 'CONFIG_SOURCE_UNSPECIFIED'
+  | 0
+  | 'CONFIG_SOURCE_DEFAULT'
+  | 1
+  | 'CONFIG_SOURCE_STATIC_BROKER'
+  | 2
+  | 'CONFIG_SOURCE_DYNAMIC_BROKER'
+  | 3
+  | 'CONFIG_SOURCE_DYNAMIC_TOPIC'
+  | 4
+  | 'CONFIG_SOURCE_DYNAMIC_GROUP'
+  | 5
+
+export type ConfigSourceOutput = typeof ConfigSource[keyof typeof ConfigSource]
+
+export interface ConfigSynonym {
+  'name'?: (string);
+  'value'?: (string);
+  'source'?: (ConfigSource);
+  'dynamicDefault'?: (boolean);
+}
+
+export interface ConfigSynonymOutput {
+  'name': (string);
+  'value': (string);
+  'source': (ConfigSourceOutput);
+  'dynamicDefault': (boolean);
+}
+
+export interface ConnectionDescription {
+  'id'?: (string);
+  'principal'?: (string);
+  'clientId'?: (string);
+  'protocol'?: (string);
+  'listenerName'?: (string);
+  'host'?: (string);
+  'port'?: (number);
+  'softwareName'?: (string);
+  'softwareVersion'?: (string);
+  'connectTimestampMs'?: (number);
+  'groupIds'?: (string)[];
+  'topics'?: (ConnectionTopic)[];
+}
+
+export interface ConnectionDescriptionOutput {
+  'id': (string);
+  'principal': (string);
+  'clientId': (string);
+  'protocol': (string);
+  'listenerName': (string);
+  'host': (string);
+  'port': (number);
+  'softwareName': (string);
+  'softwareVersion': (string);
+  'connectTimestampMs': (number);
+  'groupIds': (string)[];
+  'topics': (ConnectionTopicOutput)[];
+}
+
+export interface ConnectionTopic {
+  'topic'?: (string);
+  'writtenBytes'?: (number);
+  'readBytes'?: (number);
+}
+
+export interface ConnectionTopicOutput {
+  'topic': (string);
+  'writtenBytes': (number);
+  'readBytes': (number);
+}
+
+export interface ConsumeAcknowledge {
+  'ids'?: (number)[];
+  'outcome'?: (Outcome);
+  'retryDelayMs'?: (number);
+  'reason'?: (string);
+  '_retryDelayMs'?: "retryDelayMs";
+}
+
+export interface ConsumeAcknowledgeOutput {
+  'ids': (number)[];
+  'outcome': (OutcomeOutput);
+  'retryDelayMs'?: (number);
+  'reason': (string);
+  '_retryDelayMs'?: "retryDelayMs";
+}
+
+export interface ConsumeJoin {
+  'group'?: (string);
+  'topics'?: (string)[];
+  'shared'?: (boolean);
+  'maxUnacknowledged'?: (number);
+  'processingTimeoutMs'?: (number);
+  'skipExisting'?: (boolean);
+  'member'?: (string);
+  'peek'?: (number);
+}
+
+export interface ConsumeJoinOutput {
+  'group': (string);
+  'topics': (string)[];
+  'shared': (boolean);
+  'maxUnacknowledged': (number);
+  'processingTimeoutMs': (number);
+  'skipExisting': (boolean);
+  'member': (string);
+  'peek': (number);
+}
+
+export interface ConsumeRecordsRequest {
+  'join'?: (ConsumeJoin | null);
+  'acknowledge'?: (ConsumeAcknowledge | null);
+}
+
+export interface ConsumeRecordsRequestOutput {
+  'join': (ConsumeJoinOutput | null);
+  'acknowledge': (ConsumeAcknowledgeOutput | null);
+}
+
+export interface ConsumeRecordsResponse {
+  'records'?: (ReceivedRecord)[];
+  'acknowledgedIds'?: (number)[];
+  'error'?: (ErrorDetail | null);
+  'lostIds'?: (number)[];
+}
+
+export interface ConsumeRecordsResponseOutput {
+  'records': (ReceivedRecordOutput)[];
+  'acknowledgedIds': (number)[];
+  'error': (ErrorDetailOutput | null);
+  'lostIds': (number)[];
+}
+
+export interface ConsumerGroupHeartbeatRequest {
+  'groupId'?: (string);
+  'memberId'?: (string);
+  'memberEpoch'?: (number);
+  'groupInstanceId'?: (string);
+  'clientId'?: (string);
+  'rackId'?: (string);
+  'rebalanceTimeoutMs'?: (number);
+  'subscribedTopics'?: (TopicNames | null);
+  'subscribedPattern'?: (string);
+  'serverAssignor'?: (string);
+  'ownedPartitions'?: (GroupPartitions | null);
+  'maxWaitMs'?: (number);
+  'takesOver'?: (boolean);
+  'supportsFilters'?: (boolean);
+  '_rackId'?: "rackId";
+  '_rebalanceTimeoutMs'?: "rebalanceTimeoutMs";
+  '_subscribedPattern'?: "subscribedPattern";
+  '_serverAssignor'?: "serverAssignor";
+  '_supportsFilters'?: "supportsFilters";
+}
+
+export interface ConsumerGroupHeartbeatRequestOutput {
+  'groupId': (string);
+  'memberId': (string);
+  'memberEpoch': (number);
+  'groupInstanceId': (string);
+  'clientId': (string);
+  'rackId'?: (string);
+  'rebalanceTimeoutMs'?: (number);
+  'subscribedTopics': (TopicNamesOutput | null);
+  'subscribedPattern'?: (string);
+  'serverAssignor'?: (string);
+  'ownedPartitions': (GroupPartitionsOutput | null);
+  'maxWaitMs': (number);
+  'takesOver': (boolean);
+  'supportsFilters'?: (boolean);
+  '_rackId'?: "rackId";
+  '_rebalanceTimeoutMs'?: "rebalanceTimeoutMs";
+  '_subscribedPattern'?: "subscribedPattern";
+  '_serverAssignor'?: "serverAssignor";
+  '_supportsFilters'?: "supportsFilters";
+}
+
+export interface ConsumerGroupHeartbeatResponse {
+  'error'?: (ErrorDetail | null);
+  'memberEpoch'?: (number);
+  'heartbeatIntervalMs'?: (number);
+  'assignment'?: (GroupPartitions | null);
+}
+
+export interface ConsumerGroupHeartbeatResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'memberEpoch': (number);
+  'heartbeatIntervalMs': (number);
+  'assignment': (GroupPartitionsOutput | null);
+}
+
+export interface ControllerHint {
+  'leaderId'?: (number);
+  'host'?: (string);
+  'port'?: (number);
+}
+
+export interface ControllerHintOutput {
+  'leaderId': (number);
+  'host': (string);
+  'port': (number);
+}
+
+export interface Coordinator {
+  'groupId'?: (string);
+  'error'?: (ErrorDetail | null);
+  'nodeId'?: (number);
+  'host'?: (string);
+  'port'?: (number);
+}
+
+export interface CoordinatorOutput {
+  'groupId': (string);
+  'error': (ErrorDetailOutput | null);
+  'nodeId': (number);
+  'host': (string);
+  'port': (number);
+}
+
+export interface CountJobsRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+}
+
+export interface CountJobsRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+}
+
+export interface CountJobsResponse {
+  'error'?: (ErrorDetail | null);
+  'waiting'?: (number);
+  'delayed'?: (number);
+  'active'?: (number);
+  'retrying'?: (number);
+  'dead'?: (number);
+  'isUpperBound'?: (boolean);
+  'oldestWaitingTimestampMs'?: (number);
+  '_oldestWaitingTimestampMs'?: "oldestWaitingTimestampMs";
+}
+
+export interface CountJobsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'waiting': (number);
+  'delayed': (number);
+  'active': (number);
+  'retrying': (number);
+  'dead': (number);
+  'isUpperBound': (boolean);
+  'oldestWaitingTimestampMs'?: (number);
+  '_oldestWaitingTimestampMs'?: "oldestWaitingTimestampMs";
+}
+
+export interface CountRecordsPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'fromOffset'?: (number);
+}
+
+export interface CountRecordsPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'fromOffset': (number);
+}
+
+export interface CountRecordsRequest {
+  'partitions'?: (CountRecordsPartition)[];
+}
+
+export interface CountRecordsRequestOutput {
+  'partitions': (CountRecordsPartitionOutput)[];
+}
+
+export interface CountRecordsResponse {
+  'results'?: (CountRecordsResult)[];
+}
+
+export interface CountRecordsResponseOutput {
+  'results': (CountRecordsResultOutput)[];
+}
+
+export interface CountRecordsResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'count'?: (number);
+  'isUpperBound'?: (boolean);
+  'firstOffset'?: (number);
+  'firstTimestampMs'?: (number);
+  'lastStableOffset'?: (number);
+  'highWatermark'?: (number);
+  '_firstOffset'?: "firstOffset";
+  '_firstTimestampMs'?: "firstTimestampMs";
+}
+
+export interface CountRecordsResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'count': (number);
+  'isUpperBound': (boolean);
+  'firstOffset'?: (number);
+  'firstTimestampMs'?: (number);
+  'lastStableOffset': (number);
+  'highWatermark': (number);
+  '_firstOffset'?: "firstOffset";
+  '_firstTimestampMs'?: "firstTimestampMs";
+}
+
+export interface CreateAclResult {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface CreateAclResultOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface CreateAclsRequest {
+  'acls'?: (Acl)[];
+}
+
+export interface CreateAclsRequestOutput {
+  'acls': (AclOutput)[];
+}
+
+export interface CreateAclsResponse {
+  'results'?: (CreateAclResult)[];
+  'unenforced'?: (boolean);
+}
+
+export interface CreateAclsResponseOutput {
+  'results': (CreateAclResultOutput)[];
+  'unenforced': (boolean);
+}
+
+export interface CreatePartitionsRequest {
+  'topics'?: (NewPartitions)[];
+  'timeoutMs'?: (number);
+  'validateOnly'?: (boolean);
+}
+
+export interface CreatePartitionsRequestOutput {
+  'topics': (NewPartitionsOutput)[];
+  'timeoutMs': (number);
+  'validateOnly': (boolean);
+}
+
+export interface CreatePartitionsResponse {
+  'results'?: (CreatePartitionsResult)[];
+}
+
+export interface CreatePartitionsResponseOutput {
+  'results': (CreatePartitionsResultOutput)[];
+}
+
+export interface CreatePartitionsResult {
+  'name'?: (string);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface CreatePartitionsResultOutput {
+  'name': (string);
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface CreateTopicResult {
+  'name'?: (string);
+  'error'?: (ErrorDetail | null);
+  'topicId'?: (string);
+  'partitionCount'?: (number);
+  'replicationFactor'?: (number);
+}
+
+export interface CreateTopicResultOutput {
+  'name': (string);
+  'error': (ErrorDetailOutput | null);
+  'topicId': (string);
+  'partitionCount': (number);
+  'replicationFactor': (number);
+}
+
+export interface CreateTopicsRequest {
+  'topics'?: (NewTopic)[];
+  'timeoutMs'?: (number);
+  'validateOnly'?: (boolean);
+}
+
+export interface CreateTopicsRequestOutput {
+  'topics': (NewTopicOutput)[];
+  'timeoutMs': (number);
+  'validateOnly': (boolean);
+}
+
+export interface CreateTopicsResponse {
+  'results'?: (CreateTopicResult)[];
+}
+
+export interface CreateTopicsResponseOutput {
+  'results': (CreateTopicResultOutput)[];
+}
+
+export interface DeleteAclsRequest {
+  'filters'?: (Acl)[];
+}
+
+export interface DeleteAclsRequestOutput {
+  'filters': (AclOutput)[];
+}
+
+export interface DeleteAclsResponse {
+  'results'?: (DeleteAclsResult)[];
+}
+
+export interface DeleteAclsResponseOutput {
+  'results': (DeleteAclsResultOutput)[];
+}
+
+export interface DeleteAclsResult {
+  'error'?: (ErrorDetail | null);
+  'deleted'?: (Acl)[];
+}
+
+export interface DeleteAclsResultOutput {
+  'error': (ErrorDetailOutput | null);
+  'deleted': (AclOutput)[];
+}
+
+export interface DeleteGroupResult {
+  'groupId'?: (string);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface DeleteGroupResultOutput {
+  'groupId': (string);
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface DeleteGroupsRequest {
+  'groupIds'?: (string)[];
+}
+
+export interface DeleteGroupsRequestOutput {
+  'groupIds': (string)[];
+}
+
+export interface DeleteGroupsResponse {
+  'results'?: (DeleteGroupResult)[];
+}
+
+export interface DeleteGroupsResponseOutput {
+  'results': (DeleteGroupResultOutput)[];
+}
+
+export interface DeleteNamespaceRequest {
+  'namespace'?: (string);
+}
+
+export interface DeleteNamespaceRequestOutput {
+  'namespace': (string);
+}
+
+export interface DeleteNamespaceResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface DeleteNamespaceResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface DeleteOffsetsRequest {
+  'groupId'?: (string);
+  'partitions'?: (GroupPartition)[];
+}
+
+export interface DeleteOffsetsRequestOutput {
+  'groupId': (string);
+  'partitions': (GroupPartitionOutput)[];
+}
+
+export interface DeleteOffsetsResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (GroupPartitionResult)[];
+}
+
+export interface DeleteOffsetsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (GroupPartitionResultOutput)[];
+}
+
+export interface DeleteRecordsPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'beforeOffset'?: (number);
+}
+
+export interface DeleteRecordsPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'beforeOffset': (number);
+}
+
+export interface DeleteRecordsRequest {
+  'partitions'?: (DeleteRecordsPartition)[];
+  'timeoutMs'?: (number);
+}
+
+export interface DeleteRecordsRequestOutput {
+  'partitions': (DeleteRecordsPartitionOutput)[];
+  'timeoutMs': (number);
+}
+
+export interface DeleteRecordsResponse {
+  'results'?: (DeleteRecordsResult)[];
+}
+
+export interface DeleteRecordsResponseOutput {
+  'results': (DeleteRecordsResultOutput)[];
+}
+
+export interface DeleteRecordsResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'logStartOffset'?: (number);
+}
+
+export interface DeleteRecordsResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'logStartOffset': (number);
+}
+
+export interface DeleteShareGroupOffsetsRequest {
+  'groupId'?: (string);
+  'topics'?: (ShareGroupTopic)[];
+}
+
+export interface DeleteShareGroupOffsetsRequestOutput {
+  'groupId': (string);
+  'topics': (ShareGroupTopicOutput)[];
+}
+
+export interface DeleteShareGroupOffsetsResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (ShareGroupTopicResult)[];
+}
+
+export interface DeleteShareGroupOffsetsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (ShareGroupTopicResultOutput)[];
+}
+
+export interface DeleteTopic {
+  'name'?: (string);
+  'topicId'?: (string);
+}
+
+export interface DeleteTopicOutput {
+  'name': (string);
+  'topicId': (string);
+}
+
+export interface DeleteTopicResult {
+  'name'?: (string);
+  'topicId'?: (string);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface DeleteTopicResultOutput {
+  'name': (string);
+  'topicId': (string);
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface DeleteTopicsRequest {
+  'topics'?: (DeleteTopic)[];
+  'timeoutMs'?: (number);
+}
+
+export interface DeleteTopicsRequestOutput {
+  'topics': (DeleteTopicOutput)[];
+  'timeoutMs': (number);
+}
+
+export interface DeleteTopicsResponse {
+  'results'?: (DeleteTopicResult)[];
+}
+
+export interface DeleteTopicsResponseOutput {
+  'results': (DeleteTopicResultOutput)[];
+}
+
+export interface DescribeAclsRequest {
+  'filter'?: (Acl | null);
+}
+
+export interface DescribeAclsRequestOutput {
+  'filter': (AclOutput | null);
+}
+
+export interface DescribeAclsResponse {
+  'error'?: (ErrorDetail | null);
+  'acls'?: (Acl)[];
+}
+
+export interface DescribeAclsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'acls': (AclOutput)[];
+}
+
+export interface DescribeActivityRequest {
+  'limit'?: (number);
+  'includeSize'?: (boolean);
+}
+
+export interface DescribeActivityRequestOutput {
+  'limit': (number);
+  'includeSize': (boolean);
+}
+
+export interface DescribeActivityResponse {
+  'leaderCount'?: (number);
+  'replicaCount'?: (number);
+  'sizeBytes'?: (number);
+  'intervalMs'?: (number);
+  'latencyBoundsMs'?: (number | string)[];
+  'samples'?: (ActivitySample)[];
+}
+
+export interface DescribeActivityResponseOutput {
+  'leaderCount': (number);
+  'replicaCount': (number);
+  'sizeBytes': (number);
+  'intervalMs': (number);
+  'latencyBoundsMs': (number)[];
+  'samples': (ActivitySampleOutput)[];
+}
+
+export interface DescribeBindingsRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+}
+
+export interface DescribeBindingsRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+}
+
+export interface DescribeBindingsResponse {
+  'error'?: (ErrorDetail | null);
+  'groups'?: (GroupBindings)[];
+}
+
+export interface DescribeBindingsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'groups': (GroupBindingsOutput)[];
+}
+
+export interface DescribeClientQuotasRequest {
+}
+
+export interface DescribeClientQuotasRequestOutput {
+}
+
+export interface DescribeClientQuotasResponse {
+  'error'?: (ErrorDetail | null);
+  'quotas'?: (DescribedClientQuota)[];
+}
+
+export interface DescribeClientQuotasResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'quotas': (DescribedClientQuotaOutput)[];
+}
+
+export interface DescribeClusterHealthRequest {
+  'allowStale'?: (boolean);
+  'timeoutMs'?: (number);
+}
+
+export interface DescribeClusterHealthRequestOutput {
+  'allowStale': (boolean);
+  'timeoutMs': (number);
+}
+
+export interface DescribeClusterHealthResponse {
+  'error'?: (ErrorDetail | null);
+  'healthy'?: (boolean);
+  'reasons'?: (HealthReason)[];
+  'complete'?: (boolean);
+  'nodeId'?: (number);
+  'controllerId'?: (number);
+  'metadataOffset'?: (number);
+}
+
+export interface DescribeClusterHealthResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'healthy': (boolean);
+  'reasons': (HealthReasonOutput)[];
+  'complete': (boolean);
+  'nodeId': (number);
+  'controllerId': (number);
+  'metadataOffset': (number);
+}
+
+export interface DescribeClusterRequest {
+  'allowStale'?: (boolean);
+  'timeoutMs'?: (number);
+}
+
+export interface DescribeClusterRequestOutput {
+  'allowStale': (boolean);
+  'timeoutMs': (number);
+}
+
+export interface DescribeClusterResponse {
+  'clusterId'?: (string);
+  'controllerId'?: (number);
+  'brokers'?: (Broker)[];
+  'metadataOffset'?: (number);
+  'version'?: (string);
+  'topicCount'?: (number);
+  'partitionCount'?: (number);
+  'error'?: (ErrorDetail | null);
+  'nodes'?: (ClusterNode)[];
+  'features'?: (FeatureLevel)[];
+  'offlinePartitionCount'?: (number);
+  'underReplicatedPartitionCount'?: (number);
+  'underMinIsrPartitionCount'?: (number);
+}
+
+export interface DescribeClusterResponseOutput {
+  'clusterId': (string);
+  'controllerId': (number);
+  'brokers': (BrokerOutput)[];
+  'metadataOffset': (number);
+  'version': (string);
+  'topicCount': (number);
+  'partitionCount': (number);
+  'error': (ErrorDetailOutput | null);
+  'nodes': (ClusterNodeOutput)[];
+  'features': (FeatureLevelOutput)[];
+  'offlinePartitionCount': (number);
+  'underReplicatedPartitionCount': (number);
+  'underMinIsrPartitionCount': (number);
+}
+
+export interface DescribeConfigsRequest {
+  'resources'?: (ConfigResource)[];
+  'keys'?: (string)[];
+  'allowStale'?: (boolean);
+  'includeSynonyms'?: (boolean);
+}
+
+export interface DescribeConfigsRequestOutput {
+  'resources': (ConfigResourceOutput)[];
+  'keys': (string)[];
+  'allowStale': (boolean);
+  'includeSynonyms': (boolean);
+}
+
+export interface DescribeConfigsResponse {
+  'results'?: (DescribeConfigsResult)[];
+}
+
+export interface DescribeConfigsResponseOutput {
+  'results': (DescribeConfigsResultOutput)[];
+}
+
+export interface DescribeConfigsResult {
+  'resource'?: (ConfigResource | null);
+  'error'?: (ErrorDetail | null);
+  'entries'?: (ConfigEntry)[];
+}
+
+export interface DescribeConfigsResultOutput {
+  'resource': (ConfigResourceOutput | null);
+  'error': (ErrorDetailOutput | null);
+  'entries': (ConfigEntryOutput)[];
+}
+
+export interface DescribeGroupsRequest {
+  'groupIds'?: (string)[];
+}
+
+export interface DescribeGroupsRequestOutput {
+  'groupIds': (string)[];
+}
+
+export interface DescribeGroupsResponse {
+  'groups'?: (GroupDescription)[];
+}
+
+export interface DescribeGroupsResponseOutput {
+  'groups': (GroupDescriptionOutput)[];
+}
+
+export interface DescribeLogDirsRequest {
+}
+
+export interface DescribeLogDirsRequestOutput {
+}
+
+export interface DescribeLogDirsResponse {
+  'logDirs'?: (LogDirDescription)[];
+}
+
+export interface DescribeLogDirsResponseOutput {
+  'logDirs': (LogDirDescriptionOutput)[];
+}
+
+export interface DescribeNamespacesRequest {
+  'namespace'?: (string);
+}
+
+export interface DescribeNamespacesRequestOutput {
+  'namespace': (string);
+}
+
+export interface DescribeNamespacesResponse {
+  'error'?: (ErrorDetail | null);
+  'namespaces'?: (DescribedNamespace)[];
+  'lockedUsers'?: (string)[];
+}
+
+export interface DescribeNamespacesResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'namespaces': (DescribedNamespaceOutput)[];
+  'lockedUsers': (string)[];
+}
+
+export interface DescribeProducersRequest {
+  'partitions'?: (PartitionName)[];
+}
+
+export interface DescribeProducersRequestOutput {
+  'partitions': (PartitionNameOutput)[];
+}
+
+export interface DescribeProducersResponse {
+  'results'?: (DescribeProducersResult)[];
+}
+
+export interface DescribeProducersResponseOutput {
+  'results': (DescribeProducersResultOutput)[];
+}
+
+export interface DescribeProducersResult {
+  'topic'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'producers'?: (ProducerDescription)[];
+}
+
+export interface DescribeProducersResultOutput {
+  'topic': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'producers': (ProducerDescriptionOutput)[];
+}
+
+export interface DescribeQuorumRequest {
+  'allowStale'?: (boolean);
+  'timeoutMs'?: (number);
+}
+
+export interface DescribeQuorumRequestOutput {
+  'allowStale': (boolean);
+  'timeoutMs': (number);
+}
+
+export interface DescribeQuorumResponse {
+  'error'?: (ErrorDetail | null);
+  'nodeId'?: (number);
+  'role'?: (QuorumRole);
+  'leaderId'?: (number);
+  'leaderDirectoryId'?: (string);
+  'term'?: (number);
+  'commitOffset'?: (number);
+  'logStartOffset'?: (number);
+  'logEndOffset'?: (number);
+  'appliedOffset'?: (number);
+  'snapshotOffset'?: (number);
+  'voters'?: (QuorumReplica)[];
+  'observers'?: (QuorumReplica)[];
+}
+
+export interface DescribeQuorumResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'nodeId': (number);
+  'role': (QuorumRoleOutput);
+  'leaderId': (number);
+  'leaderDirectoryId': (string);
+  'term': (number);
+  'commitOffset': (number);
+  'logStartOffset': (number);
+  'logEndOffset': (number);
+  'appliedOffset': (number);
+  'snapshotOffset': (number);
+  'voters': (QuorumReplicaOutput)[];
+  'observers': (QuorumReplicaOutput)[];
+}
+
+export interface DescribeReadersPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'readerIds'?: (string)[];
+}
+
+export interface DescribeReadersPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'readerIds': (string)[];
+}
+
+export interface DescribeReadersRequest {
+  'partitions'?: (DescribeReadersPartition)[];
+}
+
+export interface DescribeReadersRequestOutput {
+  'partitions': (DescribeReadersPartitionOutput)[];
+}
+
+export interface DescribeReadersResponse {
+  'results'?: (DescribeReadersResult)[];
+}
+
+export interface DescribeReadersResponseOutput {
+  'results': (DescribeReadersResultOutput)[];
+}
+
+export interface DescribeReadersResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'goneReaderIds'?: (string)[];
+}
+
+export interface DescribeReadersResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'goneReaderIds': (string)[];
+}
+
+export interface DescribeReplicasRequest {
+  'topics'?: (string)[];
+}
+
+export interface DescribeReplicasRequestOutput {
+  'topics': (string)[];
+}
+
+export interface DescribeReplicasResponse {
+  'replicas'?: (ReplicaDescription)[];
+}
+
+export interface DescribeReplicasResponseOutput {
+  'replicas': (ReplicaDescriptionOutput)[];
+}
+
+export interface DescribeScramCredentialsRequest {
+  'users'?: (string)[];
+  'includeSalts'?: (boolean);
+}
+
+export interface DescribeScramCredentialsRequestOutput {
+  'users': (string)[];
+  'includeSalts': (boolean);
+}
+
+export interface DescribeScramCredentialsResponse {
+  'error'?: (ErrorDetail | null);
+  'credentials'?: (DescribedScramCredential)[];
+}
+
+export interface DescribeScramCredentialsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'credentials': (DescribedScramCredentialOutput)[];
+}
+
+export interface DescribeShareGroupOffsetsRequest {
+  'groupId'?: (string);
+}
+
+export interface DescribeShareGroupOffsetsRequestOutput {
+  'groupId': (string);
+}
+
+export interface DescribeShareGroupOffsetsResponse {
+  'error'?: (ErrorDetail | null);
+  'offsets'?: (ShareGroupOffset)[];
+}
+
+export interface DescribeShareGroupOffsetsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'offsets': (ShareGroupOffsetOutput)[];
+}
+
+export interface DescribeTrafficRequest {
+  'grouping'?: (TrafficGrouping);
+  'order'?: (TrafficOrder);
+  'limit'?: (number);
+}
+
+export interface DescribeTrafficRequestOutput {
+  'grouping': (TrafficGroupingOutput);
+  'order': (TrafficOrderOutput);
+  'limit': (number);
+}
+
+export interface DescribeTrafficResponse {
+  'entries'?: (TrafficEntry)[];
+}
+
+export interface DescribeTrafficResponseOutput {
+  'entries': (TrafficEntryOutput)[];
+}
+
+export interface DescribeTransactionsRequest {
+  'transactionalIds'?: (string)[];
+}
+
+export interface DescribeTransactionsRequestOutput {
+  'transactionalIds': (string)[];
+}
+
+export interface DescribeTransactionsResponse {
+  'transactions'?: (TransactionDescription)[];
+}
+
+export interface DescribeTransactionsResponseOutput {
+  'transactions': (TransactionDescriptionOutput)[];
+}
+
+export interface DescribedClientQuota {
+  'entity'?: (QuotaEntity | null);
+  'values'?: (QuotaValue)[];
+}
+
+export interface DescribedClientQuotaOutput {
+  'entity': (QuotaEntityOutput | null);
+  'values': (QuotaValueOutput)[];
+}
+
+export interface DescribedConsumer {
+  'memberEpoch'?: (number);
+  'rackId'?: (string);
+  'subscribedTopics'?: (string)[];
+  'subscribedPattern'?: (string);
+  'assigned'?: (GroupPartition)[];
+  'target'?: (GroupPartition)[];
+  'classic'?: (boolean);
+}
+
+export interface DescribedConsumerOutput {
+  'memberEpoch': (number);
+  'rackId': (string);
+  'subscribedTopics': (string)[];
+  'subscribedPattern': (string);
+  'assigned': (GroupPartitionOutput)[];
+  'target': (GroupPartitionOutput)[];
+  'classic': (boolean);
+}
+
+export interface DescribedMember {
+  'memberId'?: (string);
+  'groupInstanceId'?: (string);
+  'clientId'?: (string);
+  'clientHost'?: (string);
+  'metadata'?: (Uint8Array);
+  'assignment'?: (Uint8Array);
+  'awaited'?: (boolean);
+  'consumer'?: (DescribedConsumer | null);
+  'sessionRemainingMs'?: (number);
+}
+
+export interface DescribedMemberOutput {
+  'memberId': (string);
+  'groupInstanceId': (string);
+  'clientId': (string);
+  'clientHost': (string);
+  'metadata': (Uint8Array);
+  'assignment': (Uint8Array);
+  'awaited': (boolean);
+  'consumer': (DescribedConsumerOutput | null);
+  'sessionRemainingMs': (number);
+}
+
+export interface DescribedNamespace {
+  'namespace'?: (string);
+  'users'?: (string)[];
+  'limits'?: (NamespaceLimits | null);
+  'topicDefaults'?: (NamespaceDefault)[];
+  'groupDefaults'?: (NamespaceDefault)[];
+  'deleting'?: (boolean);
+  'topicCount'?: (number);
+  'partitionCount'?: (number);
+  'storageBytes'?: (number);
+  'anonymousListeners'?: (string)[];
+}
+
+export interface DescribedNamespaceOutput {
+  'namespace': (string);
+  'users': (string)[];
+  'limits': (NamespaceLimitsOutput | null);
+  'topicDefaults': (NamespaceDefaultOutput)[];
+  'groupDefaults': (NamespaceDefaultOutput)[];
+  'deleting': (boolean);
+  'topicCount': (number);
+  'partitionCount': (number);
+  'storageBytes': (number);
+  'anonymousListeners': (string)[];
+}
+
+export interface DescribedScramCredential {
+  'user'?: (string);
+  'mechanism'?: (string);
+  'iterations'?: (number);
+  'salt'?: (Uint8Array);
+  'previousExpiresAtMs'?: (number);
+}
+
+export interface DescribedScramCredentialOutput {
+  'user': (string);
+  'mechanism': (string);
+  'iterations': (number);
+  'salt': (Uint8Array);
+  'previousExpiresAtMs': (number);
+}
+
+export interface DoubtfulFolder {
+  'id'?: (string);
+  'prefix'?: (string);
+  'partition'?: (number);
+  'reason'?: (string);
+  'objectCount'?: (number);
+  'sizeBytes'?: (number);
+  'offsets'?: (StoredOffsets)[];
+  'refusal'?: (string);
+  'isDeleted'?: (boolean);
+}
+
+export interface DoubtfulFolderOutput {
+  'id': (string);
+  'prefix': (string);
+  'partition': (number);
+  'reason': (string);
+  'objectCount': (number);
+  'sizeBytes': (number);
+  'offsets': (StoredOffsetsOutput)[];
+  'refusal': (string);
+  'isDeleted': (boolean);
+}
+
+export interface ElectLeadersRequest {
+  'type'?: (ElectionType);
+  'partitions'?: (PartitionName)[];
+  'timeoutMs'?: (number);
+}
+
+export interface ElectLeadersRequestOutput {
+  'type': (ElectionTypeOutput);
+  'partitions': (PartitionNameOutput)[];
+  'timeoutMs': (number);
+}
+
+export interface ElectLeadersResponse {
+  'results'?: (ElectLeadersResult)[];
+  'error'?: (ErrorDetail | null);
+}
+
+export interface ElectLeadersResponseOutput {
+  'results': (ElectLeadersResultOutput)[];
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface ElectLeadersResult {
+  'topic'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface ElectLeadersResultOutput {
+  'topic': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+}
+
+export const ElectionType = {
+  ELECTION_TYPE_UNSPECIFIED: 'ELECTION_TYPE_UNSPECIFIED',
+  ELECTION_TYPE_PREFERRED: 'ELECTION_TYPE_PREFERRED',
+  ELECTION_TYPE_UNCLEAN: 'ELECTION_TYPE_UNCLEAN',
+} as const;
+
+export type ElectionType =
+  | 'ELECTION_TYPE_UNSPECIFIED'
+  | 0
+  | 'ELECTION_TYPE_PREFERRED'
+  | 1
+  | 'ELECTION_TYPE_UNCLEAN'
+  | 2
+
+export type ElectionTypeOutput = typeof ElectionType[keyof typeof ElectionType]
+
+export interface EndTxnRequest {
+  'transactionalId'?: (string);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+  'commit'?: (boolean);
+  'transactionVersion'?: (number);
+}
+
+export interface EndTxnRequestOutput {
+  'transactionalId': (string);
+  'producerId': (number);
+  'producerEpoch': (number);
+  'commit': (boolean);
+  'transactionVersion': (number);
+}
+
+export interface EndTxnResponse {
+  'error'?: (ErrorDetail | null);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+}
+
+export interface EndTxnResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'producerId': (number);
+  'producerEpoch': (number);
+}
+
+export interface ErrorDetail {
+  'code'?: (number);
+  'name'?: (string);
+  'message'?: (string);
+  'retriable'?: (boolean);
+  'controller'?: (ControllerHint | null);
+}
+
+export interface ErrorDetailOutput {
+  'code': (number);
+  'name': (string);
+  'message': (string);
+  'retriable': (boolean);
+  'controller': (ControllerHintOutput | null);
+}
+
+export interface ExplainAccessRequest {
+  'principal'?: (string);
+  'host'?: (string);
+  'operation'?: (string);
+  'resourceType'?: (string);
+  'resourceName'?: (string);
+}
+
+export interface ExplainAccessRequestOutput {
+  'principal': (string);
+  'host': (string);
+  'operation': (string);
+  'resourceType': (string);
+  'resourceName': (string);
+}
+
+export interface ExplainAccessResponse {
+  'error'?: (ErrorDetail | null);
+  'allowed'?: (boolean);
+  'reason'?: (string);
+  'acl'?: (Acl | null);
+  'aclsWouldAllow'?: (boolean);
+  'aclsReason'?: (string);
+}
+
+export interface ExplainAccessResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'allowed': (boolean);
+  'reason': (string);
+  'acl': (AclOutput | null);
+  'aclsWouldAllow': (boolean);
+  'aclsReason': (string);
+}
+
+export interface FeatureLevel {
+  'name'?: (string);
+  'level'?: (number);
+}
+
+export interface FeatureLevelOutput {
+  'name': (string);
+  'level': (number);
+}
+
+export interface FetchOffsetsRequest {
+  'groupId'?: (string);
+  'partitions'?: (GroupPartition)[];
+  'allPartitions'?: (boolean);
+  'requireStable'?: (boolean);
+  'memberId'?: (string);
+  'memberEpoch'?: (number);
+}
+
+export interface FetchOffsetsRequestOutput {
+  'groupId': (string);
+  'partitions': (GroupPartitionOutput)[];
+  'allPartitions': (boolean);
+  'requireStable': (boolean);
+  'memberId': (string);
+  'memberEpoch': (number);
+}
+
+export interface FetchOffsetsResponse {
+  'error'?: (ErrorDetail | null);
+  'offsets'?: (CommittedOffset)[];
+}
+
+export interface FetchOffsetsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'offsets': (CommittedOffsetOutput)[];
+}
+
+export interface FetchPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'fetchOffset'?: (number);
+  'partitionMaxBytes'?: (number);
+  'currentLeaderEpoch'?: (number);
+  'positionId'?: (number);
+  'lastFetchedEpoch'?: (number);
+  '_currentLeaderEpoch'?: "currentLeaderEpoch";
+  '_lastFetchedEpoch'?: "lastFetchedEpoch";
+}
+
+export interface FetchPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'fetchOffset': (number);
+  'partitionMaxBytes': (number);
+  'currentLeaderEpoch'?: (number);
+  'positionId': (number);
+  'lastFetchedEpoch'?: (number);
+  '_currentLeaderEpoch'?: "currentLeaderEpoch";
+  '_lastFetchedEpoch'?: "lastFetchedEpoch";
+}
+
+export interface FetchPartitionResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'highWatermark'?: (number);
+  'lastStableOffset'?: (number);
+  'logStartOffset'?: (number);
+  'leaderEpoch'?: (number);
+  'batches'?: (Uint8Array);
+  'records'?: (FetchedRecord)[];
+  'currentLeader'?: (LeaderHint | null);
+  'positionId'?: (number);
+  'abortedTransactions'?: (AbortedTransaction)[];
+  'filtered'?: (boolean);
+  'nextOffset'?: (number);
+  'preferredReadReplica'?: (number);
+  '_preferredReadReplica'?: "preferredReadReplica";
+}
+
+export interface FetchPartitionResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'highWatermark': (number);
+  'lastStableOffset': (number);
+  'logStartOffset': (number);
+  'leaderEpoch': (number);
+  'batches': (Uint8Array);
+  'records': (FetchedRecordOutput)[];
+  'currentLeader': (LeaderHintOutput | null);
+  'positionId': (number);
+  'abortedTransactions': (AbortedTransactionOutput)[];
+  'filtered': (boolean);
+  'nextOffset': (number);
+  'preferredReadReplica'?: (number);
+  '_preferredReadReplica'?: "preferredReadReplica";
+}
+
+export interface FetchRequest {
+  'maxWaitMs'?: (number);
+  'minBytes'?: (number);
+  'maxBytes'?: (number);
+  'partitions'?: (FetchPartition)[];
+  'decodeRecords'?: (boolean);
+  'isolationLevel'?: (IsolationLevel);
+  'groupId'?: (string);
+  'inlineBindings'?: (InlineBindings | null);
+  'rackId'?: (string);
+  '_groupId'?: "groupId";
+  '_rackId'?: "rackId";
+}
+
+export interface FetchRequestOutput {
+  'maxWaitMs': (number);
+  'minBytes': (number);
+  'maxBytes': (number);
+  'partitions': (FetchPartitionOutput)[];
+  'decodeRecords': (boolean);
+  'isolationLevel': (IsolationLevelOutput);
+  'groupId'?: (string);
+  'inlineBindings': (InlineBindingsOutput | null);
+  'rackId'?: (string);
+  '_groupId'?: "groupId";
+  '_rackId'?: "rackId";
+}
+
+export interface FetchResponse {
+  'results'?: (FetchPartitionResult)[];
+  'throttleMs'?: (number);
+}
+
+export interface FetchResponseOutput {
+  'results': (FetchPartitionResultOutput)[];
+  'throttleMs': (number);
+}
+
+export interface FetchStreamRequest {
+  'add'?: (FetchPartition)[];
+  'remove'?: (PartitionRef)[];
+  'creditBytes'?: (number);
+  'maxBytes'?: (number);
+  'minBytes'?: (number);
+  'maxWaitMs'?: (number);
+  'probe'?: (boolean);
+  'isolationLevel'?: (IsolationLevel);
+  'readerId'?: (string);
+  'groupId'?: (string);
+  'inlineBindings'?: (InlineBindings | null);
+  'rackId'?: (string);
+  '_groupId'?: "groupId";
+  '_rackId'?: "rackId";
+}
+
+export interface FetchStreamRequestOutput {
+  'add': (FetchPartitionOutput)[];
+  'remove': (PartitionRefOutput)[];
+  'creditBytes': (number);
+  'maxBytes': (number);
+  'minBytes': (number);
+  'maxWaitMs': (number);
+  'probe': (boolean);
+  'isolationLevel': (IsolationLevelOutput);
+  'readerId': (string);
+  'groupId'?: (string);
+  'inlineBindings': (InlineBindingsOutput | null);
+  'rackId'?: (string);
+  '_groupId'?: "groupId";
+  '_rackId'?: "rackId";
+}
+
+export interface FetchStreamResponse {
+  'results'?: (FetchPartitionResult)[];
+}
+
+export interface FetchStreamResponseOutput {
+  'results': (FetchPartitionResultOutput)[];
+}
+
+export interface FetchedRecord {
+  'offset'?: (number);
+  'timestampMs'?: (number);
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers'?: (Header)[];
+  '_key'?: "key";
+  '_value'?: "value";
+}
+
+export interface FetchedRecordOutput {
+  'offset': (number);
+  'timestampMs': (number);
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers': (HeaderOutput)[];
+  '_key'?: "key";
+  '_value'?: "value";
+}
+
+export interface FindCoordinatorRequest {
+  'groupIds'?: (string)[];
+}
+
+export interface FindCoordinatorRequestOutput {
+  'groupIds': (string)[];
+}
+
+export interface FindCoordinatorResponse {
+  'coordinators'?: (Coordinator)[];
+}
+
+export interface FindCoordinatorResponseOutput {
+  'coordinators': (CoordinatorOutput)[];
+}
+
+export interface FindJobResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'job'?: (JobLocation | null);
+}
+
+export interface FindJobResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'job': (JobLocationOutput | null);
+}
+
+export interface FindJobsRequest {
+  'jobs'?: (JobToFind)[];
+}
+
+export interface FindJobsRequestOutput {
+  'jobs': (JobToFindOutput)[];
+}
+
+export interface FindJobsResponse {
+  'results'?: (FindJobResult)[];
+}
+
+export interface FindJobsResponseOutput {
+  'results': (FindJobResultOutput)[];
+}
+
+export interface FindTransactionCoordinatorsRequest {
+  'transactionalIds'?: (string)[];
+}
+
+export interface FindTransactionCoordinatorsRequestOutput {
+  'transactionalIds': (string)[];
+}
+
+export interface FindTransactionCoordinatorsResponse {
+  'coordinators'?: (TransactionCoordinator)[];
+}
+
+export interface FindTransactionCoordinatorsResponseOutput {
+  'coordinators': (TransactionCoordinatorOutput)[];
+}
+
+export interface FinishAuthenticationRequest {
+  'exchangeId'?: (string);
+  'clientFinal'?: (Uint8Array);
+}
+
+export interface FinishAuthenticationRequestOutput {
+  'exchangeId': (string);
+  'clientFinal': (Uint8Array);
+}
+
+export interface FinishAuthenticationResponse {
+  'error'?: (ErrorDetail | null);
+  'serverFinal'?: (Uint8Array);
+  'token'?: (string);
+  'sessionLifetimeMs'?: (number);
+}
+
+export interface FinishAuthenticationResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'serverFinal': (Uint8Array);
+  'token': (string);
+  'sessionLifetimeMs': (number);
+}
+
+export interface FollowerProgress {
+  'brokerId'?: (number);
+  'logEndOffset'?: (number);
+  'acknowledgedOffset'?: (number);
+  'inSync'?: (boolean);
+  'lagMs'?: (number);
+}
+
+export interface FollowerProgressOutput {
+  'brokerId': (number);
+  'logEndOffset': (number);
+  'acknowledgedOffset': (number);
+  'inSync': (boolean);
+  'lagMs': (number);
+}
+
+export interface FollowerStanding {
+  'leaderId'?: (number);
+  'state'?: (FollowingState);
+  'refusal'?: (ErrorDetail | null);
+}
+
+export interface FollowerStandingOutput {
+  'leaderId': (number);
+  'state': (FollowingStateOutput);
+  'refusal': (ErrorDetailOutput | null);
+}
+
+export const FollowingState = {
+  FOLLOWING_STATE_UNSPECIFIED: 'FOLLOWING_STATE_UNSPECIFIED',
+  FOLLOWING_STATE_IDLE: 'FOLLOWING_STATE_IDLE',
+  FOLLOWING_STATE_FETCHING: 'FOLLOWING_STATE_FETCHING',
+  FOLLOWING_STATE_TRUNCATING: 'FOLLOWING_STATE_TRUNCATING',
+  FOLLOWING_STATE_WAITING: 'FOLLOWING_STATE_WAITING',
+} as const;
+
+export type FollowingState =
+  | 'FOLLOWING_STATE_UNSPECIFIED'
+  | 0
+  | 'FOLLOWING_STATE_IDLE'
+  | 1
+  | 'FOLLOWING_STATE_FETCHING'
+  | 2
+  | 'FOLLOWING_STATE_TRUNCATING'
+  | 3
+  | 'FOLLOWING_STATE_WAITING'
+  | 4
+
+export type FollowingStateOutput = typeof FollowingState[keyof typeof FollowingState]
+
+export interface GetMetadataRequest {
+  'topics'?: (TopicRef)[];
+  'allTopics'?: (boolean);
+  'skipTopicCreation'?: (boolean);
+}
+
+export interface GetMetadataRequestOutput {
+  'topics': (TopicRefOutput)[];
+  'allTopics': (boolean);
+  'skipTopicCreation': (boolean);
+}
+
+export interface GetMetadataResponse {
+  'clusterId'?: (string);
+  'controllerId'?: (number);
+  'brokers'?: (Broker)[];
+  'topics'?: (TopicMetadata)[];
+  'metadataOffset'?: (number);
+}
+
+export interface GetMetadataResponseOutput {
+  'clusterId': (string);
+  'controllerId': (number);
+  'brokers': (BrokerOutput)[];
+  'topics': (TopicMetadataOutput)[];
+  'metadataOffset': (number);
+}
+
+export interface GroupBindings {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'bindings'?: (Binding)[];
+}
+
+export interface GroupBindingsOutput {
+  'groupId': (string);
+  'topic': (string);
+  'bindings': (BindingOutput)[];
+}
+
+export interface GroupDescription {
+  'groupId'?: (string);
+  'error'?: (ErrorDetail | null);
+  'state'?: (string);
+  'stateTimestampMs'?: (number);
+  'protocolType'?: (string);
+  'protocolName'?: (string);
+  'generationId'?: (number);
+  'leader'?: (string);
+  'members'?: (DescribedMember)[];
+  'rebalances'?: (RememberedRebalance)[];
+  'type'?: (string);
+  'assignmentEpoch'?: (number);
+  'filtered'?: (boolean);
+}
+
+export interface GroupDescriptionOutput {
+  'groupId': (string);
+  'error': (ErrorDetailOutput | null);
+  'state': (string);
+  'stateTimestampMs': (number);
+  'protocolType': (string);
+  'protocolName': (string);
+  'generationId': (number);
+  'leader': (string);
+  'members': (DescribedMemberOutput)[];
+  'rebalances': (RememberedRebalanceOutput)[];
+  'type': (string);
+  'assignmentEpoch': (number);
+  'filtered': (boolean);
+}
+
+export interface GroupPartition {
+  'topic'?: (string);
+  'partition'?: (number);
+  'topicId'?: (string);
+}
+
+export interface GroupPartitionOutput {
+  'topic': (string);
+  'partition': (number);
+  'topicId': (string);
+}
+
+export interface GroupPartitionResult {
+  'topic'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface GroupPartitionResultOutput {
+  'topic': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface GroupPartitions {
+  'partitions'?: (GroupPartition)[];
+}
+
+export interface GroupPartitionsOutput {
+  'partitions': (GroupPartitionOutput)[];
+}
+
+export interface GroupPosition {
+  'partition'?: (number);
+  'offset'?: (number);
+  'finishedCount'?: (number);
+}
+
+export interface GroupPositionOutput {
+  'partition': (number);
+  'offset': (number);
+  'finishedCount': (number);
+}
+
+export interface GroupProtocol {
+  'name'?: (string);
+  'metadata'?: (Uint8Array);
+}
+
+export interface GroupProtocolOutput {
+  'name': (string);
+  'metadata': (Uint8Array);
+}
+
+export interface Header {
+  'key'?: (string);
+  'value'?: (Uint8Array);
+  '_value'?: "value";
+}
+
+export interface HeaderOutput {
+  'key': (string);
+  'value'?: (Uint8Array);
+  '_value'?: "value";
+}
+
+export interface HealthReason {
+  'severity'?: (HealthSeverity);
+  'what'?: (string);
+  'detail'?: (string);
+  'remedy'?: (string);
+  'command'?: (string);
+}
+
+export interface HealthReasonOutput {
+  'severity': (HealthSeverityOutput);
+  'what': (string);
+  'detail': (string);
+  'remedy': (string);
+  'command': (string);
+}
+
+export const HealthSeverity = {
+  HEALTH_SEVERITY_UNSPECIFIED: 'HEALTH_SEVERITY_UNSPECIFIED',
+  HEALTH_SEVERITY_WARNING: 'HEALTH_SEVERITY_WARNING',
+  HEALTH_SEVERITY_CRITICAL: 'HEALTH_SEVERITY_CRITICAL',
+} as const;
+
+export type HealthSeverity =
+  | 'HEALTH_SEVERITY_UNSPECIFIED'
+  | 0
+  | 'HEALTH_SEVERITY_WARNING'
+  | 1
+  | 'HEALTH_SEVERITY_CRITICAL'
+  | 2
+
+export type HealthSeverityOutput = typeof HealthSeverity[keyof typeof HealthSeverity]
+
+export interface HeartbeatRequest {
+  'groupId'?: (string);
+  'generationId'?: (number);
+  'memberId'?: (string);
+  'groupInstanceId'?: (string);
+  'supportsFilters'?: (boolean);
+  '_supportsFilters'?: "supportsFilters";
+}
+
+export interface HeartbeatRequestOutput {
+  'groupId': (string);
+  'generationId': (number);
+  'memberId': (string);
+  'groupInstanceId': (string);
+  'supportsFilters'?: (boolean);
+  '_supportsFilters'?: "supportsFilters";
+}
+
+export interface HeartbeatResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface HeartbeatResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface InitProducerIdRequest {
+  'transactionalId'?: (string);
+  'transactionTimeoutMs'?: (number);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+  'keepPreparedTxn'?: (boolean);
+  '_producerId'?: "producerId";
+  '_producerEpoch'?: "producerEpoch";
+}
+
+export interface InitProducerIdRequestOutput {
+  'transactionalId': (string);
+  'transactionTimeoutMs': (number);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+  'keepPreparedTxn': (boolean);
+  '_producerId'?: "producerId";
+  '_producerEpoch'?: "producerEpoch";
+}
+
+export interface InitProducerIdResponse {
+  'error'?: (ErrorDetail | null);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+}
+
+export interface InitProducerIdResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'producerId': (number);
+  'producerEpoch': (number);
+}
+
+export interface InlineBindings {
+  'bindings'?: (Binding)[];
+}
+
+export interface InlineBindingsOutput {
+  'bindings': (BindingOutput)[];
+}
+
+export const IsolationLevel = {
+  ISOLATION_LEVEL_UNSPECIFIED: 'ISOLATION_LEVEL_UNSPECIFIED',
+  ISOLATION_LEVEL_READ_UNCOMMITTED: 'ISOLATION_LEVEL_READ_UNCOMMITTED',
+  ISOLATION_LEVEL_READ_COMMITTED: 'ISOLATION_LEVEL_READ_COMMITTED',
+} as const;
+
+export type IsolationLevel =
+  | 'ISOLATION_LEVEL_UNSPECIFIED'
+  | 0
+  | 'ISOLATION_LEVEL_READ_UNCOMMITTED'
+  | 1
+  | 'ISOLATION_LEVEL_READ_COMMITTED'
+  | 2
+
+export type IsolationLevelOutput = typeof IsolationLevel[keyof typeof IsolationLevel]
+
+export interface JobLocation {
+  'partition'?: (number);
+  'offset'?: (number);
+  'delayed'?: (boolean);
+}
+
+export interface JobLocationOutput {
+  'partition': (number);
+  'offset': (number);
+  'delayed': (boolean);
+}
+
+export const JobState = {
+  JOB_STATE_UNSPECIFIED: 'JOB_STATE_UNSPECIFIED',
+  JOB_STATE_WAITING: 'JOB_STATE_WAITING',
+  JOB_STATE_ACTIVE: 'JOB_STATE_ACTIVE',
+  JOB_STATE_RETRYING: 'JOB_STATE_RETRYING',
+  JOB_STATE_DEAD: 'JOB_STATE_DEAD',
+} as const;
+
+export type JobState =
+  | 'JOB_STATE_UNSPECIFIED'
+  | 0
+  | 'JOB_STATE_WAITING'
+  | 1
+  | 'JOB_STATE_ACTIVE'
+  | 2
+  | 'JOB_STATE_RETRYING'
+  | 3
+  | 'JOB_STATE_DEAD'
+  | 4
+
+export type JobStateOutput = typeof JobState[keyof typeof JobState]
+
+export interface JobToCancel {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'id'?: (string);
+  'offset'?: (number);
+}
+
+export interface JobToCancelOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'id': (string);
+  'offset': (number);
+}
+
+export interface JobToFind {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'id'?: (string);
+}
+
+export interface JobToFindOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'id': (string);
+}
+
+export interface JoinGroupRequest {
+  'groupId'?: (string);
+  'memberId'?: (string);
+  'groupInstanceId'?: (string);
+  'clientId'?: (string);
+  'sessionTimeoutMs'?: (number);
+  'rebalanceTimeoutMs'?: (number);
+  'protocolType'?: (string);
+  'protocols'?: (GroupProtocol)[];
+  'reason'?: (string);
+  'supportsFilters'?: (boolean);
+  '_supportsFilters'?: "supportsFilters";
+}
+
+export interface JoinGroupRequestOutput {
+  'groupId': (string);
+  'memberId': (string);
+  'groupInstanceId': (string);
+  'clientId': (string);
+  'sessionTimeoutMs': (number);
+  'rebalanceTimeoutMs': (number);
+  'protocolType': (string);
+  'protocols': (GroupProtocolOutput)[];
+  'reason': (string);
+  'supportsFilters'?: (boolean);
+  '_supportsFilters'?: "supportsFilters";
+}
+
+export interface JoinGroupResponse {
+  'error'?: (ErrorDetail | null);
+  'memberId'?: (string);
+  'generationId'?: (number);
+  'protocolType'?: (string);
+  'protocolName'?: (string);
+  'leader'?: (string);
+  'members'?: (JoinedMember)[];
+  'skipAssignment'?: (boolean);
+}
+
+export interface JoinGroupResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'memberId': (string);
+  'generationId': (number);
+  'protocolType': (string);
+  'protocolName': (string);
+  'leader': (string);
+  'members': (JoinedMemberOutput)[];
+  'skipAssignment': (boolean);
+}
+
+export interface JoinedMember {
+  'memberId'?: (string);
+  'groupInstanceId'?: (string);
+  'metadata'?: (Uint8Array);
+}
+
+export interface JoinedMemberOutput {
+  'memberId': (string);
+  'groupInstanceId': (string);
+  'metadata': (Uint8Array);
+}
+
+export interface LeaderEpochStart {
+  'leaderEpoch'?: (number);
+  'startOffset'?: (number);
+}
+
+export interface LeaderEpochStartOutput {
+  'leaderEpoch': (number);
+  'startOffset': (number);
+}
+
+export interface LeaderHint {
+  'leaderId'?: (number);
+  'leaderEpoch'?: (number);
+}
+
+export interface LeaderHintOutput {
+  'leaderId': (number);
+  'leaderEpoch': (number);
+}
+
+export interface LeaderStanding {
+  'epochStartOffset'?: (number);
+  'isolated'?: (boolean);
+  'followers'?: (FollowerProgress)[];
+  'acksAllRefusal'?: (ErrorDetail | null);
+}
+
+export interface LeaderStandingOutput {
+  'epochStartOffset': (number);
+  'isolated': (boolean);
+  'followers': (FollowerProgressOutput)[];
+  'acksAllRefusal': (ErrorDetailOutput | null);
+}
+
+export interface LeaveGroupRequest {
+  'groupId'?: (string);
+  'members'?: (LeavingMember)[];
+}
+
+export interface LeaveGroupRequestOutput {
+  'groupId': (string);
+  'members': (LeavingMemberOutput)[];
+}
+
+export interface LeaveGroupResponse {
+  'error'?: (ErrorDetail | null);
+  'members'?: (LeftMember)[];
+}
+
+export interface LeaveGroupResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'members': (LeftMemberOutput)[];
+}
+
+export interface LeavingMember {
+  'memberId'?: (string);
+  'groupInstanceId'?: (string);
+  'reason'?: (string);
+}
+
+export interface LeavingMemberOutput {
+  'memberId': (string);
+  'groupInstanceId': (string);
+  'reason': (string);
+}
+
+export interface LeftMember {
+  'memberId'?: (string);
+  'groupInstanceId'?: (string);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface LeftMemberOutput {
+  'memberId': (string);
+  'groupInstanceId': (string);
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface ListConfiguredGroupsRequest {
+}
+
+export interface ListConfiguredGroupsRequestOutput {
+}
+
+export interface ListConfiguredGroupsResponse {
+  'error'?: (ErrorDetail | null);
+  'groupIds'?: (string)[];
+}
+
+export interface ListConfiguredGroupsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'groupIds': (string)[];
+}
+
+export interface ListConnectionsRequest {
+  'cursor'?: (number);
+}
+
+export interface ListConnectionsRequestOutput {
+  'cursor': (number);
+}
+
+export interface ListConnectionsResponse {
+  'connections'?: (ConnectionDescription)[];
+  'nextCursor'?: (number);
+}
+
+export interface ListConnectionsResponseOutput {
+  'connections': (ConnectionDescriptionOutput)[];
+  'nextCursor': (number);
+}
+
+export interface ListDeadLettersRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'sourceTopic'?: (string);
+  'fromOffset'?: (number);
+  'maxCount'?: (number);
+  'includeContent'?: (boolean);
+}
+
+export interface ListDeadLettersRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'sourceTopic': (string);
+  'fromOffset': (number);
+  'maxCount': (number);
+  'includeContent': (boolean);
+}
+
+export interface ListDeadLettersResponse {
+  'error'?: (ErrorDetail | null);
+  'topicId'?: (string);
+  'openCount'?: (number);
+  'isUpperBound'?: (boolean);
+  'endOffset'?: (number);
+  'offsets'?: (number)[];
+  'records'?: (FetchedRecord)[];
+}
+
+export interface ListDeadLettersResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'topicId': (string);
+  'openCount': (number);
+  'isUpperBound': (boolean);
+  'endOffset': (number);
+  'offsets': (number)[];
+  'records': (FetchedRecordOutput)[];
+}
+
+export interface ListGroupsRequest {
+  'states'?: (string)[];
+}
+
+export interface ListGroupsRequestOutput {
+  'states': (string)[];
+}
+
+export interface ListGroupsResponse {
+  'error'?: (ErrorDetail | null);
+  'groups'?: (ListedGroup)[];
+}
+
+export interface ListGroupsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'groups': (ListedGroupOutput)[];
+}
+
+export interface ListJobsRequest {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'state'?: (JobState);
+  'fromOffset'?: (number);
+  'endOffset'?: (number);
+  'maxCount'?: (number);
+  '_endOffset'?: "endOffset";
+}
+
+export interface ListJobsRequestOutput {
+  'groupId': (string);
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'state': (JobStateOutput);
+  'fromOffset': (number);
+  'endOffset'?: (number);
+  'maxCount': (number);
+  '_endOffset'?: "endOffset";
+}
+
+export interface ListJobsResponse {
+  'error'?: (ErrorDetail | null);
+  'topicId'?: (string);
+  'jobs'?: (ListedJob)[];
+  'nextOffset'?: (number);
+  '_nextOffset'?: "nextOffset";
+}
+
+export interface ListJobsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'topicId': (string);
+  'jobs': (ListedJobOutput)[];
+  'nextOffset'?: (number);
+  '_nextOffset'?: "nextOffset";
+}
+
+export interface ListOffsetsPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'timestampMs'?: (number);
+  'currentLeaderEpoch'?: (number);
+  '_currentLeaderEpoch'?: "currentLeaderEpoch";
+}
+
+export interface ListOffsetsPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'timestampMs': (number);
+  'currentLeaderEpoch'?: (number);
+  '_currentLeaderEpoch'?: "currentLeaderEpoch";
+}
+
+export interface ListOffsetsRequest {
+  'partitions'?: (ListOffsetsPartition)[];
+  'isolationLevel'?: (IsolationLevel);
+  'groupId'?: (string);
+  '_groupId'?: "groupId";
+}
+
+export interface ListOffsetsRequestOutput {
+  'partitions': (ListOffsetsPartitionOutput)[];
+  'isolationLevel': (IsolationLevelOutput);
+  'groupId'?: (string);
+  '_groupId'?: "groupId";
+}
+
+export interface ListOffsetsResponse {
+  'results'?: (ListOffsetsResult)[];
+}
+
+export interface ListOffsetsResponseOutput {
+  'results': (ListOffsetsResultOutput)[];
+}
+
+export interface ListOffsetsResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'offset'?: (number);
+  'timestampMs'?: (number);
+  'leaderEpoch'?: (number);
+  'bound'?: (boolean);
+}
+
+export interface ListOffsetsResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'offset': (number);
+  'timestampMs': (number);
+  'leaderEpoch': (number);
+  'bound': (boolean);
+}
+
+export interface ListPartitionReassignmentsRequest {
+  'partitions'?: (PartitionName)[];
+  'allowStale'?: (boolean);
+  'timeoutMs'?: (number);
+}
+
+export interface ListPartitionReassignmentsRequestOutput {
+  'partitions': (PartitionNameOutput)[];
+  'allowStale': (boolean);
+  'timeoutMs': (number);
+}
+
+export interface ListPartitionReassignmentsResponse {
+  'reassignments'?: (OngoingReassignment)[];
+  'error'?: (ErrorDetail | null);
+}
+
+export interface ListPartitionReassignmentsResponseOutput {
+  'reassignments': (OngoingReassignmentOutput)[];
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface ListRecurringRecordsRequest {
+  'partitions'?: (SchedulePartition)[];
+  'name'?: (string);
+}
+
+export interface ListRecurringRecordsRequestOutput {
+  'partitions': (SchedulePartitionOutput)[];
+  'name': (string);
+}
+
+export interface ListRecurringRecordsResponse {
+  'results'?: (RecurringPartition)[];
+}
+
+export interface ListRecurringRecordsResponseOutput {
+  'results': (RecurringPartitionOutput)[];
+}
+
+export interface ListScheduledRecordsRequest {
+  'partitions'?: (SchedulePartition)[];
+  'maxCount'?: (number);
+  'includeContent'?: (boolean);
+}
+
+export interface ListScheduledRecordsRequestOutput {
+  'partitions': (SchedulePartitionOutput)[];
+  'maxCount': (number);
+  'includeContent': (boolean);
+}
+
+export interface ListScheduledRecordsResponse {
+  'results'?: (ScheduledPartition)[];
+}
+
+export interface ListScheduledRecordsResponseOutput {
+  'results': (ScheduledPartitionOutput)[];
+}
+
+export interface ListSchedulesRequest {
+  'filter'?: (string);
+  'namespace'?: (string);
+  'maxRecurring'?: (number);
+  'maxWaiting'?: (number);
+}
+
+export interface ListSchedulesRequestOutput {
+  'filter': (string);
+  'namespace': (string);
+  'maxRecurring': (number);
+  'maxWaiting': (number);
+}
+
+export interface ListSchedulesResponse {
+  'error'?: (ErrorDetail | null);
+  'recurring'?: (ListedRecurringRecord)[];
+  'waiting'?: (ListedWaitingRecord)[];
+  'recurringCount'?: (number);
+  'waitingCount'?: (number);
+}
+
+export interface ListSchedulesResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'recurring': (ListedRecurringRecordOutput)[];
+  'waiting': (ListedWaitingRecordOutput)[];
+  'recurringCount': (number);
+  'waitingCount': (number);
+}
+
+export interface ListStoredTopicsRequest {
+  'sourceCluster'?: (string);
+  'token'?: (string);
+}
+
+export interface ListStoredTopicsRequestOutput {
+  'sourceCluster': (string);
+  'token': (string);
+}
+
+export interface ListStoredTopicsResponse {
+  'error'?: (ErrorDetail | null);
+  'sourceCluster'?: (string);
+  'storedTopics'?: (string)[];
+  'token'?: (string);
+}
+
+export interface ListStoredTopicsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'sourceCluster': (string);
+  'storedTopics': (string)[];
+  'token': (string);
+}
+
+export interface ListTopicGroupsRequest {
+  'topics'?: (string)[];
+}
+
+export interface ListTopicGroupsRequestOutput {
+  'topics': (string)[];
+}
+
+export interface ListTopicGroupsResponse {
+  'error'?: (ErrorDetail | null);
+  'groups'?: (TopicGroup)[];
+}
+
+export interface ListTopicGroupsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'groups': (TopicGroupOutput)[];
+}
+
+export interface ListTopicNamesRequest {
+  'queuesOnly'?: (boolean);
+}
+
+export interface ListTopicNamesRequestOutput {
+  'queuesOnly': (boolean);
+}
+
+export interface ListTopicNamesResponse {
+  'topics'?: (string)[];
+}
+
+export interface ListTopicNamesResponseOutput {
+  'topics': (string)[];
+}
+
+export interface ListTransactionsRequest {
+  'states'?: (string)[];
+  'producerIds'?: (number)[];
+  'minDurationMs'?: (number);
+}
+
+export interface ListTransactionsRequestOutput {
+  'states': (string)[];
+  'producerIds': (number)[];
+  'minDurationMs': (number);
+}
+
+export interface ListTransactionsResponse {
+  'error'?: (ErrorDetail | null);
+  'transactions'?: (ListedTransaction)[];
+}
+
+export interface ListTransactionsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'transactions': (ListedTransactionOutput)[];
+}
+
+export interface ListedGroup {
+  'groupId'?: (string);
+  'protocolType'?: (string);
+  'state'?: (string);
+  'type'?: (string);
+}
+
+export interface ListedGroupOutput {
+  'groupId': (string);
+  'protocolType': (string);
+  'state': (string);
+  'type': (string);
+}
+
+export interface ListedJob {
+  'record'?: (FetchedRecord | null);
+  'state'?: (JobState);
+  'deliveryCount'?: (number);
+  'memberId'?: (string);
+  'remainingMs'?: (number);
+  'lastError'?: (string);
+  '_remainingMs'?: "remainingMs";
+}
+
+export interface ListedJobOutput {
+  'record': (FetchedRecordOutput | null);
+  'state': (JobStateOutput);
+  'deliveryCount': (number);
+  'memberId': (string);
+  'remainingMs'?: (number);
+  'lastError': (string);
+  '_remainingMs'?: "remainingMs";
+}
+
+export interface ListedRecurringRecord {
+  'topic'?: (string);
+  'partition'?: (number);
+  'record'?: (RecurringRecord | null);
+}
+
+export interface ListedRecurringRecordOutput {
+  'topic': (string);
+  'partition': (number);
+  'record': (RecurringRecordOutput | null);
+}
+
+export interface ListedTransaction {
+  'transactionalId'?: (string);
+  'producerId'?: (number);
+  'state'?: (string);
+  'preparedTimestampMs'?: (number);
+  'startTimestampMs'?: (number);
+  '_preparedTimestampMs'?: "preparedTimestampMs";
+  '_startTimestampMs'?: "startTimestampMs";
+}
+
+export interface ListedTransactionOutput {
+  'transactionalId': (string);
+  'producerId': (number);
+  'state': (string);
+  'preparedTimestampMs'?: (number);
+  'startTimestampMs'?: (number);
+  '_preparedTimestampMs'?: "preparedTimestampMs";
+  '_startTimestampMs'?: "startTimestampMs";
+}
+
+export interface ListedWaitingRecord {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'record'?: (WaitingRecord | null);
+}
+
+export interface ListedWaitingRecordOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'record': (WaitingRecordOutput | null);
+}
+
+export interface LogDirDescription {
+  'path'?: (string);
+  'error'?: (ErrorDetail | null);
+  'totalBytes'?: (number);
+  'usableBytes'?: (number);
+}
+
+export interface LogDirDescriptionOutput {
+  'path': (string);
+  'error': (ErrorDetailOutput | null);
+  'totalBytes': (number);
+  'usableBytes': (number);
+}
+
+export interface MemberAssignment {
+  'memberId'?: (string);
+  'assignment'?: (Uint8Array);
+}
+
+export interface MemberAssignmentOutput {
+  'memberId': (string);
+  'assignment': (Uint8Array);
+}
+
+export interface NamespaceDefault {
+  'name'?: (string);
+  'value'?: (string);
+  '_value'?: "value";
+}
+
+export interface NamespaceDefaultOutput {
+  'name': (string);
+  'value'?: (string);
+  '_value'?: "value";
+}
+
+export interface NamespaceLimits {
+  'maxPartitions'?: (number);
+  'maxStorageBytes'?: (number);
+  'producerByteRate'?: (number);
+  'consumerByteRate'?: (number);
+  'maxConnections'?: (number);
+  'maxGroups'?: (number);
+  'maxTransactionalIds'?: (number);
+  '_maxPartitions'?: "maxPartitions";
+  '_maxStorageBytes'?: "maxStorageBytes";
+  '_producerByteRate'?: "producerByteRate";
+  '_consumerByteRate'?: "consumerByteRate";
+  '_maxConnections'?: "maxConnections";
+  '_maxGroups'?: "maxGroups";
+  '_maxTransactionalIds'?: "maxTransactionalIds";
+}
+
+export interface NamespaceLimitsOutput {
+  'maxPartitions'?: (number);
+  'maxStorageBytes'?: (number);
+  'producerByteRate'?: (number);
+  'consumerByteRate'?: (number);
+  'maxConnections'?: (number);
+  'maxGroups'?: (number);
+  'maxTransactionalIds'?: (number);
+  '_maxPartitions'?: "maxPartitions";
+  '_maxStorageBytes'?: "maxStorageBytes";
+  '_producerByteRate'?: "producerByteRate";
+  '_consumerByteRate'?: "consumerByteRate";
+  '_maxConnections'?: "maxConnections";
+  '_maxGroups'?: "maxGroups";
+  '_maxTransactionalIds'?: "maxTransactionalIds";
+}
+
+export interface NewPartitions {
+  'name'?: (string);
+  'totalCount'?: (number);
+  'assignments'?: (ReplicaAssignment)[];
+}
+
+export interface NewPartitionsOutput {
+  'name': (string);
+  'totalCount': (number);
+  'assignments': (ReplicaAssignmentOutput)[];
+}
+
+export interface NewRecurringRecord {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'name'?: (string);
+  'cron'?: (string);
+  'timeZone'?: (string);
+  'content'?: (ScheduleContent | null);
+}
+
+export interface NewRecurringRecordOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'name': (string);
+  'cron': (string);
+  'timeZone': (string);
+  'content': (ScheduleContentOutput | null);
+}
+
+export interface NewTopic {
+  'name'?: (string);
+  'partitionCount'?: (number);
+  'replicationFactor'?: (number);
+  'assignments'?: (ReplicaAssignment)[];
+  'configs'?: ({[key: string]: string});
+}
+
+export interface NewTopicOutput {
+  'name': (string);
+  'partitionCount': (number);
+  'replicationFactor': (number);
+  'assignments': (ReplicaAssignmentOutput)[];
+  'configs': ({[key: string]: string});
+}
+
+export interface NodeEndpoint {
+  'name'?: (string);
+  'host'?: (string);
+  'port'?: (number);
+}
+
+export interface NodeEndpointOutput {
+  'name': (string);
+  'host': (string);
+  'port': (number);
+}
+
+export const NodeRole = {
+  NODE_ROLE_UNSPECIFIED: 'NODE_ROLE_UNSPECIFIED',
+  NODE_ROLE_BROKER: 'NODE_ROLE_BROKER',
+  NODE_ROLE_CONTROLLER: 'NODE_ROLE_CONTROLLER',
+} as const;
+
+export type NodeRole =
+  | 'NODE_ROLE_UNSPECIFIED'
+  | 0
+  | 'NODE_ROLE_BROKER'
+  | 1
+  | 'NODE_ROLE_CONTROLLER'
+  | 2
+
+export type NodeRoleOutput = typeof NodeRole[keyof typeof NodeRole]
+
+export interface OffsetForLeaderEpochPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'leaderEpoch'?: (number);
+  'currentLeaderEpoch'?: (number);
+  '_currentLeaderEpoch'?: "currentLeaderEpoch";
+}
+
+export interface OffsetForLeaderEpochPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'leaderEpoch': (number);
+  'currentLeaderEpoch'?: (number);
+  '_currentLeaderEpoch'?: "currentLeaderEpoch";
+}
+
+export interface OffsetForLeaderEpochRequest {
+  'partitions'?: (OffsetForLeaderEpochPartition)[];
+}
+
+export interface OffsetForLeaderEpochRequestOutput {
+  'partitions': (OffsetForLeaderEpochPartitionOutput)[];
+}
+
+export interface OffsetForLeaderEpochResponse {
+  'results'?: (OffsetForLeaderEpochResult)[];
+}
+
+export interface OffsetForLeaderEpochResponseOutput {
+  'results': (OffsetForLeaderEpochResultOutput)[];
+}
+
+export interface OffsetForLeaderEpochResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'leaderEpoch'?: (number);
+  'endOffset'?: (number);
+}
+
+export interface OffsetForLeaderEpochResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'leaderEpoch': (number);
+  'endOffset': (number);
+}
+
+export interface OffsetToCommit {
+  'topic'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+  'leaderEpoch'?: (number);
+  'metadata'?: (string);
+  'topicId'?: (string);
+  '_leaderEpoch'?: "leaderEpoch";
+}
+
+export interface OffsetToCommitOutput {
+  'topic': (string);
+  'partition': (number);
+  'offset': (number);
+  'leaderEpoch'?: (number);
+  'metadata': (string);
+  'topicId': (string);
+  '_leaderEpoch'?: "leaderEpoch";
+}
+
+export interface OngoingReassignment {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'replicas'?: (number)[];
+  'addingReplicas'?: (number)[];
+  'removingReplicas'?: (number)[];
+}
+
+export interface OngoingReassignmentOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'replicas': (number)[];
+  'addingReplicas': (number)[];
+  'removingReplicas': (number)[];
+}
+
+export const Outcome = {
+  OUTCOME_UNSPECIFIED: 'OUTCOME_UNSPECIFIED',
+  OUTCOME_ACCEPT: 'OUTCOME_ACCEPT',
+  OUTCOME_RELEASE: 'OUTCOME_RELEASE',
+  OUTCOME_FAIL: 'OUTCOME_FAIL',
+  OUTCOME_REJECT: 'OUTCOME_REJECT',
+} as const;
+
+export type Outcome =
+  | 'OUTCOME_UNSPECIFIED'
+  | 0
+  | 'OUTCOME_ACCEPT'
+  | 1
+  | 'OUTCOME_RELEASE'
+  | 2
+  | 'OUTCOME_FAIL'
+  | 3
+  | 'OUTCOME_REJECT'
+  | 4
+
+export type OutcomeOutput = typeof Outcome[keyof typeof Outcome]
+
+export interface PartitionMetadata {
+  'partition'?: (number);
+  'leaderId'?: (number);
+  'leaderEpoch'?: (number);
+  'partitionEpoch'?: (number);
+  'replicas'?: (number)[];
+  'inSyncReplicas'?: (number)[];
+  'offlineReplicas'?: (number)[];
+  'eligibleLeaderReplicas'?: (number)[];
+  'lastKnownLeaderReplicas'?: (number)[];
+  'addingReplicas'?: (number)[];
+  'removingReplicas'?: (number)[];
+  'recovering'?: (boolean);
+}
+
+export interface PartitionMetadataOutput {
+  'partition': (number);
+  'leaderId': (number);
+  'leaderEpoch': (number);
+  'partitionEpoch': (number);
+  'replicas': (number)[];
+  'inSyncReplicas': (number)[];
+  'offlineReplicas': (number)[];
+  'eligibleLeaderReplicas': (number)[];
+  'lastKnownLeaderReplicas': (number)[];
+  'addingReplicas': (number)[];
+  'removingReplicas': (number)[];
+  'recovering': (boolean);
+}
+
+export interface PartitionName {
+  'topic'?: (string);
+  'partition'?: (number);
+}
+
+export interface PartitionNameOutput {
+  'topic': (string);
+  'partition': (number);
+}
+
+export interface PartitionReassignment {
+  'topic'?: (string);
+  'partition'?: (number);
+  'brokerIds'?: (number)[];
+}
+
+export interface PartitionReassignmentOutput {
+  'topic': (string);
+  'partition': (number);
+  'brokerIds': (number)[];
+}
+
+export interface PartitionRef {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+}
+
+export interface PartitionRefOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+}
+
+export interface PlainRecord {
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers'?: (Header)[];
+  'timestampMs'?: (number);
+  'deliverAtMs'?: (number);
+  'delayMs'?: (number);
+  '_key'?: "key";
+  '_value'?: "value";
+  '_timestampMs'?: "timestampMs";
+  '_deliverAtMs'?: "deliverAtMs";
+  '_delayMs'?: "delayMs";
+}
+
+export interface PlainRecordOutput {
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers': (HeaderOutput)[];
+  'timestampMs'?: (number);
+  'deliverAtMs'?: (number);
+  'delayMs'?: (number);
+  '_key'?: "key";
+  '_value'?: "value";
+  '_timestampMs'?: "timestampMs";
+  '_deliverAtMs'?: "deliverAtMs";
+  '_delayMs'?: "delayMs";
+}
+
+export interface PollPreparedTransactionsRequest {
+  'transactionalIdPrefix'?: (string);
+}
+
+export interface PollPreparedTransactionsRequestOutput {
+  'transactionalIdPrefix': (string);
+}
+
+export interface PollPreparedTransactionsResponse {
+  'error'?: (ErrorDetail | null);
+  'transactions'?: (PreparedTransaction)[];
+}
+
+export interface PollPreparedTransactionsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'transactions': (PreparedTransactionOutput)[];
+}
+
+export interface PrepareTxnRequest {
+  'transactionalId'?: (string);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+}
+
+export interface PrepareTxnRequestOutput {
+  'transactionalId': (string);
+  'producerId': (number);
+  'producerEpoch': (number);
+}
+
+export interface PrepareTxnResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface PrepareTxnResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface PreparedTransaction {
+  'transactionalId'?: (string);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+  'preparedTimestampMs'?: (number);
+}
+
+export interface PreparedTransactionOutput {
+  'transactionalId': (string);
+  'producerId': (number);
+  'producerEpoch': (number);
+  'preparedTimestampMs': (number);
+}
+
+export interface ProducePartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'currentLeaderEpoch'?: (number);
+  'batches'?: (Uint8Array);
+  'records'?: (PlainRecord)[];
+  'canSplit'?: (boolean);
+  '_currentLeaderEpoch'?: "currentLeaderEpoch";
+  '_canSplit'?: "canSplit";
+}
+
+export interface ProducePartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'currentLeaderEpoch'?: (number);
+  'batches': (Uint8Array);
+  'records': (PlainRecordOutput)[];
+  'canSplit'?: (boolean);
+  '_currentLeaderEpoch'?: "currentLeaderEpoch";
+  '_canSplit'?: "canSplit";
+}
+
+export interface ProducePartitionResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'baseOffset'?: (number);
+  'logAppendTimeMs'?: (number);
+  'logStartOffset'?: (number);
+  'leaderEpoch'?: (number);
+  'inSyncReplicas'?: (number)[];
+  'onDisk'?: (boolean);
+  'duplicate'?: (boolean);
+  'currentLeader'?: (LeaderHint | null);
+  'duplicateJobs'?: (number)[];
+  'invalidRecords'?: (number)[];
+  'fittingRecords'?: (number);
+}
+
+export interface ProducePartitionResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'baseOffset': (number);
+  'logAppendTimeMs': (number);
+  'logStartOffset': (number);
+  'leaderEpoch': (number);
+  'inSyncReplicas': (number)[];
+  'onDisk': (boolean);
+  'duplicate': (boolean);
+  'currentLeader': (LeaderHintOutput | null);
+  'duplicateJobs': (number)[];
+  'invalidRecords': (number)[];
+  'fittingRecords': (number);
+}
+
+export interface ProduceRecordsRequest {
+  'topic'?: (string);
+  'partition'?: (number);
+  'records'?: (PlainRecord)[];
+  'acks'?: (Acks);
+  '_partition'?: "partition";
+}
+
+export interface ProduceRecordsRequestOutput {
+  'topic': (string);
+  'partition'?: (number);
+  'records': (PlainRecordOutput)[];
+  'acks': (AcksOutput);
+  '_partition'?: "partition";
+}
+
+export interface ProduceRecordsResponse {
+  'receipts'?: (RecordReceipt)[];
+  'error'?: (ErrorDetail | null);
+}
+
+export interface ProduceRecordsResponseOutput {
+  'receipts': (RecordReceiptOutput)[];
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface ProduceRequest {
+  'acks'?: (Acks);
+  'timeoutMs'?: (number);
+  'partitions'?: (ProducePartition)[];
+  'transactionalId'?: (string);
+  'partitionsAdded'?: (boolean);
+}
+
+export interface ProduceRequestOutput {
+  'acks': (AcksOutput);
+  'timeoutMs': (number);
+  'partitions': (ProducePartitionOutput)[];
+  'transactionalId': (string);
+  'partitionsAdded': (boolean);
+}
+
+export interface ProduceResponse {
+  'results'?: (ProducePartitionResult)[];
+  'throttleMs'?: (number);
+}
+
+export interface ProduceResponseOutput {
+  'results': (ProducePartitionResultOutput)[];
+  'throttleMs': (number);
+}
+
+export interface ProduceStreamRequest {
+  'correlationId'?: (number);
+  'request'?: (ProduceRequest | null);
+  'traceparent'?: (string);
+}
+
+export interface ProduceStreamRequestOutput {
+  'correlationId': (number);
+  'request': (ProduceRequestOutput | null);
+  'traceparent': (string);
+}
+
+export interface ProduceStreamResponse {
+  'correlationId'?: (number);
+  'response'?: (ProduceResponse | null);
+}
+
+export interface ProduceStreamResponseOutput {
+  'correlationId': (number);
+  'response': (ProduceResponseOutput | null);
+}
+
+export interface ProducerDescription {
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+  'lastSequence'?: (number);
+  'lastTimestampMs'?: (number);
+  'coordinatorEpoch'?: (number);
+  'transactionStartOffset'?: (number);
+}
+
+export interface ProducerDescriptionOutput {
+  'producerId': (number);
+  'producerEpoch': (number);
+  'lastSequence': (number);
+  'lastTimestampMs': (number);
+  'coordinatorEpoch': (number);
+  'transactionStartOffset': (number);
+}
+
+export interface PutRecurringRecordsRequest {
+  'records'?: (NewRecurringRecord)[];
+}
+
+export interface PutRecurringRecordsRequestOutput {
+  'records': (NewRecurringRecordOutput)[];
+}
+
+export interface PutRecurringRecordsResponse {
+  'results'?: (RecurringChange)[];
+}
+
+export interface PutRecurringRecordsResponseOutput {
+  'results': (RecurringChangeOutput)[];
+}
+
+export const QuorumMembership = {
+  QUORUM_MEMBERSHIP_UNSPECIFIED: 'QUORUM_MEMBERSHIP_UNSPECIFIED',
+  QUORUM_MEMBERSHIP_VOTER: 'QUORUM_MEMBERSHIP_VOTER',
+  QUORUM_MEMBERSHIP_OBSERVER: 'QUORUM_MEMBERSHIP_OBSERVER',
+} as const;
+
+export type QuorumMembership =
+  | 'QUORUM_MEMBERSHIP_UNSPECIFIED'
+  | 0
+  | 'QUORUM_MEMBERSHIP_VOTER'
+  | 1
+  | 'QUORUM_MEMBERSHIP_OBSERVER'
+  | 2
+
+export type QuorumMembershipOutput = typeof QuorumMembership[keyof typeof QuorumMembership]
+
+export interface QuorumReplica {
+  'nodeId'?: (number);
+  'directoryId'?: (string);
+  'host'?: (string);
+  'port'?: (number);
+  'matchOffset'?: (number);
+  'lag'?: (number);
+  'lastContactMs'?: (number);
+  'state'?: (QuorumReplicaState);
+}
+
+export interface QuorumReplicaOutput {
+  'nodeId': (number);
+  'directoryId': (string);
+  'host': (string);
+  'port': (number);
+  'matchOffset': (number);
+  'lag': (number);
+  'lastContactMs': (number);
+  'state': (QuorumReplicaStateOutput);
+}
+
+export const QuorumReplicaState = {
+  QUORUM_REPLICA_STATE_UNSPECIFIED: 'QUORUM_REPLICA_STATE_UNSPECIFIED',
+  QUORUM_REPLICA_STATE_LEADER: 'QUORUM_REPLICA_STATE_LEADER',
+  QUORUM_REPLICA_STATE_PROBING: 'QUORUM_REPLICA_STATE_PROBING',
+  QUORUM_REPLICA_STATE_REPLICATING: 'QUORUM_REPLICA_STATE_REPLICATING',
+  QUORUM_REPLICA_STATE_SNAPSHOT: 'QUORUM_REPLICA_STATE_SNAPSHOT',
+} as const;
+
+export type QuorumReplicaState =
+  | 'QUORUM_REPLICA_STATE_UNSPECIFIED'
+  | 0
+  | 'QUORUM_REPLICA_STATE_LEADER'
+  | 1
+  | 'QUORUM_REPLICA_STATE_PROBING'
+  | 2
+  | 'QUORUM_REPLICA_STATE_REPLICATING'
+  | 3
+  | 'QUORUM_REPLICA_STATE_SNAPSHOT'
+  | 4
+
+export type QuorumReplicaStateOutput = typeof QuorumReplicaState[keyof typeof QuorumReplicaState]
+
+export const QuorumRole = {
+  QUORUM_ROLE_UNSPECIFIED: 'QUORUM_ROLE_UNSPECIFIED',
+  QUORUM_ROLE_OBSERVER: 'QUORUM_ROLE_OBSERVER',
+  QUORUM_ROLE_FOLLOWER: 'QUORUM_ROLE_FOLLOWER',
+  QUORUM_ROLE_PROSPECTIVE: 'QUORUM_ROLE_PROSPECTIVE',
+  QUORUM_ROLE_CANDIDATE: 'QUORUM_ROLE_CANDIDATE',
+  QUORUM_ROLE_LEADER: 'QUORUM_ROLE_LEADER',
+} as const;
+
+export type QuorumRole =
+  | 'QUORUM_ROLE_UNSPECIFIED'
+  | 0
+  | 'QUORUM_ROLE_OBSERVER'
+  | 1
+  | 'QUORUM_ROLE_FOLLOWER'
+  | 2
+  | 'QUORUM_ROLE_PROSPECTIVE'
+  | 3
+  | 'QUORUM_ROLE_CANDIDATE'
+  | 4
+  | 'QUORUM_ROLE_LEADER'
+  | 5
+
+export type QuorumRoleOutput = typeof QuorumRole[keyof typeof QuorumRole]
+
+export interface QuotaAlteration {
+  'entity'?: (QuotaEntity | null);
+  'changes'?: (QuotaValue)[];
+}
+
+export interface QuotaAlterationOutput {
+  'entity': (QuotaEntityOutput | null);
+  'changes': (QuotaValueOutput)[];
+}
+
+export interface QuotaEntity {
+  'user'?: (string);
+  'clientId'?: (string);
+  'ip'?: (string);
+  '_user'?: "user";
+  '_clientId'?: "clientId";
+  '_ip'?: "ip";
+}
+
+export interface QuotaEntityOutput {
+  'user'?: (string);
+  'clientId'?: (string);
+  'ip'?: (string);
+  '_user'?: "user";
+  '_clientId'?: "clientId";
+  '_ip'?: "ip";
+}
+
+export interface QuotaValue {
+  'name'?: (string);
+  'value'?: (number | string);
+  '_value'?: "value";
+}
+
+export interface QuotaValueOutput {
+  'name': (string);
+  'value'?: (number);
+  '_value'?: "value";
+}
+
+export interface ReassignPartitionsRequest {
+  'partitions'?: (PartitionReassignment)[];
+  'timeoutMs'?: (number);
+  'keepReplicationFactor'?: (boolean);
+}
+
+export interface ReassignPartitionsRequestOutput {
+  'partitions': (PartitionReassignmentOutput)[];
+  'timeoutMs': (number);
+  'keepReplicationFactor': (boolean);
+}
+
+export interface ReassignPartitionsResponse {
+  'results'?: (ReassignPartitionsResult)[];
+  'error'?: (ErrorDetail | null);
+}
+
+export interface ReassignPartitionsResponseOutput {
+  'results': (ReassignPartitionsResultOutput)[];
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface ReassignPartitionsResult {
+  'topic'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface ReassignPartitionsResultOutput {
+  'topic': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+}
+
+export const RebalanceCause = {
+  REBALANCE_CAUSE_UNSPECIFIED: 'REBALANCE_CAUSE_UNSPECIFIED',
+  REBALANCE_CAUSE_MEMBER_JOINED: 'REBALANCE_CAUSE_MEMBER_JOINED',
+  REBALANCE_CAUSE_MEMBER_REJOINED: 'REBALANCE_CAUSE_MEMBER_REJOINED',
+  REBALANCE_CAUSE_LEADER_REJOINED: 'REBALANCE_CAUSE_LEADER_REJOINED',
+  REBALANCE_CAUSE_MEMBER_LEFT: 'REBALANCE_CAUSE_MEMBER_LEFT',
+  REBALANCE_CAUSE_SESSION_EXPIRED: 'REBALANCE_CAUSE_SESSION_EXPIRED',
+  REBALANCE_CAUSE_STATIC_MEMBER_REPLACED: 'REBALANCE_CAUSE_STATIC_MEMBER_REPLACED',
+  REBALANCE_CAUSE_SYNC_TIMED_OUT: 'REBALANCE_CAUSE_SYNC_TIMED_OUT',
+  REBALANCE_CAUSE_ASSIGNMENT_NOT_STORED: 'REBALANCE_CAUSE_ASSIGNMENT_NOT_STORED',
+  REBALANCE_CAUSE_GROUP_DOWNGRADED: 'REBALANCE_CAUSE_GROUP_DOWNGRADED',
+  REBALANCE_CAUSE_SUBSCRIPTION_CHANGED: 'REBALANCE_CAUSE_SUBSCRIPTION_CHANGED',
+  REBALANCE_CAUSE_REVOCATION_TIMED_OUT: 'REBALANCE_CAUSE_REVOCATION_TIMED_OUT',
+  REBALANCE_CAUSE_TOPICS_CHANGED: 'REBALANCE_CAUSE_TOPICS_CHANGED',
+  REBALANCE_CAUSE_PARTITIONS_INITIALIZED: 'REBALANCE_CAUSE_PARTITIONS_INITIALIZED',
+  REBALANCE_CAUSE_OFFSETS_MOVED: 'REBALANCE_CAUSE_OFFSETS_MOVED',
+} as const;
+
+export type RebalanceCause =
+  | 'REBALANCE_CAUSE_UNSPECIFIED'
+  | 0
+  | 'REBALANCE_CAUSE_MEMBER_JOINED'
+  | 1
+  | 'REBALANCE_CAUSE_MEMBER_REJOINED'
+  | 2
+  | 'REBALANCE_CAUSE_LEADER_REJOINED'
+  | 3
+  | 'REBALANCE_CAUSE_MEMBER_LEFT'
+  | 4
+  | 'REBALANCE_CAUSE_SESSION_EXPIRED'
+  | 5
+  | 'REBALANCE_CAUSE_STATIC_MEMBER_REPLACED'
+  | 6
+  | 'REBALANCE_CAUSE_SYNC_TIMED_OUT'
+  | 7
+  | 'REBALANCE_CAUSE_ASSIGNMENT_NOT_STORED'
+  | 8
+  | 'REBALANCE_CAUSE_GROUP_DOWNGRADED'
+  | 9
+  | 'REBALANCE_CAUSE_SUBSCRIPTION_CHANGED'
+  | 10
+  | 'REBALANCE_CAUSE_REVOCATION_TIMED_OUT'
+  | 11
+  | 'REBALANCE_CAUSE_TOPICS_CHANGED'
+  | 12
+  | 'REBALANCE_CAUSE_PARTITIONS_INITIALIZED'
+  | 13
+  | 'REBALANCE_CAUSE_OFFSETS_MOVED'
+  | 14
+
+export type RebalanceCauseOutput = typeof RebalanceCause[keyof typeof RebalanceCause]
+
+export interface ReceivedRecord {
+  'id'?: (number);
+  'topic'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+  'timestampMs'?: (number);
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers'?: (Header)[];
+  'deliveryCount'?: (number);
+  '_key'?: "key";
+  '_value'?: "value";
+}
+
+export interface ReceivedRecordOutput {
+  'id': (number);
+  'topic': (string);
+  'partition': (number);
+  'offset': (number);
+  'timestampMs': (number);
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers': (HeaderOutput)[];
+  'deliveryCount': (number);
+  '_key'?: "key";
+  '_value'?: "value";
+}
+
+export interface RecordReceipt {
+  'error'?: (ErrorDetail | null);
+  'partition'?: (number);
+  'offset'?: (number);
+}
+
+export interface RecordReceiptOutput {
+  'error': (ErrorDetailOutput | null);
+  'partition': (number);
+  'offset': (number);
+}
+
+export interface RecurringChange {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'nextAtMs'?: (number);
+}
+
+export interface RecurringChangeOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'nextAtMs': (number);
+}
+
+export interface RecurringPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'records'?: (RecurringRecord)[];
+}
+
+export interface RecurringPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'records': (RecurringRecordOutput)[];
+}
+
+export interface RecurringRecord {
+  'name'?: (string);
+  'cron'?: (string);
+  'timeZone'?: (string);
+  'nextAtMs'?: (number);
+  'owner'?: (string);
+  'pauseReason'?: (string);
+  'content'?: (ScheduleContent | null);
+  'lastAtMs'?: (number);
+}
+
+export interface RecurringRecordOutput {
+  'name': (string);
+  'cron': (string);
+  'timeZone': (string);
+  'nextAtMs': (number);
+  'owner': (string);
+  'pauseReason': (string);
+  'content': (ScheduleContentOutput | null);
+  'lastAtMs': (number);
+}
+
+export interface RecurringRecordId {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'name'?: (string);
+}
+
+export interface RecurringRecordIdOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'name': (string);
+}
+
+export interface RefreshOffsetsRequest {
+  'groupId'?: (string);
+  'partitions'?: (GroupPartition)[];
+}
+
+export interface RefreshOffsetsRequestOutput {
+  'groupId': (string);
+  'partitions': (GroupPartitionOutput)[];
+}
+
+export interface RefreshOffsetsResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (GroupPartitionResult)[];
+  'refreshAfterMs'?: (number);
+}
+
+export interface RefreshOffsetsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (GroupPartitionResultOutput)[];
+  'refreshAfterMs': (number);
+}
+
+export interface RememberedRebalance {
+  'timestampMs'?: (number);
+  'generationId'?: (number);
+  'cause'?: (RebalanceCause);
+  'memberIds'?: (string)[];
+  'detail'?: (string);
+}
+
+export interface RememberedRebalanceOutput {
+  'timestampMs': (number);
+  'generationId': (number);
+  'cause': (RebalanceCauseOutput);
+  'memberIds': (string)[];
+  'detail': (string);
+}
+
+export interface RemoveVoterRequest {
+  'nodeId'?: (number);
+  'directoryId'?: (string);
+  'timeoutMs'?: (number);
+}
+
+export interface RemoveVoterRequestOutput {
+  'nodeId': (number);
+  'directoryId': (string);
+  'timeoutMs': (number);
+}
+
+export interface RemoveVoterResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface RemoveVoterResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface ReplicaAssignment {
+  'partition'?: (number);
+  'brokerIds'?: (number)[];
+}
+
+export interface ReplicaAssignmentOutput {
+  'partition': (number);
+  'brokerIds': (number)[];
+}
+
+export interface ReplicaDescription {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'brokerId'?: (number);
+  'error'?: (ErrorDetail | null);
+  'isLeader'?: (boolean);
+  'inSync'?: (boolean);
+  'logStartOffset'?: (number);
+  'highWatermark'?: (number);
+  'logEndOffset'?: (number);
+  'lag'?: (number);
+  'sizeBytes'?: (number);
+  'segmentCount'?: (number);
+  'flushedOffset'?: (number);
+  'leaderEpoch'?: (number);
+  'leaderEpochs'?: (LeaderEpochStart)[];
+  'leader'?: (LeaderStanding | null);
+  'follower'?: (FollowerStanding | null);
+  'damage'?: (string);
+  'retentionGroups'?: (RetentionGroup)[];
+  'tiers'?: (ReplicaTiers | null);
+}
+
+export interface ReplicaDescriptionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'brokerId': (number);
+  'error': (ErrorDetailOutput | null);
+  'isLeader': (boolean);
+  'inSync': (boolean);
+  'logStartOffset': (number);
+  'highWatermark': (number);
+  'logEndOffset': (number);
+  'lag': (number);
+  'sizeBytes': (number);
+  'segmentCount': (number);
+  'flushedOffset': (number);
+  'leaderEpoch': (number);
+  'leaderEpochs': (LeaderEpochStartOutput)[];
+  'leader': (LeaderStandingOutput | null);
+  'follower': (FollowerStandingOutput | null);
+  'damage': (string);
+  'retentionGroups': (RetentionGroupOutput)[];
+  'tiers': (ReplicaTiersOutput | null);
+}
+
+export interface ReplicaTiers {
+  'localStartOffset'?: (number);
+  'remoteEndOffset'?: (number);
+  'remoteBytes'?: (number);
+  'uploadLagBytes'?: (number);
+  'uploadLagMs'?: (number);
+  'uploadOverdue'?: (boolean);
+}
+
+export interface ReplicaTiersOutput {
+  'localStartOffset': (number);
+  'remoteEndOffset': (number);
+  'remoteBytes': (number);
+  'uploadLagBytes': (number);
+  'uploadLagMs': (number);
+  'uploadOverdue': (boolean);
+}
+
+export interface RescheduleRecordsRequest {
+  'records'?: (RescheduledRecord)[];
+}
+
+export interface RescheduleRecordsRequestOutput {
+  'records': (RescheduledRecordOutput)[];
+}
+
+export interface RescheduleRecordsResponse {
+  'results'?: (ScheduleChange)[];
+}
+
+export interface RescheduleRecordsResponseOutput {
+  'results': (ScheduleChangeOutput)[];
+}
+
+export interface RescheduledRecord {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+  'deliverAtMs'?: (number);
+}
+
+export interface RescheduledRecordOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'offset': (number);
+  'deliverAtMs': (number);
+}
+
+export interface ResolveDoubtfulObjectsRequest {
+  'requestId'?: (string);
+  'storedTopic'?: (string);
+  'deleteIds'?: (string)[];
+  'maxWaitMs'?: (number);
+}
+
+export interface ResolveDoubtfulObjectsRequestOutput {
+  'requestId': (string);
+  'storedTopic': (string);
+  'deleteIds': (string)[];
+  'maxWaitMs': (number);
+}
+
+export interface ResolveDoubtfulObjectsResponse {
+  'error'?: (ErrorDetail | null);
+  'isRunning'?: (boolean);
+  'folders'?: (DoubtfulFolder)[];
+  'isTruncated'?: (boolean);
+}
+
+export interface ResolveDoubtfulObjectsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'isRunning': (boolean);
+  'folders': (DoubtfulFolderOutput)[];
+  'isTruncated': (boolean);
+}
+
+export interface RestoreTopicRequest {
+  'requestId'?: (string);
+  'sourceCluster'?: (string);
+  'storedTopic'?: (string);
+  'generation'?: (string);
+  'topic'?: (string);
+  'replicationFactor'?: (number);
+  'configs'?: ({[key: string]: string});
+  'takeOver'?: (boolean);
+  'allowIncomplete'?: (boolean);
+  'detach'?: (boolean);
+  'validateOnly'?: (boolean);
+  'maxWaitMs'?: (number);
+  'acceptedLosses'?: (string)[];
+  'finishUploads'?: (boolean);
+  'allowRepeatedJobs'?: (boolean);
+}
+
+export interface RestoreTopicRequestOutput {
+  'requestId': (string);
+  'sourceCluster': (string);
+  'storedTopic': (string);
+  'generation': (string);
+  'topic': (string);
+  'replicationFactor': (number);
+  'configs': ({[key: string]: string});
+  'takeOver': (boolean);
+  'allowIncomplete': (boolean);
+  'detach': (boolean);
+  'validateOnly': (boolean);
+  'maxWaitMs': (number);
+  'acceptedLosses': (string)[];
+  'finishUploads': (boolean);
+  'allowRepeatedJobs': (boolean);
+}
+
+export interface RestoreTopicResponse {
+  'error'?: (ErrorDetail | null);
+  'result'?: (string);
+  'prefix'?: (string);
+  'ownsObjects'?: (boolean);
+  'warnings'?: (string)[];
+  'partitions'?: (RestoredPartition)[];
+  'awaitedTopics'?: (string)[];
+}
+
+export interface RestoreTopicResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'result': (string);
+  'prefix': (string);
+  'ownsObjects': (boolean);
+  'warnings': (string)[];
+  'partitions': (RestoredPartitionOutput)[];
+  'awaitedTopics': (string)[];
+}
+
+export interface RestoredPartition {
+  'partition'?: (number);
+  'startOffset'?: (number);
+  'endOffset'?: (number);
+  'sizeBytes'?: (number);
+  'maxTimestampMs'?: (number);
+  'writtenMs'?: (number);
+  'notUploadedOffsets'?: (number);
+  'unreadableOffsets'?: (number);
+  'expiredOffsets'?: (number);
+  'damage'?: (string);
+}
+
+export interface RestoredPartitionOutput {
+  'partition': (number);
+  'startOffset': (number);
+  'endOffset': (number);
+  'sizeBytes': (number);
+  'maxTimestampMs': (number);
+  'writtenMs': (number);
+  'notUploadedOffsets': (number);
+  'unreadableOffsets': (number);
+  'expiredOffsets': (number);
+  'damage': (string);
+}
+
+export interface RetentionGroup {
+  'groupId'?: (string);
+  'heldBytes'?: (number);
+  'offset'?: (number);
+  'reason'?: (string);
+}
+
+export interface RetentionGroupOutput {
+  'groupId': (string);
+  'heldBytes': (number);
+  'offset': (number);
+  'reason': (string);
+}
+
+export interface ScheduleChange {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'result'?: (string);
+}
+
+export interface ScheduleChangeOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'result': (string);
+}
+
+export interface ScheduleContent {
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers'?: (ScheduleHeader)[];
+  '_key'?: "key";
+  '_value'?: "value";
+}
+
+export interface ScheduleContentOutput {
+  'key'?: (Uint8Array);
+  'value'?: (Uint8Array);
+  'headers': (ScheduleHeaderOutput)[];
+  '_key'?: "key";
+  '_value'?: "value";
+}
+
+export interface ScheduleHeader {
+  'key'?: (string);
+  'value'?: (Uint8Array);
+  '_value'?: "value";
+}
+
+export interface ScheduleHeaderOutput {
+  'key': (string);
+  'value'?: (Uint8Array);
+  '_value'?: "value";
+}
+
+export interface SchedulePartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'fromOffset'?: (number);
+}
+
+export interface SchedulePartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'fromOffset': (number);
+}
+
+export interface ScheduledPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'records'?: (WaitingRecord)[];
+}
+
+export interface ScheduledPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'records': (WaitingRecordOutput)[];
+}
+
+export interface ScheduledRecordId {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+}
+
+export interface ScheduledRecordIdOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'offset': (number);
+}
+
+export interface ScramCredential {
+  'user'?: (string);
+  'mechanism'?: (string);
+  'salt'?: (Uint8Array);
+  'storedKey'?: (Uint8Array);
+  'serverKey'?: (Uint8Array);
+  'iterations'?: (number);
+}
+
+export interface ScramCredentialOutput {
+  'user': (string);
+  'mechanism': (string);
+  'salt': (Uint8Array);
+  'storedKey': (Uint8Array);
+  'serverKey': (Uint8Array);
+  'iterations': (number);
+}
+
+export interface ScramCredentialName {
+  'user'?: (string);
+  'mechanism'?: (string);
+}
+
+export interface ScramCredentialNameOutput {
+  'user': (string);
+  'mechanism': (string);
+}
+
+export interface ScramRotation {
+  'credential'?: (ScramCredential | null);
+  'overlapMs'?: (number);
+}
+
+export interface ScramRotationOutput {
+  'credential': (ScramCredentialOutput | null);
+  'overlapMs': (number);
+}
+
+export interface SearchRecordsRequest {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'fromOffset'?: (number);
+  'endOffset'?: (number);
+  'selectors'?: (string)[];
+  'maxRecords'?: (number);
+  'isolationLevel'?: (IsolationLevel);
+}
+
+export interface SearchRecordsRequestOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'fromOffset': (number);
+  'endOffset': (number);
+  'selectors': (string)[];
+  'maxRecords': (number);
+  'isolationLevel': (IsolationLevelOutput);
+}
+
+export interface SearchRecordsResponse {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'records'?: (FetchedRecord)[];
+  'nextOffset'?: (number);
+  'searchedRecords'?: (number);
+  'searchedBytes'?: (number);
+  'skippedBytes'?: (number);
+}
+
+export interface SearchRecordsResponseOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'records': (FetchedRecordOutput)[];
+  'nextOffset': (number);
+  'searchedRecords': (number);
+  'searchedBytes': (number);
+  'skippedBytes': (number);
+}
+
+export interface SeekGroupPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+  'skipFrom'?: (number);
+  '_skipFrom'?: "skipFrom";
+}
+
+export interface SeekGroupPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'offset': (number);
+  'skipFrom'?: (number);
+  '_skipFrom'?: "skipFrom";
+}
+
+export interface SeekGroupRequest {
+  'groupId'?: (string);
+  'partitions'?: (SeekGroupPartition)[];
+}
+
+export interface SeekGroupRequestOutput {
+  'groupId': (string);
+  'partitions': (SeekGroupPartitionOutput)[];
+}
+
+export interface SeekGroupResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (GroupPartitionResult)[];
+}
+
+export interface SeekGroupResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (GroupPartitionResultOutput)[];
+}
+
+export interface ShareAcknowledgePartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'acknowledgements'?: (ShareAcknowledgement)[];
+}
+
+export interface ShareAcknowledgePartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'acknowledgements': (ShareAcknowledgementOutput)[];
+}
+
+export interface ShareAcknowledgeRequest {
+  'groupId'?: (string);
+  'memberId'?: (string);
+  'partitions'?: (ShareAcknowledgePartition)[];
+  'leaving'?: (boolean);
+}
+
+export interface ShareAcknowledgeRequestOutput {
+  'groupId': (string);
+  'memberId': (string);
+  'partitions': (ShareAcknowledgePartitionOutput)[];
+  'leaving': (boolean);
+}
+
+export interface ShareAcknowledgeResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (ShareAcknowledgeResult)[];
+  'lockDurationMs'?: (number);
+}
+
+export interface ShareAcknowledgeResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (ShareAcknowledgeResultOutput)[];
+  'lockDurationMs': (number);
+}
+
+export interface ShareAcknowledgeResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'currentLeader'?: (LeaderHint | null);
+}
+
+export interface ShareAcknowledgeResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'currentLeader': (LeaderHintOutput | null);
+}
+
+export const ShareAcknowledgeType = {
+  SHARE_ACKNOWLEDGE_TYPE_UNSPECIFIED: 'SHARE_ACKNOWLEDGE_TYPE_UNSPECIFIED',
+  SHARE_ACKNOWLEDGE_TYPE_ACCEPT: 'SHARE_ACKNOWLEDGE_TYPE_ACCEPT',
+  SHARE_ACKNOWLEDGE_TYPE_FAIL: 'SHARE_ACKNOWLEDGE_TYPE_FAIL',
+  SHARE_ACKNOWLEDGE_TYPE_RELEASE: 'SHARE_ACKNOWLEDGE_TYPE_RELEASE',
+  SHARE_ACKNOWLEDGE_TYPE_REJECT: 'SHARE_ACKNOWLEDGE_TYPE_REJECT',
+  SHARE_ACKNOWLEDGE_TYPE_RENEW: 'SHARE_ACKNOWLEDGE_TYPE_RENEW',
+  SHARE_ACKNOWLEDGE_TYPE_GAP: 'SHARE_ACKNOWLEDGE_TYPE_GAP',
+  SHARE_ACKNOWLEDGE_TYPE_START: 'SHARE_ACKNOWLEDGE_TYPE_START',
+} as const;
+
+export type ShareAcknowledgeType =
+  | 'SHARE_ACKNOWLEDGE_TYPE_UNSPECIFIED'
+  | 0
+  | 'SHARE_ACKNOWLEDGE_TYPE_ACCEPT'
+  | 1
+  | 'SHARE_ACKNOWLEDGE_TYPE_FAIL'
+  | 2
+  | 'SHARE_ACKNOWLEDGE_TYPE_RELEASE'
+  | 3
+  | 'SHARE_ACKNOWLEDGE_TYPE_REJECT'
+  | 4
+  | 'SHARE_ACKNOWLEDGE_TYPE_RENEW'
+  | 5
+  | 'SHARE_ACKNOWLEDGE_TYPE_GAP'
+  | 6
+  | 'SHARE_ACKNOWLEDGE_TYPE_START'
+  | 7
+
+export type ShareAcknowledgeTypeOutput = typeof ShareAcknowledgeType[keyof typeof ShareAcknowledgeType]
+
+export interface ShareAcknowledgement {
+  'firstOffset'?: (number);
+  'lastOffset'?: (number);
+  'types'?: (ShareAcknowledgeType)[];
+  'retryDelayMs'?: (number);
+  'deliveryCount'?: (number);
+  'reason'?: (string);
+  '_retryDelayMs'?: "retryDelayMs";
+}
+
+export interface ShareAcknowledgementOutput {
+  'firstOffset': (number);
+  'lastOffset': (number);
+  'types': (ShareAcknowledgeTypeOutput)[];
+  'retryDelayMs'?: (number);
+  'deliveryCount': (number);
+  'reason': (string);
+  '_retryDelayMs'?: "retryDelayMs";
+}
+
+export interface ShareDescribeRecordsPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+}
+
+export interface ShareDescribeRecordsPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'offset': (number);
+}
+
+export interface ShareDescribeRecordsRequest {
+  'groupId'?: (string);
+  'partitions'?: (ShareDescribeRecordsPartition)[];
+}
+
+export interface ShareDescribeRecordsRequestOutput {
+  'groupId': (string);
+  'partitions': (ShareDescribeRecordsPartitionOutput)[];
+}
+
+export interface ShareDescribeRecordsResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (ShareDescribeRecordsResult)[];
+}
+
+export interface ShareDescribeRecordsResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (ShareDescribeRecordsResultOutput)[];
+}
+
+export interface ShareDescribeRecordsResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'currentLeader'?: (LeaderHint | null);
+  'state'?: (ShareRecordState);
+  'deliveryCount'?: (number);
+  'memberId'?: (string);
+  'remainingMs'?: (number);
+  'deadLetterError'?: (ErrorDetail | null);
+  'pausedDeadLetters'?: (number);
+}
+
+export interface ShareDescribeRecordsResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'currentLeader': (LeaderHintOutput | null);
+  'state': (ShareRecordStateOutput);
+  'deliveryCount': (number);
+  'memberId': (string);
+  'remainingMs': (number);
+  'deadLetterError': (ErrorDetailOutput | null);
+  'pausedDeadLetters': (number);
+}
+
+export interface ShareFetchRequest {
+  'groupId'?: (string);
+  'memberId'?: (string);
+  'partitions'?: (PartitionRef)[];
+  'maxWaitMs'?: (number);
+  'maxBytes'?: (number);
+  'maxRecords'?: (number);
+  'exact'?: (boolean);
+  'endsFormerLocks'?: (boolean);
+  'withMarkers'?: (boolean);
+  'minBytes'?: (number);
+  'reportsStarts'?: (boolean);
+}
+
+export interface ShareFetchRequestOutput {
+  'groupId': (string);
+  'memberId': (string);
+  'partitions': (PartitionRefOutput)[];
+  'maxWaitMs': (number);
+  'maxBytes': (number);
+  'maxRecords': (number);
+  'exact': (boolean);
+  'endsFormerLocks': (boolean);
+  'withMarkers': (boolean);
+  'minBytes': (number);
+  'reportsStarts': (boolean);
+}
+
+export interface ShareFetchResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (ShareFetchResult)[];
+  'throttleMs'?: (number);
+  'lockDurationMs'?: (number);
+  'waitedMs'?: (number);
+  'rateLimited'?: (boolean);
+}
+
+export interface ShareFetchResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (ShareFetchResultOutput)[];
+  'throttleMs': (number);
+  'lockDurationMs': (number);
+  'waitedMs': (number);
+  'rateLimited': (boolean);
+}
+
+export interface ShareFetchResult {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'currentLeader'?: (LeaderHint | null);
+  'acquired'?: (AcquiredRecords)[];
+  'batches'?: (Uint8Array);
+}
+
+export interface ShareFetchResultOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'currentLeader': (LeaderHintOutput | null);
+  'acquired': (AcquiredRecordsOutput)[];
+  'batches': (Uint8Array);
+}
+
+export interface ShareGroupHeartbeatRequest {
+  'groupId'?: (string);
+  'memberId'?: (string);
+  'memberEpoch'?: (number);
+  'clientId'?: (string);
+  'rackId'?: (string);
+  'subscribedTopics'?: (TopicNames | null);
+  'maxWaitMs'?: (number);
+  'knownBoundTopics'?: (BoundTopics | null);
+  '_rackId'?: "rackId";
+}
+
+export interface ShareGroupHeartbeatRequestOutput {
+  'groupId': (string);
+  'memberId': (string);
+  'memberEpoch': (number);
+  'clientId': (string);
+  'rackId'?: (string);
+  'subscribedTopics': (TopicNamesOutput | null);
+  'maxWaitMs': (number);
+  'knownBoundTopics': (BoundTopicsOutput | null);
+  '_rackId'?: "rackId";
+}
+
+export interface ShareGroupHeartbeatResponse {
+  'error'?: (ErrorDetail | null);
+  'memberEpoch'?: (number);
+  'heartbeatIntervalMs'?: (number);
+  'assignment'?: (GroupPartitions | null);
+  'boundTopics'?: (BoundTopics | null);
+}
+
+export interface ShareGroupHeartbeatResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'memberEpoch': (number);
+  'heartbeatIntervalMs': (number);
+  'assignment': (GroupPartitionsOutput | null);
+  'boundTopics': (BoundTopicsOutput | null);
+}
+
+export interface ShareGroupOffset {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+  'startOffset'?: (number);
+  'leaderEpoch'?: (number);
+  'lag'?: (number);
+  'lagIsUpperBound'?: (boolean);
+}
+
+export interface ShareGroupOffsetOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+  'startOffset': (number);
+  'leaderEpoch': (number);
+  'lag': (number);
+  'lagIsUpperBound': (boolean);
+}
+
+export interface ShareGroupStart {
+  'topic'?: (string);
+  'partition'?: (number);
+  'startOffset'?: (number);
+}
+
+export interface ShareGroupStartOutput {
+  'topic': (string);
+  'partition': (number);
+  'startOffset': (number);
+}
+
+export interface ShareGroupTopic {
+  'topic'?: (string);
+}
+
+export interface ShareGroupTopicOutput {
+  'topic': (string);
+}
+
+export interface ShareGroupTopicResult {
+  'topic'?: (string);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface ShareGroupTopicResultOutput {
+  'topic': (string);
+  'error': (ErrorDetailOutput | null);
+}
+
+export const ShareRecordState = {
+  SHARE_RECORD_STATE_UNSPECIFIED: 'SHARE_RECORD_STATE_UNSPECIFIED',
+  SHARE_RECORD_STATE_AVAILABLE: 'SHARE_RECORD_STATE_AVAILABLE',
+  SHARE_RECORD_STATE_ACQUIRED: 'SHARE_RECORD_STATE_ACQUIRED',
+  SHARE_RECORD_STATE_WAITING: 'SHARE_RECORD_STATE_WAITING',
+  SHARE_RECORD_STATE_BLOCKED: 'SHARE_RECORD_STATE_BLOCKED',
+  SHARE_RECORD_STATE_ACKNOWLEDGED: 'SHARE_RECORD_STATE_ACKNOWLEDGED',
+  SHARE_RECORD_STATE_ARCHIVED: 'SHARE_RECORD_STATE_ARCHIVED',
+  SHARE_RECORD_STATE_PASSED: 'SHARE_RECORD_STATE_PASSED',
+} as const;
+
+export type ShareRecordState =
+  | 'SHARE_RECORD_STATE_UNSPECIFIED'
+  | 0
+  | 'SHARE_RECORD_STATE_AVAILABLE'
+  | 1
+  | 'SHARE_RECORD_STATE_ACQUIRED'
+  | 2
+  | 'SHARE_RECORD_STATE_WAITING'
+  | 3
+  | 'SHARE_RECORD_STATE_BLOCKED'
+  | 4
+  | 'SHARE_RECORD_STATE_ACKNOWLEDGED'
+  | 5
+  | 'SHARE_RECORD_STATE_ARCHIVED'
+  | 6
+  | 'SHARE_RECORD_STATE_PASSED'
+  | 7
+
+export type ShareRecordStateOutput = typeof ShareRecordState[keyof typeof ShareRecordState]
+
+export interface ShareRedeliverPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'offsets'?: (number)[];
+}
+
+export interface ShareRedeliverPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'offsets': (number)[];
+}
+
+export interface ShareRedeliverRequest {
+  'groupId'?: (string);
+  'partitions'?: (ShareRedeliverPartition)[];
+}
+
+export interface ShareRedeliverRequestOutput {
+  'groupId': (string);
+  'partitions': (ShareRedeliverPartitionOutput)[];
+}
+
+export interface ShareRedeliverResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (ShareAcknowledgeResult)[];
+}
+
+export interface ShareRedeliverResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (ShareAcknowledgeResultOutput)[];
+}
+
+export interface ShareSeekPartition {
+  'topic'?: (string);
+  'topicId'?: (string);
+  'partition'?: (number);
+  'offset'?: (number);
+  'skipFrom'?: (number);
+  'deadLetter'?: (boolean);
+  '_skipFrom'?: "skipFrom";
+}
+
+export interface ShareSeekPartitionOutput {
+  'topic': (string);
+  'topicId': (string);
+  'partition': (number);
+  'offset': (number);
+  'skipFrom'?: (number);
+  'deadLetter': (boolean);
+  '_skipFrom'?: "skipFrom";
+}
+
+export interface ShareSeekRequest {
+  'groupId'?: (string);
+  'partitions'?: (ShareSeekPartition)[];
+  'keepsLocked'?: (boolean);
+}
+
+export interface ShareSeekRequestOutput {
+  'groupId': (string);
+  'partitions': (ShareSeekPartitionOutput)[];
+  'keepsLocked': (boolean);
+}
+
+export interface ShareSeekResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (ShareAcknowledgeResult)[];
+}
+
+export interface ShareSeekResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (ShareAcknowledgeResultOutput)[];
+}
+
+export const ShareStartRule = {
+  SHARE_START_RULE_UNSPECIFIED: 'SHARE_START_RULE_UNSPECIFIED',
+  SHARE_START_RULE_REPORT: 'SHARE_START_RULE_REPORT',
+  SHARE_START_RULE_CONFIRM: 'SHARE_START_RULE_CONFIRM',
+  SHARE_START_RULE_ALONE: 'SHARE_START_RULE_ALONE',
+} as const;
+
+export type ShareStartRule =
+  | 'SHARE_START_RULE_UNSPECIFIED'
+  | 0
+  | 'SHARE_START_RULE_REPORT'
+  | 1
+  | 'SHARE_START_RULE_CONFIRM'
+  | 2
+  | 'SHARE_START_RULE_ALONE'
+  | 3
+
+export type ShareStartRuleOutput = typeof ShareStartRule[keyof typeof ShareStartRule]
+
+export interface ShareStreamRequest {
+  'correlationId'?: (number);
+  'fetch'?: (ShareFetchRequest | null);
+  'acknowledge'?: (ShareAcknowledgeRequest | null);
+}
+
+export interface ShareStreamRequestOutput {
+  'correlationId': (number);
+  'fetch': (ShareFetchRequestOutput | null);
+  'acknowledge': (ShareAcknowledgeRequestOutput | null);
+}
+
+export interface ShareStreamResponse {
+  'correlationId'?: (number);
+  'fetch'?: (ShareFetchResponse | null);
+  'acknowledge'?: (ShareAcknowledgeResponse | null);
+}
+
+export interface ShareStreamResponseOutput {
+  'correlationId': (number);
+  'fetch': (ShareFetchResponseOutput | null);
+  'acknowledge': (ShareAcknowledgeResponseOutput | null);
+}
+
+export interface StartAuthenticationRequest {
+  'mechanism'?: (string);
+  'clientFirst'?: (Uint8Array);
+}
+
+export interface StartAuthenticationRequestOutput {
+  'mechanism': (string);
+  'clientFirst': (Uint8Array);
+}
+
+export interface StartAuthenticationResponse {
+  'error'?: (ErrorDetail | null);
+  'exchangeId'?: (string);
+  'serverFirst'?: (Uint8Array);
+}
+
+export interface StartAuthenticationResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'exchangeId': (string);
+  'serverFirst': (Uint8Array);
+}
+
+export interface StoredOffsets {
+  'baseOffset'?: (number);
+  'endOffset'?: (number);
+}
+
+export interface StoredOffsetsOutput {
+  'baseOffset': (number);
+  'endOffset': (number);
+}
+
+export interface SyncGroupRequest {
+  'groupId'?: (string);
+  'generationId'?: (number);
+  'memberId'?: (string);
+  'groupInstanceId'?: (string);
+  'protocolType'?: (string);
+  'protocolName'?: (string);
+  'assignments'?: (MemberAssignment)[];
+}
+
+export interface SyncGroupRequestOutput {
+  'groupId': (string);
+  'generationId': (number);
+  'memberId': (string);
+  'groupInstanceId': (string);
+  'protocolType': (string);
+  'protocolName': (string);
+  'assignments': (MemberAssignmentOutput)[];
+}
+
+export interface SyncGroupResponse {
+  'error'?: (ErrorDetail | null);
+  'protocolType'?: (string);
+  'protocolName'?: (string);
+  'assignment'?: (Uint8Array);
+}
+
+export interface SyncGroupResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'protocolType': (string);
+  'protocolName': (string);
+  'assignment': (Uint8Array);
+}
+
+export interface TopicGroup {
+  'groupId'?: (string);
+  'topic'?: (string);
+  'type'?: (string);
+  'protocolType'?: (string);
+  'memberCount'?: (number);
+  'isFiltered'?: (boolean);
+  'positions'?: (GroupPosition)[];
+  'arePositionsKnown'?: (boolean);
+}
+
+export interface TopicGroupOutput {
+  'groupId': (string);
+  'topic': (string);
+  'type': (string);
+  'protocolType': (string);
+  'memberCount': (number);
+  'isFiltered': (boolean);
+  'positions': (GroupPositionOutput)[];
+  'arePositionsKnown': (boolean);
+}
+
+export interface TopicMetadata {
+  'error'?: (ErrorDetail | null);
+  'name'?: (string);
+  'topicId'?: (string);
+  'internal'?: (boolean);
+  'partitions'?: (PartitionMetadata)[];
+}
+
+export interface TopicMetadataOutput {
+  'error': (ErrorDetailOutput | null);
+  'name': (string);
+  'topicId': (string);
+  'internal': (boolean);
+  'partitions': (PartitionMetadataOutput)[];
+}
+
+export interface TopicNames {
+  'names'?: (string)[];
+}
+
+export interface TopicNamesOutput {
+  'names': (string)[];
+}
+
+export interface TopicRef {
+  'name'?: (string);
+  'topicId'?: (string);
+}
+
+export interface TopicRefOutput {
+  'name': (string);
+  'topicId': (string);
+}
+
+export interface TrafficEntry {
+  'topic'?: (string);
+  'partition'?: (number);
+  'principal'?: (string);
+  'clientId'?: (string);
+  'bytesInPerSecond'?: (number | string);
+  'recordsInPerSecond'?: (number | string);
+  'bytesOutPerSecond'?: (number | string);
+  'recordsOutPerSecond'?: (number | string);
+}
+
+export interface TrafficEntryOutput {
+  'topic': (string);
+  'partition': (number);
+  'principal': (string);
+  'clientId': (string);
+  'bytesInPerSecond': (number);
+  'recordsInPerSecond': (number);
+  'bytesOutPerSecond': (number);
+  'recordsOutPerSecond': (number);
+}
+
+export const TrafficGrouping = {
+  TRAFFIC_GROUPING_UNSPECIFIED: 'TRAFFIC_GROUPING_UNSPECIFIED',
+  TRAFFIC_GROUPING_TOPIC: 'TRAFFIC_GROUPING_TOPIC',
+  TRAFFIC_GROUPING_PARTITION: 'TRAFFIC_GROUPING_PARTITION',
+  TRAFFIC_GROUPING_CLIENT: 'TRAFFIC_GROUPING_CLIENT',
+} as const;
+
+export type TrafficGrouping =
+  | 'TRAFFIC_GROUPING_UNSPECIFIED'
+  | 0
+  | 'TRAFFIC_GROUPING_TOPIC'
+  | 1
+  | 'TRAFFIC_GROUPING_PARTITION'
+  | 2
+  | 'TRAFFIC_GROUPING_CLIENT'
+  | 3
+
+export type TrafficGroupingOutput = typeof TrafficGrouping[keyof typeof TrafficGrouping]
+
+export const TrafficOrder = {
+  TRAFFIC_ORDER_UNSPECIFIED: 'TRAFFIC_ORDER_UNSPECIFIED',
+  TRAFFIC_ORDER_BYTES: 'TRAFFIC_ORDER_BYTES',
+  TRAFFIC_ORDER_BYTES_IN: 'TRAFFIC_ORDER_BYTES_IN',
+  TRAFFIC_ORDER_BYTES_OUT: 'TRAFFIC_ORDER_BYTES_OUT',
+  TRAFFIC_ORDER_RECORDS_IN: 'TRAFFIC_ORDER_RECORDS_IN',
+  TRAFFIC_ORDER_RECORDS_OUT: 'TRAFFIC_ORDER_RECORDS_OUT',
+} as const;
+
+export type TrafficOrder =
+  | 'TRAFFIC_ORDER_UNSPECIFIED'
+  | 0
+  | 'TRAFFIC_ORDER_BYTES'
+  | 1
+  | 'TRAFFIC_ORDER_BYTES_IN'
+  | 2
+  | 'TRAFFIC_ORDER_BYTES_OUT'
+  | 3
+  | 'TRAFFIC_ORDER_RECORDS_IN'
+  | 4
+  | 'TRAFFIC_ORDER_RECORDS_OUT'
+  | 5
+
+export type TrafficOrderOutput = typeof TrafficOrder[keyof typeof TrafficOrder]
+
+export interface TransactionCoordinator {
+  'transactionalId'?: (string);
+  'error'?: (ErrorDetail | null);
+  'nodeId'?: (number);
+  'host'?: (string);
+  'port'?: (number);
+}
+
+export interface TransactionCoordinatorOutput {
+  'transactionalId': (string);
+  'error': (ErrorDetailOutput | null);
+  'nodeId': (number);
+  'host': (string);
+  'port': (number);
+}
+
+export interface TransactionDescription {
+  'transactionalId'?: (string);
+  'error'?: (ErrorDetail | null);
+  'state'?: (string);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+  'timeoutMs'?: (number);
+  'startTimestampMs'?: (number);
+  'partitions'?: (TransactionPartition)[];
+  'preparedTimestampMs'?: (number);
+  '_preparedTimestampMs'?: "preparedTimestampMs";
+}
+
+export interface TransactionDescriptionOutput {
+  'transactionalId': (string);
+  'error': (ErrorDetailOutput | null);
+  'state': (string);
+  'producerId': (number);
+  'producerEpoch': (number);
+  'timeoutMs': (number);
+  'startTimestampMs': (number);
+  'partitions': (TransactionPartitionOutput)[];
+  'preparedTimestampMs'?: (number);
+  '_preparedTimestampMs'?: "preparedTimestampMs";
+}
+
+export interface TransactionPartition {
+  'topic'?: (string);
+  'partition'?: (number);
+}
+
+export interface TransactionPartitionOutput {
+  'topic': (string);
+  'partition': (number);
+}
+
+export interface TransactionPartitionResult {
+  'topic'?: (string);
+  'partition'?: (number);
+  'error'?: (ErrorDetail | null);
+}
+
+export interface TransactionPartitionResultOutput {
+  'topic': (string);
+  'partition': (number);
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface TransferLeadershipRequest {
+  'nodeId'?: (number);
+  'timeoutMs'?: (number);
+  '_nodeId'?: "nodeId";
+}
+
+export interface TransferLeadershipRequestOutput {
+  'nodeId'?: (number);
+  'timeoutMs': (number);
+  '_nodeId'?: "nodeId";
+}
+
+export interface TransferLeadershipResponse {
+  'error'?: (ErrorDetail | null);
+  'leaderId'?: (number);
+}
+
+export interface TransferLeadershipResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'leaderId': (number);
+}
+
+export interface TxnOffsetCommitRequest {
+  'transactionalId'?: (string);
+  'producerId'?: (number);
+  'producerEpoch'?: (number);
+  'groupId'?: (string);
+  'generationId'?: (number);
+  'memberId'?: (string);
+  'groupInstanceId'?: (string);
+  'offsets'?: (OffsetToCommit)[];
+  'transactionVersion'?: (number);
+}
+
+export interface TxnOffsetCommitRequestOutput {
+  'transactionalId': (string);
+  'producerId': (number);
+  'producerEpoch': (number);
+  'groupId': (string);
+  'generationId': (number);
+  'memberId': (string);
+  'groupInstanceId': (string);
+  'offsets': (OffsetToCommitOutput)[];
+  'transactionVersion': (number);
+}
+
+export interface TxnOffsetCommitResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (GroupPartitionResult)[];
+}
+
+export interface TxnOffsetCommitResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (GroupPartitionResultOutput)[];
+}
+
+export interface UnlockUserRequest {
+  'user'?: (string);
+}
+
+export interface UnlockUserRequestOutput {
+  'user': (string);
+}
+
+export interface UnlockUserResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface UnlockUserResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface UnregisterBrokerRequest {
+  'brokerId'?: (number);
+  'timeoutMs'?: (number);
+}
+
+export interface UnregisterBrokerRequestOutput {
+  'brokerId': (number);
+  'timeoutMs': (number);
+}
+
+export interface UnregisterBrokerResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface UnregisterBrokerResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface UpgradeMetadataVersionRequest {
+  'level'?: (number);
+  'validateOnly'?: (boolean);
+  'timeoutMs'?: (number);
+}
+
+export interface UpgradeMetadataVersionRequestOutput {
+  'level': (number);
+  'validateOnly': (boolean);
+  'timeoutMs': (number);
+}
+
+export interface UpgradeMetadataVersionResponse {
+  'error'?: (ErrorDetail | null);
+  'level'?: (number);
+  'previousLevel'?: (number);
+}
+
+export interface UpgradeMetadataVersionResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'level': (number);
+  'previousLevel': (number);
+}
+
+export interface WaitingRecord {
+  'offset'?: (number);
+  'deliverAtMs'?: (number);
+  'sizeBytes'?: (number);
+  'content'?: (ScheduleContent | null);
+  'owner'?: (string);
+}
+
+export interface WaitingRecordOutput {
+  'offset': (number);
+  'deliverAtMs': (number);
+  'sizeBytes': (number);
+  'content': (ScheduleContentOutput | null);
+  'owner': (string);
+}
+
+export interface WatchMetadataRequest {
+  'topics'?: (TopicRef)[];
+  'allTopics'?: (boolean);
+}
+
+export interface WatchMetadataRequestOutput {
+  'topics': (TopicRefOutput)[];
+  'allTopics': (boolean);
+}
+
+export interface WatchMetadataResponse {
+  'metadata'?: (GetMetadataResponse | null);
+}
+
+export interface WatchMetadataResponseOutput {
+  'metadata': (GetMetadataResponseOutput | null);
+}

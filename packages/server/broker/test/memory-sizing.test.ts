@@ -1,0 +1,116 @@
+import { readFileSync } from 'node:fs';
+import { expect } from 'chai';
+import type { Logger } from 'pino';
+import { largestPeerMessageBytes } from '../src/network/peer-limits.ts';
+import { withMemoryDefaults } from '../src/process/memory-defaults.ts';
+import { cgroupLimitBytes } from '../src/process/memory-limit.ts';
+import { memoryNeededBytes, memoryBreakdown, warnIfMemoryLow } from '../src/process/memory-sizing.ts';
+import { testConfig } from './harness.ts';
+
+const MIB = 1024 * 1024;
+/** V8 adds three semi-spaces of 16 MiB for young objects to `--max-old-space-size`. */
+const YOUNG_BYTES = 48 * MIB;
+
+/** The sizes set in a compose file, and its defaults for the container's memory and the heap. */
+function composeFile(name: string) {
+  const text = readFileSync(new URL(`../../../../deploy/${name}`, import.meta.url), 'utf8');
+  const found = (pattern: RegExp): number => {
+    const [, digits] = pattern.exec(text) ?? [];
+    if (digits === undefined) throw new Error(`${name} has no ${pattern.source}`);
+    return Number(digits);
+  };
+  const sizes = [...text.matchAll(/^ {2}TIDEMARK_(\w+_(?:BYTES|SIZE)): (\d+)$/gm)];
+  const settings = sizes.map(([, key, value]) => [key!.toLowerCase().replaceAll('_', '.'), value!] as const);
+  return {
+    config: testConfig('/nowhere', Object.fromEntries(settings)),
+    memoryBytes: found(/mem_limit: \$\{TIDEMARK_MEMORY:-(\d+)g\}/) * 1024 * MIB,
+    heapBytes: found(/--max-old-space-size=\$\{TIDEMARK_HEAP_MB:-(\d+)\}/) * MIB + YOUNG_BYTES,
+  };
+}
+
+describe('memory sizing', () => {
+  for (const name of ['docker-compose.yml', 'docker-compose.separate.yml']) {
+    it(`fits into the container of ${name} with a margin of 64 MiB`, () => {
+      const { config: given, memoryBytes, heapBytes } = composeFile(name);
+      const config = withMemoryDefaults(given, memoryBytes, heapBytes);
+      const parts = JSON.stringify(memoryBreakdown(config, heapBytes));
+      expect(memoryNeededBytes(config, heapBytes), parts).to.be.at.most(memoryBytes - 64 * MIB);
+    });
+  }
+
+  it('logs a warning if the limits exceed the available memory', () => {
+    const { config, heapBytes } = composeFile('docker-compose.yml');
+    const lines: string[] = [];
+    const log = { warn: (_fields: unknown, line: string) => lines.push(line) } as unknown as Logger;
+    warnIfMemoryLow(config, log, 1100 * MIB, heapBytes);
+    expect(lines).to.deep.equal([]);
+    warnIfMemoryLow(config, log, 512 * MIB, heapBytes);
+    expect(lines[0]).to.match(/add up to \d+ MiB, but only 512/);
+  });
+});
+
+describe('defaults that follow the memory', () => {
+  const fitted = (limitMib: number, settings: Record<string, string> = {}) =>
+    withMemoryDefaults(testConfig('/nowhere', settings), limitMib * MIB, (limitMib / 2) * MIB);
+
+  it('stay as they are with enough memory', () => {
+    expect(fitted(4096).names()).to.deep.equal(testConfig('/nowhere').names());
+  });
+
+  it('give job IDs a quarter of the heap', () => {
+    expect(fitted(1024).get('job.ids.max.bytes')).to.equal(128 * MIB);
+  });
+
+  for (const limitMib of [1024, 2048, 3072]) {
+    it(`use most of ${limitMib} MiB, but not all`, () => {
+      const neededMib = memoryNeededBytes(fitted(limitMib), (limitMib / 2) * MIB) / MIB;
+      expect(neededMib).to.be.within(limitMib - 128, limitMib - 64);
+    });
+  }
+
+  it('keep explicit settings, and are consistent with them', () => {
+    for (const [name, mib] of [
+      ['message.max.bytes', 60],
+      ['socket.request.max.bytes', 90],
+      ['fetch.max.bytes', 50],
+      ['log.tail.bytes', 200],
+    ] as const) {
+      const config = fitted(256, { [name]: String(mib * MIB) });
+      expect(config.get(name)).to.equal(mib * MIB);
+      expect(config.table.rules!.flatMap((rule) => rule(config))).to.deep.equal([]);
+    }
+  });
+
+  it('let a small node receive the batches of a large one', () => {
+    expect(fitted(256).get('socket.request.max.bytes')).to.equal(16 * MIB);
+    expect(largestPeerMessageBytes(fitted(256))).to.equal(largestPeerMessageBytes(fitted(4096)));
+  });
+});
+
+describe('the limit of control groups', () => {
+  const limitOf = (groups: string, files: Record<string, string>): number =>
+    cgroupLimitBytes((path) =>
+      path === '/proc/self/cgroup' ? groups : files[path.replace('/sys/fs/cgroup/', '')],
+    );
+
+  it('is the lowest one on the path, in v2', () => {
+    const files = {
+      'a.slice/b/memory.max': 'max\n',
+      'a.slice/memory.max': '500\n',
+      'a.slice/b/memory.high': '700\n',
+    };
+    expect(limitOf('0::/a.slice/b\n', files)).to.equal(500);
+    expect(limitOf('0::/\n', { 'memory.max': '300\n' })).to.equal(300);
+  });
+
+  it('is found in a container with v1, where only its own group is mounted', () => {
+    expect(
+      limitOf('5:cpu:/x\n4:memory:/docker/x\n0::/\n', { 'memory/memory.limit_in_bytes': '400\n' }),
+    ).to.equal(400);
+  });
+
+  it('is infinite without groups or limits', () => {
+    expect(limitOf('', {})).to.equal(Infinity);
+    expect(limitOf('0::/a\n', { 'a/memory.max': 'max\n' })).to.equal(Infinity);
+  });
+});

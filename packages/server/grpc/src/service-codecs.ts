@@ -1,0 +1,100 @@
+// Creates gRPC service definitions from a protobufjs root, with the same codecs as `@grpc/proto-loader`. proto-loader also builds a
+// descriptor for every message, which is not needed here and takes half of a process's startup time. protobufjs compiles each codec when
+// the first message of its type is processed.
+import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
+import protobuf from 'protobufjs/light.js';
+
+/** Must match the options for the generated types in `packages/server/grpc/generate.js`. */
+const conversion: protobuf.IConversionOptions = {
+  longs: Number,
+  enums: String,
+  defaults: true,
+  arrays: true,
+  oneofs: true,
+};
+
+/** The fields of a message, for code that walks a schema. */
+export interface MessageShape {
+  readonly name: string;
+  readonly fields: readonly {
+    readonly name: string;
+    /** The name of a scalar type, an enum or a message. */
+    readonly type: string;
+    readonly kind: 'single' | 'list' | 'map';
+    readonly message: MessageShape | undefined;
+  }[];
+}
+
+export interface MethodSchema extends MethodDefinition<object, object> {
+  readonly request: MessageShape;
+  readonly response: MessageShape;
+}
+
+export class ServiceCodecs {
+  readonly #root: protobuf.Root;
+  readonly #methods = new Map<string, readonly [protobuf.Method, MethodDefinition<object, object>]>();
+
+  /** `json` is the output of `Root.toJSON` in protobufjs. */
+  constructor(json: string) {
+    this.#root = protobuf.Root.fromJSON(JSON.parse(json) as protobuf.INamespace);
+    this.#root.resolveAll();
+  }
+
+  /** `name` is fully qualified. Throws if the root does not contain the service. */
+  service(name: string): ServiceDefinition {
+    const service = this.#root.lookupService(name);
+    return Object.fromEntries(
+      service.methodsArray.map((method) => {
+        const definition = methodOf(name, method);
+        this.#methods.set(definition.path, [method, definition]);
+        return [method.name, definition];
+      }),
+    );
+  }
+
+  /** The methods of the services that were created so far. Their messages must not be recursive. */
+  schemas(): readonly MethodSchema[] {
+    return Array.from(this.#methods.values(), ([method, definition]) => ({
+      ...definition,
+      request: shapeOf(method.resolvedRequestType!),
+      response: shapeOf(method.resolvedResponseType!),
+    }));
+  }
+}
+
+function shapeOf(message: protobuf.Type): MessageShape {
+  return {
+    name: message.name,
+    fields: message.fieldsArray.map(({ name, type, map, repeated, resolvedType }) => ({
+      name,
+      type,
+      kind: map ? 'map' : repeated ? 'list' : 'single',
+      message: resolvedType instanceof protobuf.Type ? shapeOf(resolvedType) : undefined,
+    })),
+  };
+}
+
+function methodOf(serviceName: string, method: protobuf.Method): MethodDefinition<object, object> {
+  const request = codecOf(method.resolvedRequestType!);
+  const response = codecOf(method.resolvedResponseType!);
+  return {
+    path: `/${serviceName}/${method.name}`,
+    requestStream: method.requestStream === true,
+    responseStream: method.responseStream === true,
+    requestSerialize: request.serialize,
+    requestDeserialize: request.deserialize,
+    responseSerialize: response.serialize,
+    responseDeserialize: response.deserialize,
+    originalName: `${method.name.charAt(0).toLowerCase()}${method.name.slice(1)}`,
+  };
+}
+
+function codecOf(type: protobuf.Type): {
+  readonly serialize: (value: object) => Buffer;
+  readonly deserialize: (bytes: Buffer) => object;
+} {
+  return {
+    serialize: (value) => type.encode(type.fromObject(value)).finish() as Buffer,
+    deserialize: (bytes) => type.toObject(type.decode(bytes), conversion),
+  };
+}

@@ -1,0 +1,137 @@
+// The pools of these tests overwrite released buffers, so a release that comes too early changes the bytes of a message.
+import { once } from 'node:events';
+import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
+import { gzipSync } from 'node:zlib';
+import type { ServerDuplexStream } from '@grpc/grpc-js';
+import { expect } from 'chai';
+import { BufferPool } from '@tidemark/core';
+import { borrowMessages, defaultGrpcLimits, GrpcListener, resetCall } from '@tidemark/grpc';
+import { ReceiveMemory } from '@tidemark/net';
+import { until } from '../../../../test/eventually.ts';
+
+type Call = ServerDuplexStream<Buffer, Buffer>;
+
+const same = (bytes: Buffer): Buffer => bytes;
+const method = {
+  path: '/test.Pooled/Exchange',
+  requestStream: true,
+  responseStream: true,
+  requestSerialize: same,
+  requestDeserialize: same,
+  responseSerialize: same,
+  responseDeserialize: same,
+};
+const messages = [300_000, 10, 3_000, 3_000, 0, 7_000, 300_000].map((size, at) => Buffer.alloc(size, at + 1));
+
+function framed(message: Buffer, isCompressed = false): Buffer {
+  const contents = isCompressed ? gzipSync(message, { level: 0 }) : message;
+  const prefix = Buffer.from([Number(isCompressed), 0, 0, 0, 0]);
+  prefix.writeUInt32BE(contents.length, 1);
+  return Buffer.concat([prefix, contents]);
+}
+
+const allFramed = (isCompressed = false): Buffer =>
+  Buffer.concat(messages.map((each) => framed(each, isCompressed)));
+const areIntact = (got: readonly Buffer[]): boolean => Buffer.concat(got).equals(Buffer.concat(messages));
+
+describe('pooled gRPC messages', () => {
+  let pool: BufferPool;
+  let memory: ReceiveMemory;
+  let listener: GrpcListener;
+  let session: ClientHttp2Session;
+  let stream: ClientHttp2Stream;
+  let call: Call;
+
+  beforeEach(async () => {
+    pool = new BufferPool({ poison: true });
+    memory = new ReceiveMemory(2_000_000, pool);
+    listener = new GrpcListener(defaultGrpcLimits, undefined, memory);
+    const port = await listener.listen('127.0.0.1', 0);
+    const opened = new Promise<Call>((resolve) =>
+      listener.serve([[{ Exchange: method }, { Exchange: resolve }]]),
+    );
+    session = connect(`http://127.0.0.1:${port}`);
+    stream = session.request({
+      ':method': 'POST',
+      ':path': method.path,
+      'content-type': 'application/grpc',
+      'grpc-encoding': 'gzip',
+    });
+    stream.on('error', () => undefined);
+    call = await opened;
+  });
+
+  afterEach(async () => {
+    session.destroy();
+    await listener.close(0);
+  });
+
+  for (const isCompressed of [false, true]) {
+    it(`keeps ${isCompressed ? 'compressed' : 'plain'} requests valid in a paused stream, and reuses them after release`, async () => {
+      const release = borrowMessages(call);
+      stream.end(allFramed(isCompressed));
+      call.read(0);
+      await until(() => call.readableLength === messages.length);
+      const got: Buffer[] = [];
+      call.on('data', (message: Buffer) => {
+        got.push(Buffer.from(message));
+        release();
+      });
+      await once(call, 'end');
+      expect(areIntact(got)).to.equal(true);
+      expect([pool.usedCount, memory.usedBytes]).to.deep.equal([0, 0]);
+      expect(pool.idleBytes).to.be.above(600_000);
+    });
+  }
+
+  it('does not pool requests unless the handler borrows them', async () => {
+    stream.end(allFramed());
+    expect(areIntact((await call.toArray()) as Buffer[])).to.equal(true);
+    expect([pool.usedCount, pool.idleBytes]).to.deep.equal([0, 0]);
+  });
+
+  it('keeps unreleased requests valid when the call is cancelled', async () => {
+    const release = borrowMessages(call);
+    const got: Buffer[] = [];
+    call.on('data', (message: Buffer) => got.push(message));
+    stream.write(Buffer.concat([allFramed(), allFramed().subarray(0, 50_000)]));
+    await until(() => got.length === messages.length && memory.usedBytes >= 50_000);
+    stream.close(constants.NGHTTP2_CANCEL);
+    await once(call, 'cancelled');
+    release();
+    expect(areIntact(got)).to.equal(true);
+    expect([pool.usedCount, memory.usedBytes]).to.deep.equal([0, 0]);
+  });
+
+  it('releases a request that exceeds the memory limit', async () => {
+    borrowMessages(call);
+    stream.write(framed(Buffer.alloc(3_000_000)));
+    await once(call.resume(), 'cancelled');
+    expect([memory.abandonedCount, pool.usedCount, memory.usedBytes]).to.deep.equal([1, 0, 0]);
+  });
+
+  it('reuses the frame of a response after it was written', async () => {
+    for (const message of messages) call.write(message);
+    call.end();
+    await once(stream.end(), 'readable');
+    expect(Buffer.concat((await stream.toArray()) as Buffer[]).equals(allFramed())).to.equal(true);
+    expect(pool.usedCount).to.equal(0);
+    expect(pool.idleBytes).to.be.within(300_000, 400_000);
+  });
+
+  const interruptions = {
+    'the client cancels the call': () => stream.close(constants.NGHTTP2_CANCEL),
+    'the connection closes': () => session.destroy(),
+    'the server resets the call': () => resetCall(call),
+  };
+  for (const [name, interrupt] of Object.entries(interruptions)) {
+    it(`does not reuse a partly written frame if ${name}`, async () => {
+      call.write(Buffer.alloc(1_000_000));
+      await once(stream, 'readable');
+      expect(pool.usedCount).to.equal(1);
+      interrupt();
+      await until(() => pool.usedCount === 0);
+      expect(pool.idleBytes).to.equal(0);
+    });
+  }
+});
