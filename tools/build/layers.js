@@ -79,6 +79,25 @@ export const layers = {
     ],
     libraries: ['re2js'],
   },
+  delivery: {
+    kind: 'ports',
+    imports: [
+      'core',
+      'config',
+      'codec',
+      'record',
+      'filter',
+      'controller',
+      'group',
+      'queue',
+      'schedule',
+      'async',
+      'quorum',
+      'replica',
+      'coordinators',
+    ],
+    libraries: [],
+  },
   node: {
     kind: 'ports',
     imports: [
@@ -96,6 +115,7 @@ export const layers = {
       'replica',
       'tiering',
       'coordinators',
+      'delivery',
     ],
     libraries: [],
   },
@@ -124,6 +144,7 @@ export const layers = {
       'replica',
       'tiering',
       'coordinators',
+      'delivery',
       'node',
     ],
     libraries: [],
@@ -252,7 +273,7 @@ export const layers = {
 const groups = {
   foundation: ['core', 'config', 'codec', 'record', 'filter', 'messages', 'async', 'compression'],
   'state-machines': ['raft', 'controller', 'replication', 'group', 'transaction', 'queue', 'schedule'],
-  engine: ['log', 'quorum', 'replica', 'tiering', 'coordinators', 'node', 'api'],
+  engine: ['log', 'quorum', 'replica', 'tiering', 'coordinators', 'delivery', 'node', 'api'],
   server: ['broker', 'net', 'grpc', 'kafka', 'gateway', 'object-store'],
   management: ['operations', 'console', 'console-ui', 'launcher'],
 };

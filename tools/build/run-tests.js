@@ -14,14 +14,14 @@ import { lookupFiles } from 'mocha/lib/cli/lookup-files.js';
 /** These patterns are not in Mocha's configuration, because Mocha would add them to every `npx mocha FILE`. */
 const ALL = ['{packages,packages/*,tools}/*/test/**/*.test.ts', 'test/integration/**/*.test.ts'];
 const SIMULATED =
-  '{packages/*,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,coordinators,node,simulation}/test/**/*.test.ts';
+  '{packages/*,tools}/{core,config,codec,async,record,filter,queue,raft,controller,replication,group,transaction,schedule,log,quorum,replica,coordinators,delivery,node,simulation}/test/**/*.test.ts';
 /**
  * The order of the queues. Long files come first, so that all processes end at about the same time. Files that run the same code are
  * neighbors, so that only one process has to optimize it.
  */
 const FIRST = [
   'tools/simulation/test/**/*.test.ts',
-  'packages/engine/{node,coordinators,replica,quorum}/test/**/*.test.ts',
+  'packages/engine/{node,coordinators,delivery,replica,quorum}/test/**/*.test.ts',
   'packages/engine/log/test/**/*.test.ts',
   'test/integration/**/*.test.ts',
   'packages/{testing,server/kafka,server/broker}/test/**/*.test.ts',

@@ -1,10 +1,10 @@
 // Readers with a backlog: every partition gets its turn, and `minBytes` causes no delay.
 
 import { expect } from 'chai';
-import { sizeOfDeliveries } from '@tidemark/coordinators';
 import { isFailure, type IsolationLevel, type PartitionIndex } from '@tidemark/core';
+import { sizeOfDeliveries } from '@tidemark/delivery';
 import { fetchSizeBytes, type FetchOutcome, type FetchPartition } from '@tidemark/replica';
-import { ShareNode } from '../../coordinators/test/share-node.ts';
+import { ShareNode } from '../../delivery/test/share-node.ts';
 import { at, batch, from, ReplicaNode } from './replica-node.ts';
 
 const LARGE = batch('x'.repeat(1_000)).length;

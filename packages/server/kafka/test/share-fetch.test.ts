@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
 import { nodeCodecs } from '@tidemark/compression';
-import type { ShareMemberVerifier } from '@tidemark/coordinators';
 import { encodeUtf8, errorName, type PartitionIndex, type TopicId } from '@tidemark/core';
+import type { ShareMemberVerifier } from '@tidemark/delivery';
 import { adminService } from '@tidemark/grpc';
 import { BatchBuilder, batchLastOffset, batchBaseOffset } from '@tidemark/record';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';

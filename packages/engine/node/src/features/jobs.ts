@@ -8,7 +8,7 @@ import {
   JobMetrics,
   JobQueries,
   WaitingJobs,
-} from '@tidemark/coordinators';
+} from '@tidemark/delivery';
 import { JobAdmission } from '@tidemark/replica';
 import type { Feature, FeatureContext } from './feature.ts';
 import type { ScheduleServices } from './schedules.ts';

@@ -3,24 +3,26 @@
 import { groupConfigOf, type BrokerConfig } from '@tidemark/config';
 import type { MetadataImage } from '@tidemark/controller';
 import {
+  InternalTopic,
+  ShareStateCoordinator,
+  ShareStateClient,
+  shareStateTopicSettings,
+  type CoordinatorLimits,
+  type ShareStateCoordinatorOptions,
+} from '@tidemark/coordinators';
+import {
   BacklogLimits,
   DeadLetterWriter,
-  InternalTopic,
   RecordInspector,
   ShareActivator,
   shareGroupSettings,
   ShareMemberVerifier,
   SharePartitions,
   RateLimiterClient,
-  ShareStateCoordinator,
-  ShareStateClient,
-  shareStateTopicSettings,
   shareSubscriptions,
-  type CoordinatorLimits,
   type ShareGroupSettings,
   type SharePartitionsOptions,
-  type ShareStateCoordinatorOptions,
-} from '@tidemark/coordinators';
+} from '@tidemark/delivery';
 import { BATCHES_PER_PAGE } from '@tidemark/queue';
 import { serveBrokerBarriers } from '@tidemark/quorum';
 import { coordinatorContext, type Feature, type FeatureContext } from './feature.ts';

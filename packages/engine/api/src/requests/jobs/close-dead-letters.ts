@@ -1,7 +1,7 @@
 // LogService.CloseDeadLetters: resends or discards open dead letters. A resend moves content, so it needs permission at both ends.
 
-import type { ClosedDeadLetters } from '@tidemark/coordinators';
 import { failure, isFailure, type Failure } from '@tidemark/core';
+import type { ClosedDeadLetters } from '@tidemark/delivery';
 import {
   failureDetail,
   type CloseDeadLettersRequestOutput,

@@ -1,7 +1,7 @@
 // LogService.CountJobs: the number of jobs in each state, in one partition.
 
-import type { PartitionJobCounts } from '@tidemark/coordinators';
 import { isFailure, type Failure } from '@tidemark/core';
+import type { PartitionJobCounts } from '@tidemark/delivery';
 import { failureDetail, type CountJobsRequestOutput, type CountJobsResponse } from '@tidemark/messages';
 import { onGroup } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';

@@ -2,8 +2,8 @@
 
 import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
 import { metadataVersionTooLowMessage } from '@tidemark/controller';
-import type { DeadLetterIndex } from '@tidemark/coordinators';
 import { failure, isFailure, type AclOperation, type Failure } from '@tidemark/core';
+import type { DeadLetterIndex } from '@tidemark/delivery';
 import type { PartitionAddress } from '@tidemark/replica';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';

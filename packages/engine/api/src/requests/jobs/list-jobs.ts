@@ -1,7 +1,7 @@
 // LogService.ListJobs: unfinished records of a share group, with their content.
 
-import type { ListedJob } from '@tidemark/coordinators';
 import { isFailure, type Failure } from '@tidemark/core';
+import type { ListedJob } from '@tidemark/delivery';
 import {
   failureDetail,
   type JobState as WireState,

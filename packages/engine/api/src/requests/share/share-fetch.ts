@@ -1,8 +1,8 @@
 // A member of a share group gets records, which it has locked then (KIP-932). The response's memory is released when it has been sent or the
 // client has disconnected.
 
-import { sizeOfDeliveries, type AcquiredBatches, type SharePartitionLeader } from '@tidemark/coordinators';
 import { isFailure, type Failure } from '@tidemark/core';
+import { sizeOfDeliveries, type AcquiredBatches, type SharePartitionLeader } from '@tidemark/delivery';
 import {
   MalformedRequest,
   type ShareFetchPartitionResponse,

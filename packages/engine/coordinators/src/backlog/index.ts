@@ -1,2 +1,0 @@
-export { BacklogLimits } from './backlog-limits.ts';
-export { shareSubscriptions } from './share-subscriptions.ts';

@@ -1,0 +1,215 @@
+// Enforces the backlog limits of share groups in the partitions that this broker leads.
+//
+// Contract: a limit covers the topics that the group is bound to, and topics that name it in `share.retention.groups`. Only the latter reject records,
+// so a user who may only read a topic cannot stop its producers. Create it after `SharePartitions.follow`, before the partitions are opened.
+
+import { DeadlineTimer, failure, type TopicId } from '@tidemark/core';
+import { isExhausted } from '@tidemark/queue';
+import { requestKinds } from '@tidemark/quorum';
+import {
+  brokerCalls,
+  type BacklogAdmission,
+  type BacklogRejection,
+  type BrokerCalls,
+  type CallContext,
+  type LeadershipListener,
+  type LeadingReplica,
+  type Partition,
+  type PartitionBatches,
+  type ReplicaManager,
+} from '@tidemark/replica';
+import type { ShareGroupSettings } from '../share-partition/share-settings.ts';
+import { backlogReportCodec, type BacklogReport } from './backlog-report.ts';
+import { certainlyFits, findExcess } from './excess-records.ts';
+import { GroupBacklog } from './group-backlog.ts';
+import { findLimitedGroups, type LimitedGroup } from './limited-groups.ts';
+import { countingRules, PartitionBacklog, type PartitionBacklogOptions } from './partition-backlog.ts';
+
+export interface BacklogLimitsOptions
+  extends
+    CallContext,
+    Pick<
+      PartitionBacklogOptions,
+      'codecs' | 'onError' | 'onFatal' | 'sharePartitions' | 'states' | 'subscribe'
+    > {
+  readonly replicas: Pick<ReplicaManager, 'followLeaderships' | 'routes'>;
+  readonly settings: (groupId: string) => ShareGroupSettings;
+}
+
+const EXCHANGE_TIMEOUT_MS = 500;
+/** A new binding precedes its entry in `share.retention.groups`, which is no problem to log. */
+const LOG_DELAY_MS = 5_000;
+
+export class BacklogLimits implements BacklogAdmission, LeadershipListener {
+  readonly #options: BacklogLimitsOptions;
+  readonly #calls: BrokerCalls<BacklogReport, BacklogReport>;
+  readonly #unfollow: () => void;
+  readonly #led = new Map<Partition, LeadingReplica>();
+  /** All groups with a limit, by ID and by topic. */
+  #limited: ReadonlyMap<string, LimitedGroup> = new Map();
+  readonly #groupsOfTopics = new Map<TopicId, string[]>();
+  /** The groups with a limit that have partitions here. */
+  readonly #backlogs = new Map<string, GroupBacklog>();
+  /** The groups with a new problem. */
+  readonly #unlogged = new Set<string>();
+  readonly #logTimer: DeadlineTimer;
+  #sequence = 0;
+
+  constructor(options: BacklogLimitsOptions) {
+    this.#options = options;
+    this.#logTimer = new DeadlineTimer(options.clock, () => this.#logProblems());
+    this.#calls = brokerCalls(options, {
+      kind: requestKinds.backlogReports,
+      timeoutMs: EXCHANGE_TIMEOUT_MS,
+      request: backlogReportCodec,
+      response: () => backlogReportCodec,
+      handle: (report) => {
+        const backlog = this.#backlogs.get(report.groupId);
+        backlog?.receive(report);
+        return Promise.resolve(backlog?.report() ?? { ...report, partitions: [] });
+      },
+    });
+    this.imageChanged();
+    this.#unfollow = options.replicas.followLeaderships(this);
+  }
+
+  /** By group, for metrics. */
+  get backlogs(): ReadonlyMap<string, Pick<GroupBacklog, 'limit' | 'localSize' | 'overflowCount'>> {
+    return this.#backlogs;
+  }
+
+  check(
+    partition: Partition,
+    sent: PartitionBatches,
+    canSplit: boolean,
+    dropped?: readonly number[],
+  ): BacklogRejection | undefined {
+    const groupIds = this.#groupsOfTopics.get(partition.topicId);
+    if (groupIds === undefined) return undefined;
+    // An error would tell the producer that a stored batch is not stored.
+    if (sent.batches.every((batch) => partition.log.producers.isDuplicate(batch))) return undefined;
+    const { isTransactional, producerId } = sent.batches[0]!;
+    for (const groupId of groupIds) {
+      const group = this.#backlogs.get(groupId);
+      const backlog = group?.led.get(partition);
+      if (backlog === undefined || group?.limit.overflow !== 'reject') continue;
+      if (!partition.settings.retentionGroups.includes(groupId)) continue;
+      const allowance = group.allowance(partition, isTransactional ? producerId : undefined);
+      if (canSplit ? certainlyFits(sent, allowance) : !isExhausted(allowance)) continue;
+      const excess = findExcess(sent, allowance, {
+        codecs: this.#options.codecs,
+        dropped,
+        matches: backlog.matcher(),
+      });
+      if (excess === undefined) continue;
+      if (canSplit && excess.firstIndex > 0)
+        return { ...group.rejection(partition), fittingRecords: excess.firstIndex };
+      group.overflowCount += excess.count;
+      return group.rejection(partition);
+    }
+    return undefined;
+  }
+
+  began(partition: Partition, leading: LeadingReplica): void {
+    const former = this.#led.get(partition);
+    if (former !== undefined) this.ended(partition, former);
+    this.#led.set(partition, leading);
+    this.#startCounting(partition);
+  }
+
+  ended(partition: Partition, leading: LeadingReplica): void {
+    if (this.#led.get(partition) !== leading) return;
+    this.#led.delete(partition);
+    for (const groupId of this.#groupsOfTopics.get(partition.topicId) ?? [])
+      this.#stopCounting(groupId, partition);
+  }
+
+  imageChanged(): void {
+    const before = this.#limited;
+    this.#updateLimitedGroups();
+    for (const [groupId, backlog] of this.#backlogs) {
+      const group = this.#limited.get(groupId);
+      const isSame =
+        group !== undefined && countingRules(group.settings) === countingRules(before.get(groupId)!.settings);
+      if (isSame) backlog.configure(group.settings.backlogLimit!, group.topics);
+      for (const partition of backlog.led.keys()) {
+        const isCovered = this.#groupsOfTopics.get(partition.topicId)?.includes(groupId) === true;
+        if (!isSame || !isCovered) this.#stopCounting(groupId, partition);
+      }
+    }
+    if (this.#limited.size > 0) for (const partition of this.#led.keys()) this.#startCounting(partition);
+  }
+
+  close(): void {
+    this.#unfollow();
+    this.#logTimer.cancel();
+    this.#led.clear();
+    for (const backlog of this.#backlogs.values()) backlog.close();
+    this.#backlogs.clear();
+  }
+
+  #updateLimitedGroups(): void {
+    const { image, settings, clock } = this.#options;
+    const limited = findLimitedGroups(image(), settings);
+    this.#groupsOfTopics.clear();
+    for (const [groupId, { topics, problem }] of limited) {
+      for (const { id } of topics) {
+        if (this.#groupsOfTopics.get(id)?.push(groupId) === undefined)
+          this.#groupsOfTopics.set(id, [groupId]);
+      }
+      if (problem === undefined || problem === this.#limited.get(groupId)?.problem) continue;
+      this.#unlogged.add(groupId);
+      this.#logTimer.setAt(clock.monotonicMs() + LOG_DELAY_MS);
+    }
+    this.#limited = limited;
+  }
+
+  #logProblems(): void {
+    for (const groupId of this.#unlogged) {
+      const problem = this.#limited.get(groupId)?.problem;
+      if (problem !== undefined)
+        this.#options.onError(failure('INVALID_CONFIG', problem), `limiting the backlog of group ${groupId}`);
+    }
+    this.#unlogged.clear();
+  }
+
+  #startCounting(partition: Partition): void {
+    for (const groupId of this.#groupsOfTopics.get(partition.topicId) ?? []) {
+      const group = this.#backlogs.get(groupId) ?? this.#createBacklog(groupId);
+      if (group.led.has(partition)) continue;
+      const { settings } = this.#limited.get(groupId)!;
+      group.add(
+        partition,
+        new PartitionBacklog({
+          ...this.#options,
+          groupId,
+          partition,
+          settings,
+          onAppended: (added) => group.appended(added),
+        }),
+      );
+    }
+  }
+
+  #stopCounting(groupId: string, partition: Partition): void {
+    const group = this.#backlogs.get(groupId);
+    group?.remove(partition);
+    if (group?.led.size !== 0) return;
+    group.close();
+    this.#backlogs.delete(groupId);
+  }
+
+  #createBacklog(groupId: string): GroupBacklog {
+    const { settings, topics } = this.#limited.get(groupId)!;
+    const options = {
+      ...this.#options,
+      groupId,
+      exchange: this.#calls.call,
+      nextSequence: () => ++this.#sequence,
+    };
+    const group = new GroupBacklog(options, settings.backlogLimit!);
+    group.configure(group.limit, topics);
+    this.#backlogs.set(groupId, group);
+    return group;
+  }
+}

@@ -1,0 +1,211 @@
+// Counts and lists the jobs of share groups in the partitions that this broker leads.
+//
+// Contract: all counts of a partition are from the same moment, so a job is in exactly one of them. A partition that the group has never read counts
+// as a queue would read it: from its beginning or the first binding, and only committed records. Metrics count all the time, so a count does
+// not read the backlog in the object store: each of its offsets counts as a job.
+
+import type { ScheduleCallResponse, ScheduleClient } from '@tidemark/coordinators';
+import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
+import { JobStates } from '@tidemark/queue';
+import type { Codecs } from '@tidemark/record';
+import { CpuThrottle, type Partition, type ReplicaManager, type PartitionAddress } from '@tidemark/replica';
+import { checkLeaderCaughtUp } from '../job-batches.ts';
+import type { SharePartitions } from '../share-partition/share-partitions.ts';
+import { BacklogCounter } from './backlog-counter.ts';
+import { readJobPage, type JobPage, type JobRange, type JobView } from './job-page.ts';
+import { countCommittedRecords, type RecordCount } from './record-count.ts';
+
+export interface JobQueriesOptions {
+  readonly clock: Clock;
+  readonly codecs: Codecs;
+  readonly replicas: Pick<ReplicaManager, 'findPartition' | 'routes'>;
+  readonly sharePartitions: Pick<SharePartitions, 'cancelledJobs' | 'observe'>;
+  readonly schedules: Pick<ScheduleClient, 'sendWithTimeout' | 'isUsed'>;
+}
+
+export interface PartitionJobCounts {
+  readonly ok: true;
+  readonly waiting: number;
+  readonly delayed: number;
+  readonly active: number;
+  readonly retrying: number;
+  /** Their dead letters are paused. Other jobs are active until their dead letter is stored. */
+  readonly dead: number;
+  /** `waiting` may be too high. */
+  readonly isUpperBound: boolean;
+  /** The timestamp of the first waiting job, or of a later record if that job is only in the object store. */
+  readonly oldestWaitingMs: number | undefined;
+}
+
+interface View extends JobView {
+  readonly isInspected: boolean;
+  readonly hasPausedDeadLetters: boolean;
+  /** Exists as long as the counts of the backlog are needed. */
+  readonly owner: object;
+}
+
+/** How much `countRecords` reads. */
+const COUNT_BYTES = { total: 4 * 1024 * 1024, perPartition: 256 * 1024 };
+const LIST_MS = 2_000;
+const SCHEDULES_TIMEOUT_MS = 5_000;
+
+export class JobQueries {
+  readonly #options: JobQueriesOptions;
+  readonly #counters = new WeakMap<object, BacklogCounter>();
+
+  constructor(options: JobQueriesOptions) {
+    this.#options = options;
+  }
+
+  /** At `deadlineMs` of the monotonic clock, it stops reading the log and returns an upper bound. */
+  async count(
+    groupId: string,
+    address: PartitionAddress,
+    deadlineMs: number,
+  ): Promise<PartitionJobCounts | Failure> {
+    const view = await this.#view(groupId, address, deadlineMs);
+    if (isFailure(view)) return view;
+    const { partition, jobs, isCommitted, filter } = view;
+    const scheduled = await this.#scheduled(partition);
+    if (isFailure(scheduled)) return scheduled;
+    // The moment of the counts. The log does not change below the high watermark, so it can be read afterwards.
+    const { waiting, active, retrying, dead } = jobs.count();
+    const { cancelledCount } = jobs;
+    const delayed = scheduled === undefined ? 0 : undelivered(partition, scheduled);
+    const { logStartOffset, localLogStartOffset, remote } = partition.log;
+    const from = Math.max(jobs.endOffset, localLogStartOffset);
+    const remoteCount = from - Math.max(jobs.endOffset, logStartOffset);
+    const isOldestRemote =
+      localLogStartOffset > logStartOffset && jobs.next('waiting', logStartOffset) < localLogStartOffset;
+    const range = { isCommitted, filter, from, to: partition.highWatermark, deadlineMs };
+    const backlog = await this.#counterOf(view).count(range);
+    if (isFailure(backlog)) return backlog;
+    // A cancelled job may also be filtered out.
+    const subtracted = filter === undefined ? cancelledCount : 0;
+    const waitingCount = waiting + remoteCount + backlog.count - subtracted;
+    const oldest = {
+      state: 'waiting',
+      fromOffset: localLogStartOffset,
+      endOffset: range.to,
+      maxCount: 1,
+    } as const;
+    const first = waitingCount === 0 ? undefined : await readJobPage(this.#options, view, oldest);
+    if (isFailure(first)) return first;
+    const timestamps = first?.jobs.map(({ record }) => record.timestampMs) ?? [];
+    if (isOldestRemote && waitingCount > 0) timestamps.push(remote!.state.maxTimestampMs);
+    return {
+      ok: true,
+      waiting: waitingCount,
+      delayed,
+      active: view.hasPausedDeadLetters ? active : active + dead,
+      retrying,
+      dead: view.hasPausedDeadLetters ? dead : 0,
+      isUpperBound:
+        remoteCount > 0 || backlog.isUpperBound || !view.isInspected || subtracted < cancelledCount,
+      oldestWaitingMs: timestamps.find((ms) => ms >= 0),
+    };
+  }
+
+  /** For consumer groups, whose positions only the caller knows. */
+  async countRecords(
+    ranges: readonly { readonly address: PartitionAddress; readonly fromOffset: number }[],
+  ): Promise<{ readonly counts: (RecordCount | Failure)[]; readonly workedMs: number }> {
+    const { clock, codecs, replicas } = this.#options;
+    const pace = new CpuThrottle(clock);
+    const counts: (RecordCount | Failure)[] = [];
+    let leftBytes = COUNT_BYTES.total;
+    for (const [at, { address, fromOffset }] of ranges.entries()) {
+      pace.begin();
+      const maxBytes = Math.min(COUNT_BYTES.perPartition, Math.ceil(leftBytes / (ranges.length - at)));
+      const partition = replicas.findPartition(address);
+      const count = isFailure(partition)
+        ? partition
+        : await countCommittedRecords(partition, fromOffset, maxBytes, codecs);
+      if (!isFailure(count)) leftBytes -= count.readBytes;
+      counts.push(count);
+      await pace.keep();
+    }
+    return { counts, workedMs: pace.workedMs };
+  }
+
+  async list(
+    groupId: string,
+    address: PartitionAddress,
+    range: JobRange,
+  ): Promise<(JobPage & { readonly topicId: string }) | Failure> {
+    const view = await this.#view(groupId, address, this.#options.clock.monotonicMs() + LIST_MS);
+    if (isFailure(view)) return view;
+    const { topicId, log } = view.partition;
+    // Finished records would be listed as waiting.
+    if (!view.isInspected && (range.state ?? 'waiting') === 'waiting') {
+      return failure(
+        'OFFSET_NOT_AVAILABLE',
+        `the leader is still loading the jobs of ${log.name}: try again`,
+      );
+    }
+    // Dead letters that are just being written are listed in their topic soon.
+    const isEmpty = range.state === 'dead' && !view.hasPausedDeadLetters;
+    const page = await readJobPage(this.#options, view, isEmpty ? { ...range, endOffset: 0 } : range);
+    return isFailure(page) ? page : { ...page, topicId };
+  }
+
+  async #view(groupId: string, address: PartitionAddress, deadlineMs: number): Promise<View | Failure> {
+    const { replicas, sharePartitions } = this.#options;
+    const partition = replicas.findPartition(address);
+    if (isFailure(partition)) return partition;
+    const observed = await sharePartitions.observe(groupId, address, deadlineMs);
+    if (isFailure(observed) && observed.error !== 'RESOURCE_NOT_FOUND') {
+      if (observed.error !== 'FENCED_STATE_EPOCH') return observed;
+      return failure('OFFSET_NOT_AVAILABLE', 'the offsets of the group were just changed: try again');
+    }
+    const error = checkLeaderCaughtUp(partition);
+    if (error !== undefined) return error;
+    if (!isFailure(observed)) {
+      const { records, settings, hasPausedDeadLetters } = observed;
+      const { jobs, isInspected } = records;
+      const [isCommitted, filter] = [settings.isolationLevel === 'read_committed', settings.rules?.filter];
+      return { partition, jobs, isCommitted, filter, isInspected, hasPausedDeadLetters, owner: records };
+    }
+    const { leading } = partition;
+    const cancelled = groupId === partition.topic ? await sharePartitions.cancelledJobs?.(partition) : [];
+    if (isFailure(cancelled)) return failure('OFFSET_NOT_AVAILABLE', cancelled.message);
+    const route = replicas.routes.stored(partition, groupId);
+    return {
+      partition,
+      jobs: JobStates.unread(route?.startOffset(0) ?? partition.log.logStartOffset, cancelled),
+      isCommitted: true,
+      filter: route,
+      isInspected: true,
+      hasPausedDeadLetters: false,
+      owner: route ?? leading!,
+    };
+  }
+
+  #counterOf({ owner, partition }: View): BacklogCounter {
+    const counter = this.#counters.get(owner) ?? new BacklogCounter(partition, this.#options);
+    this.#counters.set(owner, counter);
+    return counter;
+  }
+
+  async #scheduled({
+    topicId,
+    index,
+  }: Partition): Promise<ScheduleCallResponse<'count'> | Failure | undefined> {
+    const { schedules } = this.#options;
+    if (!schedules.isUsed) return undefined;
+    const destination = { topicId, partition: index };
+    return schedules.sendWithTimeout('count', { destination }, SCHEDULES_TIMEOUT_MS);
+  }
+}
+
+/** The coordinator learns of a delivery only after the log has it. The sequence of its producer shows how many of the counted records these are. */
+function undelivered({ log, highWatermark }: Partition, scheduled: ScheduleCallResponse<'count'>): number {
+  const { count, producerId, producerEpoch, sequence } = scheduled;
+  const last = log.producers
+    .get(producerId)
+    ?.batches.findLast(({ lastOffset }) => lastOffset < highWatermark);
+  if (last?.epoch !== producerEpoch) return count;
+  // The signed difference of two sequences, which wrap around at 2^31.
+  const delivered = ((last.lastSequence + 1 - sequence) << 1) >> 1;
+  return Math.max(0, count - Math.max(0, delivered));
+}

@@ -1,0 +1,81 @@
+// Finds the share groups that have a backlog limit, and the topics that each limit covers.
+
+import { RETENTION_GROUPS_CONFIG, retentionGroupsOf } from '@tidemark/config';
+import { activeBindings, type MetadataImage, type TopicImage } from '@tidemark/controller';
+import type { ShareGroupSettings } from '../share-partition/share-settings.ts';
+
+export interface LimitedGroup {
+  readonly settings: ShareGroupSettings;
+  readonly topics: readonly TopicImage[];
+  /** Why the limit does not hold for some topic. */
+  readonly problem?: string | undefined;
+}
+
+const retainedBy = ({ configs }: TopicImage): readonly string[] =>
+  retentionGroupsOf(configs.get(RETENTION_GROUPS_CONFIG));
+
+/** By group ID. */
+export function findLimitedGroups(
+  image: MetadataImage,
+  settingsOf: (groupId: string) => ShareGroupSettings,
+): ReadonlyMap<string, LimitedGroup> {
+  const groups = new Map<string, { settings: ShareGroupSettings; topics: TopicImage[] }>();
+  const overflowTargets = new Map<string, Set<string>>();
+  for (const topic of image.topics()) {
+    const bound = image.bindings(topic.id);
+    if (bound === undefined && !topic.configs.has(RETENTION_GROUPS_CONFIG)) continue;
+    for (const groupId of new Set([...retainedBy(topic), ...(bound?.keys() ?? [])])) {
+      const settings = settingsOf(groupId);
+      if (settings.backlogLimit === undefined) continue;
+      if (!groups.has(groupId)) groups.set(groupId, { settings, topics: [] });
+      groups.get(groupId)!.topics.push(topic);
+      if (settings.backlogLimit.overflow === 'dead-letter' && settings.deadLetterTopic !== undefined)
+        overflowTargets.set(
+          topic.name,
+          (overflowTargets.get(topic.name) ?? new Set<string>()).add(settings.deadLetterTopic),
+        );
+    }
+  }
+  return new Map(
+    [...groups].map(([groupId, group]) => [
+      groupId,
+      group.settings.backlogLimit!.overflow === 'reject'
+        ? checkRejectingTopics(image, groupId, group)
+        : withoutOverflowCycles(group, overflowTargets),
+    ]),
+  );
+}
+
+function checkRejectingTopics(
+  image: MetadataImage,
+  groupId: string,
+  { settings, topics }: LimitedGroup,
+): LimitedGroup {
+  const accepting = topics.filter((topic) => !retainedBy(topic).includes(groupId));
+  const unlimited = accepting.find(({ id }) => activeBindings(image.bindings(id)?.get(groupId)).length > 0);
+  return {
+    settings,
+    // Counting would have no effect but to create a share group, although a consumer group may have inherited the limit from its namespace.
+    topics: accepting.length === topics.length ? [] : topics,
+    problem:
+      unlimited &&
+      `the bound topic ${unlimited.name} rejects no records: add the group to its ${RETENTION_GROUPS_CONFIG}`,
+  };
+}
+
+/** In a cycle of full queues, each dead letter would cause the next one until the disks are full. `targets`: where each topic overflows to. */
+function withoutOverflowCycles(
+  { settings, topics }: LimitedGroup,
+  targets: ReadonlyMap<string, ReadonlySet<string>>,
+): LimitedGroup {
+  const reached = new Set<string>([settings.deadLetterTopic ?? '']);
+  for (const name of reached) for (const target of targets.get(name) ?? []) reached.add(target);
+  const cyclic = topics.find(({ name }) => reached.has(name));
+  return {
+    settings,
+    topics: topics.filter(({ name }) => !reached.has(name)),
+    problem:
+      cyclic &&
+      `topic ${cyclic.name} has no limit, because its overflow would return to it: use another dead-letter topic`,
+  };
+}

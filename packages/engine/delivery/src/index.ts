@@ -1,0 +1,42 @@
+export { BacklogLimits } from './backlog/backlog-limits.ts';
+export { JobMetrics, type GroupJobCounts } from './backlog/job-metrics.ts';
+export type { ListedJob } from './backlog/job-page.ts';
+export { JobQueries, type JobQueriesOptions, type PartitionJobCounts } from './backlog/job-queries.ts';
+export { shareSubscriptions } from './backlog/share-subscriptions.ts';
+export { WaitingJobs } from './backlog/waiting-jobs.ts';
+export type { ClosedDeadLetters, DeadLetterIndex } from './dead-letters/dead-letter-index.ts';
+export { DeadLetterIndexes, type DeadLetterIndexesOptions } from './dead-letters/dead-letter-indexes.ts';
+export { DeadLetterWriter, type DeadLetterWriterOptions } from './dead-letters/dead-letter-writer.ts';
+export { JobIdMemory } from './job-ids/job-id-memory.ts';
+export { JobIdRetention } from './job-ids/job-id-retention.ts';
+export { JobIds, type JobIdsOptions } from './job-ids/job-ids.ts';
+export type { InspectionRules } from './share-partition/inspection-results.ts';
+export { RateLimiterClient } from './share-partition/rate-limiter-client.ts';
+export { RecordInspector, type RecordInspectorOptions } from './share-partition/record-inspector.ts';
+export { ShareActivator, type ShareActivatorOptions } from './share-partition/share-activator.ts';
+export {
+  shareFetchSizeBytes as sizeOfDeliveries,
+  type ShareFetchResult,
+  type ShareFetchRequest,
+} from './share-partition/share-fetch.ts';
+export type {
+  CancelOutcome,
+  AcquiredBatches,
+  ObservedRecords,
+  RecordProgress,
+} from './share-partition/share-leader-types.ts';
+export {
+  ShareMemberVerifier,
+  type ShareMemberVerifierOptions,
+} from './share-partition/share-member-verifier.ts';
+export { SharePartitionLeader } from './share-partition/share-partition-leader.ts';
+export {
+  JOB_ID_STATE_GROUP,
+  SharePartitions,
+  type SharePartitionsOptions,
+} from './share-partition/share-partitions.ts';
+export {
+  shareGroupSettings,
+  type BacklogLimit,
+  type ShareGroupSettings,
+} from './share-partition/share-settings.ts';

@@ -1,0 +1,139 @@
+// What the log of a partition does not show about its job IDs: where a new leader begins to read them, and which jobs were cancelled. It is stored
+// like the state of a share group, under a group ID that clients cannot use. So it is fenced by leader epochs, and deleted with the topic.
+//
+// Contract: one instance per leadership. Calls are carried out in order. They retry until the leadership ends.
+
+import type { Sleeper } from '@tidemark/async';
+import type { ShareStateClient } from '@tidemark/coordinators';
+import { failure, isFailure, partitionName, type Failure } from '@tidemark/core';
+import {
+  allStateBatches,
+  includesOffset,
+  mergeBatches,
+  type SharePartitionId,
+  type ShareSnapshot,
+  type StateBatch,
+} from '@tidemark/queue';
+import type { Partition } from '@tidemark/replica';
+import { JOB_ID_STATE_GROUP } from '../share-partition/share-partitions.ts';
+
+export type JobIdStates = Pick<ShareStateClient, 'initialize' | 'isEmpty' | 'read' | 'summary' | 'write'>;
+
+/** They take about 8 MB, and each cancellation copies their list. */
+const MAX_CANCELLED_RANGES = 100_000;
+
+export class JobIdState {
+  readonly #partition: Partition;
+  readonly #leaderEpoch: number;
+  readonly #id: SharePartitionId;
+  readonly #states: JobIdStates;
+  readonly #sleeper: Sleeper;
+  /** The cancellations that share the next write. */
+  readonly #unwritten = new Set<number>();
+  #nextWrite: Promise<Failure | undefined> | undefined;
+  #state: ShareSnapshot | undefined;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(partition: Partition, states: JobIdStates, sleeper: Sleeper) {
+    this.#partition = partition;
+    this.#leaderEpoch = partition.leaderEpoch;
+    this.#id = { groupId: JOB_ID_STATE_GROUP, topicId: partition.topicId, partition: partition.index };
+    this.#states = states;
+    this.#sleeper = sleeper;
+  }
+
+  /** No job before this offset holds an ID, except delayed ones. Only after `open`. */
+  get startOffset(): number {
+    return this.#state!.startOffset;
+  }
+
+  /** Creates the state if the partition has none, and reads it. */
+  open(): Promise<Failure | undefined> {
+    return this.#serialize(async () => {
+      let state = await this.#read();
+      if (isFailure(state) && state.error === 'RESOURCE_NOT_FOUND') {
+        const startOffset = this.#partition.highWatermark;
+        const failed = await this.#states.initialize({ ...this.#id, stateEpoch: 0, startOffset });
+        state = failed ?? (await this.#read());
+      }
+      if (isFailure(state)) return state;
+      this.#state = state;
+      return undefined;
+    });
+  }
+
+  /** Reads the ranges of cancelled jobs, and fails if there is a later leader that could add some. */
+  cancelled(): Promise<readonly StateBatch[] | Failure> {
+    return this.#serialize(async () => {
+      const state = await this.#read();
+      if (!isFailure(state)) return state.batches;
+      return state.error === 'RESOURCE_NOT_FOUND' ? [] : state;
+    });
+  }
+
+  /** Only after `open`. */
+  isCancelled(offset: number): boolean {
+    return includesOffset(this.#state!.batches, offset);
+  }
+
+  /** Only after `open`. POLICY_VIOLATION if the state is full. */
+  cancel(offset: number): Promise<Failure | undefined> {
+    this.#unwritten.add(offset);
+    return (this.#nextWrite ??= this.#serialize(async () => {
+      const offsets = [...this.#unwritten].sort((one, other) => one - other);
+      this.#unwritten.clear();
+      this.#nextWrite = undefined;
+      const { startOffset, batches } = this.#state!;
+      if (batches.length >= MAX_CANCELLED_RANGES) {
+        const name = partitionName(this.#partition.topic, this.#partition.index);
+        const message = `${name} remembers ${batches.length} ranges of cancelled jobs, which is the limit: try again when the jobs before them are finished and their window has passed`;
+        return failure('POLICY_VIOLATION', message);
+      }
+      return this.#write(
+        startOffset,
+        offsets.map((at) => ({ firstOffset: at, lastOffset: at, state: 'archived', deliveryCount: 0 })),
+      );
+    }));
+  }
+
+  /** Raises the start offset up to `offset`. Keeps the cancellations until the share group of the queue has passed them. Only after `open`. */
+  advance(offset: number): Promise<Failure | undefined> {
+    return this.#serialize(async () => {
+      const { startOffset, batches } = this.#state!;
+      let next = offset;
+      if ((batches[0]?.firstOffset ?? Infinity) < offset) {
+        const { topic, log } = this.#partition;
+        const group = await this.#states.summary({ ...this.#id, groupId: topic });
+        const passed = Math.max(isFailure(group) ? 0 : group.startOffset, log.logStartOffset);
+        next = Math.min(
+          offset,
+          batches.find(({ lastOffset }) => lastOffset >= passed)?.firstOffset ?? offset,
+        );
+      }
+      return next > startOffset ? this.#write(next, []) : undefined;
+    });
+  }
+
+  async #read(): Promise<ShareSnapshot | Failure> {
+    if (this.#states.isEmpty) return failure('RESOURCE_NOT_FOUND');
+    const state = await this.#states.read(this.#id, this.#leaderEpoch, this.#sleeper);
+    if (isFailure(state)) return state;
+    const batches = [...allStateBatches(state)].filter((batch) => batch.state !== 'available');
+    return { ...state, batches };
+  }
+
+  async #write(startOffset: number, batches: readonly StateBatch[]): Promise<Failure | undefined> {
+    const state = this.#state!;
+    const change = { startOffset, completeCount: 0, batches };
+    const failed = await this.#states.write(this.#id, state, change, this.#sleeper);
+    if (failed !== undefined) return failed;
+    this.#state = { ...state, startOffset, batches: mergeBatches(state.batches, batches, startOffset) };
+    return undefined;
+  }
+
+  #serialize<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(work);
+    this.#last = result;
+    return result;
+  }
+}

@@ -1,0 +1,332 @@
+// The jobs with IDs in one led partition. The log and `__schedules` are their only storage, so a job and its ID are stored together or not at all.
+// This class reads them when they are first needed, follows the appends, and forgets IDs that are free again.
+//
+// Contract: after `isClosed`, the index is empty, and another instance has to be created.
+
+import { Sleeper } from '@tidemark/async';
+import type { ScheduleForwarder, ScheduleClient } from '@tidemark/coordinators';
+import { failure, isFailure, type Clock, type Failure, type Offset, type TopicName } from '@tidemark/core';
+import {
+  batchBaseOffset,
+  batchEndTxnMarker,
+  batchProducerId,
+  type Codecs,
+  type ValidatedBatch,
+} from '@tidemark/record';
+import {
+  fetchedBatches,
+  readPartition,
+  type SuccessfulAppend,
+  type Partition,
+  readJobsInBatch,
+  type StoredJob,
+} from '@tidemark/replica';
+import type { ScheduleChangeRequester } from '@tidemark/schedule';
+import type { CancelOutcome, RecordProgress } from '../share-partition/share-leader-types.ts';
+import type { SharePartitions } from '../share-partition/share-partitions.ts';
+import type { JobIdMemory } from './job-id-memory.ts';
+import type { JobIdState } from './job-id-state.ts';
+import { JobIndex, type IndexedJob } from './job-index.ts';
+
+export interface PartitionJobIdsOptions {
+  readonly clock: Clock;
+  readonly codecs: Codecs;
+  readonly memory: JobIdMemory;
+  readonly sharePartitions: Pick<SharePartitions, 'cancel' | 'progress'>;
+  readonly schedules: Pick<ScheduleClient, 'send' | 'isUsed'>;
+  readonly forwarder: Pick<ScheduleForwarder, 'accepted' | 'neededFrom'>;
+  /** `share.deduplication.window.ms` of the share group that has the name of the topic. */
+  readonly windowMs: (topic: TopicName) => number;
+  /** Resolves when the metadata of this broker contains everything that was committed at the time of the call. */
+  readonly readBarrier: () => Promise<unknown>;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+/** Of several cancellations of a job, only one has the result `cancelled`. */
+export type JobCancellation = CancelOutcome | 'cancelled-earlier';
+
+const READ_BYTES = 256 * 1024;
+const POLL_MS = 5;
+const ACCEPTED_MS = 1_000;
+const SWEEP_INTERVAL_MS = 3_000;
+const SWEEP_JOBS = 10_000;
+
+export class PartitionJobIds {
+  readonly index: JobIndex;
+  /** Resolves when `index` is complete, or with the reason why this instance is closed. */
+  readonly loaded: Promise<Failure | undefined>;
+  readonly #partition: Partition;
+  readonly #state: JobIdState;
+  readonly #options: PartitionJobIdsOptions;
+  readonly #sleeper: Sleeper;
+  /** The effects of appends during the load. */
+  #deferred: (() => void)[] | undefined = [];
+
+  constructor(partition: Partition, state: JobIdState, options: PartitionJobIdsOptions) {
+    this.#partition = partition;
+    this.#state = state;
+    this.#options = options;
+    this.#sleeper = new Sleeper(options.clock);
+    this.index = new JobIndex(partition.topic, options.memory);
+    partition.appendListeners.add(this.#appended);
+    this.loaded = this.#load(partition.log.nextOffset).then((failed) => {
+      if (failed === undefined && !this.isClosed) this.#sweep().catch(options.onFatal);
+      else this.close();
+      return failed;
+    });
+    this.loaded.catch(options.onFatal);
+  }
+
+  get isClosed(): boolean {
+    return this.#sleeper.isClosed;
+  }
+
+  get isLoaded(): boolean {
+    return this.#deferred === undefined;
+  }
+
+  close(): void {
+    this.#partition.appendListeners.delete(this.#appended);
+    this.#sleeper.close();
+    this.index.clear();
+  }
+
+  /** Removes those of these IDs from the index that are free again. After an error, which is retriable, some of them may remain. */
+  async refresh(ids: Iterable<string>): Promise<Failure | undefined> {
+    const { log, highWatermark } = this.#partition;
+    const windowStartMs = this.#windowStartMs;
+    const old: [string, IndexedJob][] = [];
+    const delayed: [string, IndexedJob][] = [];
+    for (const id of ids) {
+      const job = this.index.get(id);
+      if (job === undefined || job.transactionOf !== undefined || job.decidedAt >= highWatermark) continue;
+      if (job.isCancelled) {
+        if (job.addedMs <= windowStartMs) this.index.delete(id, job);
+      } else if (job.sourceOffset !== undefined) delayed.push([id, job]);
+      else if (job.offset < log.logStartOffset) this.index.delete(id, job);
+      else if (job.addedMs <= windowStartMs) old.push([id, job]);
+    }
+    const failed = old.length === 0 ? undefined : await this.#dropFinished(old);
+    return failed ?? (delayed.length === 0 ? undefined : this.#dropUnscheduled(delayed));
+  }
+
+  /** The job must be decided. Undefined: it has left `__schedules` in the meantime. */
+  async cancel(
+    id: string,
+    job: IndexedJob,
+    requester: ScheduleChangeRequester,
+  ): Promise<JobCancellation | undefined | Failure> {
+    const { sharePartitions, schedules, forwarder } = this.#options;
+    const offset = job.offset as Offset;
+    let result: JobCancellation = 'cancelled-earlier';
+    const markCancelled = (): void => {
+      if (!job.isCancelled) result = 'cancelled';
+      job.isCancelled = true;
+    };
+    if (job.sourceOffset === undefined) {
+      const store = async (): Promise<Failure | undefined> => {
+        const failed = job.isCancelled ? undefined : await this.#state.cancel(offset);
+        if (failed === undefined) markCancelled();
+        return failed;
+      };
+      const outcome = await sharePartitions.cancel(this.#partition, offset, store);
+      return job.isCancelled && !isFailure(outcome) ? result : outcome;
+    }
+    const response =
+      (await forwarder.accepted(this.#partition, (offset + 1) as Offset, ACCEPTED_MS)) ??
+      (await schedules.send('cancel', { destination: this.#destination, offset, requester }));
+    if (isFailure(response)) return response;
+    if (response.result !== 'CANCELLED') {
+      await this.refresh([id]);
+      return this.index.get(id) === job
+        ? failure('OFFSET_NOT_AVAILABLE', 'the job is being delivered')
+        : undefined;
+    }
+    markCancelled();
+    return result;
+  }
+
+  get #windowStartMs(): number {
+    return this.#options.clock.wallMs() - this.#options.windowMs(this.#partition.topic);
+  }
+
+  get #destination() {
+    return { topicId: this.#partition.topicId, partition: this.#partition.index };
+  }
+
+  async #dropFinished(jobs: readonly [string, IndexedJob][]): Promise<Failure | undefined> {
+    const progress = await this.#options.sharePartitions.progress(this.#partition);
+    if (isFailure(progress)) return progress;
+    let failed: Failure | undefined;
+    for (const [id, job] of jobs) {
+      if (progress.isFinished(job.offset)) this.index.delete(id, job);
+      else failed ??= progress.checkKnown(job.offset);
+    }
+    return failed;
+  }
+
+  /** A scheduled record can also be cancelled by its offset. A delivery has replaced the job in the index before `__schedules` removes it. */
+  async #dropUnscheduled(jobs: readonly [string, IndexedJob][]): Promise<Failure | undefined> {
+    const { schedules, readBarrier } = this.#options;
+    const offsets = jobs.map(([, { offset }]) => offset as Offset);
+    const response = await schedules.send('areWaiting', { destination: this.#destination, offsets });
+    if (isFailure(response)) return response;
+    const gone = jobs.filter(
+      ([, job], at) => !response.areWaiting[at]! && job.sourceOffset! <= response.accepted,
+    );
+    if (gone.length === 0) return undefined;
+    // They may have been delivered to a new leader.
+    const barrier = await readBarrier();
+    if (isFailure(barrier)) return barrier;
+    for (const [id, job] of gone) this.index.delete(id, job);
+    return undefined;
+  }
+
+  readonly #appended = (
+    bytes: Uint8Array,
+    batches: readonly ValidatedBatch[],
+    { written }: SuccessfulAppend,
+  ): void => {
+    const nowMs = this.#options.clock.wallMs();
+    const effects: (() => void)[] = [];
+    for (const { at, sizeBytes, hasJobId } of batches) {
+      if (hasJobId === false) continue;
+      const effect = this.#effectOf(bytes.subarray(at, at + sizeBytes), (job) => {
+        // The window of a delayed job does not begin again when it is delivered.
+        const earlier = this.index.get(job.id);
+        const isDelivery = earlier?.sourceOffset !== undefined && !earlier.isCancelled && earlier.addedMs > 0;
+        this.index.add(job, isDelivery ? earlier.addedMs : nowMs);
+      });
+      if (effect !== undefined) effects.push(effect);
+    }
+    if (effects.length === 0) return;
+    for (const effect of effects) {
+      if (this.#deferred === undefined) effect();
+      else this.#deferred.push(effect);
+    }
+    // The log has dropped the batches.
+    written.catch(() => this.close());
+  };
+
+  /** What a batch of the log does to the index. A batch that cannot be decoded has no jobs that a worker could run. */
+  #effectOf(batch: Uint8Array, add: (job: StoredJob) => void): (() => void) | undefined {
+    const marker = batchEndTxnMarker(batch);
+    if (marker !== undefined) {
+      const [producerId, offset] = [batchProducerId(batch), batchBaseOffset(batch)];
+      return () => this.index.endTransaction(producerId, marker.type === 'commit', offset);
+    }
+    const jobs = readJobsInBatch(batch, this.#options.codecs);
+    const own = isFailure(jobs) ? [] : jobs.filter(({ isForwarded }) => isForwarded !== true);
+    return own.length === 0 ? undefined : () => own.forEach((job) => add(job));
+  }
+
+  /** Appends from `endOffset` on are deferred. */
+  async #load(endOffset: number): Promise<Failure | undefined> {
+    const { sharePartitions, readBarrier } = this.#options;
+    // Outdated metadata could name a former coordinator, which lacks delayed jobs.
+    const barrier = await readBarrier();
+    const failed = isFailure(barrier) ? barrier : await this.#state.open();
+    if (failed !== undefined) return failed;
+    const accepted = await this.#loadDelayed();
+    if (isFailure(accepted)) return accepted;
+    const progress = await sharePartitions.progress(this.#partition);
+    if (isFailure(progress)) return progress;
+    const unread = await this.#loadLog(endOffset, accepted, progress);
+    if (unread !== undefined) return unread;
+    for (const effect of this.#deferred!) effect();
+    this.#deferred = undefined;
+    return undefined;
+  }
+
+  /** Returns the offset of the last control record that `__schedules` had accepted before. */
+  async #loadDelayed(): Promise<number | Failure> {
+    const { schedules } = this.#options;
+    const source = { offset: -1, leaderEpoch: -1 } as StoredJob['source'];
+    let accepted: number | undefined;
+    for (let fromOffset = 0 as Offset; schedules.isUsed && fromOffset >= 0 && !this.isClosed;) {
+      const page = await schedules.send('listJobs', { destination: this.#destination, fromOffset });
+      if (isFailure(page)) return page;
+      for (const { id, owner, offset } of page.jobs) {
+        this.index.add({ id, owner, offset, timestampMs: 0, source, transactionOf: undefined }, 0);
+      }
+      accepted ??= page.accepted;
+      fromOffset = page.nextOffset;
+    }
+    return accepted ?? -1;
+  }
+
+  async #loadLog(
+    endOffset: number,
+    accepted: number,
+    progress: RecordProgress,
+  ): Promise<Failure | undefined> {
+    const partition = this.#partition;
+    const { log } = partition;
+    const [nowMs, windowStartMs] = [this.#options.clock.wallMs(), this.#windowStartMs];
+    const add = (job: StoredJob): void => {
+      const { offset, source, timestampMs } = job;
+      if (source !== undefined) {
+        // The log can have been cut between a control record and its batch.
+        const epoch = log.endOffsetForEpoch(source.leaderEpoch);
+        const isComplete = epoch?.epoch === source.leaderEpoch && offset < epoch.endOffset;
+        if (isComplete && source.offset > accepted) this.index.add(job, Math.min(timestampMs, nowMs));
+      } else if (timestampMs > windowStartMs || !progress.isFinished(offset)) {
+        this.index.add(job, Math.min(timestampMs, nowMs), this.#state.isCancelled(offset));
+      }
+    };
+    for (let next = this.#state.startOffset; next < endOffset;) {
+      // Lets other work continue, and waits until the high watermark has reached the end.
+      await this.#sleeper.sleep(next < partition.highWatermark ? 0 : POLL_MS);
+      if (this.isClosed) return failure('LEADER_NOT_AVAILABLE', 'the job IDs are loaded again');
+      const read = await readPartition(partition, {
+        offset: Math.max(next, log.logStartOffset) as Offset,
+        currentLeaderEpoch: undefined,
+        isolationLevel: undefined,
+        maxBytes: READ_BYTES,
+        atLeastOne: true,
+      });
+      if (read.failure?.error === 'OFFSET_OUT_OF_RANGE') continue;
+      if (read.failure !== undefined) return read.failure;
+      for (const batch of fetchedBatches(read))
+        if (batchBaseOffset(batch) < endOffset) this.#effectOf(batch, add)?.();
+      next = read.nextOffset;
+    }
+    return undefined;
+  }
+
+  /** Visits the jobs that are older than the window again and again, and stores where the first one that is left begins. */
+  async #sweep(): Promise<void> {
+    const partition = this.#partition;
+    while (await this.#pause(SWEEP_INTERVAL_MS)) {
+      const entries = this.index.entries();
+      let firstOffset: number = partition.lastStableOffset;
+      for (let isDone = false; !isDone;) {
+        const windowStartMs = this.#windowStartMs;
+        const ids: string[] = [];
+        while (!isDone && ids.length < SWEEP_JOBS) {
+          const [id, job] = entries.next().value ?? [];
+          isDone = job === undefined || job.addedMs > windowStartMs;
+          if (!isDone) ids.push(id!);
+          else if (job !== undefined) firstOffset = Math.min(firstOffset, job.sourceOffset ?? job.offset);
+        }
+        await this.refresh(ids);
+        const kept = ids.flatMap((id) => this.index.get(id) ?? []);
+        for (const job of kept)
+          if (job.sourceOffset === undefined) firstOffset = Math.min(firstOffset, job.offset);
+        // A backlog of unfinished jobs is visited slowly.
+        if (!(await this.#pause(isDone || 2 * kept.length < ids.length ? 0 : SWEEP_INTERVAL_MS / 10))) return;
+      }
+      const startOffset = this.#state.startOffset as Offset;
+      await this.#state.advance(
+        Math.min(firstOffset, this.#options.forwarder.neededFrom(partition, startOffset)),
+      );
+    }
+  }
+
+  /** Resolves with false after `close`. */
+  async #pause(ms: number): Promise<boolean> {
+    await this.#sleeper.sleep(ms);
+    return !this.isClosed;
+  }
+}

@@ -1,0 +1,600 @@
+// Serves one partition to one share group while this broker leads the partition: loads the state, reads records from the log, stores every
+// change before it responds, and ends expired locks.
+//
+// Contract: every call settles. After `ended` is set, all calls fail with it, and another instance has to be created.
+
+import { Sleeper } from '@tidemark/async';
+import {
+  DeadlineTimer,
+  failure,
+  invariant,
+  isFailure,
+  totalByteLength,
+  type Failure,
+  type Offset,
+  type ShardTime,
+  type TopicName,
+} from '@tidemark/core';
+import {
+  DEFAULT_PRIORITY,
+  type SharePartition,
+  type Acknowledgement,
+  type AcquiredRange,
+  type MemberLeaveReason,
+  type SharePartitionSettings,
+  type SharePartitionStatus,
+  type ShareSeek,
+} from '@tidemark/queue';
+import {
+  type PartitionWatcher,
+  type Partition,
+  acquiredBatchBytes,
+  deliverableBatches,
+  checkReadable,
+} from '@tidemark/replica';
+import { PendingDeadLetters, type PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
+import { DeliveryThrottle } from './delivery-throttle.ts';
+import { checkRedeliverable } from './redelivery-check.ts';
+import type {
+  SharePartitionLeaderOptions,
+  AcquireOptions,
+  NextRead,
+  DescribedRecord,
+  ObservedRecords,
+  RecordProgress,
+  CancelOutcome,
+  AcquiredBatches,
+} from './share-leader-types.ts';
+import { ShareRecordReader } from './share-record-reader.ts';
+import { LOW_MEMORY_LIMITS, withPriorities, type ShareGroupSettings } from './share-settings.ts';
+import { ShareStateStore } from './share-state-store.ts';
+import { stallLogger, type StallLogger } from './stall-logger.ts';
+
+/** A request looks for records for this time before others have their turn, in ms. */
+const READ_MS = 100;
+/** The size of a read that is not for a member. */
+const READ_BYTES = 1024 * 1024;
+const NOTHING: AcquiredBatches = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
+
+export class SharePartitionLeader implements PartitionWatcher {
+  readonly #options: SharePartitionLeaderOptions;
+  readonly #sleeper: Sleeper;
+  readonly #store: ShareStateStore;
+  readonly #reader: ShareRecordReader;
+  readonly #throttle: DeliveryThrottle;
+  readonly #timer: DeadlineTimer;
+  /** Resolves when the state is loaded, or with the reason why it cannot be. */
+  readonly #loaded: Promise<Failure | undefined>;
+  #records: SharePartition | undefined;
+  #deadLetters: PendingDeadLetters | undefined;
+  /** Members since whose first request the state cannot have been replaced, because that needs a group without members. */
+  readonly #members = new Set<string>();
+  /** Deliveries that are not stored yet, with their members. */
+  readonly #unconfirmed = new Map<AcquiredBatches, string>();
+  #ended: Failure | undefined;
+  /** Members read one after the other, so that no two of them read the same records. */
+  #queueTail: Promise<unknown> = Promise.resolve();
+  readonly #cancellations: (() => Promise<CancelOutcome | Failure>)[] = [];
+  #pendingCancel: Promise<readonly (CancelOutcome | Failure)[]> | undefined;
+  /** Members that wait for records, in the order of their requests. */
+  readonly #waiting = new Set<() => void>();
+  #usedAtMs: number;
+  #isActivating = false;
+  readonly #logStall: StallLogger;
+  /** Number of times that records may have become available. */
+  availabilities = 0;
+
+  constructor(options: SharePartitionLeaderOptions) {
+    const { clock, onFatal } = options;
+    this.#options = options;
+    this.#sleeper = new Sleeper(clock);
+    this.#logStall = stallLogger(options);
+    this.#store = new ShareStateStore({
+      ...options,
+      sleeper: this.#sleeper,
+      time: () => this.#time,
+      settings: () => this.#settings,
+      end: (why) => this.end(why),
+    });
+    const onChange = (): void => this.#available();
+    this.#reader = new ShareRecordReader({
+      ...options,
+      settings: () => this.#groupSettings,
+      onDownloaded: onChange,
+    });
+    this.#throttle = new DeliveryThrottle({ ...options, groupId: options.id.groupId, onChange });
+    this.#usedAtMs = clock.monotonicMs();
+    this.#timer = new DeadlineTimer(clock, () => {
+      this.#records?.tick(this.#time);
+      this.#unlocked();
+    });
+    this.#loaded = this.#load().catch((cause: unknown) => {
+      onFatal(cause);
+      return failure('UNKNOWN_SERVER_ERROR');
+    });
+  }
+
+  get partition(): Partition {
+    return this.#options.partition;
+  }
+
+  get hasPriorities(): boolean {
+    return this.#options.settings().rules?.agingMs !== undefined;
+  }
+
+  get isFiltered(): boolean {
+    return this.#options.settings().rules?.filter !== undefined;
+  }
+
+  get isRateLimited(): boolean {
+    return this.#throttle.isLimited;
+  }
+
+  get ended(): Failure | undefined {
+    return this.#ended;
+  }
+
+  /** Undefined while the state is being loaded. */
+  get status(): SharePartitionStatus | undefined {
+    return this.#records?.status;
+  }
+
+  get pausedDeadLetters(): PausedDeadLetters | undefined {
+    return this.#deadLetters?.paused;
+  }
+
+  get sizeBytes(): number {
+    return this.#records?.sizeBytes ?? 0;
+  }
+
+  /** Whether the log has records that the group cannot get, because too many earlier ones are unfinished. */
+  get isStalled(): boolean {
+    const records = this.#records;
+    if (records === undefined || records.endOffset >= this.#reader.endOffset) return false;
+    return records.status.available === 0 && records.isFull;
+  }
+
+  /** Number of records that were archived without a dead letter. */
+  get droppedCount(): number {
+    return this.#records?.droppedCount ?? 0;
+  }
+
+  /** Number of records that were deleted from the log before they were finished. */
+  get deletedCount(): number {
+    return this.#records?.deletedCount ?? 0;
+  }
+
+  /** Number of records that the filter of the group passed over. */
+  get filteredCount(): number {
+    return this.#reader.filteredCount;
+  }
+
+  /** Whether the partition was not used since then, and has no records that need attention. */
+  isIdleSince(atMs: number): boolean {
+    const { locked = 0, waiting = 0, dead = 0 } = this.status ?? {};
+    const isUsed = locked + waiting + dead > 0 || this.#store.isStoring || this.#waiting.size > 0;
+    return this.#usedAtMs < atMs && !isUsed;
+  }
+
+  /** Locks records for the member and reads them. Returns nothing if none are available. They must not be sent before `confirm`. */
+  async deliver(member: string, acquireOptions: AcquireOptions): Promise<AcquiredBatches | Failure> {
+    const error =
+      (await this.#ready(member, acquireOptions.endsFormerLocks)) ?? checkReadable(this.partition);
+    if (error !== undefined) return error;
+    return this.#serialize(() => this.#read(member, acquireOptions));
+  }
+
+  /** Looks for urgent records. See `SharePartition.urgency`. Infinity if `deliver` would fail, so that the member learns of it. */
+  async urgency(member: string, acquireOptions: AcquireOptions): Promise<number> {
+    if ((await this.#ready(member, acquireOptions.endsFormerLocks)) !== undefined) return Infinity;
+    await this.#serialize(() => this.#reader.lookAhead(this.#records!, READ_BYTES, acquireOptions.meter));
+    return this.#records!.urgency(this.#time) ?? DEFAULT_PRIORITY;
+  }
+
+  /** Where `deliver` would read next. Undefined if it would fail, or while a limit of the group is reached. */
+  async nextRead(member: string, { endsFormerLocks }: AcquireOptions): Promise<NextRead | undefined> {
+    if ((await this.#ready(member, endsFormerLocks)) !== undefined) return undefined;
+    const { topic, topicId, index } = this.#options.partition;
+    const { nextOffset } = this.#records!;
+    if (nextOffset === undefined) return undefined;
+    const { isolationLevel } = this.#groupSettings;
+    return {
+      address: { topic, topicId, partition: index },
+      fetchOffset: nextOffset as Offset,
+      isolationLevel,
+    };
+  }
+
+  /** Resolves with the delivery when it is stored, or without records if the member has gone meanwhile. */
+  async confirm(member: string, delivery: AcquiredBatches): Promise<AcquiredBatches | Failure> {
+    if (delivery.acquired.length === 0) return delivery;
+    const failed = await this.#store.stored();
+    if (!this.#unconfirmed.delete(delivery)) return failed ?? NOTHING;
+    if (failed === undefined) return delivery;
+    this.takeBack(member, delivery.acquired);
+    return failed;
+  }
+
+  /** The last step of a confirmed delivery. Takes it back if the group was paused meanwhile, or its permits are too old. */
+  send(member: string, delivery: AcquiredBatches, reportsStarts: boolean): AcquiredBatches {
+    if (delivery.acquired.length === 0 || this.#throttle.send(delivery.acquired, reportsStarts))
+      return delivery;
+    this.takeBack(member, delivery.acquired);
+    return NOTHING;
+  }
+
+  /**
+   * Resolves when the acknowledgements are stored. See `SharePartition.acknowledge` for the errors. If they contain a release, only
+   * REQUEST_TIMED_OUT leaves the outcome unknown.
+   */
+  async acknowledge(
+    member: string,
+    acknowledgements: readonly Acknowledgement[],
+  ): Promise<Failure | undefined> {
+    const error = await this.#ready(member);
+    if (error !== undefined) return error;
+    const valid = this.#store.withoutRevoked(member, acknowledgements);
+    const failed = this.#records!.acknowledge(member, valid, this.#time);
+    this.#changed();
+    if (failed !== undefined) return failed;
+    this.#throttle.acknowledged(acknowledgements);
+    const unstored = await this.#store.stored();
+    if (unstored === undefined || !acknowledgements.some(({ types }) => types.includes('release')))
+      return unstored;
+    // The write may still succeed, and clients repeat a request after errors such as NOT_LEADER_OR_FOLLOWER. A repeated release could end the
+    // next delivery to the same member, which has the same delivery count.
+    return failure('REQUEST_TIMED_OUT', `the release may or may not be stored: ${unstored.message}`);
+  }
+
+  /**
+   * Delivers finished records again, with the first attempt, or none of them: OFFSET_OUT_OF_RANGE if one is not in the log any more,
+   * INVALID_REQUEST if it does not exist yet, INVALID_RECORD_STATE if it has expired or does not match the filter, and the errors of
+   * `SharePartition.checkRedelivery`. The state is loaded again afterwards. Members keep their records.
+   */
+  async redeliver(offsets: readonly number[]): Promise<Failure | undefined> {
+    const failed = await this.#store.inTime(this.#loaded);
+    if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended;
+    const records = this.#records!;
+    records.settings = this.#settings;
+    if (records.needsPriorities) await this.#serialize(() => this.#reader.lookAhead(records, READ_BYTES));
+    return (
+      (await checkRedeliverable(this.partition, this.#reader, offsets)) ?? this.#store.redeliver(offsets)
+    );
+  }
+
+  /** See `ShareStateStore.seek`. */
+  async seek(seek: ShareSeek): Promise<Failure | undefined> {
+    const failed = await this.#store.inTime(this.#loaded.then((error) => error ?? this.#store.check()));
+    return failed ?? this.#serialize(() => this.#store.seek(seek)).finally(() => this.#changed());
+  }
+
+  /** Does what needs no member: loads the state, which writes pending dead letters, and looks for records that expire or do not match. */
+  async activate(): Promise<void> {
+    this.#usedAtMs = this.#options.clock.monotonicMs();
+    if (this.#isActivating) return;
+    this.#isActivating = true;
+    await this.#loaded;
+    const inspect = (): Promise<boolean> => this.#serialize(() => this.#inspect('inspectInBackground'));
+    while (this.#ended === undefined && ((await inspect()) || (await this.#reader.awaitDownload())))
+      await this.#sleeper.sleep(1);
+    this.#isActivating = false;
+  }
+
+  /** Does not change the state of the record. */
+  async describe(offset: number): Promise<DescribedRecord | Failure> {
+    const failed = await this.#store.inTime(this.#loaded);
+    if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
+    const { deadlineMs, ...described } = this.#records!.describe(offset);
+    const { pausedDeadLetters } = this;
+    if (deadlineMs === undefined) return { ok: true, ...described, pausedDeadLetters };
+    return {
+      ok: true,
+      ...described,
+      pausedDeadLetters,
+      remainingMs: Math.max(0, deadlineMs - this.#time.nowMs),
+    };
+  }
+
+  /** Until `deadlineMs`, it inspects the records whose state is not certain without that. */
+  async observe(deadlineMs: number): Promise<ObservedRecords | Failure> {
+    const { clock } = this.#options;
+    const checked = this.#loaded.then((failed) => failed ?? this.#store.check());
+    const failed = await this.#store.inTime(checked);
+    if (failed !== undefined) return failed;
+    const records = this.#records!;
+    records.settings = this.#settings;
+    while (!records.isInspected && clock.monotonicMs() < deadlineMs && this.#ended === undefined) {
+      if (!(await this.#serialize(() => this.#inspect('inspectAgain')))) break;
+      await this.#sleeper.sleep(1);
+    }
+    // A record whose dead letter is just being written would be counted here and in the dead-letter topic.
+    for (let waits = 0; waits < 10 && records.status.dead > 0 && !this.pausedDeadLetters; waits++) {
+      await this.#sleeper.sleep(10);
+    }
+    const hasPausedDeadLetters = this.pausedDeadLetters !== undefined;
+    return this.ended ?? { ok: true, records, settings: this.#groupSettings, hasPausedDeadLetters };
+  }
+
+  async progress(): Promise<RecordProgress | Failure> {
+    const checked = this.#loaded.then(
+      (failed) => failed ?? (this.#members.size > 0 ? undefined : this.#store.check()),
+    );
+    const failed = await this.#store.inTime(checked);
+    if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
+    const records = this.#records!;
+    records.settings = this.#settings;
+    if (records.needsPriorities) await this.#serialize(() => this.#reader.lookAhead(records, READ_BYTES));
+    return records;
+  }
+
+  /**
+   * Finishes a record that no member holds. `store` must make `cancelled` return it first. No member gets records in the meantime, so the
+   * outcome holds even if this broker fails before the state of the group is stored.
+   */
+  async cancel(offset: number, store: () => Promise<Failure | undefined>): Promise<CancelOutcome | Failure> {
+    const progress = await this.progress();
+    if (isFailure(progress)) return progress;
+    const records = this.#records!;
+    const run = async (): Promise<CancelOutcome | Failure> => {
+      const unknown = this.#ended ?? records.checkKnown(offset);
+      if (unknown !== undefined || records.isFinished(offset)) return unknown ?? 'finished';
+      if (records.describe(offset).state === 'acquired') return 'active';
+      const failed = records.checkCancellation() ?? (await store());
+      if (failed !== undefined) return failed;
+      records.cancel(offset, offset);
+      this.#changed();
+      return 'cancelled';
+    };
+    // Cancellations that wait together share one turn, so that deliveries do not wait for a write of each.
+    const at = this.#cancellations.push(run) - 1;
+    this.#pendingCancel ??= this.#serialize(() => {
+      this.#pendingCancel = undefined;
+      return Promise.all(this.#cancellations.splice(0).map((each) => each()));
+    });
+    const outcome = (await this.#pendingCancel)[at]!;
+    return isFailure(outcome) ? outcome : ((await this.#store.stored()) ?? outcome);
+  }
+
+  /** See `SharePartition.overflow`. The state must be loaded. */
+  async overflow(endOffset: number): Promise<number> {
+    const records = this.#records!;
+    records.settings = this.#settings;
+    await this.#serialize(() => this.#reader.inspectTo(endOffset, records, READ_BYTES));
+    const count = records.overflow(endOffset);
+    this.#changed();
+    return count;
+  }
+
+  /** The member has not received these records. */
+  takeBack(member: string, acquired: readonly AcquiredRange[]): void {
+    this.#records?.takeBack(member, acquired);
+    this.#throttle.takenBack(acquired);
+    this.#unlocked();
+  }
+
+  /** The member has gone. Others get its records at once. Deliveries that are still being stored do not count. */
+  memberGone(member: string, departure: MemberLeaveReason): void {
+    this.#members.delete(member);
+    for (const [delivery, receiver] of this.#unconfirmed) {
+      if (receiver !== member) continue;
+      this.#unconfirmed.delete(delivery);
+      this.#records!.takeBack(member, delivery.acquired);
+      this.#throttle.takenBack(delivery.acquired);
+    }
+    this.#records?.memberGone(member, departure);
+    this.#unlocked();
+  }
+
+  /** Whether `deliver` can return something: records or an error. Also true if the state has to be loaded or checked for this member. */
+  hasUpdates(member: string): boolean {
+    return this.#ended !== undefined || !this.#members.has(member) || this.#canDeliver;
+  }
+
+  /** Call this when the settings of the group may have changed. */
+  settingsChanged(): void {
+    this.#throttle.settingsChanged();
+  }
+
+  get #canDeliver(): boolean {
+    return this.#throttle.isOpen && this.#hasRecords;
+  }
+
+  get #hasRecords(): boolean {
+    if (this.#records === undefined) return false;
+    return this.#hasNewRules || this.#reader.canRead(this.#records.nextOffset);
+  }
+
+  /** The group may get other records now. */
+  get #hasNewRules(): boolean {
+    return this.#records!.settings.inspection !== this.#groupSettings.rules?.inspection;
+  }
+
+  /** Calls `listener` once, when records may have become available and no earlier one takes them. Returns a function that removes it. */
+  onAvailable(listener: () => void): () => void {
+    this.#waiting.add(listener);
+    return () => this.#waiting.delete(listener);
+  }
+
+  /** Notifies the next waiting member if there are records to deliver. */
+  wakeNext(): void {
+    if (this.#throttle.hasPermits && !this.#hasRecords) this.#throttle.returnPermits();
+    if (this.#ended === undefined && !this.#canDeliver) return;
+    const [next] = this.#waiting;
+    if (next === undefined) return;
+    this.#waiting.delete(next);
+    next();
+  }
+
+  onHighWatermark(): void {
+    if (!this.#reader.isCommitted) this.#available();
+  }
+
+  onLastStableOffset(): void {
+    if (this.#reader.isCommitted) this.#available();
+  }
+
+  /** Records were deleted, or the leadership changes. */
+  onInvalidated(): void {
+    this.#records?.logStartMoved(this.#options.partition.log.logStartOffset);
+    this.#available();
+  }
+
+  /** Called when this broker does not lead the partition any more, when the state was replaced, or on shutdown. */
+  end(why: Failure): void {
+    if (this.#ended !== undefined) return;
+    this.#ended = why;
+    this.#options.partition.unwatch(this);
+    this.#sleeper.close();
+    this.#timer.cancel();
+    this.#throttle.close();
+    this.#store.close(why);
+    while (this.#waiting.size > 0) this.wakeNext();
+    this.#options.onEnd();
+  }
+
+  get #time(): ShardTime {
+    const { clock } = this.#options;
+    return { nowMs: clock.monotonicMs(), timestampMs: clock.wallMs() };
+  }
+
+  get #groupSettings(): ShareGroupSettings {
+    const settings = this.#options.settings();
+    return this.#records?.needsPriorities === true ? withPriorities(settings) : settings;
+  }
+
+  get #settings(): SharePartitionSettings {
+    const settings = this.#groupSettings;
+    const hasDeadLetters = this.#deadLetterTopic !== undefined;
+    const usual = { hasDeadLetters, inspection: settings.rules?.inspection, ...settings };
+    return this.#options.isMemoryLow() ? { ...usual, ...LOW_MEMORY_LIMITS.limits } : usual;
+  }
+
+  /** Dead letters in the partition itself would be delivered again, without end. */
+  get #deadLetterTopic(): TopicName | undefined {
+    const { deadLetterTopic } = this.#options.settings();
+    return deadLetterTopic === this.#options.partition.topic ? undefined : deadLetterTopic;
+  }
+
+  async #load(): Promise<Failure | undefined> {
+    const { id, partition, deadLetters, onFatal } = this.#options;
+    const records = await this.#store.load();
+    if (isFailure(records)) this.end(records);
+    if (isFailure(records) || this.#ended !== undefined) return this.#ended;
+    this.#records = records;
+    this.#deadLetters = new PendingDeadLetters({
+      records,
+      origin: { groupId: id.groupId, partition },
+      sleeper: this.#sleeper,
+      writer: deadLetters,
+      onFatal,
+      topic: () => this.#deadLetterTopic,
+      stored: () => this.#store.stored(),
+      clock: this.#options.clock,
+      onError: this.#options.onError,
+    });
+    partition.watch(this);
+    this.#changed();
+    return undefined;
+  }
+
+  async #ready(member: string, endsFormerLocks = false): Promise<Failure | undefined> {
+    this.#usedAtMs = this.#options.clock.monotonicMs();
+    if (!this.#members.has(member)) {
+      const checked = this.#loaded.then((failed) => failed ?? this.#store.check());
+      const failed = await this.#store.inTime(checked);
+      if (failed !== undefined) return failed;
+      if (endsFormerLocks && !this.#members.has(member)) this.memberGone(member, 'closed');
+      this.#members.add(member);
+    }
+    const failed = this.#ended;
+    if (failed === undefined) this.#records!.settings = this.#settings;
+    return failed;
+  }
+
+  #serialize<T>(read: () => Promise<T>): Promise<T> {
+    const result = this.#queueTail.then(read);
+    this.#queueTail = result;
+    return result;
+  }
+
+  /** Returns false if there is nothing to inspect at the moment. */
+  async #inspect(step: 'inspectInBackground' | 'inspectAgain'): Promise<boolean> {
+    const records = this.#records!;
+    records.settings = this.#settings;
+    const before = records.inspectFrom;
+    await this.#reader[step](records, READ_BYTES);
+    if (records.inspectFrom === before) return false;
+    records.tick(this.#time);
+    this.#unlocked();
+    return true;
+  }
+
+  async #read(member: string, acquireOptions: AcquireOptions): Promise<AcquiredBatches | Failure> {
+    const { partition, clock } = this.#options;
+    const records = this.#records;
+    invariant(records !== undefined, 'the state is loaded');
+    const endMs = clock.monotonicMs() + READ_MS;
+    await this.#reader.lookAhead(records, acquireOptions.maxBytes, acquireOptions.meter);
+    while (this.#ended === undefined) {
+      const firstOffset = records.nextOffset;
+      if (!this.#reader.canRead(firstOffset)) return NOTHING;
+      const wantedCount = acquireOptions.maxRecords * (1 + this.#waiting.size);
+      if (!this.#throttle.admit(wantedCount, this.#reader.endOffset - records.startOffset)) return NOTHING;
+      const outcome = await this.#reader.tryRead(firstOffset, acquireOptions.maxBytes);
+      records.logStartMoved(partition.log.logStartOffset);
+      // The records were deleted while they were read.
+      if (outcome.failure !== undefined && records.startOffset > firstOffset) continue;
+      if (outcome.failure !== undefined || outcome.download !== undefined) return outcome.failure ?? NOTHING;
+      // The group may have got its first binding since the request began, before these records were written.
+      if (this.#hasNewRules) records.settings = this.#settings;
+      const batches = deliverableBatches(
+        outcome,
+        acquireOptions.withMarkers && this.#groupSettings.rules === undefined && !this.#throttle.isLimited,
+      );
+      const read = { firstOffset, endOffset: outcome.nextOffset, batches, ...acquireOptions };
+      await this.#reader.inspect(records, read, acquireOptions.meter);
+      const time = this.#time;
+      const acquired = records.acquire(member, this.#throttle.limited(read), time);
+      this.#throttle.acquired(acquired);
+      this.#timer.setAt(records.nextDeadlineMs);
+      this.#deadLetters?.start();
+      if (acquired.length > 0) {
+        const parts = acquiredBatchBytes(batches, acquired);
+        const sizeBytes = totalByteLength(parts);
+        const delivery = { acquired, parts, sizeBytes, lockedAtMs: time.nowMs };
+        this.#unconfirmed.set(delivery, member);
+        return delivery;
+      }
+      // The next leader continues here. No response depends on it.
+      if (records.settings.inspection !== undefined) void this.#store.stored();
+      // There may be records behind control batches, or behind records that the filter passed over.
+      if (records.nextOffset === firstOffset) return NOTHING;
+      if (clock.monotonicMs() >= endMs || (acquireOptions.meter?.waitMs ?? 0) > 0) {
+        // The request continues if it has time and quota left.
+        this.availabilities += 1;
+        return NOTHING;
+      }
+    }
+    return this.#ended;
+  }
+
+  /** No response depends on this, but without it, the next leader would keep the locks. */
+  #unlocked(): void {
+    this.#changed();
+    if (this.#records !== undefined) void this.#store.stored();
+  }
+
+  /** After every change: sets the next deadline, and wakes a member if it can get records. */
+  #changed(): void {
+    if (this.#records === undefined || this.#ended !== undefined) return;
+    this.#timer.setAt(this.#records.nextDeadlineMs);
+    this.#available();
+    this.#deadLetters?.start();
+  }
+
+  #available(): void {
+    this.availabilities += 1;
+    this.wakeNext();
+    if (this.isStalled) this.#logStall(this.#records!.status);
+  }
+}

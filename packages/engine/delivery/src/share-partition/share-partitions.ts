@@ -1,0 +1,373 @@
+// The share partitions that this broker serves, because it leads the partitions that the groups consume.
+//
+// Contract: call `follow` before the replica manager opens its partitions.
+
+import { PeriodicTask } from '@tidemark/async';
+import type { ShareStateClient } from '@tidemark/coordinators';
+import { failure, isFailure, partitionName, type Clock, type Failure } from '@tidemark/core';
+import {
+  RevokedLocks,
+  shareStateKey,
+  type Acknowledgement,
+  type MemberLeaveReason,
+  type SharePartitionId,
+  type SharePartitionStatus,
+  type StateBatch,
+  type ShareSeek,
+} from '@tidemark/queue';
+import type {
+  LeadershipListener,
+  Partition,
+  LeadingReplica,
+  ReplicaManager,
+  PartitionAddress,
+} from '@tidemark/replica';
+import type { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts';
+import type { PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
+import type { PermitSource } from './delivery-throttle.ts';
+import type { RecordInspector } from './record-inspector.ts';
+import { ShareFetchPath, type PendingShareFetch, type ShareFetchRequest } from './share-fetch.ts';
+import type {
+  CancelOutcome,
+  DescribedRecord,
+  ObservedRecords,
+  RecordProgress,
+} from './share-leader-types.ts';
+import { SharePartitionLeader } from './share-partition-leader.ts';
+import { ShareRetention, type RetentionHold, type ShareRetentionOptions } from './share-retention.ts';
+import { LOW_MEMORY_LIMITS, settingsForPartition, type ShareGroupSettings } from './share-settings.ts';
+
+export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
+  readonly clock: Clock;
+  readonly replicas: Pick<
+    ReplicaManager,
+    'fetch' | 'findPartition' | 'routes' | 'followLeaderships' | 'responseBudget' | 'trimmer'
+  >;
+  readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty' | 'read' | 'write'>;
+  readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
+  readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
+  readonly permits: PermitSource;
+  readonly settings: (groupId: string) => ShareGroupSettings;
+  /** `share.coordinator.write.timeout.ms` */
+  readonly writeTimeoutMs: number;
+  /** Maximum number of waiting requests. */
+  readonly maxWaitingFetches: number;
+  readonly onError: (cause: unknown, doing: string) => void;
+  /** A bug. The process must end. */
+  readonly onFatal: (cause: unknown) => void;
+}
+
+/** No client can use this group ID. The job IDs of a partition store their state under it. */
+export const JOB_ID_STATE_GROUP = '';
+
+const NOT_STARTED: RecordProgress = { checkKnown: () => undefined, isFinished: () => false };
+
+/** The state of a partition that no member has used for this time is dropped from memory, in ms. */
+const IDLE_MS = 300_000;
+/** How often the memory of all partitions is added up, in ms. */
+const MEMORY_CHECK_MS = 1_000;
+/** For metrics. The records of further groups are not counted. */
+const MAX_COUNTED_GROUPS = 1_000;
+const COUNTS = ['droppedCount', 'deletedCount', 'filteredCount'] as const;
+
+export class SharePartitions implements LeadershipListener {
+  /** Add it to the retention floors before the partitions are opened. */
+  readonly retention: ShareRetention;
+  readonly #options: SharePartitionsOptions;
+  readonly #fetches: ShareFetchPath;
+  readonly #idle: PeriodicTask;
+  /** By partition, and then by group. Contains only current leaderships. */
+  readonly #led = new Map<
+    Partition,
+    { readonly leading: LeadingReplica; readonly groups: Map<string, SharePartitionLeader> }
+  >();
+  /** Records of partitions that are not served any more. */
+  readonly #past = {
+    droppedCount: new Map<string, number>(),
+    deletedCount: new Map<string, number>(),
+    filteredCount: new Map<string, number>(),
+  };
+  /** By share partition, from the end of its leader until the next one is created or the locks have expired. */
+  readonly #revoked = new Map<string, RevokedLocks>();
+  #memory = { isLow: false, checkedAtMs: -Infinity };
+  /** Reads the cancelled jobs of a queue, which is a topic and the group with the same name. */
+  cancelledJobs: ((partition: Partition) => Promise<readonly StateBatch[] | Failure>) | undefined;
+  #unfollow: (() => void) | undefined;
+
+  constructor(options: SharePartitionsOptions) {
+    const { clock, replicas, maxWaitingFetches, onError } = options;
+    this.#options = options;
+    this.retention = new ShareRetention({
+      ...options,
+      skipUnmatched: (partition, groupId) => {
+        if (replicas.routes.stored(partition, groupId) !== undefined)
+          this.activate({ groupId, topicId: partition.topicId, partition: partition.index });
+      },
+    });
+    this.#fetches = new ShareFetchPath(clock, replicas, maxWaitingFetches);
+    this.#idle = new PeriodicTask(
+      clock,
+      IDLE_MS,
+      () => this.#dropIdle(),
+      (cause) => onError(cause, 'dropping idle share partitions'),
+    );
+  }
+
+  follow(): void {
+    this.#unfollow = this.#options.replicas.followLeaderships(this);
+  }
+
+  began(partition: Partition, leading: LeadingReplica): void {
+    this.#led.set(partition, { leading, groups: new Map() });
+  }
+
+  ended(partition: Partition, leading: LeadingReplica): void {
+    const led = this.#led.get(partition);
+    if (led?.leading !== leading) return;
+    this.#led.delete(partition);
+    const name = partitionName(partition.topic, partition.index);
+    const moved = failure('NOT_LEADER_OR_FOLLOWER', `this broker does not lead ${name} any more`);
+    for (const leader of led.groups.values()) leader.end(moved);
+  }
+
+  /** Returns the partition as seen by the group, or why this broker cannot serve it. */
+  find(groupId: string, address: PartitionAddress): SharePartitionLeader | Failure {
+    const { replicas, settings, ...options } = this.#options;
+    if (groupId === JOB_ID_STATE_GROUP) return failure('INVALID_GROUP_ID', 'the group ID is empty');
+    const { cancelledJobs } = this;
+    const partition = replicas.findPartition(address);
+    if (isFailure(partition)) return partition;
+    const error = partition.checkLeader(undefined);
+    if (error !== undefined) return error;
+    const led = this.#led.get(partition);
+    if (led === undefined) return failure('LEADER_NOT_AVAILABLE', 'this broker is shutting down');
+    const { groups, leading } = led;
+    const known = groups.get(groupId);
+    if (known !== undefined) return known;
+    const id = { groupId, topicId: partition.topicId, partition: partition.index };
+    const key = shareStateKey(id);
+    const revoked = this.#revoked.get(key) ?? new RevokedLocks();
+    this.#revoked.delete(key);
+    const leader = new SharePartitionLeader({
+      ...options,
+      partition,
+      leading,
+      id,
+      revoked,
+      settings: settingsForPartition(
+        () => settings(groupId),
+        () => partition.settings.recordTtlMs,
+        () => replicas.routes.stored(partition, groupId),
+      ),
+      isMemoryLow: () => this.#isMemoryLow(),
+      cancelled: cancelledJobs && groupId === partition.topic ? () => cancelledJobs(partition) : undefined,
+      onEnd: () => {
+        if (groups.get(groupId) === leader) groups.delete(groupId);
+        if (revoked.prune(options.clock.monotonicMs())) this.#revoked.set(key, revoked);
+        for (const count of COUNTS) addTo(this.#past[count], groupId, leader[count]);
+      },
+    });
+    groups.set(groupId, leader);
+    return leader;
+  }
+
+  fetch(request: ShareFetchRequest): PendingShareFetch {
+    return this.#fetches.fetch(request);
+  }
+
+  /** See `SharePartitionLeader.acknowledge`. */
+  async acknowledge(
+    groupId: string,
+    member: string,
+    address: PartitionAddress,
+    acknowledgements: readonly Acknowledgement[],
+  ): Promise<Failure | undefined> {
+    const leader = this.find(groupId, address);
+    return isFailure(leader) ? leader : leader.acknowledge(member, acknowledgements);
+  }
+
+  /** See `SharePartitionLeader.redeliver`. */
+  async redeliver(
+    groupId: string,
+    address: PartitionAddress,
+    offsets: readonly number[],
+  ): Promise<Failure | undefined> {
+    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
+    const leader = this.find(groupId, address);
+    if (isFailure(leader)) return leader;
+    const first = offsets.reduce((least, offset) => Math.min(least, offset), Infinity);
+    return this.retention.during(leader.partition, groupId, first, () => leader.redeliver(offsets));
+  }
+
+  /** See `ShareStateStore.seek`. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  async seek(groupId: string, address: PartitionAddress, seek: ShareSeek): Promise<Failure | undefined> {
+    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
+    const leader = this.find(groupId, address);
+    if (isFailure(leader)) return leader;
+    const failed = await this.retention.during(leader.partition, groupId, seek.offset, () =>
+      leader.seek(seek),
+    );
+    // The state in memory was outdated. The client's retry loads the current one.
+    return failed?.error === 'FENCED_STATE_EPOCH' ? failure('LEADER_NOT_AVAILABLE', failed.message) : failed;
+  }
+
+  /** See `SharePartitionLeader.activate`. Does not wait. */
+  activate({ groupId, topicId, partition }: SharePartitionId): Failure | undefined {
+    const leader = this.find(groupId, { topic: undefined, topicId, partition });
+    if (isFailure(leader)) return leader;
+    leader.activate().catch(this.#options.onFatal);
+    return undefined;
+  }
+
+  /** The state of one record. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  async describe(
+    groupId: string,
+    address: PartitionAddress,
+    offset: number,
+  ): Promise<DescribedRecord | Failure> {
+    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
+    const leader = this.find(groupId, address);
+    return isFailure(leader) ? leader : leader.describe(offset);
+  }
+
+  /** See `SharePartitionLeader.observe`. RESOURCE_NOT_FOUND if the group does not consume the partition. */
+  async observe(
+    groupId: string,
+    address: PartitionAddress,
+    deadlineMs: number,
+  ): Promise<ObservedRecords | Failure> {
+    if (this.#options.states.isEmpty) return failure('RESOURCE_NOT_FOUND', 'there is no share group yet');
+    const leader = this.find(groupId, address);
+    return isFailure(leader) ? leader : leader.observe(deadlineMs);
+  }
+
+  /** The share partitions whose state is in memory. */
+  *served(): Generator<{ readonly groupId: string; readonly address: PartitionAddress }> {
+    for (const [{ topic, topicId, index }, { groups }] of this.#led) {
+      for (const [groupId, { status }] of groups) {
+        if (status !== undefined) yield { groupId, address: { topic, topicId, partition: index } };
+      }
+    }
+  }
+
+  /** Which jobs of a queue are finished: none, if its group does not consume the partition yet. */
+  async progress(partition: Partition): Promise<RecordProgress | Failure> {
+    const leader = this.#queueOf(partition);
+    const progress = isFailure(leader) ? leader : await leader.progress();
+    return isFailure(progress) && progress.error === 'RESOURCE_NOT_FOUND' ? NOT_STARTED : progress;
+  }
+
+  /** Cancels a job of a queue, also if its group does not consume the partition yet. See `SharePartitionLeader.cancel`. */
+  async cancel(
+    partition: Partition,
+    offset: number,
+    store: () => Promise<Failure | undefined>,
+  ): Promise<CancelOutcome | Failure> {
+    const leader = this.#queueOf(partition);
+    const outcome = isFailure(leader) ? leader : await leader.cancel(offset, store);
+    if (!isFailure(outcome) || outcome.error !== 'RESOURCE_NOT_FOUND') return outcome;
+    // Only a leader that is created from now on waits for `store`.
+    if (this.#led.get(partition)?.groups.has(partition.topic) === true) return outcome;
+    return (await store()) ?? 'cancelled';
+  }
+
+  /** How long records stay locked for the member that has received them, in ms. */
+  lockMs(groupId: string): number {
+    return this.#options.settings(groupId).lockMs;
+  }
+
+  /** The member has gone. Others get its records at once. */
+  memberGone(groupId: string, member: string, departure: MemberLeaveReason): void {
+    for (const { groups } of this.#led.values()) groups.get(groupId)?.memberGone(member, departure);
+  }
+
+  /** Number of records by state, over all partitions and groups. */
+  status(): SharePartitionStatus {
+    const sum = { available: 0, locked: 0, waiting: 0, blocked: 0, dead: 0 };
+    for (const leader of this.#leaders()) {
+      for (const state of Object.keys(sum) as (keyof typeof sum)[]) sum[state] += leader.status?.[state] ?? 0;
+    }
+    return sum;
+  }
+
+  /** Number of records since the start, by group: records that it has archived, or that its filter passed over. */
+  countsByGroup(count: (typeof COUNTS)[number]): ReadonlyMap<string, number> {
+    const counts = new Map(this.#past[count]);
+    for (const { groups } of this.#led.values()) {
+      for (const [groupId, leader] of groups) addTo(counts, groupId, leader[count]);
+    }
+    return counts;
+  }
+
+  /** One entry for each partition of a group whose dead letters cannot be written. */
+  pausedDeadLetters(): readonly (PausedDeadLetters & { readonly groupId: string })[] {
+    return [...this.#led.values()].flatMap(({ groups }) =>
+      [...groups].flatMap(([groupId, { pausedDeadLetters: paused }]) =>
+        paused === undefined ? [] : [{ ...paused, groupId }],
+      ),
+    );
+  }
+
+  /** By group: the number of partitions with records that it cannot get, because too many earlier ones are unfinished. */
+  stalledPartitions(): ReadonlyMap<string, number> {
+    const counts = new Map<string, number>();
+    for (const { groups } of this.#led.values()) {
+      for (const [groupId, { isStalled }] of groups) addTo(counts, groupId, isStalled ? 1 : 0);
+    }
+    return counts;
+  }
+
+  /** What groups keep beyond the retention limits of the partitions that this broker leads. */
+  retentionHolds(): readonly (RetentionHold & { readonly partition: Partition })[] {
+    return [...this.#led.keys()].flatMap((partition) =>
+      this.retention.holdsOf(partition).map((hold) => ({ ...hold, partition })),
+    );
+  }
+
+  /** Call this when the metadata has changed. */
+  settingsChanged(): void {
+    for (const leader of this.#leaders()) leader.settingsChanged();
+  }
+
+  /** Ends all waits and rejects later requests. */
+  async close(): Promise<void> {
+    this.#unfollow?.();
+    this.#fetches.close();
+    const closing = failure('NOT_LEADER_OR_FOLLOWER', 'this broker is shutting down');
+    const leaders = this.#leaders();
+    this.#led.clear();
+    for (const leader of leaders) leader.end(closing);
+    await this.#idle.close();
+  }
+
+  #queueOf({ topic, topicId, index }: Partition): SharePartitionLeader | Failure {
+    return this.find(topic, { topic, topicId, partition: index });
+  }
+
+  #leaders(): readonly SharePartitionLeader[] {
+    return [...this.#led.values()].flatMap(({ groups }) => [...groups.values()]);
+  }
+
+  #isMemoryLow(): boolean {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - this.#memory.checkedAtMs >= MEMORY_CHECK_MS) {
+      const sizeBytes = this.#leaders().reduce((sum, leader) => sum + leader.sizeBytes, 0);
+      this.#memory = { isLow: sizeBytes > LOW_MEMORY_LIMITS.maxBytes, checkedAtMs: nowMs };
+    }
+    return this.#memory.isLow;
+  }
+
+  #dropIdle(): Promise<void> {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [key, revoked] of this.#revoked) if (!revoked.prune(nowMs)) this.#revoked.delete(key);
+    const sinceMs = nowMs - IDLE_MS;
+    const idle = failure('LEADER_NOT_AVAILABLE', 'the state of the share group was not used for a long time');
+    for (const leader of this.#leaders()) if (leader.isIdleSince(sinceMs)) leader.end(idle);
+    return Promise.resolve();
+  }
+}
+
+function addTo(counts: Map<string, number>, groupId: string, count: number): void {
+  if (count === 0 || (counts.size >= MAX_COUNTED_GROUPS && !counts.has(groupId))) return;
+  counts.set(groupId, (counts.get(groupId) ?? 0) + count);
+}

@@ -1,0 +1,166 @@
+// Keeps the records that the groups in `share.retention.groups` have not finished. The topic names the groups, so a user who may only read it cannot
+// fill the disk, and every replica knows them from the start.
+//
+// Contract: the leader reads the stored start offsets of the groups before it removes records, and keeps everything while it does not know them. A
+// resend can move a start offset back, so followers apply no retention themselves: they follow the log start offset of the leader.
+
+import { Sleeper } from '@tidemark/async';
+import type { ShareStateClient } from '@tidemark/coordinators';
+import { failure, isFailure, type Clock, type Failure, type LeaderEpoch, type Offset } from '@tidemark/core';
+import type { Partition, RecordRemovalKind, RetentionHolder } from '@tidemark/replica';
+
+/** What a group keeps beyond the retention limits of a partition. */
+export interface RetentionHold {
+  readonly groupId: string;
+  /** Its first unfinished record. */
+  readonly offset: number;
+  /** The size of the segments that retention would remove without this group. */
+  readonly bytes: number;
+  /** Set if the group keeps all records because it has not started, or because its state could not be read. */
+  readonly error: Failure | undefined;
+}
+
+export interface ShareRetentionOptions {
+  readonly clock: Clock;
+  readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty'>;
+  /** Called at each check for a group that has started and holds retention back, perhaps with records that it will never get. */
+  readonly skipUnmatched: (partition: Partition, groupId: string) => void;
+  /** Called when a group begins to hold retention back, and then every hour. */
+  readonly onRetentionHeld?: ((partition: Partition, hold: RetentionHold) => void) | undefined;
+}
+
+/** What this broker knows about a partition in one leader epoch. */
+interface LedPartition {
+  readonly leaderEpoch: LeaderEpoch;
+  /** By group. */
+  readonly startOffsets: Map<string, number>;
+  holds: readonly RetentionHold[];
+  loggedAtMs: number;
+  runningResends: number;
+  endedResends: number;
+}
+
+const LOG_INTERVAL_MS = 3_600_000;
+const NOT_STARTED = failure('RESOURCE_NOT_FOUND', 'no worker of the group has started yet');
+
+export class ShareRetention implements RetentionHolder {
+  readonly name = 'records that a share group has not finished';
+  readonly #options: ShareRetentionOptions;
+  readonly #sleeper: Sleeper;
+  readonly #led = new WeakMap<Partition, LedPartition>();
+
+  constructor(options: ShareRetentionOptions) {
+    this.#options = options;
+    this.#sleeper = new Sleeper(options.clock);
+  }
+
+  neededFrom(partition: Partition, from: Offset, removal: RecordRemovalKind): number {
+    const groups = partition.settings.retentionGroups;
+    if (groups.length === 0 || removal === 'deleteRecords') return Infinity;
+    const { logStartOffset } = partition.log;
+    if (!partition.isLeader) return removal === 'retention' ? logStartOffset : from;
+    const { startOffsets } = this.#stateOf(partition);
+    return Math.max(logStartOffset, Math.min(...groups.map((groupId) => startOffsets.get(groupId) ?? 0)));
+  }
+
+  update(partition: Partition, removal: RecordRemovalKind): Promise<void> | undefined {
+    const { retentionGroups, log } = partition.settings;
+    if (retentionGroups.length === 0) return undefined;
+    if (removal === 'retention') return this.#updateHolds(partition);
+    return removal === 'compaction' && log.cleanupPolicy === 'delete'
+      ? undefined
+      : this.#readStartOffsets(partition).then(() => undefined);
+  }
+
+  /** As of the last retention check. Empty on followers. */
+  holdsOf(partition: Partition): readonly RetentionHold[] {
+    const groups = partition.settings.retentionGroups;
+    if (groups.length === 0 || !partition.isLeader) return [];
+    return this.#stateOf(partition).holds.filter(({ groupId }) => groups.includes(groupId));
+  }
+
+  /** Keeps the finished records from `offset` on while `resend` makes them unfinished again. OFFSET_NOT_AVAILABLE: it is too late. */
+  async during<T>(
+    partition: Partition,
+    groupId: string,
+    offset: number,
+    resend: () => Promise<T>,
+  ): Promise<T | Failure> {
+    if (!partition.settings.retentionGroups.includes(groupId)) return resend();
+    const { log, settings } = partition;
+    const expiringEnd = (settings.tiering && log.proposed?.startOffset) ?? 0;
+    if (Math.max(offset, log.logStartOffset) < expiringEnd)
+      return failure(
+        'OFFSET_NOT_AVAILABLE',
+        `retention is deleting the records of ${log.name} below offset ${expiringEnd}: try again`,
+      );
+    const led = this.#stateOf(partition);
+    led.startOffsets.set(groupId, Math.min(offset, led.startOffsets.get(groupId) ?? 0));
+    led.runningResends += 1;
+    try {
+      return await resend();
+    } finally {
+      led.runningResends -= 1;
+      led.endedResends += 1;
+    }
+  }
+
+  #stateOf(partition: Partition): LedPartition {
+    const { leaderEpoch } = partition;
+    let led = this.#led.get(partition);
+    if (led?.leaderEpoch !== leaderEpoch) {
+      led = {
+        leaderEpoch,
+        startOffsets: new Map(),
+        holds: [],
+        loggedAtMs: -Infinity,
+        runningResends: 0,
+        endedResends: 0,
+      };
+      this.#led.set(partition, led);
+    }
+    return led;
+  }
+
+  async #updateHolds(partition: Partition): Promise<void> {
+    const { clock, onRetentionHeld, skipUnmatched } = this.#options;
+    const { localLog: log } = partition;
+    const led = this.#stateOf(partition);
+    const nowMs = clock.wallMs();
+    const { sizeBytes: expiredBytes } = await log.expiredSegments(nowMs, partition.highWatermark);
+    const holds: RetentionHold[] = [];
+    for (const [groupId, error] of expiredBytes === 0 ? [] : await this.#readStartOffsets(partition)) {
+      const offset = Math.max(log.logStartOffset, led.startOffsets.get(groupId) ?? 0) as Offset;
+      const bytes = expiredBytes - (await log.expiredSegments(nowMs, offset)).sizeBytes;
+      if (bytes <= 0) continue;
+      holds.push({ groupId, offset, bytes, error });
+      if ((led.startOffsets.get(groupId) ?? -1) >= 0) skipUnmatched(partition, groupId);
+    }
+    led.holds = holds;
+    if (holds.length === 0 || clock.monotonicMs() - led.loggedAtMs < LOG_INTERVAL_MS) return;
+    led.loggedAtMs = clock.monotonicMs();
+    for (const hold of holds) onRetentionHeld?.(partition, hold);
+  }
+
+  /** Returns each group with the reason why it has no start offset. */
+  #readStartOffsets(partition: Partition): Promise<readonly (readonly [string, Failure | undefined])[]> {
+    const { states } = this.#options;
+    const { topicId, index, settings } = partition;
+    const led = this.#stateOf(partition);
+    const { endedResends } = led;
+    return Promise.all(
+      settings.retentionGroups.map(async (groupId) => {
+        const id = { groupId, topicId, partition: index };
+        const state = states.isEmpty ? NOT_STARTED : await states.committed(id, this.#sleeper, 0);
+        if (isFailure(state)) {
+          led.startOffsets.delete(groupId);
+          return [groupId, state.error === NOT_STARTED.error ? NOT_STARTED : state] as const;
+        }
+        // The state may be from before a resend.
+        const isCurrent = led.runningResends === 0 && led.endedResends === endedResends;
+        if (isCurrent) led.startOffsets.set(groupId, state.startOffset);
+        return [groupId, undefined] as const;
+      }),
+    );
+  }
+}

@@ -1,0 +1,157 @@
+// The settings of a share group.
+
+import {
+  NO_LIMIT,
+  retryDelayMs,
+  shareRetryPolicy,
+  type GroupConfig,
+  type OverflowPolicy,
+} from '@tidemark/config';
+import type { IsolationLevel, TopicName } from '@tidemark/core';
+import { parseSelector, parseTags } from '@tidemark/filter';
+import type { BacklogSize, RateLimit, SharePartitionSettings } from '@tidemark/queue';
+import { intersectSelectors, type RecordSelector } from '@tidemark/replica';
+import type { InspectionRules } from './inspection-results.ts';
+import { RecordExpiration } from './record-expiration.ts';
+
+export interface ShareGroupSettings extends Omit<SharePartitionSettings, 'hasDeadLetters' | 'inspection'> {
+  /** `share.isolation.level` */
+  readonly isolationLevel: IsolationLevel;
+  /** `errors.deadletterqueue.topic.name`. Undefined: records that the group archives are only counted. */
+  readonly deadLetterTopic: TopicName | undefined;
+  /** `share.deduplication.window.ms` */
+  readonly deduplicationWindowMs: number;
+  /** Undefined if the group gets all records as they are in the log. */
+  readonly rules: InspectionRules | undefined;
+  /** `share.paused` */
+  readonly isPaused?: boolean;
+  readonly rateLimit?: RateLimit | undefined;
+  readonly backlogLimit?: BacklogLimit | undefined;
+}
+
+/** `share.backlog.*`. One of the sizes can be Infinity. */
+export interface BacklogLimit extends BacklogSize {
+  readonly overflow: OverflowPolicy;
+}
+
+const MIB = 1024 * 1024;
+
+/** A new leader gets the pages of a state in one message of about 10 MB. */
+const MAX_STORED_BATCHES = 2_000_000;
+/** With up to 60 bytes per batch, a state without pages fits into a record of 1 MB, also if the locked records divide its batches further. */
+const MAX_UNPAGED_BATCHES = 15_000;
+
+/**
+ * For each partition of a group. The indexes hold about 4 million records with an order. An eighth of them is for looking ahead: 500,000 records with
+ * an order, 3 million with mixed priorities, or 25 million with the same one.
+ */
+const MEMORY_LIMITS = { maxIndexBytes: 64 * MIB, maxStateBytes: 128 * MIB };
+
+/** The limits of each partition while all those of a broker together take more than `maxBytes`. */
+export const LOW_MEMORY_LIMITS = {
+  maxBytes: 512 * MIB,
+  limits: { maxIndexBytes: 8 * MIB, maxStateBytes: 16 * MIB },
+};
+
+const NO_RULES: InspectionRules = {
+  inspection: '',
+  filter: undefined,
+  isOrdered: false,
+  expiration: undefined,
+  agingMs: undefined,
+};
+
+/** `hasPages`: whether `metadata.version` allows pages in the stored state. */
+export function shareGroupSettings(config: GroupConfig, hasPages: boolean): ShareGroupSettings {
+  const deadLetterTopic = config.get('errors.deadletterqueue.topic.name');
+  const retries = shareRetryPolicy(config);
+  const backlogLimit = backlogLimitOf(config);
+  const max = config.get('share.rate.limit.max');
+  return {
+    lockMs: config.get('share.record.lock.duration.ms'),
+    canRenew: config.get('share.renew.acknowledge.enable'),
+    deliveryLimit: config.get('share.delivery.count.limit'),
+    maxLocks: config.get('share.partition.max.record.locks'),
+    maxStoredBatches: hasPages ? MAX_STORED_BATCHES : MAX_UNPAGED_BATCHES,
+    ...MEMORY_LIMITS,
+    retryDelayMs: (failures) => retryDelayMs(retries, failures),
+    isolationLevel: config.get('share.isolation.level'),
+    deadLetterTopic: deadLetterTopic === '' ? undefined : (deadLetterTopic as TopicName),
+    deduplicationWindowMs: config.get('share.deduplication.window.ms'),
+    // Only inspected records can overflow.
+    rules: recordRules(config) ?? (backlogLimit?.overflow === 'dead-letter' ? NO_RULES : undefined),
+    backlogLimit,
+    isPaused: config.get('share.paused'),
+    rateLimit: max === NO_LIMIT ? undefined : { max, windowMs: config.get('share.rate.limit.window.ms') },
+  };
+}
+
+/** Returns the current settings of a group for one partition. `topicTtlMs` returns the topic's `share.record.ttl.ms`. */
+export function settingsForPartition(
+  ofGroup: () => ShareGroupSettings,
+  topicTtlMs: () => number,
+  currentRoute: () => RecordSelector | undefined,
+): () => ShareGroupSettings {
+  let known:
+    | { group: ShareGroupSettings; ttlMs: number; route: unknown; settings: ShareGroupSettings }
+    | undefined;
+  return () => {
+    const [group, ttlMs, route] = [ofGroup(), topicTtlMs(), currentRoute()];
+    if (ttlMs === NO_LIMIT && route === undefined) return group;
+    if (known?.group !== group || known.ttlMs !== ttlMs || known.route !== route) {
+      const rules = withRoute(withTtl(group.rules ?? NO_RULES, ttlMs), route);
+      known = { group, ttlMs, route, settings: { ...group, rules } };
+    }
+    return known.settings;
+  };
+}
+
+/** `inspection` stays the same when bindings change, because that does not affect earlier records. */
+function withRoute(rules: InspectionRules, route: RecordSelector | undefined): InspectionRules {
+  if (route === undefined) return rules;
+  return {
+    ...rules,
+    inspection: `${rules.inspection}\nbound`,
+    isBound: true,
+    filter: intersectSelectors(route, rules.filter),
+  };
+}
+
+function withTtl(rules: InspectionRules, ttlMs: number): InspectionRules {
+  if (ttlMs === NO_LIMIT) return rules;
+  return {
+    ...rules,
+    inspection: `${rules.inspection}\n${ttlMs}`,
+    expiration: rules.expiration?.limitedTo(ttlMs) ?? new RecordExpiration(false, ttlMs),
+  };
+}
+
+function backlogLimitOf(config: GroupConfig): BacklogLimit | undefined {
+  const [records, bytes] = [config.get('share.backlog.max.records'), config.get('share.backlog.max.bytes')];
+  if (records === NO_LIMIT && bytes === NO_LIMIT) return undefined;
+  return { records, bytes, overflow: config.get('share.backlog.overflow') };
+}
+
+function recordRules(config: GroupConfig): InspectionRules | undefined {
+  const selector = config.get('share.filter.selector');
+  const tags = config.get('share.filter.tags');
+  const parsed = selector === '' ? parseTags(tags) : parseSelector(selector);
+  // The controller rejects invalid filters. If this version accepts less than the one that checked it, too many records are better than lost ones.
+  const filter = parsed.ok ? parsed.filter : undefined;
+  const order = config.get('share.order');
+  const hasHeader = config.get('share.expiration.enable');
+  const ttlMs = config.get('share.record.ttl.ms');
+  const expiration = hasHeader || ttlMs !== NO_LIMIT ? new RecordExpiration(hasHeader, ttlMs) : undefined;
+  const agingMs = config.get('share.priority.enable') ? config.get('share.priority.aging.ms') : undefined;
+  const isNeeded = [filter, expiration, agingMs].some((rule) => rule !== undefined) || order === 'key';
+  if (!isNeeded) return undefined;
+  const inspection = [selector, tags, order, hasHeader, ttlMs, agingMs].join('\n');
+  return { inspection, filter, isOrdered: order === 'key', expiration, agingMs };
+}
+
+/** The same settings, but the priorities of records are inspected. If the group has none, they apply only among neighboring records. */
+export function withPriorities(settings: ShareGroupSettings): ShareGroupSettings {
+  const { rules = NO_RULES } = settings;
+  if (rules.agingMs !== undefined) return settings;
+  return { ...settings, rules: { ...rules, inspection: `${rules.inspection}\npriorities`, agingMs: 0 } };
+}
