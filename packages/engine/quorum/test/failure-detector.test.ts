@@ -63,14 +63,12 @@ describe('round-trip probes', () => {
     expect(fixture.trips.isLost(node(2))).to.equal(false);
   });
 
-  it('ignore a node that has never responded, because its version may not support probes', async () => {
+  it('detect a node that froze before its first probe', async () => {
     const fixture = new Fixture();
     fixture.deaf.add(2);
-    await fixture.clock.advance(5_000);
-    expect(fixture.trips.silentMs(node(2))).to.equal(undefined);
-    expect(fixture.trips.isLost(node(2))).to.equal(false);
-    fixture.trips.probed(node(2));
-    expect(fixture.trips.silentMs(node(2)), 'it supports probes').to.be.at.least(5_000 - 200);
+    await fixture.clock.advance(TIMEOUT_MS + 1);
+    expect(fixture.trips.silent).to.deep.equal([2]);
+    expect(fixture.trips.isLost(node(2))).to.equal(true);
   });
 
   it('start anew after a broker restart', async () => {
@@ -79,7 +77,7 @@ describe('round-trip probes', () => {
     fixture.deaf.add(2);
     await fixture.clock.advance(2_000);
     fixture.watch(2);
-    expect(fixture.trips.silentMs(node(2))).to.equal(undefined);
+    expect(fixture.trips.silentMs(node(2))).to.equal(0);
     expect(fixture.trips.isLost(node(2))).to.equal(false);
   });
 

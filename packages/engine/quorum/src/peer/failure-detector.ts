@@ -17,10 +17,8 @@ export interface FailureDetectorOptions {
 }
 
 interface Peer {
-  /** Epoch of the broker on this node. A restarted broker may run a version without probes. */
+  /** Epoch of the broker on this node. A restarted broker does not inherit the silence of its previous process. */
   readonly epoch: BrokerEpoch | undefined;
-  /** The node has sent or responded to a probe, so its version supports them. */
-  hasProbes: boolean;
   respondedMs: number;
   silentMs: number;
   /** True after a whole timeout without a response, until the node has responded steadily for the same time. */
@@ -75,7 +73,7 @@ export class FailureDetector {
         node,
         known?.epoch === epoch && known !== undefined
           ? known
-          : { epoch, hasProbes: false, respondedMs: -Infinity, silentMs: 0, isLost: false, steadyMs: 0 },
+          : { epoch, respondedMs: -Infinity, silentMs: 0, isLost: false, steadyMs: 0 },
       );
     }
     this.#peers = peers;
@@ -86,16 +84,10 @@ export class FailureDetector {
     }
   }
 
-  /** Called when the node has sent a probe. This shows that it supports probes but not that it receives messages. */
-  probed(from: NodeId): void {
-    const peer = this.#peers.get(from);
-    if (peer !== undefined) peer.hasProbes = true;
-  }
 
   onResponse(from: NodeId): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;
-    peer.hasProbes = true;
     peer.silentMs = 0;
     const nowMs = this.#options.clock.monotonicMs();
     const wasCutOff = this.#isCutOff(nowMs);
@@ -106,10 +98,9 @@ export class FailureDetector {
     this.#options.onReturn();
   }
 
-  /** Time without a response in ms; undefined if the node is not watched or may not support probes. */
+  /** Time without a response in ms, at most since the node is watched; undefined if it is not watched. */
   silentMs(node: NodeId): number | undefined {
-    const peer = this.#peers.get(node);
-    return peer?.hasProbes === true ? peer.silentMs : undefined;
+    return this.#peers.get(node)?.silentMs;
   }
 
   isLost(node: NodeId): boolean {
@@ -176,7 +167,7 @@ export class FailureDetector {
     const isSteady = peer.silentMs < timeoutMs / 2;
     peer.steadyMs = isSteady ? peer.steadyMs + countedMs : 0;
     peer.silentMs += countedMs;
-    if (peer.hasProbes && peer.silentMs >= timeoutMs) peer.isLost = true;
+    if (peer.silentMs >= timeoutMs) peer.isLost = true;
     else if (peer.steadyMs >= timeoutMs) peer.isLost = false;
   }
 }

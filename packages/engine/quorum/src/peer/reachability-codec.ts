@@ -1,5 +1,4 @@
-// Encoding of the reachability messages: version, type, fields. Contract: nodes ignore unreadable messages. Nodes of a version without
-// these messages never respond and are never considered unreachable.
+// Encoding of the reachability messages: version, type, fields. Contract: nodes ignore unreadable messages.
 
 import { FieldReader, FieldWriter, integer, listOf, MalformedRecord, struct } from '@tidemark/codec';
 import type { UnresponsiveBroker } from '@tidemark/controller';

@@ -122,7 +122,6 @@ export class Reachability {
     switch (message.type) {
       case 'probe':
         channel.sendPrefixed(from, encodeReachabilityMessage({ type: 'response' }));
-        this.#failureDetector.probed(from);
         return;
       case 'response':
         this.#failureDetector.onResponse(from);

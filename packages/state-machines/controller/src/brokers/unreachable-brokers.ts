@@ -17,7 +17,7 @@ export interface UnresponsiveBroker {
 
 /** Measurements of the controller's own node. */
 export interface LocalProbeResults {
-  /** How long the broker has not responded, in ms. Undefined if it is not probed or its version does not support probes. */
+  /** How long the broker has not responded, in ms. Undefined if it is not probed. */
   silentMs(id: BrokerId): number | undefined;
 }
 
