@@ -580,7 +580,7 @@ export class MetadataNode {
 }
 
 /**
- * BrokerProbe twice per `broker.onConnectionRefused.timeout.ms`, at brokers whose heartbeat is late by half an interval. Disabled if the network does not
+ * Probes twice per `broker.refused.timeout.ms`, at brokers whose heartbeat is late by half an interval. Disabled if the network does not
  * report refused connections.
  */
 function brokerProbeOf(

@@ -22,6 +22,7 @@ describe('broker registration', () => {
     const cluster = liveCluster(2);
     expect(cluster.tryRegister(1)).to.include({ error: 'DUPLICATE_BROKER_REGISTRATION' });
     cluster.nowMs += SESSION_MS - 1;
+    cluster.port += 1;
     expect(cluster.tryRegister(1)).to.include({ error: 'DUPLICATE_BROKER_REGISTRATION' });
     cluster.nowMs += 1;
     expect(cluster.tryRegister(1).ok).to.equal(true);

@@ -103,6 +103,25 @@ describe('broker sessions', () => {
     expect(cluster.image.broker(1)!.epoch).to.be.above(epoch);
   });
 
+  it('do not delay a process at the addresses of a silent broker, even if the controller saw no refused connection', () => {
+    const cluster = TestCluster.withBrokers(2);
+    const { sessions } = cluster;
+    const duplicate = { ok: false, error: 'DUPLICATE_BROKER_REGISTRATION' };
+    // Broker 1 was the active controller. It was killed, and listened again with a new disk before the election was over.
+    cluster.nowMs += 60_000;
+    sessions.reset(cluster.image, cluster.nowMs);
+    cluster.disks.set(1, 77);
+    cluster.nowMs += 3_999;
+    expect(cluster.tryRegister(1), 'a heartbeat may be on its way').to.include(duplicate);
+    cluster.heartbeat(2);
+    cluster.nowMs += 1;
+    expect(cluster.tryRegister(2), 'a copy of a broker that sends heartbeats').to.include(duplicate);
+    cluster.port += 1;
+    expect(cluster.tryRegister(1), 'another address').to.include(duplicate);
+    cluster.port -= 1;
+    expect(cluster.tryRegister(1)).to.include({ ok: true });
+  });
+
   it('are not shortened by refused connections if the timeout is 0, or if they happened before a reset', () => {
     const cluster = TestCluster.withBrokers(1);
     const patient = new BrokerSessions(9000, 0);

@@ -46,6 +46,8 @@ export class TestCluster {
   nowMs = 1_000_000;
   /** Flush policy that brokers report when they register, and their disks. By default, a broker's disk has the broker's number. */
   flushPolicy: 'ack' | 'os' = 'os';
+  /** The port with which brokers register. */
+  port = 9290;
   readonly disks = new Map<number, number>();
   /** The `host.id` with which a broker registers. */
   readonly hostIds = new Map<number, string>();
@@ -123,7 +125,7 @@ export class TestCluster {
       clusterId: CLUSTER_ID,
       brokerId: id as BrokerId,
       incarnationId: uuid(incarnation),
-      endpoints: [{ name: 'CLIENT', host: `broker-${id}`, port: 9290 }],
+      endpoints: [{ name: 'CLIENT', host: `broker-${id}`, port: this.port }],
       rack,
       directoryId: uuid(this.disks.get(id) ?? id),
       previousBrokerEpoch: previousBrokerEpoch as BrokerEpoch | -1,

@@ -84,7 +84,6 @@ export class FailureDetector {
     }
   }
 
-
   onResponse(from: NodeId): void {
     const peer = this.#peers.get(from);
     if (peer === undefined) return;

@@ -15,6 +15,8 @@ export interface SessionsView {
    * may register at once, since a supervisor may restart a process before enough connections were refused to fence it.
    */
   isAlive(id: BrokerId, nowMs: number): boolean;
+  /** How long this controller has not heard from the broker in ms, at most since it became active. */
+  silentMs(id: BrokerId, nowMs: number): number;
   /** When the broker's session expires. Undefined if it has none. */
   deadlineMs(id: BrokerId): number | undefined;
   /** The broker has applied all metadata below this offset. Undefined until it has reported this to the current controller. */
@@ -51,11 +53,12 @@ export class BrokerSessions implements SessionsView {
   readonly #refusedTimeoutMs: number;
   readonly #isReachable: SessionsView['isReachable'];
   readonly #sessions = new Map<BrokerId, Session>();
+  #activeSinceMs = -Infinity;
   #offlineReports = 0;
   readonly #reports = new Map<BrokerId, ReplicaReport>();
 
   /**
-   * `broker.session.timeout.ms` and `broker.onConnectionRefused.timeout.ms`; 0 ignores refused connections. `isReachable` is determined by round
+   * `broker.session.timeout.ms` and `broker.refused.timeout.ms`; 0 ignores refused connections. `isReachable` is determined by round
    * trips to the broker. By default, all brokers are reachable.
    */
   constructor(
@@ -156,6 +159,10 @@ export class BrokerSessions implements SessionsView {
     return nowMs < session.deadlineMs;
   }
 
+  silentMs(id: BrokerId, nowMs: number): number {
+    return nowMs - Math.max(this.#sessions.get(id)?.heardMs ?? -Infinity, this.#activeSinceMs);
+  }
+
   deadlineMs(id: BrokerId): number | undefined {
     return this.#sessions.get(id)?.deadlineMs;
   }
@@ -197,6 +204,7 @@ export class BrokerSessions implements SessionsView {
    */
   reset(image: MetadataImage, nowMs: number, known: InitialBrokerLiveness = {}): void {
     const { self, refusals, before } = known;
+    this.#activeSinceMs = nowMs;
     this.#sessions.clear();
     this.#reports.clear();
     this.#offlineReports += 1;
@@ -252,6 +260,7 @@ export interface InitialBrokerLiveness {
 /** No sessions, for images that are only read. */
 export const NO_SESSIONS: SessionsView = {
   isAlive: () => false,
+  silentMs: () => Infinity,
   deadlineMs: () => undefined,
   appliedOffset: () => undefined,
   isReachable: () => true,

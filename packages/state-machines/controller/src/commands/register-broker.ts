@@ -110,10 +110,12 @@ function lostBy(
 }
 
 function rejectRegistration(
-  { clusterId, brokerId, incarnationId, directoryId }: Registration,
+  registration: Registration,
   before: BrokerImage | undefined,
-  { image, nowMs, sessions }: CommandContext,
+  context: CommandContext,
 ): Failure | undefined {
+  const { clusterId, brokerId, incarnationId, directoryId } = registration;
+  const { image, nowMs, sessions } = context;
   if (clusterId !== image.clusterId) {
     return failure(
       'INCONSISTENT_CLUSTER_ID',
@@ -125,8 +127,30 @@ function rejectRegistration(
   if (before === undefined || before.incarnationId === incarnationId) return undefined;
   // A fenced broker serves no clients, and a broker in controlled shutdown is about to stop.
   if (!image.isActive(brokerId) || !sessions.isAlive(brokerId, nowMs)) return undefined;
+  if (hasTakenOver(registration, before, context)) return undefined;
   return failure(
     'DUPLICATE_BROKER_REGISTRATION',
     `Another process with node.id ${brokerId} is active. Use a different node.id, or stop the other process and wait until its session expires.`,
   );
+}
+
+/** A broker has missed a heartbeat after this many intervals. */
+const SILENT_INTERVALS = 2;
+
+/**
+ * A process that restarts quickly accepts connections and responds to probes at the addresses of its predecessor, so nothing else shows that
+ * the predecessor has ended. The addresses alone do not prove it, because a copy of the configuration on another machine has the same ones.
+ */
+function hasTakenOver(
+  { endpoints }: Registration,
+  before: BrokerImage,
+  { sessions, nowMs, config }: CommandContext,
+): boolean {
+  const hasSameAddresses =
+    before.endpoints.length > 0 &&
+    before.endpoints.every((old) =>
+      endpoints.some(({ host, port }) => host === old.host && port === old.port),
+    );
+  const limitMs = SILENT_INTERVALS * config.get('broker.heartbeat.interval.ms');
+  return hasSameAddresses && sessions.silentMs(before.id, nowMs) >= limitMs;
 }
