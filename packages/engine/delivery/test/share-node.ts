@@ -120,6 +120,7 @@ export class ShareNode extends ReplicaNode {
       permits: new RateLimiterClient({ ...shared, requests }, this.#coordinator),
       onRetentionHeld: (_partition, { groupId, offset }) =>
         this.retentionWarnings.push(`${groupId} ${offset}`),
+      codecs,
       inspector: new RecordInspector({ clock, codecs: {} as Codecs }),
       deadLetters,
       writeTimeoutMs: WRITE_TIMEOUT_MS,

@@ -125,8 +125,8 @@ const mutants: readonly Omit<Mutant, 'clients'>[] = [
   {
     name: 'a new leader does not read the job IDs in its log',
     file: 'delivery/dist/job-ids/partition-job-ids.js',
-    find: 'let next = this.#state.startOffset;',
-    replace: 'let next = endOffset;',
+    find: 'from: this.#state.startOffset,',
+    replace: 'from: endOffset,',
     expected: ['job-id-taken-twice'],
   },
   {

@@ -2,33 +2,26 @@
 //
 // Contract: an instance is valid for one state and one set of rules. The log is read once, unless the index reaches its memory limit.
 
-import { failure, TidemarkError, type Clock, type Failure } from '@tidemark/core';
+import { failure, isFailure, type Failure } from '@tidemark/core';
 import { EMPTY_BACKLOG, type BacklogSize } from '@tidemark/queue';
-import { readBatchHeader, RecordCursor, type Codecs } from '@tidemark/record';
-import { fetchedBatches, type Partition } from '@tidemark/replica';
-import { readLog } from '../job-batches.ts';
+import { batchIsTransactional, readBatchHeader, type RecordCursor } from '@tidemark/record';
+import { isSelected, type JobSelection } from '../scan/job-selection.ts';
+import { scanRecords, type ScanSource } from '../scan/scan-records.ts';
+import { batchBytes, checkedBatchCursor } from '../scan/scanned-records.ts';
 import type { ObservedRecords } from '../share-partition/share-leader-types.ts';
 import { UndecidedBatches } from './undecided-batches.ts';
-
-export type RecordPredicate = (cursor: RecordCursor) => boolean;
 
 /** What the current record counts towards `share.backlog.max.bytes`. */
 export const backlogBytes = ({ keyLength, valueLength }: RecordCursor): number =>
   Math.max(0, keyLength) + Math.max(0, valueLength);
 
-export interface BacklogIndexerOptions {
-  readonly clock: Clock;
-  readonly codecs: Codecs;
-  readonly partition: Partition;
+export interface BacklogIndexerOptions extends ScanSource {
   readonly records: ObservedRecords['records'];
-  readonly isCommitted: boolean;
   /** Whether the index needs the age of records. */
   readonly hasTimestamps: boolean;
   /** Which of the records that are in the log now the group gets. */
-  readonly matcher: () => RecordPredicate;
+  readonly selection: () => JobSelection;
 }
-
-const READ_BYTES = 256 * 1024;
 
 export class BacklogIndexer {
   readonly records: ObservedRecords['records'];
@@ -59,10 +52,13 @@ export class BacklogIndexer {
   }
 
   /** Returns what the batch adds to the backlog. */
-  appended(batch: Uint8Array, cursor: RecordCursor): BacklogSize {
+  appended(batch: Uint8Array): BacklogSize {
     const atMs = this.#options.clock.wallMs();
     // Half of the memory is left for earlier records, which leave the backlog first.
-    if (this.#usedMemory < (this.isComplete ? 1 : 1 / 2)) return this.#add(batch, cursor, () => atMs);
+    if (this.#usedMemory < (this.isComplete ? 1 : 1 / 2)) {
+      const isUndecided = this.#options.selection().isCommitted && batchIsTransactional(batch);
+      return this.#add(batch, isUndecided, () => atMs);
+    }
     const from = this.isComplete ? readBatchHeader(batch).baseOffset : this.#unread.from;
     this.#unread = { from, to: this.#options.partition.log.nextOffset, atMs };
     return EMPTY_BACKLOG;
@@ -71,15 +67,10 @@ export class BacklogIndexer {
   /** Reads a part of the log if necessary, and removes aborted records. Calls must not overlap. After an error, retry later. */
   async update(): Promise<Failure | undefined> {
     const failed = this.isComplete ? undefined : await this.#read();
-    try {
-      await this.undecided.settle(({ firstOffset, lastOffset }) => {
-        if (!this.#isClosed) this.records.backlog.skipped(firstOffset, lastOffset);
-      });
-      return failed;
-    } catch (cause) {
-      if (cause instanceof TidemarkError) return failure(cause.error, cause.message);
-      throw cause;
-    }
+    const unsettled = await this.undecided.settle(({ firstOffset, lastOffset }) => {
+      if (!this.#isClosed) this.records.backlog.skipped(firstOffset, lastOffset);
+    });
+    return unsettled ?? failed;
   }
 
   close(): void {
@@ -91,13 +82,13 @@ export class BacklogIndexer {
     return Math.max(this.#unread.from, this.records.startOffset);
   }
 
-  /** 1 at the limit. */
+  /** Used fraction of `maxStateBytes`. */
   get #usedMemory(): number {
     return (this.records.backlog.sizeBytes + this.undecided.sizeBytes) / this.records.settings.maxStateBytes;
   }
 
   async #read(): Promise<Failure | undefined> {
-    const { partition, codecs } = this.#options;
+    const { partition, selection } = this.#options;
     if (this.#usedMemory >= 1) {
       const { backlog, settings } = this.records;
       const message = `${backlog.size.records} waiting records take the ${settings.maxStateBytes} bytes of memory for one partition: lower the limit, or add partitions`;
@@ -107,38 +98,48 @@ export class BacklogIndexer {
       this.#readFrom,
       Math.min(this.records.jobs.next(undefined, this.#readFrom), this.#unread.to - 1),
     );
-    const read = await readLog(partition, from, READ_BYTES);
-    this.#hasRemoteReadFailed =
-      read.failure?.error === 'KAFKA_STORAGE_ERROR' && from < partition.log.localLogStartOffset;
-    if (read.failure !== undefined || this.#isClosed) return read.failure;
-    if (read.nextOffset <= from)
+    if (from >= partition.highWatermark)
       return failure('OFFSET_NOT_AVAILABLE', `offset ${from} is not committed yet`);
-    // The log has checked the batches.
-    const cursor = new RecordCursor({ codecs, checkCrcs: false });
-    const timestampOf = (): number =>
-      (this.#readMs = Math.max(this.#readMs, Math.min(cursor.timestampMs, this.#unread.atMs)));
-    for (const batch of fetchedBatches(read)) this.#add(batch, cursor, timestampOf);
-    this.#unread.from = read.nextOffset;
+    const timestampMs = (record: RecordCursor): number =>
+      (this.#readMs = Math.max(this.#readMs, Math.min(record.timestampMs, this.#unread.atMs)));
+    const range = { selection: selection(), from, to: this.#unread.to };
+    // One read at a time, because each takes memory.
+    const scanned = await scanRecords(this.#options, range, {}, ({ batches, undecided }) => {
+      for (const batch of this.#isClosed ? [] : batches)
+        this.#add(batchBytes(batch), undecided.has(batch), timestampMs);
+      return 'stop';
+    });
+    this.#hasRemoteReadFailed =
+      isFailure(scanned) &&
+      scanned.error === 'KAFKA_STORAGE_ERROR' &&
+      from < partition.log.localLogStartOffset;
+    if (isFailure(scanned)) return scanned;
+    this.#unread.from = scanned.nextOffset;
     return undefined;
   }
 
-  #add(batch: Uint8Array, cursor: RecordCursor, timestampOf: () => number): BacklogSize {
-    const { matcher, hasTimestamps, isCommitted } = this.#options;
-    const matches = matcher();
+  /** Records in open transactions count, too, because they need space if they are committed. */
+  #add(batch: Uint8Array, isUndecided: boolean, timestampMs: (record: RecordCursor) => number): BacklogSize {
+    const { codecs, hasTimestamps } = this.#options;
+    const [cursor, selection] = [checkedBatchCursor(codecs), this.#options.selection()];
     const added = { records: 0, bytes: 0 };
     cursor.load(batch);
     while (cursor.next()) {
-      if (!matches(cursor)) continue;
+      if (!isSelected(selection, cursor)) continue;
       const bytes = backlogBytes(cursor);
       if (
-        !this.records.backlog.add(cursor.offset, bytes, hasTimestamps ? Math.floor(timestampOf()) : undefined)
+        !this.records.backlog.add(
+          cursor.offset,
+          bytes,
+          hasTimestamps ? Math.floor(timestampMs(cursor)) : undefined,
+        )
       )
         continue;
       added.records += 1;
       added.bytes += bytes;
     }
-    const { isTransactional, producerId, baseOffset, lastOffsetDelta } = readBatchHeader(batch);
-    if (isCommitted && isTransactional) {
+    if (isUndecided) {
+      const { producerId, baseOffset, lastOffsetDelta } = readBatchHeader(batch);
       this.undecided.add(producerId, {
         ...added,
         firstOffset: baseOffset,

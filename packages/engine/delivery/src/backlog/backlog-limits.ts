@@ -99,7 +99,7 @@ export class BacklogLimits implements BacklogAdmission, LeadershipListener {
       const excess = findExcess(sent, allowance, {
         codecs: this.#options.codecs,
         dropped,
-        matches: backlog.matcher(),
+        selection: backlog.selection(),
       });
       if (excess === undefined) continue;
       if (canSplit && excess.firstIndex > 0)

@@ -1,15 +1,17 @@
 // Finds the records of a produce request for which a backlog has no space.
 
 import { reachesLimit, type BacklogSize } from '@tidemark/queue';
-import { RecordCursor, type Codecs } from '@tidemark/record';
+import type { Codecs } from '@tidemark/record';
 import { recordIndexes, type PartitionBatches } from '@tidemark/replica';
-import { backlogBytes, type RecordPredicate } from './backlog-indexer.ts';
+import { isSelected, type JobSelection } from '../scan/job-selection.ts';
+import { checkedBatchCursor } from '../scan/scanned-records.ts';
+import { backlogBytes } from './backlog-indexer.ts';
 
 interface CountingOptions {
   readonly codecs: Codecs;
   /** The indexes of the records that will not be appended. */
   readonly dropped: readonly number[] | undefined;
-  readonly matches: RecordPredicate;
+  readonly selection: JobSelection;
 }
 
 /** Decides from the batch headers, so that most requests need not be decoded. */
@@ -23,14 +25,14 @@ export function certainlyFits({ bytes, batches }: PartitionBatches, allowance: B
 export function findExcess(
   sent: PartitionBatches,
   allowance: BacklogSize,
-  { codecs, dropped, matches }: CountingOptions,
+  { codecs, dropped, selection }: CountingOptions,
 ): { readonly firstIndex: number; readonly count: number } | undefined {
-  const cursor = new RecordCursor({ codecs, checkCrcs: false });
+  const cursor = checkedBatchCursor(codecs);
   const ignored = new Set(dropped);
   const used = { records: 0, bytes: 0 };
   let excess: { firstIndex: number; count: number } | undefined;
   for (const index of recordIndexes(cursor, sent)) {
-    if (ignored.has(index) || !matches(cursor)) continue;
+    if (ignored.has(index) || !isSelected(selection, cursor)) continue;
     if (reachesLimit(used, allowance)) {
       excess ??= { firstIndex: index, count: 0 };
       excess.count += 1;

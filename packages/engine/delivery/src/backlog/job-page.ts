@@ -1,17 +1,16 @@
 // Reads the records of a partition that have a state in a share group, up to limits in records, bytes and time.
 
-import { isFailure, type Clock, type Failure } from '@tidemark/core';
+import { isFailure, type Failure } from '@tidemark/core';
 import type { JobDescription, JobState, JobStates } from '@tidemark/queue';
-import { RecordCursor, type Codecs } from '@tidemark/record';
-import { CpuThrottle, type FoundRecord, type Partition, type RecordSelector } from '@tidemark/replica';
-import { copyCurrentRecord, readJobBatches, sizeOfRecord } from '../job-batches.ts';
+import type { FoundRecord } from '@tidemark/replica';
+import { isSelected, type JobSelection } from '../scan/job-selection.ts';
+import { scanRecords, type ScanSource } from '../scan/scan-records.ts';
+import { copyRecord, sizeOfRecord } from '../scan/scanned-records.ts';
 
 /** A partition as one share group sees it. */
-export interface JobView {
-  readonly partition: Partition;
+export interface JobView extends ScanSource {
   readonly jobs: JobStates;
-  readonly isCommitted: boolean;
-  readonly filter: RecordSelector | undefined;
+  readonly selection: JobSelection;
 }
 
 export interface JobRange {
@@ -36,46 +35,42 @@ export interface JobPage {
 
 /** Exceeded by less than a record. */
 const MAX_PAGE_BYTES = 1024 * 1024;
-/** Small, because the records can be far apart. */
-const READ_BYTES = 64 * 1024;
 const PAGE_MS = 500;
 
 export async function readJobPage(
-  { clock, codecs }: { readonly clock: Clock; readonly codecs: Codecs },
-  { partition, jobs: states, isCommitted, filter }: JobView,
+  view: JobView,
   { state, fromOffset, endOffset, maxCount }: JobRange,
 ): Promise<JobPage | Failure> {
-  const deadlineMs = clock.monotonicMs() + PAGE_MS;
-  const end = Math.min(endOffset, partition.highWatermark);
-  // The log has checked the batches.
-  const cursor = new RecordCursor({ codecs, checkCrcs: false });
-  const pace = new CpuThrottle(clock);
+  const { partition, clock, jobs: states, selection } = view;
+  const range = {
+    // A record that a worker has had remains a job after a change of the filter.
+    selection: { ...selection, filter: undefined },
+    from: fromOffset,
+    to: Math.min(endOffset, partition.highWatermark),
+    next: (offset: number) => states.next(state, offset),
+  };
   const jobs: ListedJob[] = [];
   let sizeBytes = 0;
-  const page = (nextOffset?: number): JobPage => ({ ok: true, jobs, nextOffset, sizeBytes });
-  for (let at = fromOffset; ;) {
-    at = states.next(state, Math.max(at, partition.log.logStartOffset));
-    if (at >= end) return page();
-    const read = await readJobBatches(partition, isCommitted, at, READ_BYTES);
-    if (isFailure(read)) return read;
-    if (read.nextOffset <= at) return page();
-    // After the read, because a download is no work.
-    pace.begin();
-    for (const { part, from, to } of read.batches) {
-      cursor.load(part.subarray(from, to), at);
-      while (cursor.next() && cursor.offset < end) {
-        const job = states.describe(cursor.offset);
-        if (job === undefined || job.state !== (state ?? job.state)) continue;
-        if (job.state === 'waiting' && filter?.matches(cursor) === false) continue;
-        const record = copyCurrentRecord(cursor);
-        jobs.push({ ...job, record });
-        sizeBytes += sizeOfRecord(record) + (job.lastError?.length ?? 0);
-        if (jobs.length >= maxCount || sizeBytes >= MAX_PAGE_BYTES) return page(cursor.offset + 1);
-      }
-      if (cursor.failure !== undefined) return cursor.failure;
+  const isFull = (): boolean => jobs.length >= maxCount || sizeBytes >= MAX_PAGE_BYTES;
+  const scanned = await scanRecords(view, range, { deadlineMs: clock.monotonicMs() + PAGE_MS }, (records) => {
+    for (const cursor of records.jobs()) {
+      const job = states.describe(cursor.offset);
+      if (job === undefined || job.state !== (state ?? job.state)) continue;
+      if (job.state === 'waiting' && !isSelected(selection, cursor)) continue;
+      const record = copyRecord(cursor);
+      jobs.push({ ...job, record });
+      sizeBytes += sizeOfRecord(record) + (job.lastError?.length ?? 0);
+      if (isFull()) return 'stop';
     }
-    at = read.nextOffset;
-    if (clock.monotonicMs() >= deadlineMs) return page(at);
-    await pace.keep();
-  }
+    return 'continue';
+  });
+  if (isFailure(scanned)) return scanned;
+  if (jobs.length > 0 && isFull())
+    return { ok: true, jobs, nextOffset: jobs.at(-1)!.record.offset + 1, sizeBytes };
+  return {
+    ok: true,
+    jobs,
+    nextOffset: scanned.nextOffset < range.to ? scanned.nextOffset : undefined,
+    sizeBytes,
+  };
 }

@@ -9,7 +9,8 @@ import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { JobStates } from '@tidemark/queue';
 import type { Codecs } from '@tidemark/record';
 import { CpuThrottle, type Partition, type ReplicaManager, type PartitionAddress } from '@tidemark/replica';
-import { checkLeaderCaughtUp } from '../job-batches.ts';
+import { jobSelection } from '../scan/job-selection.ts';
+import { checkLeaderCaughtUp } from '../scan/scan-records.ts';
 import type { SharePartitions } from '../share-partition/share-partitions.ts';
 import { BacklogCounter } from './backlog-counter.ts';
 import { readJobPage, type JobPage, type JobRange, type JobView } from './job-page.ts';
@@ -65,7 +66,7 @@ export class JobQueries {
   ): Promise<PartitionJobCounts | Failure> {
     const view = await this.#view(groupId, address, deadlineMs);
     if (isFailure(view)) return view;
-    const { partition, jobs, isCommitted, filter } = view;
+    const { partition, jobs, selection } = view;
     const scheduled = await this.#scheduled(partition);
     if (isFailure(scheduled)) return scheduled;
     // The moment of the counts. The log does not change below the high watermark, so it can be read afterwards.
@@ -77,11 +78,11 @@ export class JobQueries {
     const remoteCount = from - Math.max(jobs.endOffset, logStartOffset);
     const isOldestRemote =
       localLogStartOffset > logStartOffset && jobs.next('waiting', logStartOffset) < localLogStartOffset;
-    const range = { isCommitted, filter, from, to: partition.highWatermark, deadlineMs };
+    const range = { selection, from, to: partition.highWatermark, deadlineMs };
     const backlog = await this.#counterOf(view).count(range);
     if (isFailure(backlog)) return backlog;
     // A cancelled job may also be filtered out.
-    const subtracted = filter === undefined ? cancelledCount : 0;
+    const subtracted = selection.filter === undefined ? cancelledCount : 0;
     const waitingCount = waiting + remoteCount + backlog.count - subtracted;
     const oldest = {
       state: 'waiting',
@@ -89,7 +90,7 @@ export class JobQueries {
       endOffset: range.to,
       maxCount: 1,
     } as const;
-    const first = waitingCount === 0 ? undefined : await readJobPage(this.#options, view, oldest);
+    const first = waitingCount === 0 ? undefined : await readJobPage(view, oldest);
     if (isFailure(first)) return first;
     const timestamps = first?.jobs.map(({ record }) => record.timestampMs) ?? [];
     if (isOldestRemote && waitingCount > 0) timestamps.push(remote!.state.maxTimestampMs);
@@ -111,21 +112,19 @@ export class JobQueries {
     ranges: readonly { readonly address: PartitionAddress; readonly fromOffset: number }[],
   ): Promise<{ readonly counts: (RecordCount | Failure)[]; readonly workedMs: number }> {
     const { clock, codecs, replicas } = this.#options;
-    const pace = new CpuThrottle(clock);
+    const throttle = new CpuThrottle(clock);
     const counts: (RecordCount | Failure)[] = [];
     let leftBytes = COUNT_BYTES.total;
     for (const [at, { address, fromOffset }] of ranges.entries()) {
-      pace.begin();
       const maxBytes = Math.min(COUNT_BYTES.perPartition, Math.ceil(leftBytes / (ranges.length - at)));
       const partition = replicas.findPartition(address);
       const count = isFailure(partition)
         ? partition
-        : await countCommittedRecords(partition, fromOffset, maxBytes, codecs);
+        : await countCommittedRecords({ partition, clock, codecs }, fromOffset, { maxBytes, throttle });
       if (!isFailure(count)) leftBytes -= count.readBytes;
       counts.push(count);
-      await pace.keep();
     }
-    return { counts, workedMs: pace.workedMs };
+    return { counts, workedMs: throttle.workedMs };
   }
 
   async list(
@@ -145,12 +144,12 @@ export class JobQueries {
     }
     // Dead letters that are just being written are listed in their topic soon.
     const isEmpty = range.state === 'dead' && !view.hasPausedDeadLetters;
-    const page = await readJobPage(this.#options, view, isEmpty ? { ...range, endOffset: 0 } : range);
+    const page = await readJobPage(view, isEmpty ? { ...range, endOffset: 0 } : range);
     return isFailure(page) ? page : { ...page, topicId };
   }
 
   async #view(groupId: string, address: PartitionAddress, deadlineMs: number): Promise<View | Failure> {
-    const { replicas, sharePartitions } = this.#options;
+    const { clock, codecs, replicas, sharePartitions } = this.#options;
     const partition = replicas.findPartition(address);
     if (isFailure(partition)) return partition;
     const observed = await sharePartitions.observe(groupId, address, deadlineMs);
@@ -163,8 +162,8 @@ export class JobQueries {
     if (!isFailure(observed)) {
       const { records, settings, hasPausedDeadLetters } = observed;
       const { jobs, isInspected } = records;
-      const [isCommitted, filter] = [settings.isolationLevel === 'read_committed', settings.rules?.filter];
-      return { partition, jobs, isCommitted, filter, isInspected, hasPausedDeadLetters, owner: records };
+      const selection = jobSelection(settings);
+      return { partition, clock, codecs, jobs, selection, isInspected, hasPausedDeadLetters, owner: records };
     }
     const { leading } = partition;
     const cancelled = groupId === partition.topic ? await sharePartitions.cancelledJobs?.(partition) : [];
@@ -172,17 +171,18 @@ export class JobQueries {
     const route = replicas.routes.stored(partition, groupId);
     return {
       partition,
+      clock,
+      codecs,
       jobs: JobStates.unread(route?.startOffset(0) ?? partition.log.logStartOffset, cancelled),
-      isCommitted: true,
-      filter: route,
+      selection: { isCommitted: true, filter: route },
       isInspected: true,
       hasPausedDeadLetters: false,
       owner: route ?? leading!,
     };
   }
 
-  #counterOf({ owner, partition }: View): BacklogCounter {
-    const counter = this.#counters.get(owner) ?? new BacklogCounter(partition, this.#options);
+  #counterOf({ owner, partition, clock, codecs }: View): BacklogCounter {
+    const counter = this.#counters.get(owner) ?? new BacklogCounter({ partition, clock, codecs });
     this.#counters.set(owner, counter);
     return counter;
   }

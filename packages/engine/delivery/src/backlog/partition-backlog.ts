@@ -5,12 +5,13 @@ import { Backoff, Sleeper } from '@tidemark/async';
 import type { ShareStateClient } from '@tidemark/coordinators';
 import { failure, isFailure, type Clock, type Failure } from '@tidemark/core';
 import { EMPTY_BACKLOG, subtractSizes, type BacklogPosition, type BacklogSize } from '@tidemark/queue';
-import { RecordCursor, type Codecs } from '@tidemark/record';
+import type { Codecs } from '@tidemark/record';
 import type { AppendListener, Partition, ReplicaManager } from '@tidemark/replica';
+import { jobSelection, type JobSelection } from '../scan/job-selection.ts';
 import type { SharePartitionLeader } from '../share-partition/share-partition-leader.ts';
 import type { SharePartitions } from '../share-partition/share-partitions.ts';
 import type { ShareGroupSettings } from '../share-partition/share-settings.ts';
-import { BacklogIndexer, type RecordPredicate } from './backlog-indexer.ts';
+import { BacklogIndexer } from './backlog-indexer.ts';
 import { backlogKey, type PartitionReport } from './backlog-report.ts';
 import type { Subscribe } from './share-subscriptions.ts';
 
@@ -99,9 +100,9 @@ export class PartitionBacklog {
   }
 
   /** Which records the group would get if they were appended now. */
-  matcher(): RecordPredicate {
-    const { replicas, partition, groupId } = this.#options;
-    return this.#filtered(replicas.routes.current(partition.topicId, groupId));
+  selection(): JobSelection {
+    const { replicas, partition, groupId, settings } = this.#options;
+    return jobSelection(settings, replicas.routes.current(partition.topicId, groupId));
   }
 
   /** Turns records that are older than `position` into dead letters. Resolves with their number. */
@@ -127,18 +128,11 @@ export class PartitionBacklog {
     return leader.ended !== undefined || indexer.records.needsPriorities ? undefined : indexer;
   }
 
-  #filtered(route: { matches(cursor: RecordCursor): boolean } | undefined): RecordPredicate {
-    const filter = this.#options.settings.rules?.filter;
-    return (cursor) => route?.matches(cursor) !== false && filter?.matches(cursor) !== false;
-  }
-
   readonly #appended: AppendListener = (bytes, batches, { written }) => {
-    const { codecs, onAppended } = this.#options;
+    const { onAppended } = this.#options;
     const indexer = this.#loaded?.indexer;
     if (indexer === undefined) return;
-    const cursor = new RecordCursor({ codecs, checkCrcs: false });
-    for (const { at, sizeBytes } of batches)
-      onAppended(indexer.appended(bytes.subarray(at, at + sizeBytes), cursor));
+    for (const { at, sizeBytes } of batches) onAppended(indexer.appended(bytes.subarray(at, at + sizeBytes)));
     // The log has dropped the batches, and other records will get their offsets.
     written.catch(() => this.#unload());
   };
@@ -193,9 +187,8 @@ export class PartitionBacklog {
     const indexer = new BacklogIndexer({
       ...this.#options,
       records: observed.records,
-      isCommitted: settings.isolationLevel === 'read_committed',
       hasTimestamps: this.#hasDeadLetters,
-      matcher: () => this.#filtered(replicas.routes.stored(partition, groupId)),
+      selection: () => jobSelection(settings, replicas.routes.stored(partition, groupId)),
     });
     this.#loaded = { leader, indexer };
     return undefined;

@@ -1,8 +1,9 @@
 // The transactional batches in the backlog of a `read_committed` group, until the outcome of their transactions is known.
 
-import type { Offset, ProducerId } from '@tidemark/core';
+import { isFailure, type Failure, type ProducerId } from '@tidemark/core';
 import { addSizes, EMPTY_BACKLOG, subtractSizes, type BacklogSize } from '@tidemark/queue';
 import type { Partition } from '@tidemark/replica';
+import { abortedTransactions, openTransactionOffset } from '../scan/job-selection.ts';
 
 export interface UndecidedBatch extends BacklogSize {
   readonly firstOffset: number;
@@ -32,7 +33,7 @@ export class UndecidedBatches {
 
   /** The producers that have an open transaction. */
   get producerIds(): readonly ProducerId[] {
-    return [...this.#byProducer.keys()].filter((id) => this.#openFrom(id) < Infinity);
+    return [...this.#byProducer.keys()].filter((id) => openTransactionOffset(this.#log, id) < Infinity);
   }
 
   add(producerId: ProducerId, batch: UndecidedBatch): void {
@@ -44,14 +45,15 @@ export class UndecidedBatches {
     this.#count += 1;
   }
 
-  /** Removes the batches of transactions that have ended. Calls must not overlap. Rejects with the storage errors of the log. */
-  async settle(onAborted: (batch: UndecidedBatch) => void): Promise<void> {
+  /** Removes the batches of transactions that have ended. Calls must not overlap. Fails with the storage errors of the log. */
+  async settle(onAborted: (batch: UndecidedBatch) => void): Promise<Failure | undefined> {
     for (const [producerId, batches] of [...this.#byProducer]) {
-      const openFrom = this.#openFrom(producerId);
+      const openFrom = openTransactionOffset(this.#log, producerId);
       for (const batch of [...batches].filter(({ firstOffset }) => firstOffset < openFrom)) {
-        const offset = batch.firstOffset as Offset;
+        const { firstOffset, records } = batch;
         const aborted =
-          batch.records === 0 ? [] : await this.#log.abortedTransactions(offset, (offset + 1) as Offset);
+          records === 0 ? [] : await abortedTransactions(this.#log, firstOffset, firstOffset + 1);
+        if (isFailure(aborted)) return aborted;
         if (aborted.some((each) => each.producerId === producerId)) onAborted(batch);
         batches.delete(batch);
         this.#size = subtractSizes(this.#size, batch);
@@ -59,10 +61,6 @@ export class UndecidedBatches {
       }
       if (batches.size === 0) this.#byProducer.delete(producerId);
     }
-  }
-
-  #openFrom(producerId: ProducerId): number {
-    const offset = this.#log.producers.get(producerId)?.currentTxnFirstOffset ?? -1;
-    return offset < 0 ? Infinity : offset;
+    return undefined;
   }
 }

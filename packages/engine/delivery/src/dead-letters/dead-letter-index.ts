@@ -26,7 +26,7 @@ import {
   type DeadLetterHeaders,
 } from '@tidemark/record';
 import { type InternalProducer, type Partition, waitForCommit, type FoundRecord } from '@tidemark/replica';
-import { checkLeaderCaughtUp } from '../job-batches.ts';
+import { checkLeaderCaughtUp, type ScanSource } from '../scan/scan-records.ts';
 import type { JobIds } from '../job-ids/job-ids.ts';
 import {
   deadLetterClosureBatch,
@@ -122,6 +122,7 @@ const WRITTEN: ReadonlySet<ErrorName> = new Set([
 
 export class DeadLetterIndex {
   readonly #partition: Partition;
+  readonly #source: ScanSource;
   readonly #groupId: string;
   readonly #options: DeadLetterIndexOptions;
   readonly #scan: DeadLetterScan;
@@ -136,7 +137,8 @@ export class DeadLetterIndex {
     this.#partition = partition;
     this.#groupId = groupId;
     this.#options = options;
-    this.#scan = new DeadLetterScan(partition, groupId, options.clock, options.codecs);
+    this.#source = { partition, clock: options.clock, codecs: options.codecs };
+    this.#scan = new DeadLetterScan(this.#source, groupId);
     this.#sleeper = new Sleeper(options.clock);
   }
 
@@ -173,7 +175,7 @@ export class DeadLetterIndex {
       };
     });
     if (isFailure(page) || !withContent) return page;
-    const read = await readStoredDeadLetters(this.#partition, this.#options.codecs, page.offsets, PAGE_BYTES);
+    const read = await readStoredDeadLetters(this.#source, page.offsets, PAGE_BYTES);
     return isFailure(read) ? read : { ...page, records: read.letters, sizeBytes: read.sizeBytes };
   }
 
@@ -207,7 +209,7 @@ export class DeadLetterIndex {
     const { topic, isQueue, offsets, requestId, resender } = request;
     const behind = await this.#readAll(deadlineMs);
     if (behind !== undefined) return behind;
-    const read = await readStoredDeadLetters(this.#partition, this.#options.codecs, offsets, CLOSE_BYTES);
+    const read = await readStoredDeadLetters(this.#source, offsets, CLOSE_BYTES);
     if (isFailure(read)) return read;
     const open = read.letters.flatMap((letter): OpenLetter[] => {
       const origin = readDeadLetterOrigin(letter.headers, this.#groupId);
@@ -369,7 +371,7 @@ export class DeadLetterIndex {
 
   async #writeCopies({ closure, producer }: PendingResend): Promise<Failure | undefined> {
     const { clock, codecs, producer: writer } = this.#options;
-    const read = await readStoredDeadLetters(this.#partition, codecs, closure.offsets, Infinity);
+    const read = await readStoredDeadLetters(this.#source, closure.offsets, Infinity);
     if (isFailure(read)) return read;
     // Retention has deleted them.
     if (read.letters.length === 0) return undefined;

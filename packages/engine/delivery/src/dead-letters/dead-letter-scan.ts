@@ -1,11 +1,10 @@
 // What the log of a dead-letter topic says about the dead letters of one group. Each call reads only what was appended since the last one.
 
-import { withTimeout } from '@tidemark/async';
-import type { Clock, Failure } from '@tidemark/core';
+import { isFailure, type Failure } from '@tidemark/core';
 import { OpenDeadLetters } from '@tidemark/queue';
-import { batchIsTransactional, RecordCursor, type Codecs } from '@tidemark/record';
-import { fetchedBatches, type Partition, CpuThrottle } from '@tidemark/replica';
-import { readLog } from '../job-batches.ts';
+import { batchIsTransactional, type RecordCursor } from '@tidemark/record';
+import { ALL_RECORDS } from '../scan/job-selection.ts';
+import { scanRecords, type ScanSource } from '../scan/scan-records.ts';
 import {
   readDeadLetterClosure,
   type DeadLetterClosure,
@@ -21,7 +20,6 @@ export interface PendingResend {
 
 /** Takes up to 15 MB. */
 export const MAX_OPEN_DEAD_LETTERS = 250_000;
-const READ_BYTES = 256 * 1024;
 /** The number of closed dead letters whose request is remembered. */
 const MAX_REMEMBERED = 50_000;
 const REQUEST_SIZE = 16;
@@ -30,21 +28,16 @@ export class DeadLetterScan {
   readonly open = new OpenDeadLetters(MAX_OPEN_DEAD_LETTERS);
   /** By the offsets of their closures. */
   readonly pending = new Map<number, PendingResend>();
-  readonly #partition: Partition;
+  readonly #source: ScanSource;
   readonly #groupId: string;
-  readonly #clock: Clock;
-  readonly #cursor: RecordCursor;
   /** The dead letters that the latest requests have closed. */
   readonly #requests = new Map<string, ReadonlySet<number>>();
   #remembered = 0;
   #endOffset = 0;
 
-  constructor(partition: Partition, groupId: string, clock: Clock, codecs: Codecs) {
-    this.#partition = partition;
+  constructor(source: ScanSource, groupId: string) {
+    this.#source = source;
     this.#groupId = groupId;
-    this.#clock = clock;
-    // The log has checked the batches.
-    this.#cursor = new RecordCursor({ codecs, checkCrcs: false, showControlRecords: true });
   }
 
   /** The offset after everything that was read. */
@@ -56,61 +49,45 @@ export class DeadLetterScan {
     return [...(this.#requests.get(requestId) ?? [])];
   }
 
-  /** Reads at least up to `endOffset`, which must be committed, unless `deadlineMs` comes first. Calls must not overlap. */
+  /** Reads up to `endOffset`, which must be committed, unless `deadlineMs` comes first. Calls must not overlap. */
   async readTo(endOffset: number, deadlineMs: number): Promise<Failure | undefined> {
-    const { log } = this.#partition;
-    const pace = new CpuThrottle(this.#clock);
-    for (let reads = 0; ; reads++) {
+    const { log } = this.#source.partition;
+    for (;;) {
+      const range = { selection: ALL_RECORDS, from: this.#endOffset, to: endOffset };
+      const budget = { deadlineMs, waitsForStore: 'until-deadline' } as const;
       this.open.logStartMoved(log.logStartOffset);
-      if (Math.max(this.#endOffset, log.logStartOffset) >= endOffset) {
-        this.#endOffset = Math.min(this.#endOffset, this.open.rewind());
-      }
-      this.#endOffset = Math.max(this.#endOffset, log.logStartOffset);
-      if (this.#endOffset >= endOffset || (reads > 0 && this.#clock.monotonicMs() >= deadlineMs))
-        return undefined;
-      const outcome = await readLog(this.#partition, this.#endOffset, READ_BYTES, { mayDefer: true });
-      if (outcome.failure !== undefined) return outcome.failure;
-      if (outcome.download !== undefined) {
-        const leftMs = Math.max(0, Math.ceil(deadlineMs - this.#clock.monotonicMs()));
-        await withTimeout(
-          this.#clock,
-          leftMs,
-          () => outcome.download,
-          () => undefined,
-        );
-        continue;
-      }
-      pace.begin();
-      for (const batch of fetchedBatches(outcome)) {
+      const scanned = await scanRecords(this.#source, range, budget, (records) => {
         // Brokers do not write dead letters in transactions.
-        const error = batchIsTransactional(batch) ? undefined : this.#apply(batch);
-        if (error !== undefined) return error;
-      }
-      this.#endOffset = outcome.sizeBytes === 0 ? endOffset : outcome.nextOffset;
-      await pace.keep();
+        const batches = records.storedBatches().filter((batch) => !batchIsTransactional(batch));
+        for (const record of records.records(batches)) this.#apply(record);
+        return 'continue';
+      });
+      this.open.logStartMoved(log.logStartOffset);
+      this.#endOffset = Math.max(this.#endOffset, log.logStartOffset);
+      if (isFailure(scanned)) return scanned;
+      this.#endOffset = Math.max(this.#endOffset, scanned.nextOffset);
+      if (this.#endOffset < endOffset) return undefined;
+      // Closures may have made space for dead letters that were only counted.
+      this.#endOffset = Math.min(this.#endOffset, this.open.rewind());
+      if (this.#endOffset >= endOffset) return undefined;
     }
   }
 
-  #apply(batch: Uint8Array): Failure | undefined {
-    const cursor = this.#cursor;
-    cursor.load(batch, this.#endOffset);
-    while (cursor.next()) {
-      this.#endOffset = cursor.offset + 1;
-      const origin = cursor.isControl ? undefined : readDeadLetterOrigin(cursor.headers(), this.#groupId);
-      if (origin !== undefined) this.open.add(origin, cursor.offset);
-      const record = cursor.isControl ? readDeadLetterClosure(cursor) : undefined;
-      if (record?.type === 'completion') this.pending.delete(record.offset);
-      else if (record?.closure.groupId === this.#groupId) this.#close(record.closure);
-    }
-    return cursor.failure;
+  #apply(cursor: RecordCursor): void {
+    this.#endOffset = cursor.offset + 1;
+    const origin = cursor.isControl ? undefined : readDeadLetterOrigin(cursor.headers(), this.#groupId);
+    if (origin !== undefined) this.open.add(origin, cursor.offset);
+    const record = cursor.isControl ? readDeadLetterClosure(cursor) : undefined;
+    if (record?.type === 'completion') this.pending.delete(record.offset);
+    else if (record?.closure.groupId === this.#groupId) this.#close(record.closure, cursor);
   }
 
-  #close(closure: DeadLetterClosure): void {
+  #close(closure: DeadLetterClosure, cursor: RecordCursor): void {
     const { source, offsets, recordOffsets, endOffset, requestId, target } = closure;
     this.open.close(source, recordOffsets, endOffset);
-    const { producerId, producerEpoch } = this.#cursor.batch();
+    const { producerId, producerEpoch } = cursor.batch();
     if (target !== undefined) {
-      this.pending.set(this.#cursor.offset, { closure, producer: { producerId, producerEpoch } });
+      this.pending.set(cursor.offset, { closure, producer: { producerId, producerEpoch } });
     }
     const earlier = this.closedBy(requestId);
     const closed = new Set([...earlier, ...offsets]);

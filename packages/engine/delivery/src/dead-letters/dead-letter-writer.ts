@@ -9,7 +9,6 @@ import {
   isFailure,
   type ErrorName,
   type Failure,
-  type Offset,
   type PartitionIndex,
   type TopicName,
 } from '@tidemark/core';
@@ -22,9 +21,11 @@ import {
   type InternalProducer,
   type InternalWrite,
   type WriteOutcome,
-  readPartition,
   type ReplicaManager,
 } from '@tidemark/replica';
+import { ALL_RECORDS } from '../scan/job-selection.ts';
+import { scanRecords } from '../scan/scan-records.ts';
+import { batchBytes } from '../scan/scanned-records.ts';
 import {
   buildDeadLetterBatch,
   copyToDeadLetters,
@@ -116,29 +117,27 @@ export class DeadLetterWriter {
     firstOffset: number,
     origin: DeadLetterOrigin,
   ): Promise<Source | Failure> {
-    const { codecs } = this.#options;
-    const read = await readPartition(origin.partition, {
-      offset: firstOffset as Offset,
-      currentLeaderEpoch: undefined,
-      isolationLevel: undefined,
-      maxBytes: 1,
-      atLeastOne: true,
+    const { clock, codecs } = this.#options;
+    const { partition } = origin;
+    if (partition.highWatermark <= firstOffset)
+      return failure('OFFSET_NOT_AVAILABLE', 'a new leader cannot read the record yet');
+    const batches: Uint8Array[] = [];
+    const range = { selection: ALL_RECORDS, from: firstOffset, to: firstOffset + 1 };
+    const scanned = await scanRecords({ partition, clock, codecs }, range, { maxBytes: 1 }, (records) => {
+      batches.push(...records.batches.map(batchBytes));
+      return 'stop';
     });
-    const [part] = read.parts;
-    if (part === undefined) {
-      if (read.failure !== undefined && read.failure.error !== 'OFFSET_OUT_OF_RANGE') return read.failure;
-      if (read.highWatermark <= firstOffset)
-        return failure('OFFSET_NOT_AVAILABLE', 'a new leader cannot read the record yet');
-      return {
-        copies: copyToDeadLetters(letters, firstOffset, undefined, origin, BATCH_BYTES),
-        compression: 'none',
-        sizeBytes: 0,
-      };
+    if (isFailure(scanned)) return scanned;
+    const [batch] = batches;
+    if (batch === undefined) {
+      const copies = copyToDeadLetters(letters, firstOffset, undefined, origin, BATCH_BYTES);
+      return { copies, compression: 'none', sizeBytes: 0 };
     }
+    // Checks the CRC even if the log does not, because the copy gets a new one and the record is then given up.
     const cursor = new RecordCursor({ codecs });
-    cursor.load(part, firstOffset);
+    cursor.load(batch, firstOffset);
     const copies = copyToDeadLetters(letters, firstOffset, cursor, origin, BATCH_BYTES);
-    const { compression, sizeBytes } = readBatchHeader(part);
+    const { compression, sizeBytes } = readBatchHeader(batch);
     return cursor.failure ?? { copies, compression, sizeBytes };
   }
 

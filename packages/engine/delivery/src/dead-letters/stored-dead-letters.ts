@@ -1,20 +1,20 @@
 // Reads dead letters from their topic, and builds the batches that send them back to their queue.
 
-import { encodeUtf8, isTopicName, type Failure, type TimestampMs } from '@tidemark/core';
+import { encodeUtf8, isFailure, isTopicName, type Failure, type TimestampMs } from '@tidemark/core';
 import {
   BatchBuilder,
   DEAD_LETTER_HEADER_PREFIX,
   JOB_TOPIC_HEADER,
   readDeadLetterHeaders,
-  RecordCursor,
   type BuildOptions,
-  type Codecs,
   type CompressionType,
   type DeadLetterHeaders,
   type RecordHeader,
 } from '@tidemark/record';
-import { type Partition, deliverableBatches, type FoundRecord } from '@tidemark/replica';
-import { copyCurrentRecord, readLog, sizeOfRecord } from '../job-batches.ts';
+import type { FoundRecord } from '@tidemark/replica';
+import { ALL_RECORDS } from '../scan/job-selection.ts';
+import { rangeOfOffsets, scanRecords, type ScanSource } from '../scan/scan-records.ts';
+import { copyRecord, sizeOfRecord } from '../scan/scanned-records.ts';
 
 export interface StoredDeadLetter extends FoundRecord {
   readonly compression: CompressionType;
@@ -28,8 +28,6 @@ export interface StoredDeadLetters {
   readonly sizeBytes: number;
 }
 
-/** Small, because the dead letters can be far apart. */
-const READ_BYTES = 64 * 1024;
 const TOPIC_ID_LENGTH = 22;
 
 /** Undefined unless these are the headers of a dead letter of the group. */
@@ -45,35 +43,28 @@ export function readDeadLetterOrigin(
 
 /** `offsets` are in ascending order. Those without a record are left out. `maxBytes` is exceeded by less than a record. */
 export async function readStoredDeadLetters(
-  partition: Partition,
-  codecs: Codecs,
+  source: ScanSource,
   offsets: readonly number[],
   maxBytes: number,
 ): Promise<StoredDeadLetters | Failure> {
   const wanted = new Set(offsets);
-  // The log has checked the batches.
-  const cursor = new RecordCursor({ codecs, checkCrcs: false });
   const letters: StoredDeadLetter[] = [];
-  let [readTo, sizeBytes] = [0, 0];
-  for (const offset of offsets) {
-    if (offset < Math.max(readTo, partition.log.logStartOffset) || offset >= partition.highWatermark)
-      continue;
-    const outcome = await readLog(partition, offset, READ_BYTES);
-    if (outcome.failure !== undefined) return outcome.failure;
-    for (const { part, from, to } of deliverableBatches(outcome)) {
-      cursor.load(part.subarray(from, to), offset);
-      while (cursor.next()) {
-        if (!wanted.has(cursor.offset)) continue;
-        if (sizeBytes >= maxBytes) return { ok: true, letters, nextOffset: cursor.offset, sizeBytes };
-        const letter = { ...copyCurrentRecord(cursor), compression: cursor.batch().compression };
-        letters.push(letter);
-        sizeBytes += sizeOfRecord(letter);
+  let sizeBytes = 0;
+  let nextOffset: number | undefined;
+  const scanned = await scanRecords(source, rangeOfOffsets(ALL_RECORDS, offsets), {}, (records) => {
+    for (const cursor of records.jobs()) {
+      if (!wanted.has(cursor.offset)) continue;
+      if (sizeBytes >= maxBytes) {
+        nextOffset = cursor.offset;
+        return 'stop';
       }
-      if (cursor.failure !== undefined) return cursor.failure;
+      const letter = { ...copyRecord(cursor), compression: cursor.batch().compression };
+      letters.push(letter);
+      sizeBytes += sizeOfRecord(letter);
     }
-    readTo = outcome.nextOffset;
-  }
-  return { ok: true, letters, nextOffset: undefined, sizeBytes };
+    return 'continue';
+  });
+  return isFailure(scanned) ? scanned : { ok: true, letters, nextOffset, sizeBytes };
 }
 
 /**

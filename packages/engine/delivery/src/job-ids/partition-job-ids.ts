@@ -14,14 +14,15 @@ import {
   type ValidatedBatch,
 } from '@tidemark/record';
 import {
-  fetchedBatches,
-  readPartition,
+  CpuThrottle,
   type SuccessfulAppend,
   type Partition,
   readJobsInBatch,
   type StoredJob,
 } from '@tidemark/replica';
 import type { ScheduleChangeRequester } from '@tidemark/schedule';
+import { ALL_RECORDS } from '../scan/job-selection.ts';
+import { scanRecords } from '../scan/scan-records.ts';
 import type { CancelOutcome, RecordProgress } from '../share-partition/share-leader-types.ts';
 import type { SharePartitions } from '../share-partition/share-partitions.ts';
 import type { JobIdMemory } from './job-id-memory.ts';
@@ -46,7 +47,6 @@ export interface PartitionJobIdsOptions {
 /** Of several cancellations of a job, only one has the result `cancelled`. */
 export type JobCancellation = CancelOutcome | 'cancelled-earlier';
 
-const READ_BYTES = 256 * 1024;
 const POLL_MS = 5;
 const ACCEPTED_MS = 1_000;
 const SWEEP_INTERVAL_MS = 3_000;
@@ -275,22 +275,22 @@ export class PartitionJobIds {
         this.index.add(job, Math.min(timestampMs, nowMs), this.#state.isCancelled(offset));
       }
     };
-    for (let next = this.#state.startOffset; next < endOffset;) {
-      // Lets other work continue, and waits until the high watermark has reached the end.
-      await this.#sleeper.sleep(next < partition.highWatermark ? 0 : POLL_MS);
-      if (this.isClosed) return failure('LEADER_NOT_AVAILABLE', 'the job IDs are loaded again');
-      const read = await readPartition(partition, {
-        offset: Math.max(next, log.logStartOffset) as Offset,
-        currentLeaderEpoch: undefined,
-        isolationLevel: undefined,
-        maxBytes: READ_BYTES,
-        atLeastOne: true,
+    const { clock, codecs } = this.#options;
+    // Producers wait for the IDs, so the scan only yields to other work and does not pause.
+    const budget = { throttle: new CpuThrottle(clock, 0) };
+    // The index follows transactions itself, as it does for appends.
+    const range = { selection: ALL_RECORDS, from: this.#state.startOffset, to: endOffset };
+    while (range.from < endOffset) {
+      // Waits until the high watermark has reached the end.
+      if (range.from >= partition.highWatermark) await this.#sleeper.sleep(POLL_MS);
+      const scanned = await scanRecords({ partition, clock, codecs }, range, budget, (records) => {
+        if (this.isClosed) return 'stop';
+        for (const batch of records.storedBatches()) this.#effectOf(batch, add)?.();
+        return 'continue';
       });
-      if (read.failure?.error === 'OFFSET_OUT_OF_RANGE') continue;
-      if (read.failure !== undefined) return read.failure;
-      for (const batch of fetchedBatches(read))
-        if (batchBaseOffset(batch) < endOffset) this.#effectOf(batch, add)?.();
-      next = read.nextOffset;
+      if (isFailure(scanned)) return scanned;
+      if (this.isClosed) return failure('LEADER_NOT_AVAILABLE', 'the job IDs are loaded again');
+      range.from = scanned.nextOffset;
     }
     return undefined;
   }

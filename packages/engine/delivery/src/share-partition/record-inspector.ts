@@ -4,10 +4,11 @@
 // consumer reports the error.
 
 import { sleep } from '@tidemark/async';
-import { failure, type Clock, type Failure, type ShardTime } from '@tidemark/core';
+import type { Clock, ShardTime } from '@tidemark/core';
 import type { SharePartition } from '@tidemark/queue';
-import { RecordCursor, type Codecs } from '@tidemark/record';
-import type { LogRead, ReadBatch, ScanMeter } from '@tidemark/replica';
+import type { Codecs } from '@tidemark/record';
+import type { LogRead, ScanMeter } from '@tidemark/replica';
+import { checkedBatchCursor } from '../scan/scanned-records.ts';
 import { InspectionResults, type InspectionRules } from './inspection-results.ts';
 
 export interface RecordInspectorOptions {
@@ -42,8 +43,7 @@ export class RecordInspector {
     // If the settings of the group have changed since the read began, earlier records have to be inspected first.
     if (begin === undefined || begin < readFrom || begin >= endOffset) return 0;
     const { clock, codecs } = this.#options;
-    // The log has checked the batches.
-    const cursor = new RecordCursor({ codecs, checkCrcs: false });
+    const cursor = checkedBatchCursor(codecs);
     const findings = new InspectionResults(rules, begin);
     let step = new InspectionStep(clock);
     for (const { part, from, to, firstOffset, lastOffset } of batches) {
@@ -70,32 +70,6 @@ export class RecordInspector {
     step.charge(meter);
     records.inspected(findings.take(endOffset), this.#time);
     return findings.filteredCount;
-  }
-
-  /** Returns why the group would not get one of these records, which are in ascending order. */
-  async check(
-    rules: InspectionRules | undefined,
-    batches: readonly ReadBatch[],
-    offsets: readonly number[],
-  ): Promise<Failure | undefined> {
-    const { clock, codecs } = this.#options;
-    const cursor = new RecordCursor({ codecs, checkCrcs: false });
-    const missing = new Set(offsets);
-    for (const { part, from, to, firstOffset, lastOffset } of batches) {
-      const wanted = offsets.filter((offset) => firstOffset <= offset && offset <= lastOffset);
-      if (wanted.length === 0) continue;
-      cursor.load(part.subarray(from, to), wanted[0]);
-      while (cursor.next()) {
-        const failed = missing.delete(cursor.offset) ? passedOver(cursor, rules, clock.wallMs()) : undefined;
-        if (failed !== undefined) return failed;
-      }
-      if (cursor.failure !== undefined) for (const offset of wanted) missing.delete(offset);
-    }
-    await sleep(clock, 0);
-    const [absent] = missing;
-    if (absent === undefined) return undefined;
-    const why = 'compaction has removed it, or it is a transaction marker or part of an aborted transaction';
-    return failure('OFFSET_OUT_OF_RANGE', `there is no record ${absent}: ${why}`);
   }
 
   get #time(): ShardTime {
@@ -129,20 +103,6 @@ class InspectionStep {
   get #workedMs(): number {
     return this.#clock.monotonicMs() - this.#startedMs;
   }
-}
-
-function passedOver(
-  cursor: RecordCursor,
-  rules: InspectionRules | undefined,
-  wallMs: number,
-): Failure | undefined {
-  if (rules?.filter?.matches(cursor) === false) {
-    const message = `record ${cursor.offset} does not match the filter of the group, or the bindings that it had then: change share.filter.selector or share.filter.tags first, or send the record again`;
-    return failure('INVALID_RECORD_STATE', message);
-  }
-  if ((rules?.expiration?.timestampOf(cursor) ?? Infinity) > wallMs) return undefined;
-  const message = `record ${cursor.offset} has expired: change share.expiration.enable or share.record.ttl.ms first`;
-  return failure('INVALID_RECORD_STATE', message);
 }
 
 const isAtLimit = ({ inspectFrom }: SharePartition): boolean => inspectFrom === undefined;

@@ -10,6 +10,7 @@ import type {
   SharePartitionId,
   StateBatch,
 } from '@tidemark/queue';
+import type { Codecs } from '@tidemark/record';
 import type { Partition, LeadingReplica, PartitionAddress, ScanMeter } from '@tidemark/replica';
 import type { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts';
 import type { PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
@@ -22,11 +23,12 @@ export interface SharePartitionLeaderOptions {
   readonly partition: Partition;
   readonly leading: LeadingReplica;
   readonly clock: Clock;
+  readonly codecs: Codecs;
   readonly states: Pick<ShareStateClient, 'committed' | 'read' | 'write'>;
   /** The current settings of the group. */
   readonly settings: () => ShareGroupSettings;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
-  readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
+  readonly inspector: Pick<RecordInspector, 'inspect'>;
   readonly permits: PermitSource;
   /** Outlives this instance, because the state is loaded again after a seek. */
   readonly revoked: RevokedLocks;

@@ -34,7 +34,7 @@ import {
 } from '@tidemark/replica';
 import { PendingDeadLetters, type PausedDeadLetters } from '../dead-letters/pending-dead-letters.ts';
 import { DeliveryThrottle } from './delivery-throttle.ts';
-import { checkRedeliverable } from './redelivery-check.ts';
+import { findUndeliverable } from './redelivery-check.ts';
 import type {
   SharePartitionLeaderOptions,
   AcquireOptions,
@@ -52,8 +52,6 @@ import { stallLogger, type StallLogger } from './stall-logger.ts';
 
 /** A request looks for records for this time before others have their turn, in ms. */
 const READ_MS = 100;
-/** The size of a read that is not for a member. */
-const READ_BYTES = 1024 * 1024;
 const NOTHING: AcquiredBatches = { acquired: [], parts: [], sizeBytes: 0, lockedAtMs: Infinity };
 
 export class SharePartitionLeader implements PartitionWatcher {
@@ -187,7 +185,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   /** Looks for urgent records. See `SharePartition.urgency`. Infinity if `deliver` would fail, so that the member learns of it. */
   async urgency(member: string, acquireOptions: AcquireOptions): Promise<number> {
     if ((await this.#ready(member, acquireOptions.endsFormerLocks)) !== undefined) return Infinity;
-    await this.#serialize(() => this.#reader.lookAhead(this.#records!, READ_BYTES, acquireOptions.meter));
+    await this.#serialize(() => this.#reader.lookAhead(this.#records!, acquireOptions.meter));
     return this.#records!.urgency(this.#time) ?? DEFAULT_PRIORITY;
   }
 
@@ -247,19 +245,24 @@ export class SharePartitionLeader implements PartitionWatcher {
   }
 
   /**
-   * Delivers finished records again, with the first attempt, or none of them: OFFSET_OUT_OF_RANGE if one is not in the log any more,
-   * INVALID_REQUEST if it does not exist yet, INVALID_RECORD_STATE if it has expired or does not match the filter, and the errors of
-   * `SharePartition.checkRedelivery`. The state is loaded again afterwards. Members keep their records.
+   * Delivers finished records again, with the first attempt, or none of them. See `findUndeliverable` and `SharePartition.checkRedelivery` for the
+   * errors. The state is loaded again afterwards. Members keep their records.
    */
   async redeliver(offsets: readonly number[]): Promise<Failure | undefined> {
-    const failed = await this.#store.inTime(this.#loaded);
-    if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended;
+    const errors = await this.undeliverable(offsets);
+    if (isFailure(errors)) return errors;
+    const [error] = errors.values();
+    return error ?? this.#store.redeliver(offsets);
+  }
+
+  /** The records for which `redeliver` would fail. See `findUndeliverable`. */
+  async undeliverable(offsets: readonly number[]): Promise<ReadonlyMap<number, Failure> | Failure> {
+    const failed = (await this.#store.inTime(this.#loaded)) ?? this.#ended;
+    if (failed !== undefined) return failed;
     const records = this.#records!;
     records.settings = this.#settings;
-    if (records.needsPriorities) await this.#serialize(() => this.#reader.lookAhead(records, READ_BYTES));
-    return (
-      (await checkRedeliverable(this.partition, this.#reader, offsets)) ?? this.#store.redeliver(offsets)
-    );
+    if (records.needsPriorities) await this.#serialize(() => this.#reader.lookAhead(records));
+    return findUndeliverable(this.#options, this.#groupSettings, offsets);
   }
 
   /** See `ShareStateStore.seek`. */
@@ -323,7 +326,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     if (failed !== undefined || this.#ended !== undefined) return failed ?? this.#ended!;
     const records = this.#records!;
     records.settings = this.#settings;
-    if (records.needsPriorities) await this.#serialize(() => this.#reader.lookAhead(records, READ_BYTES));
+    if (records.needsPriorities) await this.#serialize(() => this.#reader.lookAhead(records));
     return records;
   }
 
@@ -359,7 +362,7 @@ export class SharePartitionLeader implements PartitionWatcher {
   async overflow(endOffset: number): Promise<number> {
     const records = this.#records!;
     records.settings = this.#settings;
-    await this.#serialize(() => this.#reader.inspectTo(endOffset, records, READ_BYTES));
+    await this.#serialize(() => this.#reader.inspectTo(endOffset, records));
     const count = records.overflow(endOffset);
     this.#changed();
     return count;
@@ -522,7 +525,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const records = this.#records!;
     records.settings = this.#settings;
     const before = records.inspectFrom;
-    await this.#reader[step](records, READ_BYTES);
+    await this.#reader[step](records);
     if (records.inspectFrom === before) return false;
     records.tick(this.#time);
     this.#unlocked();
@@ -534,7 +537,7 @@ export class SharePartitionLeader implements PartitionWatcher {
     const records = this.#records;
     invariant(records !== undefined, 'the state is loaded');
     const endMs = clock.monotonicMs() + READ_MS;
-    await this.#reader.lookAhead(records, acquireOptions.maxBytes, acquireOptions.meter);
+    await this.#reader.lookAhead(records, acquireOptions.meter, acquireOptions.maxBytes);
     while (this.#ended === undefined) {
       const firstOffset = records.nextOffset;
       if (!this.#reader.canRead(firstOffset)) return NOTHING;

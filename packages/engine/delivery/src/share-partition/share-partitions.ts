@@ -15,6 +15,7 @@ import {
   type StateBatch,
   type ShareSeek,
 } from '@tidemark/queue';
+import type { Codecs } from '@tidemark/record';
 import type {
   LeadershipListener,
   Partition,
@@ -39,13 +40,14 @@ import { LOW_MEMORY_LIMITS, settingsForPartition, type ShareGroupSettings } from
 
 export interface SharePartitionsOptions extends Pick<ShareRetentionOptions, 'onRetentionHeld'> {
   readonly clock: Clock;
+  readonly codecs: Codecs;
   readonly replicas: Pick<
     ReplicaManager,
     'fetch' | 'findPartition' | 'routes' | 'followLeaderships' | 'responseBudget' | 'trimmer'
   >;
   readonly states: Pick<ShareStateClient, 'committed' | 'isEmpty' | 'read' | 'write'>;
   readonly deadLetters: Pick<DeadLetterWriter, 'write'>;
-  readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
+  readonly inspector: Pick<RecordInspector, 'inspect'>;
   readonly permits: PermitSource;
   readonly settings: (groupId: string) => ShareGroupSettings;
   /** `share.coordinator.write.timeout.ms` */

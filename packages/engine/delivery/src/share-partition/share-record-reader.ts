@@ -1,8 +1,8 @@
 // Reads the log of a partition for one share group, and inspects the records if the group needs that.
 //
-// Contract: only `read` waits for the object store. A download must not delay other partitions of a fetch, or other requests of the group.
+// Contract: no read waits for the object store. A download must not delay other partitions of a fetch, or other requests of the group.
 
-import type { Clock, Failure, Offset } from '@tidemark/core';
+import type { Clock, Offset } from '@tidemark/core';
 import type { SharePartition } from '@tidemark/queue';
 import {
   readPartition,
@@ -10,16 +10,16 @@ import {
   type FetchOutcome,
   deliverableBatches,
   type LogRead,
-  type ReadBatch,
   type ScanMeter,
 } from '@tidemark/replica';
+import { READ_BYTES } from '../scan/scan-records.ts';
 import type { RecordInspector } from './record-inspector.ts';
 import type { ShareGroupSettings } from './share-settings.ts';
 
 export interface ShareRecordReaderOptions {
   readonly partition: Partition;
   readonly clock: Clock;
-  readonly inspector: Pick<RecordInspector, 'check' | 'inspect'>;
+  readonly inspector: Pick<RecordInspector, 'inspect'>;
   /** The current settings of the group. */
   readonly settings: () => ShareGroupSettings;
   /** A read that was deferred will now return records or an error. */
@@ -64,22 +64,18 @@ export class ShareRecordReader {
 
   /** Returns an empty outcome with `download` instead of waiting for it. */
   tryRead(firstOffset: number, maxBytes: number): FetchOutcome | Promise<FetchOutcome> {
-    const reading = this.read(firstOffset, maxBytes, true);
-    return reading instanceof Promise
-      ? reading.then((outcome) => this.#track(firstOffset, outcome))
-      : this.#track(firstOffset, reading);
-  }
-
-  read(firstOffset: number, maxBytes: number, mayDefer = false): FetchOutcome | Promise<FetchOutcome> {
     const { partition, settings } = this.#options;
-    return readPartition(partition, {
+    const reading = readPartition(partition, {
       offset: firstOffset as Offset,
       currentLeaderEpoch: undefined,
       isolationLevel: settings().isolationLevel,
       maxBytes,
       atLeastOne: true,
-      mayDefer,
+      mayDefer: true,
     });
+    return reading instanceof Promise
+      ? reading.then((outcome) => this.#track(firstOffset, outcome))
+      : this.#track(firstOffset, reading);
   }
 
   /** Does nothing for groups that get all records. Only groups with a filter are charged. */
@@ -90,14 +86,8 @@ export class ShareRecordReader {
       this.filteredCount += await inspector.inspect(records, rules, read, rules.filter && meter);
   }
 
-  /** See `RecordInspector.check`. */
-  check(batches: readonly ReadBatch[], offsets: readonly number[]): Promise<Failure | undefined> {
-    const { settings, inspector } = this.#options;
-    return inspector.check(settings().rules, batches, offsets);
-  }
-
   /** With priorities, later records may have to be delivered first. */
-  lookAhead(records: SharePartition, maxBytes: number, meter?: ScanMeter): Promise<void> {
+  lookAhead(records: SharePartition, meter?: ScanMeter, maxBytes = READ_BYTES): Promise<void> {
     return this.#inspectWhile(
       () => this.#options.settings().rules?.agingMs !== undefined,
       records,
@@ -107,23 +97,23 @@ export class ShareRecordReader {
   }
 
   /** Records expire only after they were inspected. A bound group also moves on to its first matching record, so that retention can continue. */
-  inspectInBackground(records: SharePartition, maxBytes: number): Promise<void> {
+  inspectInBackground(records: SharePartition): Promise<void> {
     const isNeeded = (): boolean => {
       const { rules } = this.#options.settings();
       if (rules?.isBound === true && records.inspectFrom === records.startOffset) return true;
       return rules?.expiration !== undefined && records.canInspectAhead;
     };
-    return this.#inspectWhile(isNeeded, records, maxBytes);
+    return this.#inspectWhile(isNeeded, records);
   }
 
   /** After a change of the leader or the settings, the records that the group has read before. */
-  inspectAgain(records: SharePartition, maxBytes: number): Promise<void> {
-    return this.#inspectWhile(() => !records.isInspected, records, maxBytes);
+  inspectAgain(records: SharePartition): Promise<void> {
+    return this.#inspectWhile(() => !records.isInspected, records);
   }
 
   /** May end earlier, so that members do not wait. */
-  inspectTo(endOffset: number, records: SharePartition, maxBytes: number): Promise<void> {
-    return this.#inspectWhile(() => (records.inspectFrom ?? Infinity) < endOffset, records, maxBytes);
+  inspectTo(endOffset: number, records: SharePartition): Promise<void> {
+    return this.#inspectWhile(() => (records.inspectFrom ?? Infinity) < endOffset, records);
   }
 
   #track(offset: number, outcome: FetchOutcome): FetchOutcome {
@@ -138,7 +128,7 @@ export class ShareRecordReader {
   async #inspectWhile(
     isNeeded: () => boolean,
     records: SharePartition,
-    maxBytes: number,
+    maxBytes = READ_BYTES,
     meter?: ScanMeter,
   ): Promise<void> {
     const { partition, clock } = this.#options;

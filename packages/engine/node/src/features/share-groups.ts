@@ -102,6 +102,7 @@ export function openShareGroups(
     deadLetters,
     onError,
     onFatal,
+    codecs,
     inspector: new RecordInspector({ clock, codecs }),
     permits: new RateLimiterClient(calls, shareStateCoordinator),
     settings: (groupId) => shares.settings(metadata.image, groupId),
