@@ -33,6 +33,7 @@ generate: node_modules/.package-lock.json ## Regenerate files from the protos, t
 	node tools/build/sync-layers.js
 	node tools/build/sync-requests.js
 	node tools/build/sync-chart.js
+	node tools/build/sync-exports.js
 	node packages/server/grpc/generate.js
 	$(TSC) -b --stopBuildOnErrors packages/foundation/config
 	node packages/foundation/config/generate-config-docs.js
@@ -48,6 +49,7 @@ check-build:
 	node tools/build/sync-layers.js --check
 	node tools/build/sync-requests.js --check
 	node tools/build/sync-chart.js --check
+	node tools/build/sync-exports.js --check
 	$(BIN)/buf lint proto
 	node packages/server/grpc/generate.js --check
 	$(TSC) -b --stopBuildOnErrors

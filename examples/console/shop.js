@@ -2,7 +2,8 @@
 // transaction stays open.
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Admin, connect, Producer } from '@tidemark/client';
+import { connect, Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 
 const ITEMS = ['green tea', 'teapot', 'espresso beans', 'grinder', 'cups'];
 const REGIONS = ['eu', 'us', 'asia'];
@@ -75,7 +76,7 @@ async function addUsers(admin) {
     allowAnonymous: true,
     limits: { maxPartitions: 20, maxStorageBytes: 2 ** 30 },
   });
-  await admin.createTopic({ name: 'marketing.campaigns', partitions: 6 });
+  await admin.topics.create({ name: 'marketing.campaigns', partitions: 6 });
   await admin.close();
 }
 

@@ -8,7 +8,8 @@ import { createHash } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers';
 import { fileURLToPath } from 'node:url';
-import { Admin, Consumer, Producer } from '@tidemark/client';
+import { Consumer, Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { cliOf, FAST_FAILOVER, LocalCluster } from '@tidemark/launcher';
 import { readInput } from './input.js';
 
@@ -90,7 +91,7 @@ async function produce(nodes, admin, lines) {
 
 /** Returns the leader of each partition. */
 async function leaders(admin) {
-  const [described] = await admin.describeTopics([TOPIC]);
+  const described = await admin.topics.describe(TOPIC);
   return described.partitions.map(({ leaderId }) => leaderId);
 }
 
@@ -98,7 +99,7 @@ async function leaders(admin) {
 async function allInSync(admin) {
   const endMs = performance.now() + IN_SYNC_MS;
   for (;;) {
-    const [described] = await admin.describeTopics([TOPIC]);
+    const described = await admin.topics.describe(TOPIC);
     if (described.partitions.every(({ inSyncReplicas }) => inSyncReplicas.length === NODES)) return;
     if (performance.now() > endMs) throw new Error('some replicas did not get in sync in time');
     await new Promise((resolve) => setTimeout(resolve, 50));
@@ -190,7 +191,7 @@ try {
   await Promise.all(nodes.map((node) => node.start()));
   say(`started a cluster of ${NODES} servers (pids ${nodes.map(({ pid }) => pid).join(', ')})`);
   admin = new Admin({ brokers: nodes.map(({ address }) => address) });
-  await admin.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: NODES });
+  await admin.topics.create({ name: TOPIC, partitions: PARTITIONS, replicationFactor: NODES });
   say(`topic "${TOPIC}": ${PARTITIONS} partitions with ${NODES} replicas, acks=all, file names as keys`);
   const producingMs = performance.now();
   const { receipts, victim, takeOverMs, batchesRetried, duplicatesAnswered } = await produce(

@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { cliOf, freePorts, LocalCluster } from '@tidemark/launcher';
 import { BrokerProxy } from './broker-proxy.js';
 
@@ -62,13 +62,13 @@ export class DemoCluster {
 
   async createTopic(name, { minInSync, flush }) {
     const configs = { 'min.insync.replicas': `${minInSync}`, 'flush.policy': flush };
-    await this.admin.createTopic({ name, assignments: [BROKERS], configs });
+    await this.admin.topics.create({ name, assignments: [BROKERS], configs });
   }
 
   /** Resolves when `isDone` holds for the partition of each topic. */
   untilPartitions(what, topics, isDone) {
     return until(what, async () => {
-      const described = await this.admin.describeTopics(topics);
+      const described = await this.admin.topics.describeMany(topics);
       return described.every(({ error, partitions }) => error === undefined && isDone(partitions[0]));
     });
   }

@@ -55,7 +55,7 @@ export const FAULTS = [
         topicsOf(writers.filter((each) => !stuck.includes(each))),
         hasLeader,
       );
-      await cluster.admin.electLeaders(
+      await cluster.admin.cluster.electLeaders(
         'unclean',
         stuck.map(({ topic }) => ({ topic, partition: 0 })),
       );

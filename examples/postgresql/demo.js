@@ -10,7 +10,8 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { Admin, Consumer, stringDeserializer } from '@tidemark/client';
+import { Consumer, stringDeserializer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { cliOf, LocalCluster } from '@tidemark/launcher';
 import pg from 'pg';
 import { SCHEMA } from './orders.js';
@@ -145,7 +146,7 @@ async function run() {
   await database.query(SCHEMA);
   await database.end();
   const admin = new Admin({ brokers: [tidemark.address] });
-  await admin.createTopic({ name: 'order-events', partitions: 1 });
+  await admin.topics.create({ name: 'order-events', partitions: 1 });
   await admin.close();
   say('started PostgreSQL, Tidemark and a shop');
   let shop = await startShop();

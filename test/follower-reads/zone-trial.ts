@@ -1,6 +1,7 @@
 // One topic on three brokers in three zones, with a producer and a consumer in each zone.
 import { setTimeout as pause } from 'node:timers/promises';
-import { Admin, Producer } from '@tidemark/client';
+import { Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import type { LocalCluster, LocalNode } from '@tidemark/launcher';
 import { ZoneConsumer } from './zone-consumer.ts';
 
@@ -33,7 +34,7 @@ export class ZoneTrial {
 
   /** `command` lacks the topic and the rack. */
   async start(command: readonly string[], hasRacks: boolean): Promise<void> {
-    await this.#admin.createTopic({ name: this.#topic, partitions: PARTITIONS, replicationFactor: 3 });
+    await this.#admin.topics.create({ name: this.#topic, partitions: PARTITIONS, replicationFactor: 3 });
     await this.load(pause(500));
     for (const { id } of this.#cluster.nodes) {
       this.#consumers.set(id, new ZoneConsumer([...command, this.#topic, zoneOf(hasRacks ? id : -id)]));
@@ -129,7 +130,7 @@ export class ZoneTrial {
   }
 
   async #partitions() {
-    const [topic] = await this.#admin.describeTopics([this.#topic]);
+    const [topic] = await this.#admin.topics.describeMany([this.#topic]);
     return topic!.partitions;
   }
 

@@ -1,7 +1,7 @@
 // The launcher's `LocalCluster` for tests: it runs this build, and has clients for the cluster and for each node.
 import { rm } from 'node:fs/promises';
 import type { ChannelCredentials } from '@grpc/grpc-js';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { Channel, clusterService, quorumService, type CallDefinition } from '@tidemark/grpc';
 import {
   LocalCluster,

@@ -31,12 +31,12 @@ export class FeatureLoad {
   }
 
   async start(admin) {
-    await admin.createTopics([
+    await admin.topics.createMany([
       { name: 'payments', partitions: 3 },
       { name: 'jobs', partitions: 3 },
       { name: 'state', partitions: 1, configs: QUICK_CLEANING },
     ]);
-    const { Consumer, Producer, QueueConsumer, stringDeserializer } = this.#library;
+    const { Consumer, Producer, ShareConsumer, stringDeserializer } = this.#library;
     const brokers = this.#brokers;
     const reading = { brokers, valueDeserializer: stringDeserializer };
     const group = new Consumer({
@@ -45,7 +45,7 @@ export class FeatureLoad {
       config: { 'isolation.level': 'read_committed', 'auto.offset.reset': 'earliest' },
     });
     group.subscribe(['payments']);
-    const queue = new QueueConsumer({ ...reading, groupId: 'workers', topics: ['jobs'] });
+    const queue = new ShareConsumer({ ...reading, groupId: 'workers', topics: ['jobs'] });
     const producer = new Producer({ brokers });
     const transactional = new Producer({ brokers, config: { 'transactional.id': 'payments' } });
     this.#clients = [group, queue, producer, transactional];

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { pathToFileURL } from 'node:url';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { defineScenario, option } from '@tidemark/harness';
 import { cliOf, LocalCluster } from '@tidemark/launcher';
@@ -46,7 +46,7 @@ async function testUpgrade({ from }, context) {
   let admin;
 
   async function level() {
-    const { features } = await admin.describeCluster();
+    const { features } = await admin.cluster.describe();
     return features.find(({ name }) => name === 'metadata.version').level;
   }
 
@@ -59,7 +59,7 @@ async function testUpgrade({ from }, context) {
       await node.start([cliOf(version.checkout)]);
       const startedMs = performance.now();
       await until('all replicas are in sync', signal, async () => {
-        const cluster = await admin.describeCluster();
+        const cluster = await admin.cluster.describe();
         return cluster.underReplicatedPartitionCount === 0 && cluster.nodes.every(({ fenced }) => !fenced);
       });
       await pause(STAY_MS, signal);
@@ -118,7 +118,7 @@ async function testUpgrade({ from }, context) {
   });
   const brokers = nodes.map(({ address }) => address);
   admin = new Admin({ brokers });
-  await admin.createTopics([{ name: TOPIC, partitions: PARTITIONS }]);
+  await admin.topics.createMany([{ name: TOPIC, partitions: PARTITIONS }]);
   const load = new Load(brokers, TOPIC, RATE);
   const library = await import(pathToFileURL(join(previous.checkout, 'packages/client/dist/index.js')).href);
   const features = new FeatureLoad(library, brokers);

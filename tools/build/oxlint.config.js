@@ -89,7 +89,10 @@ function importRule(name) {
       regex: `^@tidemark/(${own.join('|')})(/|$)`,
       message: `${name} may import only: ${imports.join(', ') || 'nothing'} (tools/build/layers.js).`,
     },
-    { regex: '^@tidemark/[^/]+/', message: 'No deep imports: use the package index.' },
+    {
+      regex: '^@tidemark/(?!client/(admin|internal)$)[^/]+/',
+      message: 'No deep imports: use an entry point of the package.',
+    },
     { regex: '^(\\.\\./)+[^.]*/(src|dist)/', message: 'No imports across packages by path.' },
   ];
   const allowed = ['\\.', '@tidemark/', ...libraries.map((library) => `${escape(library)}(/|$)`)];

@@ -1,13 +1,14 @@
-// Writes the published packages to dist/*.tgz. Workspace packages are bundled, other dependencies are not. Libraries are CommonJS modules
-// with an ES module that re-exports them, so that `import` and `require` share one copy of every class. This also supports tools that
-// cannot `require` an ES module, such as Jest. Run `make build` first, because the type declarations and the console's pages are taken from the build.
+// Writes the published packages to dist/*.tgz. Workspace packages are bundled, other dependencies are not. A library is one CommonJS module.
+// Its entry points only re-export it, so that all of them share one copy of every class, with `import` and with `require`. This also supports
+// tools that cannot `require` an ES module, such as Jest. Run `make build` first, because the type declarations and the console's pages are
+// taken from the build.
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { rollup } from 'rollup';
 import { dts } from 'rollup-plugin-dts';
+import { exportedNames } from './exported-names.js';
 import { folderOf } from './layers.js';
 import { published } from './published.js';
 
@@ -20,12 +21,21 @@ function readJson(file) {
   return JSON.parse(readFileSync(file, 'utf8'));
 }
 
+/** The code of a module that exports everything from these files. */
+const exportAll = (files) => files.map((file) => `export * from ${JSON.stringify(file)};\n`).join('');
+
 /** Bundles the entries. Returns the workspace packages in the bundle. */
-async function bundle({ source, entries, kind }, folder) {
+async function bundle({ source, exports = {}, entries = {}, kind }, folder) {
   const isCommand = kind === 'command';
+  const pathOf = (entry) => join(root, folderOf(source), entry);
+  const library = join(folder, 'library.js');
+  writeFileSync(library, exportAll(Object.values(exports).map(pathOf)));
   const { metafile } = await build({
     absWorkingDir: root,
-    entryPoints: Object.entries(entries).map(([out, entry]) => ({ out, in: `packages/${source}/${entry}` })),
+    entryPoints: [
+      ...Object.entries(entries).map(([out, entry]) => ({ out, in: pathOf(entry) })),
+      ...(isCommand ? [] : [{ out: 'library', in: library }]),
+    ],
     outdir: folder,
     bundle: true,
     platform: 'node',
@@ -45,11 +55,13 @@ async function bundle({ source, entries, kind }, folder) {
           banner: { js: "const importMetaUrl = require('node:url').pathToFileURL(__filename).href;" },
         }),
   });
-  return new Set(Object.keys(metafile.inputs).map((input) => /([^/]+)\/(?:src|dist)\//.exec(input)[1]));
+  rmSync(library);
+  const inputs = Object.keys(metafile.inputs).filter((input) => join(root, input) !== library);
+  return new Set(inputs.map((input) => /([^/]+)\/(?:src|dist)\//.exec(input)[1]));
 }
 
 function keepDependencies({ onResolve }) {
-  onResolve({ filter: /^[^.]/ }, ({ path, kind }) =>
+  onResolve({ filter: /^[^./]/ }, ({ path, kind }) =>
     kind === 'entry-point' || path === '#pages' || path.startsWith('@tidemark/')
       ? undefined
       : { path, external: true },
@@ -57,7 +69,10 @@ function keepDependencies({ onResolve }) {
 }
 
 /** Writes a single declaration file without references to the workspace. Returns whether it needs the types of Node.js. */
-async function declarations(source, folder) {
+async function declarations({ source, exports }, folder) {
+  const built = (entry) => join(root, folderOf(source), entry.replace(/^src(.*)\.ts$/, 'dist$1.d.ts'));
+  const input = join(folder, 'library.d.ts');
+  writeFileSync(input, exportAll(Object.values(exports).map(built)));
   const workspace = {
     name: 'workspace',
     resolveId: (id) => {
@@ -66,39 +81,53 @@ async function declarations(source, folder) {
     },
   };
   const types = await rollup({
-    input: join(root, `packages/${source}/dist/index.d.ts`),
+    input,
     plugins: [workspace, dts()],
     onwarn: ({ code, message }) => {
       if (code !== 'UNRESOLVED_IMPORT') throw new Error(message);
     },
   });
+  rmSync(input);
   const { output } = await types.generate({ format: 'es' });
   const { code } = output[0];
   if (/from '@tidemark\//.test(code)) throw new Error(`the types of ${source} refer to the workspace`);
   const needsNode = /\bBuffer\b|\bNodeJS\b|from 'node:|from '@grpc/.test(code);
-  writeFileSync(join(folder, 'index.d.cts'), needsNode ? `/// <reference types="node" />\n${code}` : code);
-  writeFileSync(join(folder, 'index.d.mts'), "export * from './index.cjs';\n");
+  writeFileSync(join(folder, 'library.d.cts'), needsNode ? `/// <reference types="node" />\n${code}` : code);
   return needsNode;
 }
 
-/** List all exports by name, because `export *` from CommonJS does not reliably find them. */
-async function esModule(source, folder) {
-  const built = await import(pathToFileURL(join(root, `packages/${source}/dist/index.js`)).href);
-  const names = Object.keys(built).join(',\n  ');
-  writeFileSync(join(folder, 'index.mjs'), `export {\n  ${names},\n} from './index.cjs';\n`);
+/** Lists all exports by name, because `export *` from CommonJS does not reliably find them. */
+function writeEntryPoints({ source, exports }, folder) {
+  for (const [name, entry] of Object.entries(exports)) {
+    const { values, types } = exportedNames(join(root, folderOf(source), entry));
+    const reexport = (names) => `export {\n  ${names.join(',\n  ')},\n} from './library.cjs';\n`;
+    const assignments = values.map((value) => `exports.${value} = library.${value};\n`).join('');
+    const declared = reexport([...values, ...types.map((type) => `type ${type}`)]);
+    writeFileSync(join(folder, `${name}.cjs`), `const library = require('./library.cjs');\n${assignments}`);
+    writeFileSync(join(folder, `${name}.mjs`), reexport(values));
+    writeFileSync(join(folder, `${name}.d.cts`), declared);
+    writeFileSync(join(folder, `${name}.d.mts`), declared);
+  }
 }
 
-const library = {
-  main: './dist/index.cjs',
-  types: './dist/index.d.cts',
-  exports: {
-    '.': {
-      import: { types: './dist/index.d.mts', default: './dist/index.mjs' },
-      require: { types: './dist/index.d.cts', default: './dist/index.cjs' },
+function libraryFields({ exports }) {
+  const names = Object.keys(exports);
+  const conditions = (name) => ({
+    import: { types: `./dist/${name}.d.mts`, default: `./dist/${name}.mjs` },
+    require: { types: `./dist/${name}.d.cts`, default: `./dist/${name}.cjs` },
+  });
+  return {
+    main: './dist/index.cjs',
+    types: './dist/index.d.cts',
+    // TypeScript ignores `exports` with `"moduleResolution": "node"`.
+    typesVersions: { '*': Object.fromEntries(names.map((name) => [name, [`./dist/${name}.d.cts`]])) },
+    exports: {
+      ...Object.fromEntries(names.map((name) => [name === 'index' ? '.' : `./${name}`, conditions(name)])),
+      './package.json': './package.json',
     },
-    './package.json': './package.json',
-  },
-};
+  };
+}
+
 const command = {
   type: 'module',
   bin: { tidemark: './dist/main.js' },
@@ -126,8 +155,8 @@ async function pack(name, described) {
   const bundled = await bundle(described, code);
   const dependencies = dependenciesOf(bundled, siblings);
   if (kind === 'library') {
-    await esModule(source, code);
-    if (await declarations(source, code)) dependencies['@types/node'] = '>=20';
+    writeEntryPoints(described, code);
+    if (await declarations(described, code)) dependencies['@types/node'] = '>=20';
   }
   const manifest = {
     name,
@@ -136,7 +165,7 @@ async function pack(name, described) {
     keywords,
     license,
     engines,
-    ...(kind === 'library' ? library : command),
+    ...(kind === 'library' ? libraryFields(described) : command),
     ...(imports && { imports }),
     files: ['dist'],
     dependencies,

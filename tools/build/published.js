@@ -5,7 +5,8 @@
  * @property {string} source      folder in `packages/`; its README.npm.md, or else its README.md, is published
  * @property {string} description
  * @property {readonly string[]} keywords
- * @property {Readonly<Record<string, string>>} entries  bundled files by name, from `source`
+ * @property {Readonly<Record<string, string>>} [exports] the entry points of a library by name, from `source`; `index` is the main one
+ * @property {Readonly<Record<string, string>>} [entries] files that run as a process or thread, by name, from `source`
  * @property {'command' | 'library'} kind  a library is imported; a command only runs, and has no types
  * @property {readonly string[]} [siblings] published packages that it needs at run time, in the same version
  * @property {Readonly<Record<string, string>>} [imports] subpath imports (`#name`) of the published package
@@ -37,14 +38,15 @@ export const published = {
     source: 'client',
     description: 'Producer, consumer and admin client for Tidemark.',
     keywords: ['tidemark', 'log', 'streaming', 'kafka', 'producer', 'consumer', 'client'],
-    entries: { index: 'src/index.ts' },
+    exports: { index: 'src/index.ts', admin: 'src/admin/index.ts' },
     kind: 'library',
   },
   '@tidemark/testing': {
     source: 'testing',
     description: 'Starts Tidemark clusters for tests, and kills, freezes and isolates their brokers.',
     keywords: ['tidemark', 'testing', 'integration-test', 'mocha', 'jest', 'vitest'],
-    entries: { index: 'src/index.ts', 'guard-main': 'src/guard-main.ts' },
+    exports: { index: 'src/index.ts' },
+    entries: { 'guard-main': 'src/guard-main.ts' },
     kind: 'library',
     siblings: ['tidemark'],
     imports: { '#guard': './dist/guard-main.cjs', '#tidemark': 'tidemark/command' },

@@ -3,7 +3,8 @@
 // Between trials the broker returns, gets in sync and leads again.
 import { loadavg } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Admin, Consumer, Producer, stringDeserializer } from '@tidemark/client';
+import { Consumer, Producer, stringDeserializer } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { SimPrng } from '@tidemark/simulation';
 import { eventually } from '../../test/eventually.ts';
 import { Cluster, type ClusterNode } from '../../test/integration/cluster.ts';
@@ -123,7 +124,7 @@ export async function failoverTrials(options: FailoverOptions): Promise<readonly
   const done: FailoverTrial[] = [];
   try {
     const admin = cluster.admin();
-    await admin.createTopic({ name: TOPIC, partitions: NODES, replicationFactor: NODES });
+    await admin.topics.create({ name: TOPIC, partitions: NODES, replicationFactor: NODES });
     for (let trial = 0; trial < trials; trial++) {
       await eachLeadsOne(admin);
       const controller = await cluster.leader();
@@ -157,9 +158,9 @@ async function trialOf(
   const led = await eventually(
     `a partition led by node ${victim.id}`,
     async () => {
-      const { partitions } = await admin.describeTopic(TOPIC);
+      const { partitions } = await admin.topics.describe(TOPIC);
       const found = partitions.find(({ leaderId }) => leaderId === victim.id);
-      if (found === undefined) await admin.electLeaders('preferred');
+      if (found === undefined) await admin.cluster.electLeaders('preferred');
       return found;
     },
     BACK_MS,
@@ -195,9 +196,9 @@ async function eachLeadsOne(admin: Admin): Promise<void> {
   await eventually(
     'each node the leader of a partition',
     async () => {
-      const { partitions } = await admin.describeTopic(TOPIC);
+      const { partitions } = await admin.topics.describe(TOPIC);
       if (new Set(partitions.map(({ leaderId }) => leaderId)).size === NODES) return true;
-      await admin.electLeaders('preferred');
+      await admin.cluster.electLeaders('preferred');
       return undefined;
     },
     BACK_MS,

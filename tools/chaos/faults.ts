@@ -1,7 +1,7 @@
 // The faults of a chaos run. Each one ends before the next starts. At most one of the three nodes is down or isolated at a time. `skipped`
 // returns why a fault is not possible on this machine.
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Admin, PartitionOutcome } from '@tidemark/client';
+import type { Admin, PartitionOutcome } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import type { PeerProxies } from '@tidemark/launcher';
 import { eventually } from '../../test/eventually.ts';
@@ -42,7 +42,7 @@ export interface Fault {
 }
 
 async function leaderOfSome({ cluster, admin, topics, draw }: FaultContext): Promise<ClusterNode> {
-  const described = await admin.describeTopic(topics[draw(topics.length)]!);
+  const described = await admin.topics.describe(topics[draw(topics.length)]!);
   const led = described.partitions.filter(({ leaderId }) => leaderId >= 0);
   return led.length === 0
     ? cluster.nodes[draw(cluster.nodes.length)]!
@@ -162,7 +162,7 @@ async function somePartition({ admin, topics, draw }: FaultContext): Promise<{
   readonly replicas: readonly number[];
 }> {
   const topic = topics[draw(topics.length)]!;
-  const { partitions } = await admin.describeTopic(topic);
+  const { partitions } = await admin.topics.describe(topic);
   return { topic, ...partitions[draw(partitions.length)]! };
 }
 
@@ -174,9 +174,11 @@ const electLeaders: Fault = {
     const { admin, shortMs } = context;
     const { topic, partition, replicas } = await somePartition(context);
     const brokerIds = [...replicas.slice(1), replicas[0]!];
-    await insist(async () => checked(await admin.reassignPartitions([{ topic, partition, brokerIds }])));
+    await insist(async () =>
+      checked(await admin.cluster.reassignPartitions([{ topic, partition, brokerIds }])),
+    );
     // It is fine if the replica already leads or is not in sync at the moment.
-    await insist(() => admin.electLeaders('preferred'));
+    await insist(() => admin.cluster.electLeaders('preferred'));
     notify(`${topic}-${partition}: ${replicas.join(',')} -> ${brokerIds.join(',')}`);
     await pause(shortMs / 2);
   },
@@ -206,9 +208,11 @@ async function moved(
   partition: number,
   brokerIds: readonly number[],
 ): Promise<void> {
-  await insist(async () => checked(await admin.reassignPartitions([{ topic, partition, brokerIds }])));
+  await insist(async () =>
+    checked(await admin.cluster.reassignPartitions([{ topic, partition, brokerIds }])),
+  );
   await eventually(`${topic}-${partition} at ${brokerIds.join(',')}`, async () => {
-    const { partitions } = await admin.describeTopic(topic);
+    const { partitions } = await admin.topics.describe(topic);
     const { replicas, inSyncReplicas } = partitions.find((each) => each.partition === partition)!;
     return replicas.join() === brokerIds.join() && inSyncReplicas.length === replicas.length
       ? true
@@ -221,11 +225,11 @@ const transferController: Fault = {
   promise: 'none',
   isGentle: true,
   run: async ({ admin, shortMs }, notify) => {
-    const { leaderId } = await insist(() => admin.describeQuorum());
+    const { leaderId } = await insist(() => admin.cluster.describeQuorum());
     // The response may be lost with the old leader, so check first whether the leadership has already moved.
     const next = await insist(async () => {
-      const known = (await admin.describeQuorum()).leaderId;
-      return known === leaderId ? await admin.transferLeadership() : known;
+      const known = (await admin.cluster.describeQuorum()).leaderId;
+      return known === leaderId ? await admin.cluster.transferLeadership() : known;
     });
     notify(`from node ${leaderId} to node ${next}`);
     await pause(shortMs / 2);
@@ -238,24 +242,24 @@ const membership: Fault = {
   promise: 'progress',
   run: async (context, notify) => {
     const { admin, cluster, draw } = context;
-    const { voters } = await admin.describeQuorum();
+    const { voters } = await admin.cluster.describeQuorum();
     const voter = voters[draw(voters.length)]!;
     const { nodeId, directoryId } = voter;
     const node = cluster.node(nodeId);
     const [host, port] = node.peerAddress.split(':');
     const votes = async (): Promise<boolean> =>
-      (await admin.describeQuorum()).voters.some((each) => each.nodeId === nodeId);
+      (await admin.cluster.describeQuorum()).voters.some((each) => each.nodeId === nodeId);
     // An earlier attempt may have succeeded without a response.
     await eventually(`node ${nodeId} no voter`, async () => {
       if (!(await votes())) return true;
-      await admin.removeVoter({ nodeId, directoryId });
+      await admin.cluster.removeVoter({ nodeId, directoryId });
       return undefined;
     });
     notify(`node ${nodeId} was removed from the quorum and killed`);
     await killed(context, node, () => pause(context.shortMs));
     await eventually(`node ${nodeId} a voter`, async () => {
       if (await votes()) return true;
-      await admin.addVoter({ nodeId, directoryId, host: host!, port: Number(port) });
+      await admin.cluster.addVoter({ nodeId, directoryId, host: host!, port: Number(port) });
       return undefined;
     });
   },
@@ -313,7 +317,7 @@ const replaceDisk: Fault = {
     await inSync();
     const node = await anyNode(context);
     const votingDirectory = async (): Promise<string | undefined> =>
-      (await admin.describeQuorum()).voters.find(({ nodeId }) => nodeId === node.id)?.directoryId;
+      (await admin.cluster.describeQuorum()).voters.find(({ nodeId }) => nodeId === node.id)?.directoryId;
     const lost = await insist(votingDirectory);
     notify(`node ${node.id}`);
     await killed(context, node, async () => {

@@ -1,5 +1,5 @@
 // Waits until all replicas of some topics are in sync, and until all their records are committed.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { eventually } from '../../test/eventually.ts';
 
 /** Number of partitions with fewer than `replicationFactor` in-sync replicas. */
@@ -8,7 +8,7 @@ export async function notInSync(
   topics: readonly string[],
   replicationFactor: number,
 ): Promise<number> {
-  const described = await admin.describeTopics(topics);
+  const described = await admin.topics.describeMany(topics);
   const isWhole = ({ inSyncReplicas }: { readonly inSyncReplicas: readonly number[] }): boolean =>
     inSyncReplicas.length === replicationFactor;
   return described.reduce((sum, { error, partitions }) => {
@@ -40,7 +40,7 @@ export async function committedToTheEnd(
   await eventually(
     'everything committed',
     async () => {
-      const { replicas } = await admin.describeReplicas(topics);
+      const { replicas } = await admin.topics.describeReplicas(topics);
       const leaders = replicas.filter(({ isLeader }) => isLeader);
       const isCommitted = leaders.every(({ highWatermark, logEndOffset }) => highWatermark === logEndOffset);
       return isCommitted && leaders.length === topics.length * partitions ? true : undefined;

@@ -6,7 +6,7 @@ import { createReadStream } from 'node:fs';
 import { appendFile, readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import type { S3Server } from '@tidemark/harness';
 import { PeerProxies } from '@tidemark/launcher';
 import { HistoryChecker, SimPrng, type HistoryReport } from '@tidemark/simulation';
@@ -100,7 +100,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       votersSeenBy: (id, ports) => links.votersSeenBy(id, ports),
     });
     const admin = cluster.admin();
-    await admin.createTopics(
+    await admin.topics.createMany(
       TOPICS.map((name) => ({
         name,
         partitions: NODES.length,

@@ -2,7 +2,8 @@
 // controller changes, because there is no reason for it.
 import { loadavg } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Consumer, Producer, type Admin } from '@tidemark/client';
+import { Consumer, Producer } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { defineScenario, option, print, type OptionValues, type Verdict } from '@tidemark/harness';
 import { eventually } from '../../test/eventually.ts';
 import { Cluster } from '../../test/integration/cluster.ts';
@@ -45,7 +46,7 @@ async function run(values: Options): Promise<Verdict> {
   try {
     const admin = cluster.admin();
     const configs = { 'retention.bytes': `${64 * 2 ** 20}`, 'segment.bytes': `${16 * 2 ** 20}` };
-    await admin.createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: REPLICAS, configs });
+    await admin.topics.create({ name: TOPIC, partitions: PARTITIONS, replicationFactor: REPLICAS, configs });
     await fullIsr(admin, [TOPIC], REPLICAS, 60_000);
     const began = performance.now();
     const clients = [produce(), consume()];
@@ -131,10 +132,9 @@ interface State {
 
 async function stateOf(admin: Admin): Promise<State> {
   return eventually('the state of the cluster', async () => {
-    const { controllerId } = await admin.describeCluster();
-    const [topic] = await admin.describeTopics([TOPIC]);
-    if (topic?.error !== undefined) throw topic.error;
-    const { partitions } = topic!;
+    const { controllerId } = await admin.cluster.describe();
+    const topic = await admin.topics.describe(TOPIC);
+    const { partitions } = topic;
     return {
       values: new Map([
         ['the active controller', `${controllerId}`],

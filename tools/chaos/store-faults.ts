@@ -1,7 +1,8 @@
 // The tiered part of a chaos run: kills and freezes a real store, independently of the faults of the brokers, while a consumer reads all
 // partitions from the start again and again.
 import { setTimeout as pause } from 'node:timers/promises';
-import { Consumer, type Admin } from '@tidemark/client';
+import { Consumer } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import type { S3Server } from '@tidemark/harness';
 import { SimPrng } from '@tidemark/simulation';
 import { eventually } from '../../test/eventually.ts';
@@ -52,7 +53,7 @@ export class StoreFaults {
     await eventually(
       'all records only in the store',
       async () => {
-        const { replicas, unreachable } = await admin.describeReplicas(this.#topics);
+        const { replicas, unreachable } = await admin.topics.describeReplicas(this.#topics);
         return (unreachable.length === 0 && replicas.every(({ sizeBytes }) => sizeBytes === 0)) || undefined;
       },
       RECOVERY_MS,
@@ -68,9 +69,9 @@ export class StoreFaults {
         async () => (await this.#store.keys()).length === count || undefined,
         RECOVERY_MS,
       );
-    await admin.deleteRecords(partitions.map((each) => ({ ...each, beforeOffset: 'end' })));
+    await admin.topics.deleteRecords(partitions.map((each) => ({ ...each, beforeOffset: 'end' })));
     await left(partitions.length);
-    await admin.deleteTopics(this.#topics);
+    await admin.topics.deleteMany(this.#topics);
     await left(0);
   }
 

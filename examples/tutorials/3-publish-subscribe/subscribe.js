@@ -1,9 +1,10 @@
 // Prints everything that is published while it runs.
-import { Admin, Consumer, jsonDeserializer } from '@tidemark/client';
+import { Consumer, jsonDeserializer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 
 const brokers = (process.env.TIDEMARK_BROKERS ?? '127.0.0.1:9290').split(',');
 const admin = new Admin({ brokers });
-await admin.createTopics([{ name: 'news' }]); // does not throw if it exists
+await admin.topics.createMany([{ name: 'news' }]); // does not throw if it exists
 await admin.close();
 
 const consumer = new Consumer({ brokers, valueDeserializer: jsonDeserializer });

@@ -1,12 +1,13 @@
 // Prints the alerts that have one of the given levels.
-import { Admin, Consumer, jsonDeserializer } from '@tidemark/client';
+import { Consumer, jsonDeserializer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 
 const bindings = process.argv.slice(2).map((key) => ({ type: 'direct', key }));
 if (bindings.length === 0) throw new Error('usage: subscribe.js LEVEL...');
 
 const brokers = (process.env.TIDEMARK_BROKERS ?? '127.0.0.1:9290').split(',');
 const admin = new Admin({ brokers });
-await admin.createTopics([{ name: 'alerts' }]); // does not throw if it exists
+await admin.topics.createMany([{ name: 'alerts' }]); // does not throw if it exists
 await admin.close();
 
 const consumer = new Consumer({ brokers, bindings, valueDeserializer: jsonDeserializer });

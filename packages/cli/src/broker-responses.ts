@@ -1,5 +1,5 @@
 // Shared by commands that query all brokers: the timeout, and the note about a broker that does not respond.
-import type { UnreachableBroker } from '@tidemark/client';
+import type { UnreachableBroker } from '@tidemark/client/admin';
 import { RESPONSE_TIMEOUT_MS } from '@tidemark/operations';
 import type { ClusterSettings } from './command-context.ts';
 

@@ -1,10 +1,11 @@
 // Converts a command's options into client options, and provides an admin client that is always closed.
-import { Admin, type AdminOptions, type ClientOptions } from '@tidemark/client';
+import type { ClientOptions } from '@tidemark/client';
+import { Admin, type AdminOptions } from '@tidemark/client/admin';
 import {
   adminConfigs,
   consumerConfigs,
   producerConfigs,
-  queueConsumerConfigs,
+  shareConsumerConfigs,
   suggestionFor,
   type ConfigKeys,
 } from '@tidemark/config';
@@ -63,7 +64,7 @@ export function deliveryLimits({
 
 const anyClient: ConfigKeys = {
   ...producerConfigs,
-  specs: { ...producerConfigs.specs, ...consumerConfigs.specs, ...queueConsumerConfigs.specs },
+  specs: { ...producerConfigs.specs, ...consumerConfigs.specs, ...shareConsumerConfigs.specs },
   elsewhere: { 'bootstrap.servers': 'give the addresses with --brokers HOST:PORT' },
 };
 
@@ -106,7 +107,7 @@ export async function withAdmin<T>(cluster: ClusterSettings, body: (admin: Admin
 /** Returns the topic's partitions. Fails immediately if the topic does not exist, while a producer would wait for it. */
 export function requireTopic(cluster: ClusterSettings, name: string): Promise<readonly number[]> {
   return withAdmin(cluster, async (admin) => {
-    const topic = await admin.describeTopic(name);
+    const topic = await admin.topics.describe(name);
     return topic.partitions.map(({ partition }) => partition);
   });
 }

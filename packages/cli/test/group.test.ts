@@ -1,6 +1,7 @@
 // Tests the output of group commands: explanations, lag and planned offset changes. Also tests options that are rejected before connecting.
 import { expect } from 'chai';
-import type { Admin, CommittedOffset, GroupInfo, GroupMemberInfo } from '@tidemark/client';
+import type { CommittedOffset } from '@tidemark/client';
+import type { Admin, GroupInfo, GroupMemberInfo } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import {
   formatPartitions,
@@ -100,21 +101,22 @@ describe('group describe', () => {
     const offsets = [commit(0, 4), { ...commit(0, 9), topic: 'payments' }];
     const admin = (info: GroupInfo): Admin =>
       ({
-        describeGroup: () => Promise.resolve(info),
-        groupOffsets: () => Promise.resolve(offsets),
-        describeTopics: (names: readonly (keyof typeof topics)[]) =>
-          Promise.resolve(
-            names.map((name) => ({
-              name,
-              partitions: Array.from({ length: topics[name] }, (_, partition) => ({
-                partition,
-                leaderId: 1,
+        groups: { describe: () => Promise.resolve(info), listOffsets: () => Promise.resolve(offsets) },
+        topics: {
+          describeMany: (names: readonly (keyof typeof topics)[]) =>
+            Promise.resolve(
+              names.map((name) => ({
+                name,
+                partitions: Array.from({ length: topics[name] }, (_, partition) => ({
+                  partition,
+                  leaderId: 1,
+                })),
               })),
-            })),
-          ),
-        // Each partition has 10 records. No transaction is open.
-        listOffsets: (targets: readonly { readonly spec: string }[]) =>
-          Promise.resolve(targets.map(({ spec }) => ({ offset: spec === 'start' ? 0 : 10 }))),
+            ),
+          // Each partition has 10 records. No transaction is open.
+          listOffsets: (targets: readonly { readonly spec: string }[]) =>
+            Promise.resolve(targets.map(({ spec }) => ({ offset: spec === 'start' ? 0 : 10 }))),
+        },
       }) as unknown as Admin;
     const lagsOf = async (info: GroupInfo): Promise<readonly number[]> => {
       const { totalLag } = await fetchGroupStatus(admin(info), 'billing');
@@ -134,9 +136,11 @@ describe('group describe', () => {
     const members = ['one', 'two'].map((id) => member(id, [0], { consumer }));
     const info = group({ ...shared, members, rebalances: [] });
     const admin = {
-      describeGroup: () => Promise.resolve(info),
-      groupOffsets: () => Promise.resolve([]),
-      shareGroupOffsets: () => Promise.resolve([{ topic: 'orders', partition: 0, startOffset: 4, lag: 7 }]),
+      groups: {
+        describe: () => Promise.resolve(info),
+        listOffsets: () => Promise.resolve([]),
+        listShareOffsets: () => Promise.resolve([{ topic: 'orders', partition: 0, startOffset: 4, lag: 7 }]),
+      },
     } as unknown as Admin;
     const [head, partitions, table] = groupView(await fetchGroupStatus(admin, 'billing'), false, NOW);
     expect(head)

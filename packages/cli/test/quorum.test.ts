@@ -1,5 +1,5 @@
 // Tests the output of `tidemark quorum` and `tidemark cluster` at 80 columns, and the parsing of voters.
-import type { ClusterDescription, ClusterHealth, QuorumDescription } from '@tidemark/client';
+import type { ClusterDescription, ClusterHealth, QuorumDescription } from '@tidemark/client/admin';
 import { clusterView, healthView, parseNewVoter, parseVoterReference, quorumView } from '@tidemark/cli';
 import { expect } from 'chai';
 

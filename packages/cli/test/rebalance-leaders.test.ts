@@ -1,7 +1,7 @@
 // `tidemark cluster rebalance`: the plan shows every leader that changes, and nothing changes before the user has agreed.
 import { Readable, Writable } from 'node:stream';
 import { expect } from 'chai';
-import type { Admin, PartitionMove } from '@tidemark/client';
+import type { Admin, PartitionMove } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { balanceLeaderPlan, leaderChanges } from '@tidemark/operations';
 import type { CommandContext } from '../src/command-context.ts';
@@ -34,38 +34,39 @@ class FakeAdmin {
     this.places = places.map(([leaderId, ...replicas]) => ({ leaderId, replicas }));
   }
 
-  describeCluster(): Promise<unknown> {
-    return Promise.resolve({ nodes: [1, 2, 3].map((id) => ({ id, drained: false, fenced: false })) });
-  }
+  readonly cluster = {
+    describe: (): Promise<unknown> =>
+      Promise.resolve({ nodes: [1, 2, 3].map((id) => ({ id, drained: false, fenced: false })) }),
+    listPartitionReassignments: (): Promise<readonly never[]> => Promise.resolve([]),
+    reassignPartitions: (moves: readonly PartitionMove[]): Promise<readonly object[]> => {
+      this.calls.push(`reorder ${moves.map(({ partition }) => partition).join()}`);
+      for (const { partition, brokerIds } of moves) this.places[partition]!.replicas = brokerIds!;
+      return Promise.resolve(moves.map(() => ({})));
+    },
+    electLeaders: (
+      _: 'preferred',
+      partitions: readonly { readonly partition: number }[],
+    ): Promise<unknown> => {
+      this.calls.push(`elect ${partitions.map(({ partition }) => partition).join()}`);
+      const error = this.refusals-- > 0 ? this.rejection : undefined;
+      if (error === undefined) {
+        for (const { partition } of partitions)
+          this.places[partition]!.leaderId = this.places[partition]!.replicas[0]!;
+      }
+      return Promise.resolve(partitions.map((each) => ({ topic: 'orders', ...each, error })));
+    },
+  };
 
-  listTopics(): Promise<unknown> {
-    const partitions = this.places.map((place, partition) => ({
-      ...place,
-      partition,
-      removingReplicas: [],
-    }));
-    return Promise.resolve([{ name: 'orders', partitions }]);
-  }
-
-  listPartitionReassignments(): Promise<readonly never[]> {
-    return Promise.resolve([]);
-  }
-
-  reassignPartitions(moves: readonly PartitionMove[]): Promise<readonly object[]> {
-    this.calls.push(`reorder ${moves.map(({ partition }) => partition).join()}`);
-    for (const { partition, brokerIds } of moves) this.places[partition]!.replicas = brokerIds!;
-    return Promise.resolve(moves.map(() => ({})));
-  }
-
-  electLeaders(_: 'preferred', partitions: readonly { readonly partition: number }[]): Promise<unknown> {
-    this.calls.push(`elect ${partitions.map(({ partition }) => partition).join()}`);
-    const error = this.refusals-- > 0 ? this.rejection : undefined;
-    if (error === undefined) {
-      for (const { partition } of partitions)
-        this.places[partition]!.leaderId = this.places[partition]!.replicas[0]!;
-    }
-    return Promise.resolve(partitions.map((each) => ({ topic: 'orders', ...each, error })));
-  }
+  readonly topics = {
+    list: (): Promise<unknown> => {
+      const partitions = this.places.map((place, partition) => ({
+        ...place,
+        partition,
+        removingReplicas: [],
+      }));
+      return Promise.resolve([{ name: 'orders', partitions }]);
+    },
+  };
 }
 
 function start(admin: FakeAdmin, options: RunMovesOptions) {

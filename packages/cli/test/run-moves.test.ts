@@ -1,7 +1,7 @@
 // Tests partition moves: progress reports and cleanup when a move succeeds, is rejected or is cancelled.
 import { Readable, Writable } from 'node:stream';
 import { expect } from 'chai';
-import type { Admin, ConfigAlteration, PartitionMove, TopicDescription } from '@tidemark/client';
+import type { Admin, ConfigAlteration, PartitionMove, TopicDescription } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { beginReassignment, type SizedPartition } from '@tidemark/operations';
 import type { CommandContext } from '../src/command-context.ts';
@@ -19,7 +19,7 @@ class Text extends Writable {
 
 /** Partition `orders:0` on brokers 1 and 2. `onMove` returns its replicas after the move, or an error. */
 class FakeAdmin {
-  readonly configs = new Map<string, string>();
+  readonly settings = new Map<string, string>();
   replicas: readonly number[] = [1, 2];
   readonly #onMove: (replicas: readonly number[]) => readonly number[] | TidemarkError;
 
@@ -27,46 +27,42 @@ class FakeAdmin {
     this.#onMove = onMove;
   }
 
-  reassignPartitions([move]: readonly PartitionMove[]): Promise<unknown> {
-    const outcome = this.#onMove(move!.brokerIds!);
-    if (outcome instanceof TidemarkError) return Promise.resolve([{ ...move, error: outcome }]);
-    this.replicas = outcome;
-    return Promise.resolve([{ ...move }]);
-  }
+  readonly cluster = {
+    reassignPartitions: ([move]: readonly PartitionMove[]): Promise<unknown> => {
+      const outcome = this.#onMove(move!.brokerIds!);
+      if (outcome instanceof TidemarkError) return Promise.resolve([{ ...move, error: outcome }]);
+      this.replicas = outcome;
+      return Promise.resolve([{ ...move }]);
+    },
+    listPartitionReassignments: (): Promise<readonly never[]> => Promise.resolve([]),
+    describe: (): Promise<unknown> => Promise.resolve({ brokers: [{ id: 1 }, { id: 2 }, { id: 3 }] }),
+  };
 
-  listTopics(): Promise<readonly Partial<TopicDescription>[]> {
-    const partitions = [
-      { partition: 0, replicas: this.replicas, addingReplicas: [] },
-    ] as unknown as TopicDescription['partitions'];
-    return Promise.resolve([{ name: 'orders', partitions }]);
-  }
+  readonly topics = {
+    list: (): Promise<readonly Partial<TopicDescription>[]> => {
+      const partitions = [
+        { partition: 0, replicas: this.replicas, addingReplicas: [] },
+      ] as unknown as TopicDescription['partitions'];
+      return Promise.resolve([{ name: 'orders', partitions }]);
+    },
+    describeMany: (): Promise<readonly Partial<TopicDescription>[]> => this.topics.list(),
+  };
 
-  describeTopics(): Promise<readonly Partial<TopicDescription>[]> {
-    return this.listTopics();
-  }
-
-  listPartitionReassignments(): Promise<readonly never[]> {
-    return Promise.resolve([]);
-  }
-
-  describeCluster(): Promise<unknown> {
-    return Promise.resolve({ brokers: [{ id: 1 }, { id: 2 }, { id: 3 }] });
-  }
-
-  describeConfigs(resources: readonly { readonly name: string }[]): Promise<unknown> {
-    const entries = [...this.configs].map(([key, value]) => ({ name: key.split('/')[1], value }));
-    return Promise.resolve(resources.map((resource) => ({ resource, entries })));
-  }
-
-  alterConfigs(alterations: readonly ConfigAlteration[]): Promise<readonly object[]> {
-    for (const { resource, changes } of alterations) {
-      for (const [name, value] of Object.entries(changes)) {
-        if (value === null) this.configs.delete(`${resource.name}/${name}`);
-        else this.configs.set(`${resource.name}/${name}`, value);
+  readonly configs = {
+    describeMany: (resources: readonly { readonly name: string }[]): Promise<unknown> => {
+      const entries = [...this.settings].map(([key, value]) => ({ name: key.split('/')[1], value }));
+      return Promise.resolve(resources.map((resource) => ({ resource, entries })));
+    },
+    alterMany: (alterations: readonly ConfigAlteration[]): Promise<readonly object[]> => {
+      for (const { resource, changes } of alterations) {
+        for (const [name, value] of Object.entries(changes)) {
+          if (value === null) this.settings.delete(`${resource.name}/${name}`);
+          else this.settings.set(`${resource.name}/${name}`, value);
+        }
       }
-    }
-    return Promise.resolve([{}]);
-  }
+      return Promise.resolve([{}]);
+    },
+  };
 }
 
 describe('partition moves', () => {
@@ -102,7 +98,7 @@ describe('partition moves', () => {
   it('complete when the replicas have moved, and remove the throttle', async () => {
     const admin = new FakeAdmin((replicas) => replicas);
     expect(await start(admin).done).to.equal(true);
-    expect(admin.configs).to.have.property('size', 0);
+    expect(admin.settings).to.have.property('size', 0);
   });
 
   it('report moves that another command cancelled @extended', async () => {
@@ -115,7 +111,7 @@ describe('partition moves', () => {
     const admin = new FakeAdmin(() => new TidemarkError('BROKER_ID_NOT_REGISTERED', 'there is no broker 3'));
     const error: unknown = await start(admin).done.catch((thrown: unknown) => thrown);
     expect(error).to.have.property('error', 'BROKER_ID_NOT_REGISTERED');
-    expect(admin.configs).to.have.property('size', 0);
+    expect(admin.settings).to.have.property('size', 0);
   });
 
   it('remove the throttle if `reassign apply` is rejected', async () => {
@@ -125,10 +121,10 @@ describe('partition moves', () => {
     const rejecting = new FakeAdmin(() => new TidemarkError('BROKER_ID_NOT_REGISTERED'));
     const { outcomes, throttle } = await begin(rejecting);
     expect([outcomes[0]!.error?.error, throttle]).to.deep.equal(['BROKER_ID_NOT_REGISTERED', '']);
-    expect(rejecting.configs).to.have.property('size', 0);
+    expect(rejecting.settings).to.have.property('size', 0);
     const accepting = new FakeAdmin((replicas) => replicas);
     expect((await begin(accepting)).throttle).to.include('throttled to 1000 bytes/s');
-    expect(accepting.configs.get('3/follower.replication.throttled.rate')).to.equal('1000');
+    expect(accepting.settings.get('3/follower.replication.throttled.rate')).to.equal('1000');
   });
 
   it('report a change of the replication factor', async () => {
@@ -143,11 +139,11 @@ describe('partition moves', () => {
   it('remove the throttle of a command that was killed', async () => {
     const throttles: number[] = [];
     const admin = new FakeAdmin((replicas) => {
-      throttles.push(admin.configs.size);
+      throttles.push(admin.settings.size);
       return replicas;
     });
-    admin.configs.set('orders/leader.replication.throttled.replicas', '0:1');
-    admin.configs.set('1/leader.replication.throttled.rate', '1000');
+    admin.settings.set('orders/leader.replication.throttled.replicas', '0:1');
+    admin.settings.set('1/leader.replication.throttled.rate', '1000');
     expect(await start(admin, { throttle: undefined }).done).to.equal(true);
     expect(throttles).to.deep.equal([0]);
   });

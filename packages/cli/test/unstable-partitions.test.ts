@@ -1,6 +1,6 @@
 // Open transactions that block consumers with `isolation.level=read_committed`: what is found, said and suggested.
 import { expect } from 'chai';
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { unstablePartitions, type OpenTransaction, type UnstablePartition } from '@tidemark/operations';
 import {
@@ -20,24 +20,36 @@ const producer = (producerId: number, transactionStartOffset: number) => ({
 });
 
 /** A cluster in which partition 0 is stable up to offset 10 and partition 1 up to its end. */
-const admin = (responses: Partial<Admin> = {}): Admin =>
+const admin = (
+  responses: { topics?: Partial<Admin['topics']>; transactions?: Partial<Admin['transactions']> } = {},
+): Admin =>
   ({
-    listOffsets: (targets: readonly object[], { isolationLevel = '' } = {}) =>
-      Promise.resolve(
-        targets.map((each, at) => ({
-          ...each,
-          offset: isolationLevel === 'read_committed' ? [10, 25][at] : 25,
-        })),
-      ),
-    describeProducers: () =>
-      Promise.resolve([
-        { topic: 'orders', partition: 0, producers: [producer(6, -1), producer(5, 14), producer(4, 10)] },
-      ]),
-    listTransactions: () =>
-      Promise.resolve({ transactions: [{ transactionalId: 'copy-1', producerId: 4 }], incomplete: [] }),
-    describeTransaction: (transactionalId: string) =>
-      Promise.resolve({ transactionalId, producerId: 4, state: 'Ongoing', startTimestampMs: NOW - 300_000 }),
-    ...responses,
+    topics: {
+      listOffsets: (targets: readonly object[], { isolationLevel = '' } = {}) =>
+        Promise.resolve(
+          targets.map((each, at) => ({
+            ...each,
+            offset: isolationLevel === 'read_committed' ? [10, 25][at] : 25,
+          })),
+        ),
+      describeProducers: () =>
+        Promise.resolve([
+          { topic: 'orders', partition: 0, producers: [producer(6, -1), producer(5, 14), producer(4, 10)] },
+        ]),
+      ...responses.topics,
+    },
+    transactions: {
+      list: () =>
+        Promise.resolve({ transactions: [{ transactionalId: 'copy-1', producerId: 4 }], incomplete: [] }),
+      describe: (transactionalId: string) =>
+        Promise.resolve({
+          transactionalId,
+          producerId: 4,
+          state: 'Ongoing',
+          startTimestampMs: NOW - 300_000,
+        }),
+      ...responses.transactions,
+    },
   }) as unknown as Admin;
 
 const ends = [0, 1].map((partition) => ({ topic: 'orders', partition, highWatermark: 25 }));
@@ -62,15 +74,15 @@ describe('partitions with an open transaction', () => {
   });
 
   it('are found with the producer ID if no coordinator reports the transaction', async () => {
-    const listTransactions = () => Promise.resolve({ transactions: [], incomplete: [] });
-    const [found] = await unstablePartitions(admin({ listTransactions }), ends);
+    const list = () => Promise.resolve({ transactions: [], incomplete: [] });
+    const [found] = await unstablePartitions(admin({ transactions: { list } }), ends);
     const unknown = { transactionalId: undefined, state: undefined };
     expect(found!.transaction).to.deep.equal({ producerId: 4, ...unknown, sinceTimestampMs: NOW - 90_000 });
   });
 
   it('are found without permission to describe producers', async () => {
     const describeProducers = () => Promise.reject(new TidemarkError('TOPIC_AUTHORIZATION_FAILED', 'no'));
-    const found = await unstablePartitions(admin({ describeProducers }), ends);
+    const found = await unstablePartitions(admin({ topics: { describeProducers } }), ends);
     expect(found).to.deep.equal([unstable(0, undefined)]);
   });
 

@@ -1,6 +1,6 @@
 // What applications that come from other libraries try. The compiler also checks the types in this file.
 import { inspect } from 'node:util';
-import { Consumer, jsonDeserializer, type JobHandler, type RunOptions } from '@tidemark/client';
+import { Consumer, jsonDeserializer, type ShareRecordHandler, type RunOptions } from '@tidemark/client';
 import { expect } from 'chai';
 import { rejection, startFixture, type Fixture } from './fixture.ts';
 
@@ -45,7 +45,7 @@ describe('an application that is used to other libraries', () => {
   });
 
   it('can return anything from handlers, and name the type of JSON in either place', async () => {
-    const handler: JobHandler<string, string> = () => Promise.resolve(1);
+    const handler: ShareRecordHandler<string, string> = () => Promise.resolve(1);
     const options: RunOptions<string, string> = { eachMessage: () => 1 };
     const { bootstrap: brokers } = fixture.cluster;
     const typed = new Consumer<Uint8Array, Order>({ brokers, valueDeserializer: jsonDeserializer });

@@ -6,7 +6,7 @@ import {
   consumerConfigs,
   configDescriptors,
   producerConfigs,
-  queueConsumerConfigs,
+  shareConsumerConfigs,
   suggestionFor,
 } from './dist/index.js';
 
@@ -71,6 +71,6 @@ import type { ConfigList, ConfigNumber, UnknownSetting } from '../settings/confi
 ${declaration('ClientConfigOptions', 'The settings that all clients have, by Kafka’s names.', shared)}
 ${declaration('ProducerConfigOptions', 'The settings of a producer.', members(producerConfigs, facts), 'ClientConfigOptions')}
 ${declaration('ConsumerConfigOptions', 'The settings of a consumer.', members(consumerConfigs, facts), 'ClientConfigOptions')}
-${declaration('QueueConsumerConfigOptions', 'The settings of a queue consumer.', members(queueConsumerConfigs, facts), 'ClientConfigOptions')}
+${declaration('ShareConsumerConfigOptions', 'The settings of a share consumer.', members(shareConsumerConfigs, facts), 'ClientConfigOptions')}
 ${declaration('AdminConfigOptions', 'The settings of an admin client.', members(adminConfigs, facts), 'ClientConfigOptions')}`;
 }

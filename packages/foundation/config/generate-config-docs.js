@@ -14,7 +14,7 @@ import {
   groupConfigs,
   NO_LIMIT,
   producerConfigs,
-  queueConsumerConfigs,
+  shareConsumerConfigs,
   topicConfigs,
 } from './dist/index.js';
 import { clientConfigTypes } from './client-config-types.js';
@@ -89,7 +89,7 @@ ${section('Topic', 'Set them when you create a topic, or later with `tidemark to
 ${section('Group', 'Set them with `tidemark group alter`, also before the group exists. A group without its own value uses the setting of the node.', groupConfigs)}
 ${section('Producer', client, producerConfigs)}
 ${section('Consumer', client, consumerConfigs)}
-${section('Queue consumer', client, queueConsumerConfigs)}
+${section('Share consumer', client, shareConsumerConfigs)}
 ${section('Admin client', client, adminConfigs)}`;
 
 const outputs = [

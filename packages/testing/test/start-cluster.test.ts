@@ -1,4 +1,5 @@
-import { Admin, Consumer, Producer, stringDeserializer } from '@tidemark/client';
+import { Consumer, Producer, stringDeserializer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { startCluster, type TestCluster } from '@tidemark/testing';
 import { expect } from 'chai';
 import { spawn } from 'node:child_process';
@@ -24,7 +25,7 @@ describe('startCluster', () => {
       cluster = await startCluster({ brokers: 3 });
       admin = new Admin({ brokers: cluster.brokers });
       producer = new Producer({ brokers: cluster.brokers });
-      await admin.createTopic({ name: 'orders', partitions: 1, replicationFactor: 3 });
+      await admin.topics.create({ name: 'orders', partitions: 1, replicationFactor: 3 });
     });
     after(async () => {
       await producer.close();
@@ -33,12 +34,12 @@ describe('startCluster', () => {
     });
 
     const leader = async (): Promise<number> => {
-      const [topic] = await admin.describeTopics(['orders']);
+      const [topic] = await admin.topics.describeMany(['orders']);
       return topic!.partitions[0]!.leaderId;
     };
     const inSync = (count: number): Promise<void> =>
       until(async () => {
-        const [topic] = await admin.describeTopics(['orders']);
+        const [topic] = await admin.topics.describeMany(['orders']);
         return topic!.partitions[0]!.inSyncReplicas.length === count;
       });
 

@@ -5,7 +5,8 @@ import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Admin, Consumer } from '@tidemark/client';
+import { Consumer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { defineScenario, requirePrograms } from '@tidemark/harness';
 import { cliOf, freePorts, LocalCluster } from '@tidemark/launcher';
 import { Load, readAll } from '../compose/load.js';
@@ -76,7 +77,7 @@ async function testMonitoring(_values, { folder, signal: stop, defer }) {
   await step('start a producer, a consumer and Prometheus', 60_000, stop, async (signal) => {
     const brokers = nodes.map(({ address }) => address);
     const admin = new Admin({ brokers });
-    await admin.createTopics([{ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 }]);
+    await admin.topics.createMany([{ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 }]);
     await admin.close();
     load = new Load(brokers, TOPIC, PER_SECOND);
     group = new Consumer({ brokers, groupId: 'watchers', config: { 'auto.commit.interval.ms': 1_000 } });

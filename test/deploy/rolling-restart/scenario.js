@@ -2,7 +2,8 @@
 // are running. Prints client errors (there should be none), the longest time without an acknowledgement, and the duration of each restart.
 // At the end every acknowledged record must exist exactly once.
 import { performance } from 'node:perf_hooks';
-import { Admin, Consumer } from '@tidemark/client';
+import { Consumer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { defineScenario, option } from '@tidemark/harness';
 import { cliOf, LocalCluster } from '@tidemark/launcher';
 import { Load, readAll, requireKept } from '../compose/load.js';
@@ -86,10 +87,10 @@ async function run(values, { signal: stop, defer }) {
   );
   const brokers = nodes.map(({ address }) => address);
   const admin = new Admin({ brokers });
-  await admin.createTopics([{ name: TOPIC, partitions: PARTITIONS, replicationFactor: NODES }]);
+  await admin.topics.createMany([{ name: TOPIC, partitions: PARTITIONS, replicationFactor: NODES }]);
   const inSync = () =>
-    admin
-      .describeTopics([TOPIC])
+    admin.topics
+      .describeMany([TOPIC])
       .then(([topic]) => topic.partitions.every(({ inSyncReplicas }) => inSyncReplicas.length === NODES));
   const load = new Load(brokers, TOPIC, values.rate);
   const reader = new Reader(brokers);

@@ -1,6 +1,7 @@
 // Consumer groups on the command line with a real server: read as a member, describe, reset and copy offsets, delete.
 import { expect } from 'chai';
-import { Admin, connect, Consumer, Producer, QueueConsumer, UnrecoverableError } from '@tidemark/client';
+import { connect, Consumer, Producer, ShareConsumer, UnrecoverableError } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { closeDeadLetters } from '@tidemark/operations';
 import { eventually } from '../../eventually.ts';
 import { startServer, type CommandResult, type ServerProcess } from '../start-server.ts';
@@ -43,7 +44,7 @@ describe('tidemark group and consume -g @extended', () => {
   /** Waits until the share group has this start offset in partition 0. */
   const startsAt = (group: string, offset: number): Promise<unknown> =>
     eventually(`start offset ${offset} of ${group}`, async () =>
-      (await admin.shareGroupOffsets(group)).find(
+      (await admin.groups.listShareOffsets(group)).find(
         ({ partition, startOffset }) => partition === 0 && startOffset === offset,
       ),
     );
@@ -99,15 +100,15 @@ describe('tidemark group and consume -g @extended', () => {
 
   it('consumes a topic as a queue, and shows the records that the group has archived @extended', async () => {
     const brokers = [server.address];
-    await admin.createTopic({ name: 'orders-dead' });
+    await admin.topics.create({ name: 'orders-dead' });
     const changes = {
       'errors.deadletterqueue.topic.name': 'orders-dead',
       'share.auto.offset.reset': 'earliest',
     };
-    await admin.alterConfigs([{ resource: { type: 'group', name: 'packers' }, changes }]);
+    await admin.configs.alterMany([{ resource: { type: 'group', name: 'packers' }, changes }]);
     const consumed = await cli(['consume', 'orders', '-q', 'packers', '-f', '%v ', '-n', '4']);
     expect(consumed).to.include({ code: 0, stdout: 'v0 v1 v2 v3 ', stderr: '' });
-    const queue = new QueueConsumer({ brokers, groupId: 'packers', topics: ['orders'] });
+    const queue = new ShareConsumer({ brokers, groupId: 'packers', topics: ['orders'] });
     for await (const job of queue) {
       await (job.record.offset === 4 ? job.reject({ reason: 'no address' }) : job.accept());
       if (job.record.offset === 9) break;
@@ -156,26 +157,28 @@ describe('tidemark group and consume -g @extended', () => {
 
   it('does not resend a record of a topic that was deleted and created again @extended', async () => {
     const produce = (): Promise<unknown> => cli(['produce', 'tasks'], 'task\n');
-    await admin.createTopic({ name: 'tasks-dead' });
-    await admin.createTopic({ name: 'tasks', partitions: 1 });
+    await admin.topics.create({ name: 'tasks-dead' });
+    await admin.topics.create({ name: 'tasks', partitions: 1 });
     const changes = {
       'errors.deadletterqueue.topic.name': 'tasks-dead',
       'share.auto.offset.reset': 'earliest',
     };
-    await admin.alterConfigs([{ resource: { type: 'group', name: 'doers' }, changes }]);
+    await admin.configs.alterMany([{ resource: { type: 'group', name: 'doers' }, changes }]);
     await produce();
     await cli(['consume', 'tasks', '-q', 'doers', '-n', '1', '--ack', 'reject']);
     await startsAt('doers', 1);
-    const { topicId } = await admin.describeTopic('tasks');
-    await admin.deleteTopics(['tasks']);
-    await admin.createTopic({ name: 'tasks', partitions: 1 });
+    const { topicId } = await admin.topics.describe('tasks');
+    await admin.topics.deleteMany(['tasks']);
+    await admin.topics.create({ name: 'tasks', partitions: 1 });
     await produce();
     await cli(['consume', 'tasks', '-q', 'doers', '-n', '1']);
     const resent = await cli(['dlq', 'resend', 'doers', 'tasks:0:0']);
     expect(resent).to.include({ code: 4 });
     expect(resent.stderr).to.include('the topic of the dead letter tasks:0:0 was deleted');
     const records = [{ topic: 'tasks', topicId, partition: 0, offsets: [0] }];
-    const thrown: unknown = await admin.redeliverRecords('doers', records).catch((error: unknown) => error);
+    const thrown: unknown = await admin.groups
+      .redeliverRecords('doers', records)
+      .catch((error: unknown) => error);
     expect(thrown).to.include({ error: 'OFFSET_OUT_OF_RANGE' });
   });
 
@@ -216,7 +219,7 @@ describe('tidemark group and consume -g @extended', () => {
 
   it('changes where a share group continues @extended', async () => {
     // The group begins at the end of the topic.
-    const worker = new QueueConsumer({
+    const worker = new ShareConsumer({
       brokers: [server.address],
       groupId: 'latecomers',
       topics: ['orders'],
@@ -242,31 +245,31 @@ describe('tidemark group and consume -g @extended', () => {
   it('shows why dead letters are paused, and which belong to a deleted topic @extended', async () => {
     const setting = 'errors.deadletterqueue.topic.name';
     const resource = { type: 'group', name: 'mailers' } as const;
-    for (const name of ['mails', 'mails-dead']) await admin.createTopic({ name });
-    await admin.alterConfigs([
+    for (const name of ['mails', 'mails-dead']) await admin.topics.create({ name });
+    await admin.configs.alterMany([
       { resource, changes: { [setting]: 'mails-dead', 'share.auto.offset.reset': 'earliest' } },
     ]);
-    await admin.deleteTopic('mails-dead');
+    await admin.topics.delete('mails-dead');
     await cli(['produce', 'mails'], 'hello\n');
-    const queue = new QueueConsumer({ brokers: [server.address], groupId: 'mailers', topics: ['mails'] });
+    const queue = new ShareConsumer({ brokers: [server.address], groupId: 'mailers', topics: ['mails'] });
     for await (const job of queue) if (await job.reject()) break;
     await queue.close();
     const record = { topic: 'mails', partition: 0, offset: 0 };
     await eventually(
       'paused dead letters',
-      async () => (await admin.describeShareRecord('mailers', record)).pausedDeadLetters,
+      async () => (await admin.groups.describeShareRecord('mailers', record)).pausedDeadLetters,
     );
     const { stdout } = await cli(['group', 'describe', 'mailers']);
     expect(stdout.replace(/\s+/g, ' ')).to.include(
       'PAUSED dead letters of mails:0 (1 waiting): the dead-letter topic mails-dead does not exist',
     );
-    await admin.createTopic({ name: 'mails-dead' });
+    await admin.topics.create({ name: 'mails-dead' });
     await startsAt('mailers', 1);
-    const { topicId } = await admin.describeTopic('mails');
-    await admin.deleteTopic('mails');
-    await admin.createTopic({ name: 'mails' });
+    const { topicId } = await admin.topics.describe('mails');
+    await admin.topics.delete('mails');
+    await admin.topics.create({ name: 'mails' });
     expect(await json(['dlq', 'show', 'mailers', 'mails:0:0'])).to.include({ topicId, isTopicDeleted: true });
-    await admin.alterConfigs([{ resource, changes: { [setting]: '' } }]);
+    await admin.configs.alterMany([{ resource, changes: { [setting]: '' } }]);
   });
 
   it('names the command for the settings of a group, and the options for its type', async () => {
@@ -285,7 +288,7 @@ describe('tidemark group and consume -g @extended', () => {
     try {
       consumer.subscribe(['orders']);
       await consumer.poll({ timeoutMs: 20_000 });
-      const [member] = (await admin.describeGroup('nameless')).members;
+      const [member] = (await admin.groups.describe('nameless')).members;
       expect(member!.memberId).to.match(/^consumer-[\da-f]{8}-/);
       expect(member!.sessionRemainingMs).to.be.within(1, 40_000);
     } finally {

@@ -2,7 +2,8 @@
 import { PassThrough } from 'node:stream';
 import { expect } from 'chai';
 import { Interruption, makeProgram, type CommandFailure } from '@tidemark/cli';
-import { Admin, Producer, QueueConsumer } from '@tidemark/client';
+import { Producer, ShareConsumer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { eventually } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
@@ -53,7 +54,7 @@ describe('tidemark message @extended', () => {
     const find = (...args: readonly string[]) => message('find', ...args, '-f', '%p:%o %v\\n');
 
     before(async () => {
-      await admin.createTopic({ name: 'orders', partitions: 3 });
+      await admin.topics.create({ name: 'orders', partitions: 3 });
       const send = (key: string, value: string, at = {}) =>
         producer.send({ topic: 'orders', key, value, headers: { trace: value }, ...at });
       // The default partitioner assigns both keys to partition 1.
@@ -88,7 +89,7 @@ describe('tidemark message @extended', () => {
         'no record with header trace="8" in 3 partitions of orders: 4 records searched',
       );
       expect((await find('--id', 'orders:1:9')).stderr).to.include('the next offset of orders:1 is 3');
-      await admin.deleteRecords([{ topic: 'orders', partition: 1, beforeOffset: 1 }]);
+      await admin.topics.deleteRecords([{ topic: 'orders', partition: 1, beforeOffset: 1 }]);
       const deleted = await find('--id', 'orders:1:0');
       expect(deleted.code).to.equal(4);
       expect(deleted.stderr).to.match(
@@ -101,7 +102,7 @@ describe('tidemark message @extended', () => {
     });
 
     it('skips what the index of an earlier search rules out', async () => {
-      await admin.createTopic({ name: 'logs', partitions: 1, configs: { 'segment.bytes': '1048576' } });
+      await admin.topics.create({ name: 'logs', partitions: 1, configs: { 'segment.bytes': '1048576' } });
       const value = 'x'.repeat(100_000);
       for (let number = 0; number < 25; number++)
         await producer.send({ topic: 'logs', key: `k${number}`, value });
@@ -126,7 +127,7 @@ describe('tidemark message @extended', () => {
     const traced = async (record: string): Promise<Traced> =>
       JSON.parse((await trace(record, '-o', 'json')).stdout) as Traced;
 
-    before(() => admin.createTopic({ name: 'payments', partitions: 1 }));
+    before(() => admin.topics.create({ name: 'payments', partitions: 1 }));
 
     it('shows the producer, the transaction and the replicas', async () => {
       const config = { 'transactional.id': 'payer' };
@@ -154,7 +155,7 @@ describe('tidemark message @extended', () => {
     });
 
     it('recognizes requests and replies', async () => {
-      await admin.createTopic({ name: 'calls', partitions: 1 });
+      await admin.topics.create({ name: 'calls', partitions: 1 });
       const responded = { kafka_correlationId: '1' };
       await producer.send({
         topic: 'calls',
@@ -167,11 +168,11 @@ describe('tidemark message @extended', () => {
     });
 
     it('shows how far each group is', async () => {
-      await admin.alterGroupOffsets('billing', [{ topic: 'payments', partition: 0, offset: 2 }]);
-      await admin.createTopic({ name: 'dead', partitions: 1 });
+      await admin.groups.alterOffsets('billing', [{ topic: 'payments', partition: 0, offset: 2 }]);
+      await admin.topics.create({ name: 'dead', partitions: 1 });
       const changes = { 'errors.deadletterqueue.topic.name': 'dead', 'share.auto.offset.reset': 'earliest' };
-      await admin.alterConfigs([{ resource: { type: 'group', name: 'workers' }, changes }]);
-      const queue = new QueueConsumer({
+      await admin.configs.alterMany([{ resource: { type: 'group', name: 'workers' }, changes }]);
+      const queue = new ShareConsumer({
         brokers: [server.address],
         groupId: 'workers',
         topics: ['payments'],

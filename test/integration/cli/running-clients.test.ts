@@ -2,7 +2,8 @@
 import { Client, credentials } from '@grpc/grpc-js';
 import { expect } from 'chai';
 import { Kafka, logLevel } from 'kafkajs';
-import { Admin, connect, Consumer } from '@tidemark/client';
+import { connect, Consumer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { VERSION } from '@tidemark/core';
 import { until } from '../../eventually.ts';
 import { Member, valuesOf } from '../protocols/record-client.ts';
@@ -19,7 +20,7 @@ describe('running clients @extended', () => {
     const listeners = 'CLIENT://127.0.0.1:0,KAFKA://127.0.0.1:0,PEER://127.0.0.1:0,HTTP://127.0.0.1:0';
     server = await startServer({ settings: { listeners, 'group.initial.rebalance.delay.ms': '0' } });
     admin = new Admin({ brokers: [server.address] });
-    await admin.createTopic({ name: 'orders', partitions: 1 });
+    await admin.topics.create({ name: 'orders', partitions: 1 });
     await server.cli(['produce', 'orders', '-f', '%v\\n'], '0\n1\n2\n');
   });
   afterEach(async () => {
@@ -43,7 +44,8 @@ describe('running clients @extended', () => {
 
   /** Closes the connections of a client, and waits until it has a new one. */
   async function disconnect(clientId: string): Promise<void> {
-    const ids = async () => (await admin.connections.list({ clientId })).connections.map(({ id }) => id);
+    const ids = async () =>
+      (await admin.cluster.listConnections({ clientId })).connections.map(({ id }) => id);
     const closed = await ids();
     await cli(`connection close ${closed[0]!}`);
     await until(async () => (await ids()).some((id) => !closed.includes(id)));
@@ -92,7 +94,7 @@ describe('running clients @extended', () => {
       expect(await cli(`group explain ${protocol}`)).to.include('an operator moved');
       await consumer.close();
       await until(
-        async () => (await admin.connections.list({ clientId: protocol })).connections.length === 0,
+        async () => (await admin.cluster.listConnections({ clientId: protocol })).connections.length === 0,
       );
     });
   }
@@ -111,7 +113,7 @@ describe('running clients @extended', () => {
     await expectSeen(seen, ['0', '1', '2']);
     await admin.groups.seek('js', [{ ...orders, to: { timestampMs: 0 } }]);
     await expectSeen(seen, ['0', '1', '2']);
-    const { connections } = await admin.connections.list({ clientId: 'js', topic: 'orders' });
+    const { connections } = await admin.cluster.listConnections({ clientId: 'js', topic: 'orders' });
     expect(connections[0]).to.include({ protocol: 'kafka', principal: 'User:ANONYMOUS' });
     await disconnect('js');
   });
@@ -123,7 +125,7 @@ describe('running clients @extended', () => {
       config: { 'client.id': 'own' },
     });
     cleanups.push(() => consumer.close());
-    await admin.alterGroupOffsets('manual', [{ ...orders, offset: 3 }]);
+    await admin.groups.alterOffsets('manual', [{ ...orders, offset: 3 }]);
     await consumer.assignAll(['orders']);
     const seek = () => server.cli('group seek manual --to 1 -y'.split(' '));
     await until(async () => /clients first: own \(/.test((await seek()).stderr));
@@ -139,8 +141,8 @@ describe('running clients @extended', () => {
     await cli('group skip stream orders:0:0 -y');
     member.acknowledge(stale);
     expect(valuesOf(await member.take(2))).to.deep.equal(['1', '2']);
-    expect((await admin.groupOffsets('stream'))[0]).to.include({ offset: 1 });
-    const { connections } = await admin.connections.list({ groupId: 'stream' });
+    expect((await admin.groups.listOffsets('stream'))[0]).to.include({ offset: 1 });
+    const { connections } = await admin.cluster.listConnections({ groupId: 'stream' });
     expect(connections.map(({ topics }) => topics)).to.deep.equal([
       [{ topic: 'orders', readBytes: 5, writtenBytes: 0 }],
     ]);
@@ -160,7 +162,7 @@ describe('running clients @extended', () => {
         { backoff: '1m' },
       );
     await expectSeen(seen, [0, 1]);
-    await until(async () => (await admin.groupOffsets('failing'))[0]?.offset === 1);
+    await until(async () => (await admin.groups.listOffsets('failing'))[0]?.offset === 1);
     await admin.groups.skip('failing', { ...orders, offset: 1 });
     await expectSeen(seen, [2]);
   });

@@ -4,7 +4,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { Admin, connect } from '@tidemark/client';
+import { connect } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { runCommand, startCommand, startServer } from '../start-server.ts';
 
 describe('tidemark server', () => {
@@ -146,9 +147,9 @@ describe('tidemark server', () => {
     expect((await runCommand(['topic', 'describe', 'jobs', ...brokers])).stdout).to.match(/^PARTITIONS +2$/m);
     const admin = new Admin({ brokers: [addresses.CLIENT] });
     for (const use of [() => jobs.counts(), () => jobs.add(2)]) {
-      await admin.deleteTopic('jobs');
+      await admin.topics.delete('jobs');
       await use();
-      expect((await admin.describeTopic('jobs')).partitions).to.have.length(2);
+      expect((await admin.topics.describe('jobs')).partitions).to.have.length(2);
     }
     await admin.close();
     await tidemark.close();

@@ -90,7 +90,7 @@ describe('tidemark produce --receipts and tidemark verify @extended', function (
       'the first receipt of partition 0',
       async () => /"partition":0[,}]/.test(await readFile(receipts, 'utf8')) || undefined,
     );
-    const [topic] = await cluster.admin().describeTopics(['orders']);
+    const [topic] = await cluster.admin().topics.describeMany(['orders']);
     const victim = cluster.node(topic!.partitions[0]!.leaderId);
     await victim.server.kill();
     stdin.end(half(RECORDS / 2));
@@ -119,14 +119,14 @@ describe('tidemark produce --receipts and tidemark verify @extended', function (
 
   it('find forwarded records in their target, until they are deleted there', async () => {
     const admin = cluster.admin();
-    await admin.createTopic({ name: 'last', partitions: 1 });
-    await admin.createTopic({ name: 'next', partitions: 1, configs: { 'unroutable.topic.name': 'last' } });
-    await admin.createTopic({ name: 'first', partitions: 2, configs: { 'unroutable.topic.name': 'next' } });
+    await admin.topics.create({ name: 'last', partitions: 1 });
+    await admin.topics.create({ name: 'next', partitions: 1, configs: { 'unroutable.topic.name': 'last' } });
+    await admin.topics.create({ name: 'first', partitions: 2, configs: { 'unroutable.topic.name': 'next' } });
     const [input, path] = [join(folder, 'input'), join(folder, 'forwarded.jsonl')];
     await writeFile(input, 'a\na\nb\n');
     await cluster.cli(['produce', 'first', '--partition', '1', '--file', input, '--receipts', path]);
     await eventually('the forwarded records', async () => (await verify(path)).code === 0 || undefined);
-    await admin.deleteRecords([{ topic: 'last', partition: 0, beforeOffset: 1 }]);
+    await admin.topics.deleteRecords([{ topic: 'last', partition: 0, beforeOffset: 1 }]);
     expect((await verify(path)).document.summary.records).to.include({ ok: 2, lost: 1 });
   });
 
@@ -154,7 +154,7 @@ describe('tidemark produce --receipts and tidemark verify @extended', function (
   it('do not report expired or deleted records as lost', async () => {
     const [first] = (await linesOf()).filter(({ partition }) => partition === 1);
     const admin = cluster.admin();
-    await admin.deleteRecords([{ topic: 'orders', partition: 1, beforeOffset: 100 }]);
+    await admin.topics.deleteRecords([{ topic: 'orders', partition: 1, beforeOffset: 100 }]);
     const { code, document } = await verify(receipts);
     expect(first!.baseOffset).to.equal(0);
     expect(document.summary.records).to.include({ expired: 100, ok: RECORDS - 100, lost: 0 });

@@ -1,6 +1,7 @@
 // Requests over topics, with a real server: workers of consumer groups and share groups reply.
 import { expect } from 'chai';
-import { Admin, Consumer, QueueConsumer, Requester, stringDeserializer } from '@tidemark/client';
+import { Consumer, ShareConsumer, Requester, stringDeserializer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { eventually } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
@@ -17,9 +18,9 @@ describe('requests and replies', () => {
     server = await startServer({ settings: { 'group.initial.rebalance.delay.ms': '0' } });
     brokers = [server.address];
     const admin = opened(new Admin({ brokers }));
-    await admin.createTopic({ name: 'prices' });
+    await admin.topics.create({ name: 'prices' });
     const changes = { 'share.auto.offset.reset': 'earliest', 'share.expiration.enable': 'true' };
-    await admin.alterConfigs([{ resource: { type: 'group', name: 'sellers' }, changes }]);
+    await admin.configs.alterMany([{ resource: { type: 'group', name: 'sellers' }, changes }]);
   });
   afterEach(async () => {
     await Promise.all(open.splice(0).map((client) => client.close()));
@@ -56,7 +57,7 @@ describe('requests and replies', () => {
       .request({ topic: 'prices', value: 'late' }, { timeoutMs: 1_000 })
       .catch(String);
     expect(late).to.match(/REQUEST_TIMED_OUT: prices: the request got no reply within 1000 ms/);
-    const queue = opened(new QueueConsumer({ brokers, groupId: 'sellers', topics: ['prices'] }));
+    const queue = opened(new ShareConsumer({ brokers, groupId: 'sellers', topics: ['prices'] }));
     const seen: string[] = [];
     void queue.run(async (job) => {
       seen.push(Buffer.from(job.record.value!).toString());

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { startBroker, type RunningBroker } from '@tidemark/broker';
-import { Admin, Consumer, Producer, stringDeserializer } from '@tidemark/client';
+import { Consumer, Producer, stringDeserializer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { brokerConfigs, describeProblems, resolveConfig } from '@tidemark/config';
 import { freePorts } from '@tidemark/launcher';
 
@@ -70,7 +71,7 @@ describe('client library with a real broker', () => {
 
   it('stores and reads every record in order with every compression type', async () => {
     for (const type of COMPRESSIONS) {
-      await admin.createTopic({ name: `round-${type}`, partitions: 2 });
+      await admin.topics.create({ name: `round-${type}`, partitions: 2 });
       const writer = producer({ 'compression.type': type, 'batch.size': 2000 });
       const sent = Array.from({ length: 1000 }, (_, index) =>
         writer.send({ topic: `round-${type}`, partition: index % 2, value: `${type}-${index}` }),
@@ -87,43 +88,43 @@ describe('client library with a real broker', () => {
   });
 
   it('manages topics, configs and records', async () => {
-    const created = await admin.createTopic({
+    const created = await admin.topics.create({
       name: 'admin',
       partitions: 2,
       configs: { 'retention.ms': '1000000' },
     });
     expect(created).to.include({ partitionCount: 2, replicationFactor: 1 });
-    const again = await admin.createTopics([{ name: 'admin' }, { name: 'no good' }]);
+    const again = await admin.topics.createMany([{ name: 'admin' }, { name: 'no good' }]);
     expect(again.map(({ error }) => error?.error)).to.deep.equal([
       'TOPIC_ALREADY_EXISTS',
       'INVALID_TOPIC_EXCEPTION',
     ]);
-    await admin.createTopic({ name: 'only-tried' }, { validateOnly: true });
-    await admin.createPartitions([{ name: 'admin', totalCount: 3 }]);
-    const described = await admin.describeTopics(['admin', 'only-tried']);
+    await admin.topics.create({ name: 'only-tried' }, { validateOnly: true });
+    await admin.topics.createPartitions({ name: 'admin', totalCount: 3 });
+    const described = await admin.topics.describeMany(['admin', 'only-tried']);
     expect(described[0]!.partitions.map(({ leaderId }) => leaderId)).to.deep.equal([1, 1, 1]);
     expect(described[1]!.error?.error).to.equal('UNKNOWN_TOPIC_OR_PARTITION');
 
     const resource = { type: 'topic', name: 'admin' } as const;
     const read = async () => {
-      const [description] = await admin.describeConfigs([resource], ['retention.ms']);
+      const [description] = await admin.configs.describeMany([resource], ['retention.ms']);
       const [entry] = description!.entries;
       return [entry!.value, entry!.source];
     };
     expect(await read()).to.deep.equal(['1000000', 'dynamic-topic']);
-    await admin.alterConfigs([{ resource, changes: { 'retention.ms': null } }]);
+    await admin.configs.alterMany([{ resource, changes: { 'retention.ms': null } }]);
     expect((await read())[1]).to.equal('default');
-    const [rejected] = await admin.alterConfigs([{ resource, changes: { 'retention.msec': '1' } }]);
+    const [rejected] = await admin.configs.alterMany([{ resource, changes: { 'retention.msec': '1' } }]);
     expect(rejected!.error?.error).to.equal('INVALID_CONFIG');
 
     const writer = producer();
     await Promise.all(['a', 'b', 'c'].map((value) => writer.send({ topic: 'admin', partition: 0, value })));
     const at = { topic: 'admin', partition: 0 };
-    expect(await admin.deleteRecords([{ ...at, beforeOffset: 2 }])).to.deep.equal([
+    expect(await admin.topics.deleteRecords([{ ...at, beforeOffset: 2 }])).to.deep.equal([
       { ...at, logStartOffset: 2 },
     ]);
-    expect((await admin.listOffsets([{ ...at, spec: 'start' }]))[0]!.offset).to.equal(2);
-    const { replicas, unreachable } = await admin.describeReplicas(['admin']);
+    expect((await admin.topics.listOffsets([{ ...at, spec: 'start' }]))[0]!.offset).to.equal(2);
+    const { replicas, unreachable } = await admin.topics.describeReplicas(['admin']);
     expect(unreachable).to.deep.equal([]);
     const first = replicas.find(({ partition }) => partition === 0);
     expect(first).to.include({
@@ -133,12 +134,12 @@ describe('client library with a real broker', () => {
       highWatermark: 3,
       flushedOffset: 3,
     });
-    await admin.deleteTopic('admin');
-    expect((await admin.listTopics()).map(({ name }) => name)).not.to.include('admin');
+    await admin.topics.delete('admin');
+    expect((await admin.topics.list()).map(({ name }) => name)).not.to.include('admin');
   });
 
   it('finds offsets by timestamp, and resets an invalid position', async () => {
-    await admin.createTopic({ name: 'times', partitions: 1 });
+    await admin.topics.create({ name: 'times', partitions: 1 });
     const writer = producer({ 'batch.size': 1 });
     for (const time of [1000, 2000, 3000]) {
       await writer.send({ topic: 'times', value: `at ${time}`, timestampMs: time });
@@ -147,13 +148,13 @@ describe('client library with a real broker', () => {
     const reader = consumer({ 'auto.offset.reset': 'earliest' });
     reader.assign([{ ...at, position: { timestampMs: 1500 } }]);
     expect((await reader.poll({ timeoutMs: 60_000, maxRecords: 1 }))[0]!.value).to.equal('at 2000');
-    await admin.deleteRecords([{ ...at, beforeOffset: 2 }]);
+    await admin.topics.deleteRecords([{ ...at, beforeOffset: 2 }]);
     reader.seek(at, 0);
     expect((await reader.poll({ timeoutMs: 60_000, maxRecords: 1 }))[0]!.value).to.equal('at 3000');
   });
 
   it('continues across a broker restart without lost, duplicated or reordered records @extended', async () => {
-    await admin.createTopic({ name: 'restart', partitions: 1 });
+    await admin.topics.create({ name: 'restart', partitions: 1 });
     const writer = producer({ 'batch.size': 100 });
     const reader = consumer();
     reader.assign([{ topic: 'restart', partition: 0, position: 'start' }]);

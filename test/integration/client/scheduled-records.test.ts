@@ -1,14 +1,14 @@
 // Records that are delivered later, with a real server.
 import { expect } from 'chai';
 import {
-  Admin,
   Consumer,
   Producer,
-  QueueConsumer,
+  ShareConsumer,
   stringDeserializer,
   type ConsumerOptions,
   type ConsumerRecord,
 } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { until } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 
@@ -33,7 +33,7 @@ describe('scheduled records @extended', () => {
   async function newTopic(configs: Record<string, string> = {}): Promise<string> {
     const admin = new Admin({ brokers });
     const name = `later-${++topics}`;
-    await admin.createTopic({ name, partitions: 1, configs });
+    await admin.topics.create({ name, partitions: 1, configs });
     await admin.close();
     return name;
   }
@@ -138,8 +138,8 @@ describe('scheduled records @extended', () => {
     const topic = await newTopic();
     const former = await producer.send({ topic, value: 'ann', delayMs: 3_600_000 });
     const admin = new Admin({ brokers });
-    await admin.deleteTopic(topic);
-    await admin.createTopic({ name: topic, partitions: 1 });
+    await admin.topics.delete(topic);
+    await admin.topics.create({ name: topic, partitions: 1 });
     const other = new Producer({ brokers });
     const { topicId, offset } = await other.send({ topic, value: 'bob', delayMs: 3_600_000 });
     expect(offset).to.equal(former.offset);
@@ -174,10 +174,10 @@ describe('scheduled records @extended', () => {
     const topic = await newTopic();
     const admin = new Admin({ brokers });
     const changes = { 'share.auto.offset.reset': 'earliest' };
-    await admin.alterConfigs([{ resource: { type: 'group', name: topic }, changes }]);
+    await admin.configs.alterMany([{ resource: { type: 'group', name: topic }, changes }]);
     const second = await producer.send(delayed(topic, 'second', 3_600_000));
     await producer.send({ topic, value: 'first' });
-    const queue = new QueueConsumer({ brokers, groupId: topic, topics: [topic] });
+    const queue = new ShareConsumer({ brokers, groupId: topic, topics: [topic] });
     const seen: string[] = [];
     void queue.run((job) => void seen.push(Buffer.from(job.record.value!).toString()));
     await until(() => seen.length === 1);

@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { Admin, Consumer, Producer, stringDeserializer, type Transaction } from '@tidemark/client';
+import { Consumer, Producer, stringDeserializer, type Transaction } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { startCluster, type TestCluster } from '@tidemark/testing';
 import { ROOT } from '../docs/installed-project.ts';
 import { examplesIn } from '../docs/markdown-examples.ts';
@@ -17,7 +18,7 @@ describe('transactions of the client library', () => {
     cluster = await startCluster();
     const admin = new Admin({ brokers: cluster.brokers });
     for (const name of ['orders', 'invoices', 'totals', 'shipments', 'parcels', 'receipts'])
-      await admin.createTopic({ name, partitions: 1 });
+      await admin.topics.create({ name, partitions: 1 });
     await admin.close();
   });
   after(async () => {

@@ -1,7 +1,8 @@
 // Separate controllers and brokers. Brokers follow the metadata without a vote, records are written and read while there is no active
 // controller, and a broker returns after a crash with all acknowledged records.
 import { expect } from 'chai';
-import { Consumer, Producer, stringDeserializer, type Admin } from '@tidemark/client';
+import { Consumer, Producer, stringDeserializer } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { adminService, logService, quorumService } from '@tidemark/grpc';
 import { eventually } from '../../eventually.ts';
 import { Cluster, figures, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
@@ -69,8 +70,12 @@ describe('three controllers and two separate brokers @extended', () => {
 
   it('report quorum and cluster health to clients that only know the brokers', async () => {
     const { leaderId } = await cluster.quorum();
-    expect(await admin.describeQuorum()).to.deep.include({ nodeId: leaderId, role: 'leader', leaderId });
-    expect(await admin.clusterHealth()).to.deep.include({ healthy: true, complete: true, nodeId: leaderId });
+    expect(await admin.cluster.describeQuorum()).to.deep.include({
+      nodeId: leaderId,
+      role: 'leader',
+      leaderId,
+    });
+    expect(await admin.cluster.health()).to.deep.include({ healthy: true, complete: true, nodeId: leaderId });
   });
 
   it('reject log requests on controllers', async () => {
@@ -85,13 +90,13 @@ describe('three controllers and two separate brokers @extended', () => {
     expect(results[0]!.error).to.equal(null);
     // The broker learns of the topic a moment later.
     const { partitions } = await eventually('the topic on a broker', () =>
-      admin.describeTopic('by-a-controller'),
+      admin.topics.describe('by-a-controller'),
     );
     for (const { replicas } of partitions) expect([...replicas].sort()).to.deep.equal([1, 2]);
   });
 
   it('continue to serve records while controllers fail, and create topics after each failover', async () => {
-    await admin.createTopic({ name: 'flow', assignments: [[1], [2]] });
+    await admin.topics.create({ name: 'flow', assignments: [[1], [2]] });
     const addresses = brokers.map(({ address }) => address);
     const producer = new Producer({ brokers: addresses });
     const consumer = new Consumer({ brokers: addresses, valueDeserializer: stringDeserializer });
@@ -130,7 +135,9 @@ describe('three controllers and two separate brokers @extended', () => {
       failoverMs.push(activeMs - resumedMs);
       const during = sent.map(({ atMs }) => atMs).filter((atMs) => atMs >= resumedMs && atMs <= activeMs);
       stallMs.push(longestGap([resumedMs, ...during, activeMs]));
-      expect((await admin.createTopic({ name: `after-${round}`, partitions: 4 })).partitionCount).to.equal(4);
+      expect((await admin.topics.create({ name: `after-${round}`, partitions: 4 })).partitionCount).to.equal(
+        4,
+      );
       await leader.start();
     }
     over.abort();
@@ -149,7 +156,7 @@ describe('three controllers and two separate brokers @extended', () => {
 
   it('recover a broker with all acknowledged records after kill -9', async () => {
     const producer = new Producer({ brokers: [brokers[0]!.address] });
-    await admin.createTopic({ name: 'kept', assignments: [[2]] });
+    await admin.topics.create({ name: 'kept', assignments: [[2]] });
     await Promise.all(
       Array.from({ length: 500 }, (_, n) => producer.send({ topic: 'kept', partition: 0, value: `${n}` })),
     );
@@ -163,7 +170,7 @@ describe('three controllers and two separate brokers @extended', () => {
       const { offlinePartitionCount } = await brokers[0]!.cluster();
       return offlinePartitionCount === 0 || undefined;
     });
-    const [end] = await admin.listOffsets([{ topic: 'kept', partition: 0, spec: 'end' }]);
+    const [end] = await admin.topics.listOffsets([{ topic: 'kept', partition: 0, spec: 'end' }]);
     expect(end!.offset).to.equal(500);
     await producer.send({ topic: 'kept', partition: 0, value: '500' });
     await producer.close();

@@ -43,7 +43,7 @@ describe('a controller that lost its disk @extended', () => {
 
   it('is ready when it votes and is in sync again, so that all disks can be replaced in turn', async () => {
     const admin = cluster.admin();
-    await admin.createTopic({ name: 'before', partitions: 3, replicationFactor: 3 });
+    await admin.topics.create({ name: 'before', partitions: 3, replicationFactor: 3 });
     const old = (await cluster.quorum()).voters;
     for (const node of cluster.nodes) {
       await node.server.kill();
@@ -58,7 +58,7 @@ describe('a controller that lost its disk @extended', () => {
       expect(member(voters, node.id)!.directoryId).not.to.equal(member(old, node.id)!.directoryId);
       expect(await node.cluster()).to.include({ topicCount: 1, underReplicatedPartitionCount: 0 });
     }
-    await admin.createTopic({ name: 'after', partitions: 1, replicationFactor: 3 });
+    await admin.topics.create({ name: 'after', partitions: 1, replicationFactor: 3 });
   });
 });
 
@@ -103,7 +103,7 @@ describe('a node that missed many metadata changes @extended', () => {
   it('catches up with a snapshot if the log entries were deleted', async () => {
     const admin = cluster.admin();
     const names = Array.from({ length: TOPICS }, (_, n) => `topic-${n}`);
-    await admin.createTopics(names.map((name) => ({ name, partitions: 1, replicationFactor: 1 })));
+    await admin.topics.createMany(names.map((name) => ({ name, partitions: 1, replicationFactor: 1 })));
     const leader = await cluster.leader();
     const late = cluster.nodes.find((node) => node !== leader)!;
     await late.server.kill();
@@ -115,7 +115,7 @@ describe('a node that missed many metadata changes @extended', () => {
     while (!isApplied || (await leader.quorum()).commitOffset < had + RECORDS) {
       turn += 1;
       const changes = Object.fromEntries(KEYS.map((key) => [key, `${2_000_000 + turn}`]));
-      const altered = await admin.alterConfigs(
+      const altered = await admin.configs.alterMany(
         names.map((name) => ({ resource: { type: 'topic', name }, changes })),
       );
       // A controller that is busy with these changes can lose an election. The next turn overwrites all values.

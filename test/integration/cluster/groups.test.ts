@@ -27,7 +27,7 @@ describe('consumer groups in a cluster', function () {
       nodes: [{ id: 1 }, { id: 2 }, { id: 3 }],
       settings: { ...ONLY_KILLS_FAIL_OVER, 'group.initial.rebalance.delay.ms': '100' },
     });
-    await cluster.admin().createTopic({ name: TOPIC, partitions: 4, replicationFactor: 3 });
+    await cluster.admin().topics.create({ name: TOPIC, partitions: 4, replicationFactor: 3 });
   });
   after(() => cluster.dispose());
 
@@ -67,14 +67,14 @@ describe('consumer groups in a cluster', function () {
       eventually(`${count} partitions read`, () => (owned() === count ? true : undefined));
     try {
       for (const member of members) member.subscribe(/^followed/);
-      await cluster.admin().createTopic({ name: 'followed-1', partitions: 2, replicationFactor: 3 });
+      await cluster.admin().topics.create({ name: 'followed-1', partitions: 2, replicationFactor: 3 });
       await settled(2);
-      await cluster.admin().createTopic({ name: 'followed-2', partitions: 3, replicationFactor: 3 });
+      await cluster.admin().topics.create({ name: 'followed-2', partitions: 3, replicationFactor: 3 });
       await settled(5);
-      await cluster.admin().createPartitions([{ name: 'followed-2', totalCount: 6 }]);
+      await cluster.admin().topics.createPartitions({ name: 'followed-2', totalCount: 6 });
       await settled(8);
       expect(members.map(({ assignment: { length } }) => length)).to.deep.equal([4, 4]);
-      await cluster.admin().deleteTopic('followed-1');
+      await cluster.admin().topics.delete('followed-1');
       await settled(6);
     } finally {
       await Promise.all(members.map((member) => member.close()));

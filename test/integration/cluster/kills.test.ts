@@ -1,7 +1,8 @@
 // Three nodes, each both broker and controller, with continuous writes. Sessions outlast the tests: a killed broker is fenced because its host
 // refuses connections, and a frozen one because it does not respond to other nodes. `packages/engine/quorum/test` checks the times on a simulated clock.
 import { expect } from 'chai';
-import { Producer, type Admin } from '@tidemark/client';
+import { Producer } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { eventually, until } from '../../eventually.ts';
 import { Cluster, figures, ONLY_KILLS_FAIL_OVER, type ClusterNode } from '../cluster.ts';
@@ -68,7 +69,7 @@ describe('failover of a killed broker', () => {
       settings: ONLY_KILLS_FAIL_OVER,
     });
     admin = cluster.admin();
-    await admin.createTopics([
+    await admin.topics.createMany([
       {
         name: TOPIC,
         // Each node is the preferred leader of one partition.
@@ -93,22 +94,22 @@ describe('failover of a killed broker', () => {
   });
 
   const leaders = async (): Promise<readonly number[]> => {
-    const [described] = await admin.describeTopics([TOPIC]);
+    const [described] = await admin.topics.describeMany([TOPIC]);
     return described!.partitions.map(({ leaderId }) => leaderId);
   };
 
   /** Waits until all replicas are in sync and each node leads one partition again. */
   const whole = async (): Promise<void> => {
     await eventually('three replicas in sync', async () => {
-      const [described] = await admin.describeTopics([TOPIC]);
+      const [described] = await admin.topics.describeMany([TOPIC]);
       return described!.partitions.every(({ inSyncReplicas }) => inSyncReplicas.length === 3) || undefined;
     });
-    await admin.electLeaders('preferred');
+    await admin.cluster.electLeaders('preferred');
     await eventually('each node leads', async () => new Set(await leaders()).size === 3 || undefined);
   };
 
   const isFenced = async (node: ClusterNode): Promise<boolean> => {
-    const { brokers } = await admin.describeCluster();
+    const { brokers } = await admin.cluster.describe();
     return brokers.find(({ id }) => id === node.id)?.fenced === true;
   };
 

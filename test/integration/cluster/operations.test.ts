@@ -86,17 +86,17 @@ describe('cluster operations @extended', () => {
       const [host, port] = leader.address.split(':');
       expect(error!.controller).to.deep.include({ leaderId: leader.id, host, port: Number(port) });
       // The client library finds the leader itself.
-      expect((await cluster.admin([node.address]).describeQuorum()).nodeId).to.equal(leader.id);
+      expect((await cluster.admin([node.address]).cluster.describeQuorum()).nodeId).to.equal(leader.id);
     }
     const names = others.map(({ id }) => `through-${id}`);
     // After a linearizable read of the quorum's state, each node must know all acknowledged topics.
     for (const node of cluster.nodes) {
       await node.call(adminService.DescribeConfigs, { resources: [] });
-      const topics = await cluster.admin([node.address]).describeTopics(names);
+      const topics = await cluster.admin([node.address]).topics.describeMany(names);
       for (const { name, error } of topics) expect(error, `${name} on ${node.id}`).to.equal(undefined);
     }
     // A broker with a partition that has no other replica cannot be drained.
-    await cluster.admin().deleteTopics(names);
+    await cluster.admin().topics.deleteMany(names);
   });
 
   it('transfer the quorum leadership to a given voter or to any other', async () => {
@@ -130,10 +130,10 @@ describe('cluster operations @extended', () => {
     const brokers = (): Promise<readonly Broker[]> => json('broker', 'list');
     const admin = cluster.admin();
     const assignments = [0, 1, 2, 3].map(() => [1, 2]);
-    await admin.createTopic({ name: 'drained', assignments });
+    await admin.topics.create({ name: 'drained', assignments });
     await cluster.cli(['produce', 'drained', '-p', '0'], 'a\nb\n');
     const replicas = async (): Promise<readonly (readonly number[])[]> =>
-      (await admin.describeTopic('drained')).partitions.map((partition) => partition.replicas);
+      (await admin.topics.describe('drained')).partitions.map((partition) => partition.replicas);
 
     expect(await cluster.cli(['broker', 'replace', '1', '3'])).to.include({ code: 2 });
     expect((await brokers())[0], 'not confirmed').to.deep.include({ id: 1, state: 'up' });
@@ -146,8 +146,10 @@ describe('cluster operations @extended', () => {
     const rejected = await cluster.cli(['broker', 'replace', '2', '1', '-y']);
     expect(rejected.code).to.equal(1);
     expect(rejected.stderr).to.include('broker 1 is drained').and.to.include('tidemark broker undrain 1');
-    await admin.createTopic({ name: 'after-draining', partitions: 4, replicationFactor: 2 });
-    const placed = (await admin.describeTopic('after-draining')).partitions.flatMap((each) => each.replicas);
+    await admin.topics.create({ name: 'after-draining', partitions: 4, replicationFactor: 2 });
+    const placed = (await admin.topics.describe('after-draining')).partitions.flatMap(
+      (each) => each.replicas,
+    );
     expect(placed).not.to.include(1);
 
     const shown = await cluster.cli(['broker', 'replace', '1', '3', '--dry-run']);
@@ -169,7 +171,7 @@ describe('cluster operations @extended', () => {
     const [first, second, third] = (await brokers()).map(({ leaderCount }) => leaderCount);
     expect(first).to.be.at.least(1);
     expect(Math.abs(second! - third!)).to.be.at.most(1);
-    await admin.deleteTopics(['drained', 'after-draining']);
+    await admin.topics.deleteMany(['drained', 'after-draining']);
   });
 
   it('restart nodes one by one: partition leaders and the active controller move before each shutdown', async () => {
@@ -179,9 +181,9 @@ describe('cluster operations @extended', () => {
     for (const node of cluster.nodes) {
       const others = cluster.nodes.filter((each) => each !== node);
       const name = `rolling-${node.id}`;
-      await admin.createTopic({ name, partitions: 12, replicationFactor: 3 });
+      await admin.topics.create({ name, partitions: 12, replicationFactor: 3 });
       const leaders = async (): Promise<readonly number[]> => {
-        const topic = await cluster.admin([others[0]!.address]).describeTopic(name);
+        const topic = await cluster.admin([others[0]!.address]).topics.describe(name);
         return topic.partitions.map(({ leaderId }) => leaderId);
       };
       expect((await leaders()).filter((id) => id === node.id)).to.have.length(4);
@@ -199,10 +201,10 @@ describe('cluster operations @extended', () => {
         const won = await eventually('the new leader has logged', () => next.logged(ACTIVE).at(-1));
         gapsMs.push(Date.parse(won.time) - Date.parse(lost.time));
       }
-      await admin.deleteTopic(name);
+      await admin.topics.delete(name);
       await node.start();
       await eventually('all voters and brokers back', async () => {
-        const { reasons } = await admin.clusterHealth({ timeoutMs: 2_000 });
+        const { reasons } = await admin.cluster.health({ timeoutMs: 2_000 });
         return (
           reasons.every(({ what }) => what !== 'silent-voters' && what !== 'fenced-brokers') || undefined
         );

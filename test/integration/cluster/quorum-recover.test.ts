@@ -31,10 +31,10 @@ describe('a cluster that has lost two of three voters @extended', () => {
     const [one, two, three] = [cluster.node(1), cluster.node(2), cluster.node(3)];
     const recover = (...args: string[]) => cluster.cli(['quorum', 'recover', ...settingsOf(one), ...args]);
     const admin = cluster.admin();
-    await admin.createTopic({ name: 'orders', partitions: 1, replicationFactor: 3 });
+    await admin.topics.create({ name: 'orders', partitions: 1, replicationFactor: 3 });
     expect((await cluster.cli(['produce', 'orders'], 'before\n')).code).to.equal(0);
     await one.server.kill();
-    await admin.createTopic({ name: 'late', partitions: 1, replicationFactor: 3 });
+    await admin.topics.create({ name: 'late', partitions: 1, replicationFactor: 3 });
     expect((await cluster.cli(['produce', 'late'], 'unknown to node 1\n')).code).to.equal(0);
     expect(await readdir(two.server.dataDirectory)).to.include('late-0');
     expect((await recover('-y')).stderr).to.contain('the quorum works');
@@ -55,7 +55,7 @@ describe('a cluster that has lost two of three voters @extended', () => {
     expect(await readdir(backup)).to.include.members(['late-0', 'orders-0', 'metadata']);
     await two.start();
     for (const { nodeId, directoryId, host, port } of (await cluster.quorum()).observers) {
-      await admin.addVoter({ nodeId, directoryId, host, port });
+      await admin.cluster.addVoter({ nodeId, directoryId, host, port });
     }
     await eventually('all replicas in sync', async () =>
       (await one.cluster()).underReplicatedPartitionCount === 0 ? true : undefined,

@@ -1,7 +1,8 @@
 // Three brokers and a separate controller: responses and durability while brokers fail, and reassignments.
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { Consumer, Producer, stringDeserializer, type Admin } from '@tidemark/client';
+import { Consumer, Producer, stringDeserializer } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { eventually } from '../../eventually.ts';
 import { needs } from '../../requirements.ts';
@@ -50,7 +51,7 @@ describe('partitions with three replicas', () => {
   }
 
   async function isr(topic: string): Promise<string> {
-    const [described] = await admin.describeTopics([topic]);
+    const [described] = await admin.topics.describeMany([topic]);
     return described!.partitions[0]!.inSyncReplicas.join();
   }
 
@@ -87,7 +88,7 @@ describe('partitions with three replicas', () => {
     needs(this, 'linux', process.platform === 'linux');
     this.timeout(300_000);
     const configs = { 'flush.policy': 'os' };
-    await admin.createTopic({ name: 'calls', assignments: [[1, 2, 3]], configs });
+    await admin.topics.create({ name: 'calls', assignments: [[1, 2, 3]], configs });
     const writer = producer({ 'linger.ms': '0' });
     const send = async (records: number): Promise<void> => {
       for (let sent = 0; sent < records; sent++)
@@ -109,7 +110,7 @@ describe('partitions with three replicas', () => {
 
   it('respond according to acks and min.insync.replicas with up to two brokers down, and keep stored records', async () => {
     for (const minimum of MINIMA) {
-      await admin.createTopic({
+      await admin.topics.create({
         name: topicOf(minimum),
         assignments: [[1, 2, 3]],
         configs: { 'min.insync.replicas': `${minimum}` },
@@ -157,7 +158,7 @@ describe('partitions with three replicas', () => {
   });
 
   it('lose, duplicate and reorder nothing when the leader is killed during a produce', async () => {
-    await admin.createTopic({ name: 'orders', assignments: [[1, 2, 3]] });
+    await admin.topics.create({ name: 'orders', assignments: [[1, 2, 3]] });
     const writer = producer({ 'batch.size': '512', 'linger.ms': '1' });
     const sent: Promise<unknown>[] = [];
     const values: string[] = [];
@@ -186,7 +187,7 @@ describe('partitions with three replicas', () => {
   });
 
   it('move to another broker completely, at the throttled rate @extended', async () => {
-    await admin.createTopic({ name: 'large', assignments: [[1]] });
+    await admin.topics.create({ name: 'large', assignments: [[1]] });
     const writer = producer();
     const value = 'x'.repeat(10_000);
     await Promise.all(
@@ -208,7 +209,7 @@ describe('partitions with three replicas', () => {
     expect(tookMs).to.be.above(2_000);
     expect(await isr('large')).to.equal('2');
     expect((await readAll('large')).length).to.equal(600);
-    const [described] = await admin.describeConfigs([{ type: 'topic', name: 'large' }]);
+    const [described] = await admin.configs.describeMany([{ type: 'topic', name: 'large' }]);
     const left = described!.entries.filter(
       ({ name, value: text }) => name.includes('throttled') && text !== '',
     );

@@ -1,5 +1,5 @@
 // Three brokers with a console and a browser. The tests share them, and each uses names of its own.
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { LocalCluster, type ServerSettings } from '@tidemark/launcher';
 import { expect } from 'chai';
 import { FakeRegistry } from '../../../packages/management/console/test/fake-registry.ts';

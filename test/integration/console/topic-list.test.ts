@@ -1,5 +1,6 @@
 // The figures of the topic list: what they cost, and which permissions they need.
-import { Admin, Producer } from '@tidemark/client';
+import { Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { summarizeTopics } from '@tidemark/operations';
 import { expect } from 'chai';
 import { startServer, type ServerProcess } from '../start-server.ts';
@@ -32,9 +33,9 @@ describe('the topic list, for a user who may only describe @extended', () => {
       Promise.all([...names, ...names].map((topic) => producer.send({ topic, value: 'paid' })));
     await producer.transaction(sendTwice, { waitUntilVisible: true }).finally(() => producer.close());
     for (const topic of names) {
-      await admin.alterGroupOffsets(`billing-${topic}`, [{ topic, partition: 0, offset: 1 }]);
+      await admin.groups.alterOffsets(`billing-${topic}`, [{ topic, partition: 0, offset: 1 }]);
     }
-    await admin.alterGroupOffsets('audit', [{ topic: 'orders-0', partition: 0, offset: 0 }]);
+    await admin.groups.alterOffsets('audit', [{ topic: 'orders-0', partition: 0, offset: 0 }]);
     await run('acl add --allow User:ANONYMOUS --operation describe --topic orders-0');
     await run('acl add --allow User:ANONYMOUS --operation describe --group billing-orders-0');
     await run('acl add --allow User:admin --operation all --topic salaries');
@@ -61,14 +62,16 @@ describe('the topic list, for a user who may only describe @extended', () => {
   it('needs no more calls for ten topics and groups than for one', async () => {
     const callsFor = async (topics: readonly string[]): Promise<number> => {
       let calls = 0;
-      const counting = new Proxy(admin, {
-        get:
-          (_, method) =>
-          (...args: unknown[]): unknown => {
-            calls += 1;
-            return Reflect.apply(Reflect.get(admin, method) as () => unknown, admin, args);
-          },
-      });
+      const countCalls = (part: object): object =>
+        new Proxy(part, {
+          get:
+            (_, method) =>
+            (...args: unknown[]): unknown => {
+              calls += 1;
+              return Reflect.apply(Reflect.get(part, method) as () => unknown, part, args);
+            },
+        });
+      const counting = new Proxy(admin, { get: (_, part) => countCalls(Reflect.get(admin, part) as object) });
       await summarizeTopics({ admin: counting, brokerTimeoutMs: 60_000 }, topics);
       return calls;
     };

@@ -4,17 +4,24 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as client from '@tidemark/client';
+import * as admin from '@tidemark/client/admin';
 import { expect } from 'chai';
 import { publicDeclarations, type PublicDeclaration } from './public-api.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
-const built = (name: string): string => JSON.stringify(join(ROOT, 'packages', name, 'dist/index.js'));
+const ENTRY_POINTS = ['client/dist/index', 'client/dist/admin/index', 'testing/dist/index'];
+const [CLIENT, ADMIN, TESTING] = ENTRY_POINTS.map((entry) =>
+  JSON.stringify(join(ROOT, 'packages', `${entry}.js`)),
+);
 
 /** What an example may use without declaring it. */
 const PRELUDE = `
-import { ${Object.keys(client).join(', ')}, type Tidemark } from ${built('client')};
-import { startCluster, type TestCluster } from ${built('testing')};
-declare const tidemark: Tidemark, admin: Admin, producer: Producer, consumer: Consumer, queueConsumer: QueueConsumer;
+import { ${Object.keys(client).join(', ')}, type Tidemark } from ${CLIENT!};
+import { ${Object.keys(admin)
+  .filter((name) => !(name in client))
+  .join(', ')} } from ${ADMIN!};
+import { startCluster, type TestCluster } from ${TESTING!};
+declare const tidemark: Tidemark, admin: Admin, producer: Producer, consumer: Consumer, shareConsumer: ShareConsumer;
 declare const cluster: TestCluster, error: unknown;
 `;
 
@@ -35,17 +42,17 @@ describe('docstrings of the published packages @extended', () => {
     declarations.filter(matches).map(({ name }) => name);
 
   before(() => {
-    declarations = ['client', 'testing'].flatMap((name) =>
-      publicDeclarations(join(ROOT, 'packages', name, 'dist/index.d.ts')),
+    declarations = ENTRY_POINTS.flatMap((entry) =>
+      publicDeclarations(join(ROOT, 'packages', `${entry}.d.ts`)),
     );
   });
 
   it('describe every class, function, method and getter', () => {
-    // JobCalls is not exported: applications reach it through `Admin.jobs`.
+    // QueueCalls is not exported: applications reach it through `Admin.queues`.
     expect(namesOf(({ kind }) => kind === 'function')).to.include.members([
       'connect',
       'jsonSerializer',
-      'JobCalls.list',
+      'QueueCalls.listJobs',
       'TestBroker.pid',
     ]);
     expect(namesOf(({ kind, description }) => kind !== 'other' && description === '')).to.deep.equal([]);

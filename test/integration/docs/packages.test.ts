@@ -33,7 +33,7 @@ async function roundTrip(): Promise<void> {
   const brokers = [process.env['BROKER'] ?? ''];
   const topic = process.argv[2] ?? '';
   const admin = new Admin({ brokers });
-  await admin.createTopic({ name: topic, partitions: 1 });
+  await admin.topics.create({ name: topic, partitions: 1 });
   const producer = new Producer({ brokers, config: { 'compression.type': 'snappy' } });
   const receipt: Receipt = await producer.send({ topic, value: 'there and back' });
   const consumer = new Consumer({ brokers, valueDeserializer: stringDeserializer });
@@ -161,12 +161,15 @@ export const start: () => Promise<TestCluster> = () => startCluster({ brokers: 3
     await project.run('grep', ['-rq', 'The console contains preact', 'node_modules/tidemark/dist']);
   });
 
-  it('share all classes between `import` and `require`', async () => {
+  it('share all classes between `import` and `require`, and between the entry points', async () => {
     const code = `
-      import { Producer } from '@tidemark/client';
+      import { Producer, TidemarkError } from '@tidemark/client';
+      import * as admin from '@tidemark/client/admin';
       import { createRequire } from 'node:module';
-      const common = createRequire(${JSON.stringify(pathToFileURL(join(project.folder, 'x.js')).href)})('@tidemark/client');
-      console.log(common.Producer === Producer);`;
+      const load = createRequire(${JSON.stringify(pathToFileURL(join(project.folder, 'x.js')).href)});
+      const [common, commonAdmin] = [load('@tidemark/client'), load('@tidemark/client/admin')];
+      const isOneError = [admin, common, commonAdmin].every((each) => each.TidemarkError === TidemarkError);
+      console.log(isOneError && common.Producer === Producer && commonAdmin.Admin === admin.Admin && !('Admin' in common));`;
     expect(await project.run(process.execPath, ['--input-type=module', '-e', code])).to.equal('true\n');
   });
 

@@ -1,5 +1,4 @@
-// Finds the declarations that an application can reach from the `index.d.ts` of a built package.
-import { dirname } from 'node:path';
+// Finds the declarations that an application can reach from an entry point of a built package.
 import ts from 'typescript';
 
 export interface PublicDeclaration {
@@ -38,6 +37,7 @@ export function publicDeclarations(entryPoint: string): PublicDeclaration[] {
     noLib: true,
     types: [],
   });
+  const folder = entryPoint.slice(0, entryPoint.lastIndexOf('/dist/'));
   const checker = program.getTypeChecker();
   const found = new Map<ts.Node, PublicDeclaration>();
   const declarationsOf = (symbol: ts.Symbol | undefined): ts.Declaration[] =>
@@ -48,7 +48,7 @@ export function publicDeclarations(entryPoint: string): PublicDeclaration[] {
     if (ts.isTypeReferenceNode(node) || ts.isExpressionWithTypeArguments(node)) {
       const name = ts.isTypeReferenceNode(node) ? node.typeName : node.expression;
       for (const each of declarationsOf(checker.getSymbolAtLocation(name))) {
-        if (each.getSourceFile().fileName.startsWith(dirname(entryPoint))) add(each, nameOf(each));
+        if (each.getSourceFile().fileName.startsWith(folder)) add(each, nameOf(each));
       }
     }
     ts.forEachChild(node, followTypes);

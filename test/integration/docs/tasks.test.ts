@@ -63,7 +63,7 @@ describe('docs/operations/tasks.md @extended', function () {
       if (command.startsWith('tidemark cluster rebalance')) {
         // Otherwise the leaders might already be balanced.
         const assignments = Array.from({ length: 6 }, () => [1, 2]);
-        await cluster.admin().createTopic({ name: 'clicks', assignments });
+        await cluster.admin().topics.create({ name: 'clicks', assignments });
       }
       const output = await run(command);
       if (process.env['UPDATE_TASKS'] === undefined) {

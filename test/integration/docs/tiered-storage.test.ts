@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { eventually } from '../../eventually.ts';
 import { startServer, type ServerProcess } from '../start-server.ts';
 import { ROOT } from './installed-project.ts';
@@ -45,7 +45,7 @@ describe('docs/operations/tiered-storage.md @extended', () => {
   async function offsets(): Promise<number[]> {
     const specs = ['start', 'local-start', 'last-uploaded', 'next-upload'] as const;
     const found = await Promise.all(
-      specs.map((spec) => admin.listOffsets([{ topic: 'events', partition: 0, spec }])),
+      specs.map((spec) => admin.topics.listOffsets([{ topic: 'events', partition: 0, spec }])),
     );
     return found.flat().map(({ offset }) => offset);
   }

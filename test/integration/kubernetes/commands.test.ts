@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { parseProperties, PrincipalMapper } from '@tidemark/config';
 import type { NodeTemplate, Release } from '../../../packages/cli/src/commands/kubernetes/release.ts';
 import { Authority } from '../certificates.ts';
@@ -130,9 +130,9 @@ describe('tidemark kubernetes @extended', () => {
       cluster.cli(['kubernetes', 'prepare', releaseFile(changes), releaseFile(), ...options]);
     const reconcile = async (changes: Partial<Release>): Promise<string> =>
       (await cluster.cli(['kubernetes', 'reconcile', releaseFile(changes)])).stderr;
-    const drained = async () => (await admin.describeCluster()).nodes.filter((node) => node.drained);
+    const drained = async () => (await admin.cluster.describe()).nodes.filter((node) => node.drained);
     const replicas = async () =>
-      (await admin.describeTopic('orders')).partitions.flatMap((each) => each.replicas);
+      (await admin.topics.describe('orders')).partitions.flatMap((each) => each.replicas);
 
     before(async () => {
       cluster = await Cluster.start({
@@ -168,7 +168,7 @@ describe('tidemark kubernetes @extended', () => {
       expect(await drained()).to.deep.equal([]);
       expect(await reconcile({ brokers: 1 })).to.include('upgrade with replicas=3');
 
-      await admin.deleteTopics(['wide']);
+      await admin.topics.deleteMany(['wide']);
       expect((await prepare({ brokers: 1 })).code).to.equal(0);
       expect(await replicas()).to.deep.equal([1, 1, 1]);
 
@@ -183,7 +183,7 @@ describe('tidemark kubernetes @extended', () => {
     });
 
     it('shortens the retention of a topic only with consent, and applies the rest', async () => {
-      await admin.createTopic({ name: 'ledger', replicationFactor: 1, configs: { 'retention.ms': '-1' } });
+      await admin.topics.create({ name: 'ledger', replicationFactor: 1, configs: { 'retention.ms': '-1' } });
       const definitions = {
         topics: [
           { name: 'ledger', configs: {} },
@@ -199,7 +199,7 @@ describe('tidemark kubernetes @extended', () => {
     });
 
     it('rejects a roll that would stop a second broker, but not one that begins with the failed broker', async () => {
-      await admin.createTopic({ name: 'safe', replicationFactor: 3 });
+      await admin.topics.create({ name: 'safe', replicationFactor: 3 });
       await cluster.node(2).server.stop();
       expect((await prepare({ podChecksum: 'new' }, '--timeout', '1s')).code).to.equal(3);
       expect((await prepare({ podChecksum: 'new', requireHealthy: false })).code).to.equal(0);
@@ -209,12 +209,12 @@ describe('tidemark kubernetes @extended', () => {
     });
 
     it('scales down although a move to a failed broker cannot finish', async () => {
-      await admin.deleteTopics(['safe', 'orders', 'ledger']);
-      await admin.createTopic({ name: 'stuck', partitions: 1, replicationFactor: 1 });
-      await admin.reassignPartitions([{ topic: 'stuck', partition: 0, brokerIds: [2] }]);
-      expect(await admin.listPartitionReassignments()).to.have.length(1);
+      await admin.topics.deleteMany(['safe', 'orders', 'ledger']);
+      await admin.topics.create({ name: 'stuck', partitions: 1, replicationFactor: 1 });
+      await admin.cluster.reassignPartitions([{ topic: 'stuck', partition: 0, brokerIds: [2] }]);
+      expect(await admin.cluster.listPartitionReassignments()).to.have.length(1);
       expect((await prepare({ brokers: 1 })).code).to.equal(0);
-      expect((await admin.describeTopic('stuck')).partitions[0]!.replicas).to.deep.equal([1]);
+      expect((await admin.topics.describe('stuck')).partitions[0]!.replicas).to.deep.equal([1]);
     });
   });
 });

@@ -1,5 +1,6 @@
 // A broker in this process for tests of namespaces. Users log in on both protocols. The operator uses a listener without authentication.
-import { Admin, type ClientOptions, type NewNamespace } from '@tidemark/client';
+import type { ClientOptions } from '@tidemark/client';
+import { Admin, type NewNamespace } from '@tidemark/client/admin';
 import { SecuredBroker } from '../../../packages/server/broker/test/security-harness.ts';
 import { saslAuthenticate, saslHandshake } from '../../../packages/server/kafka/src/generated/apis.ts';
 import { RawClient } from '../../../packages/server/kafka/test/raw-client.ts';

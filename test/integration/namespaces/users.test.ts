@@ -1,5 +1,6 @@
 // The users of namespaces on a broker without ACLs: their limits, the command line, and what is left after a deletion.
-import { Admin, connect, Consumer, Producer, UnrecoverableError } from '@tidemark/client';
+import { connect, Consumer, Producer, UnrecoverableError } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { clusterService, groupService, logService, scheduleService } from '@tidemark/grpc';
 import { expect } from 'chai';
 import { batchOf } from '../../../packages/server/broker/test/harness.ts';
@@ -21,7 +22,7 @@ describe('users of namespaces, without ACLs @extended', () => {
       'auto.create.topics.enable': 'true',
       'log.retention.check.interval.ms': '200',
     });
-    await broker.operator.createTopic({ name: 'outside', partitions: 3 });
+    await broker.operator.topics.create({ name: 'outside', partitions: 3 });
   });
   afterEach(() => broker.closeClients());
   after(() => broker.stop());
@@ -46,7 +47,7 @@ describe('users of namespaces, without ACLs @extended', () => {
       topics: ['own.a', 'own.b', 'owner.c'].map((name) => ({ name })),
     });
     expect(
-      (await broker.operator.listTopics()).map(({ name }) => name).filter((name) => name.startsWith('own')),
+      (await broker.operator.topics.list()).map(({ name }) => name).filter((name) => name.startsWith('own')),
     ).to.deep.equal(['own.a']);
     expect(await user.call(clusterService.DescribeCluster, {})).to.include({
       topicCount: 1,
@@ -71,7 +72,7 @@ describe('users of namespaces, without ACLs @extended', () => {
 
   it('cannot use the fetch session of another user', async () => {
     await Promise.all([broker.create('one'), broker.create('two')]);
-    await broker.operator.createTopic({ name: 'one.a' });
+    await broker.operator.topics.create({ name: 'one.a' });
     const [one, two] = [await broker.kafka('one'), await broker.kafka('two')];
     const topics = [
       { topic: 'one.a', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 100 }] },
@@ -87,7 +88,7 @@ describe('users of namespaces, without ACLs @extended', () => {
       limits: { producerByteRate: 1_000, consumerByteRate: 1_000 },
     });
     await broker.operator.security.alterQuotas({ user: 'slower' }, { producer_byte_rate: 1e9 });
-    await broker.operator.createTopic({ name: 'slow.a' });
+    await broker.operator.topics.create({ name: 'slow.a' });
     const [first, second] = [await broker.secured.as('slow'), await broker.secured.as('slower')];
     const request = {
       acks: 'ACKS_LEADER' as const,
@@ -149,11 +150,11 @@ describe('users of namespaces, without ACLs @extended', () => {
   it('are found by topic above the limit of topic names per connection', async () => {
     const options = await broker.create('wide');
     const names = Array.from({ length: 33 }, (_, at) => `t${at}`);
-    await broker.own(new Admin(options)).createTopics(names.map((name) => ({ name, partitions: 1 })));
+    await broker.own(new Admin(options)).topics.createMany(names.map((name) => ({ name, partitions: 1 })));
     const producer = broker.own(new Producer(options));
     await Promise.all(names.slice(1).map((topic) => producer.send({ topic, value: 'x' })));
     await producer.send({ topic: 't0', value: 'x' });
-    const { connections } = await broker.operator.connections.list({ topic: 'wide.t0' });
+    const { connections } = await broker.operator.cluster.listConnections({ topic: 'wide.t0' });
     expect(connections.map(({ principal }) => principal)).to.deep.equal(['User:wide']);
   });
 
@@ -167,7 +168,7 @@ describe('users of namespaces, without ACLs @extended', () => {
     await admin.call(groupService.FindCoordinator, { groupIds: [groupId] });
     await broker.create('narrow');
     await until(async () => (await join()).error === null);
-    await broker.operator.createTopics([{ name: 'narrower.a' }, { name: 'narrow.a' }]);
+    await broker.operator.topics.createMany([{ name: 'narrower.a' }, { name: 'narrow.a' }]);
     const assigned = async () => (await join()).assignment?.partitions.map(({ topic }) => topic) ?? [];
     await until(async () => (await assigned()).includes('narrow.a'));
     expect(await assigned()).to.deep.equal(['narrow.a']);
@@ -176,7 +177,7 @@ describe('users of namespaces, without ACLs @extended', () => {
   it('cannot exceed their limit on groups with a burst of commits', async () => {
     await broker.create('burst');
     await operatorCli('namespace alter burst --max-groups 3');
-    await broker.operator.createTopic({ name: 'burst.a' });
+    await broker.operator.topics.create({ name: 'burst.a' });
     const user = await broker.secured.as('burst');
     const offsets = [{ topic: 'burst.a', partition: 0, offset: 0 }];
     const commit = async (at: number) =>
@@ -190,7 +191,7 @@ describe('users of namespaces, without ACLs @extended', () => {
 
   it('share a classic group with clients that use full names', async () => {
     const options = await broker.create('mixed');
-    await broker.operator.createTopic({ name: 'mixed.a', partitions: 2 });
+    await broker.operator.topics.create({ name: 'mixed.a', partitions: 2 });
     const config = { ...options.config, 'group.protocol': 'classic', 'heartbeat.interval.ms': 50 } as const;
     const short = broker.own(new Consumer({ ...options, config, groupId: 'g' }));
     const full = broker.own(new Consumer({ brokers: options.brokers, config, groupId: 'mixed.g' }));
@@ -287,9 +288,9 @@ describe('users of namespaces, without ACLs @extended', () => {
     // The new password stands for a certificate that is still valid.
     await secured.createUser('gone', 'gone-password');
     const former = broker.own(new Admin({ ...options, namespace: undefined }));
-    expect(await former.listTopics()).to.deep.equal([]);
-    expect(await failureOf(former.createTopic({ name: 'gone.a' }))).to.include('the user is locked');
+    expect(await former.topics.list()).to.deep.equal([]);
+    expect(await failureOf(former.topics.create({ name: 'gone.a' }))).to.include('the user is locked');
     await operatorCli('user unlock gone');
-    expect(await former.listTopics()).not.to.deep.equal([]);
+    expect(await former.topics.list()).not.to.deep.equal([]);
   });
 });

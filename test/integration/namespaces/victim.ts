@@ -1,5 +1,6 @@
 // Fills a namespace with every kind of state, and reads that state as the operator. All content, and some names, contain `SECRET`.
-import { Admin, type ClientOptions } from '@tidemark/client';
+import type { ClientOptions } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { groupService, logService, scheduleService, transactionService } from '@tidemark/grpc';
 import { expect } from 'chai';
 import { eventually } from '../../eventually.ts';
@@ -26,7 +27,7 @@ export async function populate(
   const partition = { topic, partition: 0 };
   const value = Buffer.from(content);
 
-  await admin.createTopics([
+  await admin.topics.createMany([
     { name: 'orders', partitions: 1 },
     { name: content, partitions: 1 },
   ]);
@@ -35,7 +36,7 @@ export async function populate(
     'errors.deadletterqueue.topic.name': content,
     'share.record.lock.duration.ms': '60000',
   };
-  const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name: 'orders' }, changes }]);
+  const [altered] = await admin.configs.alterMany([{ resource: { type: 'group', name: 'orders' }, changes }]);
   expect(altered!.error).to.equal(undefined);
   const job = { value, headers: [{ key: 'tidemark.job.id', value: Buffer.from('x') }] };
   for (const record of [job, { value, delayMs: 3_600_000 }, { value }]) {
@@ -53,7 +54,7 @@ export async function populate(
       offsets: [{ ...partition, offset: 2, metadata: content }],
     });
   }
-  await admin.bindings.add('billing', 'orders', ['x', content, { type: 'fanout' }]);
+  await admin.groups.bind('billing', 'orders', ['x', content, { type: 'fanout' }]);
   const member = { memberId: 'x', clientId: content, subscribedTopics: { names: [topic] } };
   await call(groupService.ConsumerGroupHeartbeat, {
     ...member,
@@ -86,11 +87,11 @@ export async function populate(
   const state = async (): Promise<string> => {
     const parts = await Promise.all([
       operator.namespaces.describe(options.namespace),
-      operator.listTopics(),
-      operator.listGroups(),
-      operator.bindings.list(),
-      operator.listConfiguredGroups(),
-      operator.describeConfigs([
+      operator.topics.list(),
+      operator.groups.list(),
+      operator.groups.listBindings(),
+      operator.configs.listGroups(),
+      operator.configs.describeMany([
         { type: 'topic', name: 'orders' },
         { type: 'group', name: 'orders' },
       ]),
@@ -109,5 +110,5 @@ export async function populate(
       /remainingMs|documentation/i.test(key) ? undefined : field,
     );
   };
-  return { topicId: (await admin.describeTopic('orders')).topicId, producerId: producer.producerId, state };
+  return { topicId: (await admin.topics.describe('orders')).topicId, producerId: producer.producerId, state };
 }

@@ -1,6 +1,7 @@
 // Bindings as gRPC clients, older clients and operators see them.
 import { expect } from 'chai';
-import { Admin, Consumer, Producer } from '@tidemark/client';
+import { Consumer, Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { nodeCodecs } from '@tidemark/compression';
 import { Channel, groupService, logService, type CallDefinition } from '@tidemark/grpc';
 import type { FetchRequest } from '@tidemark/messages';
@@ -28,9 +29,9 @@ describe('reading with bindings @extended', () => {
     broker = await SecuredBroker.start(SETTINGS);
     brokers = [`127.0.0.1:${broker.port('CLIENT')}`];
     admin = new Admin({ brokers });
-    await admin.createTopic({ name: topic, partitions: 1 });
-    for (const group of ['ordered', 'shared', 'idle']) await admin.bindings.add(group, topic, 'error');
-    await admin.bindings.add('unmatched', topic, 'fatal');
+    await admin.topics.create({ name: topic, partitions: 1 });
+    for (const group of ['ordered', 'shared', 'idle']) await admin.groups.bind(group, topic, 'error');
+    await admin.groups.bind('unmatched', topic, 'fatal');
     const producer = new Producer({
       brokers,
       config: { 'compression.type': 'gzip', 'batch.size': 1_000_000 },
@@ -65,7 +66,7 @@ describe('reading with bindings @extended', () => {
     cursor.load(batches);
     while (cursor.next()) offsets.push(cursor.offset);
     expect(offsets).to.deep.equal([1, 4]);
-    expect((await admin.shareGroupOffsets('shared'))[0]).to.include({ isUpperBound: true });
+    expect((await admin.groups.listShareOffsets('shared'))[0]).to.include({ isUpperBound: true });
   });
 
   it('commits past filtered records for a gRPC stream', async () => {
@@ -75,12 +76,12 @@ describe('reading with bindings @extended', () => {
     const records = await member.take(2);
     expect(valuesOf(records)).to.deep.equal(['error', 'error']);
     member.acknowledge(records);
-    await until(async () => (await admin.groupOffsets('ordered'))[0]?.offset === 6);
+    await until(async () => (await admin.groups.listOffsets('ordered'))[0]?.offset === 6);
     await member.leave();
   });
 
   it('shows the lag as an upper bound', async () => {
-    await admin.alterGroupOffsets('idle', [{ topic, partition: 0, offset: 0 }]);
+    await admin.groups.alterOffsets('idle', [{ topic, partition: 0, offset: 0 }]);
     const { stdout, stderr } = await runCommand(['group', 'lag', 'idle', '--brokers', brokers[0]!]);
     expect(stdout).to.include('<=6');
     expect(stderr).to.include('total lag <=6');

@@ -19,7 +19,7 @@ describe('RecordService in a cluster @extended', () => {
     };
     cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], settings });
     const assignments = [1, 2, 3].map((id) => [id, (id % 3) + 1, ((id + 1) % 3) + 1]);
-    await cluster.admin().createTopic({ name: 'orders', assignments });
+    await cluster.admin().topics.create({ name: 'orders', assignments });
   });
   after(async () => {
     for (const client of clients) client.close();
@@ -61,7 +61,7 @@ describe('RecordService in a cluster @extended', () => {
     expect(await stopped.take(1)).to.have.nested.property('[0].partition', records[0]!.partition);
     await second!.start();
     await eventually('all replicas are in sync', async () => {
-      const { partitions } = await cluster.admin().describeTopic('orders');
+      const { partitions } = await cluster.admin().topics.describe('orders');
       return partitions.every(({ inSyncReplicas }) => inSyncReplicas.length === 3) || undefined;
     });
     const ending = stopped.end();

@@ -24,13 +24,13 @@ describe('transactions in a cluster @extended', () => {
       },
       hasKafka: true,
     });
-    for (const topic of TOPICS) await cluster.admin().createTopic({ name: topic, partitions: 3 });
+    for (const topic of TOPICS) await cluster.admin().topics.create({ name: topic, partitions: 3 });
     const brokers = cluster.nodes.map(({ server }) => server.listeners.KAFKA!);
     kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry: { initialRetryTime: 50, retries: 20 } });
     producer = kafka.producer({ transactionalId: 'clearing-1', maxInFlightRequests: 1, idempotent: true });
     await producer.connect();
     // kafkajs does not wait until the coordinator of a new group is ready.
-    await cluster.admin().groupOffsets(GROUP);
+    await cluster.admin().groups.listOffsets(GROUP);
   });
   after(async () => {
     await producer.disconnect();
@@ -61,7 +61,7 @@ describe('transactions in a cluster @extended', () => {
     await transfer('a', 1, 'commit');
     await transfer('b', 2, 'abort');
     await transfer('c', 3, 'commit', async () => {
-      const { coordinatorId } = await cluster.admin().describeTransaction('clearing-1');
+      const { coordinatorId } = await cluster.admin().transactions.describe('clearing-1');
       await cluster.node(coordinatorId).server.kill();
     });
     /** Values by partition and offset, because a consumer may get a record again after a rebalance. */
@@ -130,7 +130,7 @@ describe('transactions in a cluster @extended', () => {
     expect(committed.code, committed.stderr).to.equal(0);
     const again = await cluster
       .admin()
-      .commitTransaction('orphan')
+      .transactions.commit('orphan')
       .catch((error: unknown) => error);
     expect(String(again)).to.include('Only prepared transactions can be committed without their producer');
   });

@@ -33,7 +33,10 @@ describe('a bound queue with ACLs @extended', () => {
       operation,
       permission: 'deny',
     });
-    await operator.createTopic({ name: 'shop.events', configs: { 'share.retention.groups': 'shop.audit' } });
+    await operator.topics.create({
+      name: 'shop.events',
+      configs: { 'share.retention.groups': 'shop.audit' },
+    });
     await operator.security.createAcls([deny('alter-configs')]);
     const errors: string[] = [];
     const tidemark = broker.own(

@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { Admin, Consumer, Producer } from '@tidemark/client';
+import { Consumer, Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { Channel, clusterService, tlsCredentials } from '@tidemark/grpc';
 import { readTlsMaterial } from '@tidemark/net';
 import { SecuredBroker } from '../../../packages/server/broker/test/security-harness.ts';
@@ -91,7 +92,7 @@ describe('a cluster with SASL users', () => {
   });
 
   it('enforces the ACLs that the operator creates', async () => {
-    await library.createTopics([{ name: 'orders', partitions: 1 }]);
+    await library.topics.createMany([{ name: 'orders', partitions: 1 }]);
     await must(['user', 'create', 'ann'], 'secret\n');
     expect(await must(['user', 'list'])).to.contain('ann   SCRAM-SHA-256        4096');
     const jaas =
@@ -196,10 +197,10 @@ describe('a cluster with SASL users', () => {
     watch.end();
     await eventually('the first response', () => (seen.length > 0 ? true : undefined));
     const admin = new Admin({ brokers: [addresses['CLIENT']!], config: asAnnIs() });
-    await admin.createTopics([{ name: 'mine-1', partitions: 1 }]);
+    await admin.topics.createMany([{ name: 'mine-1', partitions: 1 }]);
     await eventually('the new topic', () => (seen.length > 1 ? true : undefined));
     expect(seen.slice(0, 2)).to.deep.equal(['UNKNOWN_TOPIC_OR_PARTITION', undefined]);
-    const [other] = await admin.createTopics([{ name: 'others', partitions: 1 }]);
+    const [other] = await admin.topics.createMany([{ name: 'others', partitions: 1 }]);
     expect(String(other!.error)).to.contain('TOPIC_AUTHORIZATION_FAILED');
     await admin.close();
     channel.close();

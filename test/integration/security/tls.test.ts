@@ -134,7 +134,7 @@ describe('a cluster with TLS @extended', () => {
   });
 
   it('replicates, produces and consumes', async () => {
-    await cluster.admin().createTopics([{ name: 'letters', partitions: 1, replicationFactor: 3 }]);
+    await cluster.admin().topics.createMany([{ name: 'letters', partitions: 1, replicationFactor: 3 }]);
     const brokers = cluster.addresses();
     const producer = new Producer({ brokers, config: clientConfig() });
     const receipt = await producer.send({ topic: 'letters', value: 'sealed' });
@@ -277,7 +277,7 @@ describe('a cluster with TLS @extended', () => {
     // A restarted node connects with its new certificate.
     await node.server.stop();
     await node.start();
-    await cluster.admin().createTopics([{ name: 'after', partitions: 3, replicationFactor: 3 }]);
+    await cluster.admin().topics.createMany([{ name: 'after', partitions: 3, replicationFactor: 3 }]);
   });
 
   it('keeps the old certificate if the new files do not match', async () => {

@@ -73,7 +73,7 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
   });
   const admin = cluster.admin();
   const brokers = cluster.addresses();
-  await admin.createTopics(
+  await admin.topics.createMany(
     TOPICS.map((name) => ({ name, partitions: PARTITIONS, replicationFactor: NODES })),
   );
   const places = [0, 1].flatMap((stage) =>

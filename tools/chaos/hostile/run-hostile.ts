@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { Admin, Producer } from '@tidemark/client';
+import { Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { Channel, logService } from '@tidemark/grpc';
 import { WORKER_ENVIRONMENT } from '../worker-process.ts';
 import { batchOf } from '../../../packages/server/broker/test/harness.ts';
@@ -78,7 +79,7 @@ export class HostileRun {
       },
     });
     const admin = new Admin({ brokers: [server.address] });
-    await admin.createTopics([
+    await admin.topics.createMany([
       { name: 'healthy', partitions: 1 },
       { name: 'backlog', partitions: 1 },
       { name: 'quiet', partitions: 1 },

@@ -43,7 +43,7 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
   const addresses = cluster.nodes.map(({ server }) => server.listeners.KAFKA!).join(',');
   const topics = [...commands.keys()].map((name) => `from-${name}`);
   for (const name of topics) {
-    await admin.createTopic({ name, partitions: PARTITIONS, replicationFactor: NODES });
+    await admin.topics.create({ name, partitions: PARTITIONS, replicationFactor: NODES });
   }
   const clients = [...commands].map(
     ([name, command], at) => new ClientProcess(name, command, [addresses, topics[at]!, `${values.everyMs}`]),
@@ -67,11 +67,11 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
     await eventually(
       'each node a leader in each topic',
       async () => {
-        const described = await admin.describeTopics(topics);
+        const described = await admin.topics.describeMany(topics);
         const isSpread = described.every(
           ({ partitions }) => new Set(partitions.map(({ leaderId }) => leaderId)).size === NODES,
         );
-        if (!isSpread) await admin.electLeaders('preferred');
+        if (!isSpread) await admin.cluster.electLeaders('preferred');
         return isSpread ? true : undefined;
       },
       WITHIN_MS,

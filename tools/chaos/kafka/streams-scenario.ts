@@ -45,7 +45,7 @@ async function run(values: Options, { folder }: RunContext): Promise<Verdict> {
   const cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], hasKafka: true });
   const admin = cluster.admin();
   for (const name of ['lines', 'counts']) {
-    await admin.createTopic({ name, partitions: PARTITIONS, replicationFactor: NODES });
+    await admin.topics.create({ name, partitions: PARTITIONS, replicationFactor: NODES });
   }
 
   /** Words that were written to `lines`. */

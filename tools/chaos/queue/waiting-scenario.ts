@@ -1,6 +1,6 @@
 // Lets every job of a large backlog fail once, so that all of them wait for their next attempt. Prints the
 // memory of the brokers, and the time from the kill of a leader until a worker gets a new job from its partition. No failed job may return.
-import { Producer, QueueConsumer } from '@tidemark/client';
+import { Producer, ShareConsumer } from '@tidemark/client';
 import {
   defineScenario,
   option,
@@ -33,10 +33,9 @@ async function run({ jobs }: Options): Promise<Verdict> {
   const cluster = await Cluster.start({ nodes: ids.map((id) => ({ id })) });
   const brokers = cluster.addresses();
   const admin = cluster.admin();
-  await admin.createTopics([{ name: 'jobs', partitions: PARTITIONS, replicationFactor: 3 }]);
+  await admin.topics.create({ name: 'jobs', partitions: PARTITIONS, replicationFactor: 3 });
   const changes = { 'share.auto.offset.reset': 'earliest', 'share.retry.delays': '2h' };
-  const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name: 'workers' }, changes }]);
-  if (altered!.error !== undefined) throw altered!.error;
+  await admin.configs.alter({ resource: { type: 'group', name: 'workers' }, changes });
 
   const producer = new Producer({ brokers });
   for (let first = 0; first < jobs; first += SENT_TOGETHER) {
@@ -47,7 +46,7 @@ async function run({ jobs }: Options): Promise<Verdict> {
   }
   printMemory(`${jobs} jobs written`);
 
-  const queue = new QueueConsumer({
+  const queue = new ShareConsumer({
     brokers,
     groupId: 'workers',
     topics: ['jobs'],
@@ -60,7 +59,7 @@ async function run({ jobs }: Options): Promise<Verdict> {
   await eventually('all jobs to fail', () => (failed >= jobs ? true : undefined), FAILING_MS);
   printMemory(`${failed} jobs waiting`);
 
-  const { leaderId } = (await admin.describeTopic('jobs')).partitions[0]!;
+  const { leaderId } = (await admin.topics.describe('jobs')).partitions[0]!;
   const killedMs = performance.now();
   await cluster.node(leaderId).server.kill();
   await producer.send({ topic: 'jobs', partition: 0, key: 'new', value: null });

@@ -1,13 +1,13 @@
 // Works on the jobs of a share group, several at the same time. Arguments: addresses of the brokers, topic, group and number of parallel jobs.
 // Prints `ready`, and then the number of each finished job. It runs until it is killed.
-import { jsonDeserializer, QueueConsumer } from '@tidemark/client';
+import { jsonDeserializer, ShareConsumer } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { QueueJob } from './jobs.ts';
 
 const [addresses = '', topic = '', groupId = '', parallel = '1'] = process.argv.slice(2);
 const concurrency = Number(parallel);
-const queue = new QueueConsumer<Uint8Array, QueueJob>({
+const queue = new ShareConsumer<Uint8Array, QueueJob>({
   brokers: addresses.split(','),
   groupId,
   topics: [topic],

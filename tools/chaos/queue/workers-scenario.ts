@@ -39,22 +39,19 @@ async function run(values: Options): Promise<Verdict> {
   const cluster = await Cluster.start({ nodes: [{ id: 1 }, { id: 2 }, { id: 3 }] });
   const brokers = cluster.addresses();
   const admin = cluster.admin();
-  await admin.createTopics([
+  await admin.topics.createMany([
     { name: 'jobs', partitions: 4, replicationFactor: 3 },
     { name: 'jobs-dead', partitions: 1, replicationFactor: 3 },
   ]);
-  const [altered] = await admin.alterConfigs([
-    {
-      resource: { type: 'group', name: 'workers' },
-      changes: {
-        'share.auto.offset.reset': 'earliest',
-        'share.record.lock.duration.ms': String(LOCK_MS),
-        'share.delivery.count.limit': String(ATTEMPTS),
-        'errors.deadletterqueue.topic.name': 'jobs-dead',
-      },
+  await admin.configs.alter({
+    resource: { type: 'group', name: 'workers' },
+    changes: {
+      'share.auto.offset.reset': 'earliest',
+      'share.record.lock.duration.ms': String(LOCK_MS),
+      'share.delivery.count.limit': String(ATTEMPTS),
+      'errors.deadletterqueue.topic.name': 'jobs-dead',
     },
-  ]);
-  if (altered!.error !== undefined) throw altered!.error;
+  });
 
   const jobs = Array.from({ length: values.jobs }, (_, number) => drawJob(number, draw));
   const finished = new Map<number, number>();

@@ -5,7 +5,8 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { Admin, Producer } from '@tidemark/client';
+import { Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { Channel, logService } from '@tidemark/grpc';
 import { defineScenario, option, type OptionValues, type Verdict } from '@tidemark/harness';
 import type { ProduceStreamResponseOutput } from '@tidemark/messages';
@@ -37,7 +38,7 @@ async function run({ seconds }: Options): Promise<Verdict> {
   const server = await startServer();
   const brokers = [server.address];
   const admin = new Admin({ brokers });
-  await admin.createTopics([
+  await admin.topics.createMany([
     { name: 'limited', partitions: 1 },
     { name: 'free', partitions: 1 },
   ]);

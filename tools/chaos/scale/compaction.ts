@@ -79,7 +79,7 @@ async function run(values: Options): Promise<Verdict> {
 
   try {
     const admin = cluster.admin();
-    await admin.createTopic({
+    await admin.topics.create({
       name: TOPIC,
       partitions: 1,
       replicationFactor: 1,

@@ -57,7 +57,7 @@ async function run(values: Options): Promise<void> {
     const createMs = performance.now();
     for (let at = 0; at < names.length; at += TOPICS_A_REQUEST) {
       const some = names.slice(at, at + TOPICS_A_REQUEST);
-      const created = await admin.createTopics(
+      const created = await admin.topics.createMany(
         some.map((name) => ({ name, partitions: PARTITIONS_A_TOPIC, replicationFactor: 3 })),
       );
       for (const { error } of created) if (error !== undefined) throw error;
@@ -83,7 +83,7 @@ async function run(values: Options): Promise<void> {
     row('metadata records', `${commitOffset - before.commitOffset}`);
     row('GetMetadata of everything', `${Math.round((await allMetadata(cluster.nodes[0]!)).tookMs)} ms`);
     const healthMs = performance.now();
-    await admin.clusterHealth();
+    await admin.cluster.health();
     row('cluster health', ms(healthMs));
 
     // Kill the node that is the active controller. The quorum elects another one, and after the broker's session has expired, its partitions
@@ -133,7 +133,7 @@ async function run(values: Options): Promise<void> {
       // Repeat the election, because only in-sync replicas can be elected.
       if (performance.now() - electedMs > 500) {
         electedMs = performance.now();
-        await admin.electLeaders('preferred');
+        await admin.cluster.electLeaders('preferred');
       }
       const { leaders } = await allMetadata(other);
       return (leaders.get(lost.id) ?? 0) >= share ? leaders.get(lost.id) : undefined;
@@ -152,7 +152,7 @@ async function run(values: Options): Promise<void> {
     await stopping.start();
     row('start of that node, to serving', ms(startMs));
     const deleteMs = performance.now();
-    await admin.deleteTopics(names);
+    await admin.topics.deleteMany(names);
     row(`delete all topics in one request`, ms(deleteMs));
     if (values.profile !== undefined) await Promise.all(cluster.nodes.map((node) => node.server.stop()));
   } catch (error) {

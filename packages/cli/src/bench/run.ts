@@ -47,7 +47,7 @@ async function withTopic<T>(
     return body(options.topic, await requireTopic(context.cluster, options.topic));
   const name = `tidemark-bench-${randomBytes(4).toString('hex')}`;
   return withAdmin(context.cluster, async (admin) => {
-    await admin.createTopic({
+    await admin.topics.create({
       name,
       partitions: options.partitions,
       replicationFactor: options.replicas,
@@ -59,7 +59,7 @@ async function withTopic<T>(
         Array.from({ length: options.partitions }, (_, partition) => partition),
       );
     } finally {
-      await admin.deleteTopic(name);
+      await admin.topics.delete(name);
     }
   });
 }

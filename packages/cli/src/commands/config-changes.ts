@@ -1,5 +1,5 @@
 // The options --set and --unset of commands that change settings.
-import type { ConfigItem } from '@tidemark/client';
+import type { ConfigItem } from '@tidemark/client/admin';
 import { parseKeyValue } from '../command-context.ts';
 import { usageFailure } from '../exit.ts';
 import type { Column } from '../output/report.ts';

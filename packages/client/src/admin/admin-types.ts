@@ -84,9 +84,9 @@ export interface NewPartitionsSpec {
   readonly assignments?: readonly (readonly number[])[] | undefined;
 }
 
-export interface ItemResult {
-  readonly name: string;
-  readonly error?: TidemarkError | undefined;
+export interface ChangeOptions {
+  /** Validate the request without changing anything. */
+  readonly validateOnly?: boolean | undefined;
 }
 
 export interface ConfigResourceRef {
@@ -217,7 +217,7 @@ export interface ReplicaTiers {
   readonly uploadLagBytes: number;
   /** For how long the oldest of them has waited for this leader. */
   readonly uploadLagMs: number;
-  /** Uploads keep failing, or are more than a minute late. `Admin.clusterHealth` has the cause. */
+  /** Uploads keep failing, or are more than a minute late. `Admin.cluster.health` has the cause. */
   readonly uploadOverdue: boolean;
 }
 
@@ -285,7 +285,7 @@ export interface DeletedRecords extends TopicPartition {
 export interface TopicReadOptions {
   /**
    * Wait for metadata that is at least as recent, up to `default.api.timeout.ms`. Any broker may respond, also one that lags behind. With
-   * the offset from `describeCluster`, the response includes every change that was acknowledged before.
+   * the offset from `cluster.describe`, the response includes every change that was acknowledged before.
    */
   readonly minMetadataOffset?: number | undefined;
   /** Report missing topics as unknown, even if `auto.create.topics.enable` would create them. Default: false. */

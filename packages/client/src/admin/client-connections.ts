@@ -1,8 +1,7 @@
 // Lists and closes the connections of clients. Each broker knows only its own.
 import { TidemarkError } from '@tidemark/core';
 import { adminService, throwFromDetail } from '@tidemark/grpc';
-import type { Connections } from '../connection/connections.ts';
-import type { BrokerInfo } from '../metadata/cluster-info.ts';
+import type { AdminContext } from './admin-context.ts';
 import type { UnreachableBroker } from './admin-types.ts';
 import { callAllBrokers } from './call-all-brokers.ts';
 
@@ -55,64 +54,44 @@ export interface ConnectionList {
   readonly unreachable: readonly UnreachableBroker[];
 }
 
-/**
- * The connections of clients, over gRPC and the Kafka protocol.
- *
- * @example
- * const { connections } = await admin.connections.list({ principal: 'User:alice' });
- * for (const { id } of connections) await admin.connections.close(id);
- */
-export class ConnectionCalls {
-  readonly #channels: Connections;
-  readonly #brokers: () => Promise<readonly BrokerInfo[]>;
-  readonly #timeoutMs: number;
+export async function listConnections(
+  context: AdminContext,
+  options: ListConnectionsOptions,
+): Promise<ConnectionList> {
+  const { settings, wiring } = context;
+  const { timeoutMs = settings.requestTimeoutMs } = options;
+  const found: ConnectionInfo[] = [];
+  const brokers = await context.brokers();
+  const unreachable = await callAllBrokers(wiring.connections, brokers, async (channel, brokerId) => {
+    let cursor = 0;
+    do {
+      const page = await channel.unary(adminService.ListConnections, { cursor }, { timeoutMs });
+      const connections = page.connections.map((each) => ({ ...each, brokerId }));
+      found.push(...connections.filter((each) => matches(each, options)));
+      cursor = page.nextCursor;
+    } while (cursor !== 0);
+  });
+  return { connections: found.sort((one, other) => one.brokerId - other.brokerId), unreachable };
+}
 
-  /** @internal */
-  constructor(channels: Connections, brokers: () => Promise<readonly BrokerInfo[]>, timeoutMs: number) {
-    this.#channels = channels;
-    this.#brokers = brokers;
-    this.#timeoutMs = timeoutMs;
+export async function closeConnection(context: AdminContext, id: string): Promise<void> {
+  const { settings, wiring } = context;
+  const owners = (await context.brokers()).filter((broker) => id.startsWith(`${broker.id}-`));
+  if (owners.length === 0) {
+    throw new TidemarkError(
+      'RESOURCE_NOT_FOUND',
+      `no broker has a connection ${id}; use an ID from the list of connections`,
+    );
   }
-
-  /** Lists the connections to all brokers. Requires DESCRIBE on the cluster. Brokers that fail or deny the request are listed in `unreachable`. */
-  async list(options: ListConnectionsOptions = {}): Promise<ConnectionList> {
-    const { timeoutMs = this.#timeoutMs } = options;
-    const found: ConnectionInfo[] = [];
-    const brokers = await this.#brokers();
-    const unreachable = await callAllBrokers(this.#channels, brokers, async (channel, brokerId) => {
-      let cursor = 0;
-      do {
-        const page = await channel.unary(adminService.ListConnections, { cursor }, { timeoutMs });
-        const connections = page.connections.map((each) => ({ ...each, brokerId }));
-        found.push(...connections.filter((each) => matches(each, options)));
-        cursor = page.nextCursor;
-      } while (cursor !== 0);
-    });
-    return { connections: found.sort((one, other) => one.brokerId - other.brokerId), unreachable };
-  }
-
-  /**
-   * Closes a connection at once. Most clients connect again and retry their requests. Requires ALTER on the cluster. Rejects with
-   * RESOURCE_NOT_FOUND if the connection is not open, and with INVALID_REQUEST if it belongs to this client.
-   */
-  async close(id: string): Promise<void> {
-    const owners = (await this.#brokers()).filter((broker) => id.startsWith(`${broker.id}-`));
-    if (owners.length === 0) {
-      throw new TidemarkError(
-        'RESOURCE_NOT_FOUND',
-        `no broker has a connection ${id}; use an ID from the list of connections`,
-      );
-    }
-    const [failed] = await callAllBrokers(this.#channels, owners, async (channel) => {
-      const { error } = await channel.unary(
-        adminService.CloseConnection,
-        { id },
-        { timeoutMs: this.#timeoutMs },
-      );
-      throwFromDetail(error);
-    });
-    if (failed !== undefined) throw failed.error;
-  }
+  const [failed] = await callAllBrokers(wiring.connections, owners, async (channel) => {
+    const { error } = await channel.unary(
+      adminService.CloseConnection,
+      { id },
+      { timeoutMs: settings.requestTimeoutMs },
+    );
+    throwFromDetail(error);
+  });
+  if (failed !== undefined) throw failed.error;
 }
 
 function matches(

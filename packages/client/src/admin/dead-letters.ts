@@ -1,4 +1,4 @@
-// Implements `Admin.deadLetters`: which dead letters of a share group are still open, and resending or discarding them.
+// Lists the dead letters of a share group that are still open, and resends or discards them.
 import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, logService } from '@tidemark/grpc';
@@ -6,7 +6,7 @@ import type { ListDeadLettersResponseOutput } from '@tidemark/messages';
 import { newMemberId } from '../group/member-identity.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import type { ConfigDescription, ConfigResourceRef } from './admin-types.ts';
+import type { ConfigCalls } from './configs.ts';
 
 /** The dead letters of a group in one partition of its dead-letter topic. */
 export interface DeadLetterPartition extends TopicPartition {
@@ -35,40 +35,23 @@ export interface ClosedDeadLetters {
 
 export const MAX_LISTED_JOBS = 1_000;
 
-/** The part of `Admin` that these calls use. */
-interface DeadLetterAdmin {
-  describeConfigs(
-    resources: readonly ConfigResourceRef[],
-    keys: readonly string[],
-  ): Promise<readonly ConfigDescription[]>;
-}
-
-/**
- * Lists, resends and discards the dead letters of share groups. See `Admin` for the errors of every call.
- *
- * @example
- * const letters = { groupId: 'mailers', sourceTopic: 'emails', topic: 'emails-dead', partition: 0 };
- * const { offsets } = await admin.deadLetters.listOpen(letters);
- * await admin.deadLetters.close(letters, 'resend', offsets);
- */
-export class DeadLetterCalls {
-  readonly #admin: DeadLetterAdmin;
+export class DeadLetters {
+  readonly #configs: ConfigCalls;
   readonly #calls: LeaderCalls;
   readonly #random: () => number;
   readonly #timeoutMs: number;
 
-  constructor(admin: DeadLetterAdmin, calls: LeaderCalls, random: () => number, timeoutMs: number) {
-    this.#admin = admin;
+  constructor(configs: ConfigCalls, calls: LeaderCalls, random: () => number, timeoutMs: number) {
+    this.#configs = configs;
     this.#calls = calls;
     this.#random = random;
     this.#timeoutMs = timeoutMs;
   }
 
-  /** The dead-letter topic of each group. Undefined for groups without one. */
   async topics(groupIds: readonly string[]): Promise<readonly (string | undefined)[]> {
     if (groupIds.length === 0) return [];
     const groups = groupIds.map((name) => ({ type: 'group', name }) as const);
-    return (await this.#admin.describeConfigs(groups, [DEAD_LETTER_TOPIC_CONFIG])).map(
+    return (await this.#configs.describeMany(groups, [DEAD_LETTER_TOPIC_CONFIG])).map(
       ({ entries, error }) => {
         if (error !== undefined) throw error;
         return entries.find(({ name }) => name === DEAD_LETTER_TOPIC_CONFIG)?.value || undefined;
@@ -76,13 +59,9 @@ export class DeadLetterCalls {
     );
   }
 
-  /**
-   * Counts the dead letters that were neither resent nor discarded, and lists them in the order of their offsets. Rejects with
-   * UNKNOWN_TOPIC_OR_PARTITION if the partition does not exist.
-   */
   listOpen(
     { groupId, topic, topicId = '', partition, sourceTopic }: DeadLetterPartition,
-    { fromOffset = 0, maxCount = MAX_LISTED_JOBS, includeContent = false }: ListDeadLettersOptions = {},
+    { fromOffset = 0, maxCount = MAX_LISTED_JOBS, includeContent = false }: ListDeadLettersOptions,
   ): Promise<Omit<ListDeadLettersResponseOutput, 'error'>> {
     const request = { groupId, topic, topicId, partition, sourceTopic, fromOffset, maxCount, includeContent };
     return this.#calls.callOne(
@@ -92,11 +71,6 @@ export class DeadLetterCalls {
     );
   }
 
-  /**
-   * Closes those of the dead letters that are open. `resend` appends their records to `sourceTopic` again, exactly once, where all groups get them.
-   * With an empty `sourceTopic`, it appends them to the topic with the name of the group.
-   * After REQUEST_TIMED_OUT, some may be closed.
-   */
   async close(
     { groupId, topic, topicId = '', partition, sourceTopic }: DeadLetterPartition,
     action: 'discard' | 'resend',

@@ -1,5 +1,6 @@
 // Types of the admin client's consumer group methods.
 import type { TidemarkError } from '@tidemark/core';
+import type { TypedBinding } from '../binding.ts';
 import type { CommittedOffset } from '../group/committed-offsets.ts';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -153,3 +154,11 @@ export interface GroupOutcome {
 }
 
 export type { CommittedOffset, OffsetToCommit };
+
+/** The bindings of one group to one topic. */
+export interface GroupBindings {
+  readonly groupId: string;
+  readonly topic: string;
+  /** In the order in which they were added. Empty after the last one was removed: the group then gets no new records of the topic. */
+  readonly bindings: readonly TypedBinding[];
+}

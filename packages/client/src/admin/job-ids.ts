@@ -5,11 +5,8 @@ import { type Clock, failure, isFailure, TidemarkError } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
-import type { DeadLetterCalls } from './dead-letters.ts';
 import type { JobLocation, StoredJob } from './job-types.ts';
-import type { JobCalls } from './jobs.ts';
-import type { FoundRecords, RecordSearchOptions } from './record-search.ts';
-import type { ScheduleCalls } from './schedules.ts';
+import type { JobAdmin, Jobs } from './jobs.ts';
 import { toDelayedJob } from './stored-jobs.ts';
 
 /**
@@ -39,42 +36,27 @@ export function requireJobId(id: unknown): void {
   if (fault !== undefined) throw new TidemarkError('INVALID_REQUEST', `the job ID ${fault}`);
 }
 
-/** The part of `Admin` that these calls use. */
-interface JobIdAdmin {
-  readonly jobs: JobCalls;
-  readonly deadLetters: DeadLetterCalls;
-  readonly schedules: ScheduleCalls;
-  searchRecords(options: RecordSearchOptions): Promise<FoundRecords>;
-}
-
-/**
- * Finds and cancels jobs by their IDs. Calls reject with INVALID_REQUEST unless the ID is a string of 1 to 256 bytes, with
- * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with the errors of every `Admin` call.
- *
- * @example
- * const outcome = await admin.jobIds.cancel('emails', 'welcome-ann');
- * if (outcome === 'active') console.log('a worker already has the job');
- */
-export class JobIdCalls {
-  readonly #admin: JobIdAdmin;
+export class JobIds {
+  readonly #admin: JobAdmin;
+  readonly #jobs: Jobs;
   readonly #calls: LeaderCalls;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
 
-  constructor(admin: JobIdAdmin, calls: LeaderCalls, clock: Clock, timeoutMs: number) {
+  constructor(admin: JobAdmin, jobs: Jobs, calls: LeaderCalls, clock: Clock, timeoutMs: number) {
     this.#admin = admin;
+    this.#jobs = jobs;
     this.#calls = calls;
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
   }
 
-  /** The unfinished job with this ID, or else the latest dead one. Needs the permissions of `Admin.jobs.list`. */
   async find(topic: string, id: string): Promise<StoredJob | undefined> {
     const policy = { ...fixedBackoff(DELIVERY_PAUSE_MS), timeoutMs: this.#timeoutMs };
     const outcome = await retry(new Sleeper(this.#clock), policy, async () => {
       const job = await this.locate(topic, id);
       if (job?.isDelayed !== true) {
-        return (job && (await this.#admin.jobs.get(topic, { record: job }))) ?? this.#findDead(topic, id);
+        return (job && (await this.#jobs.get(topic, { record: job }))) ?? this.#findDead(topic, id);
       }
       const [record] = await this.#admin.schedules.list(job, {
         fromOffset: job.offset,
@@ -89,7 +71,6 @@ export class JobIdCalls {
     return outcome;
   }
 
-  /** The job that holds the ID, which may be finished. Waits while it is in an open transaction. Undefined if the ID is free. */
   async locate(topic: string, id: string): Promise<LocatedJob | undefined> {
     requireJobId(id);
     const jobs = [{ topic, partition: 0, id }];
@@ -104,7 +85,6 @@ export class JobIdCalls {
       : { topic, topicId, partition: job.partition, offset: job.offset, isDelayed: job.delayed };
   }
 
-  /** Cancels a delayed, waiting or retrying job. The caller must have added the job, or have permission to delete the records of the topic. */
   async cancel(topic: string, id: string): Promise<CancelJobOutcome> {
     for (;;) {
       const job = await this.locate(topic, id);
@@ -132,16 +112,21 @@ export class JobIdCalls {
 
   /** Searches the dead-letter topic from its first open dead letter on. */
   async #findDead(queue: string, id: string): Promise<StoredJob | undefined> {
-    const { jobs, deadLetters } = this.#admin;
     const selectors = [`"${JOB_ID_HEADER}" = '${id.replaceAll("'", "''")}'`];
     let latest: StoredJob | undefined;
-    for (const letters of await jobs.deadLetterPartitions(queue)) {
-      const { offsets, endOffset } = await deadLetters.listOpen(letters, { maxCount: 1 });
+    for (const letters of await this.#jobs.deadLetterPartitions(queue)) {
+      const { offsets, endOffset } = await this.#admin.groups.listDeadLetters(letters, { maxCount: 1 });
       for (let fromOffset = offsets[0] ?? endOffset; fromOffset < endOffset;) {
         const { topic, partition } = letters;
-        const found = await this.#admin.searchRecords({ topic, partition, fromOffset, endOffset, selectors });
+        const found = await this.#admin.topics.searchRecords({
+          topic,
+          partition,
+          fromOffset,
+          endOffset,
+          selectors,
+        });
         for (const record of found.records) {
-          const job = await jobs.get(queue, { record });
+          const job = await this.#jobs.get(queue, { record });
           if (
             job !== undefined &&
             (latest?.record.partition === partition || job.ageMs <= (latest?.ageMs ?? Infinity))

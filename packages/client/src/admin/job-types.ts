@@ -1,4 +1,4 @@
-// Types of `Admin.jobs`.
+// Types of `admin.queues`.
 import type { RecordHeader } from '@tidemark/record';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 

@@ -1,4 +1,4 @@
-// Implements `Admin.jobs`: the jobs of a queue, which is a topic and the share group with the same name. The matching records of the
+// Reads the jobs of a queue, which is a topic and the share group with the same name. The matching records of the
 // topics to which the group is bound are jobs, too.
 import { inspect } from 'node:util';
 import { TidemarkError } from '@tidemark/core';
@@ -7,13 +7,12 @@ import type { ListJobsRequest } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
 import type { LeaderCalls } from '../metadata/leader-calls.ts';
 import type { Wiring } from '../settings/client-settings.ts';
-import type { TopicDescription, TopicReadOptions } from './admin-types.ts';
-import type { BindingCalls } from './bindings.ts';
-import { type DeadLetterCalls, type DeadLetterPartition, MAX_LISTED_JOBS } from './dead-letters.ts';
-import type { GroupInfo } from './group-types.ts';
+import { type DeadLetterPartition, MAX_LISTED_JOBS } from './dead-letters.ts';
+import type { GroupCalls } from './groups.ts';
 import { jobStates, type JobCounts, type JobLocation, type JobState, type StoredJob } from './job-types.ts';
 import type { ScheduleCalls } from './schedules.ts';
 import { toDeadJob, toDelayedJob, sizeOfJob, toUnfinishedJob, WIRE_JOB_STATES } from './stored-jobs.ts';
+import type { TopicCalls } from './topics.ts';
 
 export interface QueueStatus {
   readonly counts: JobCounts;
@@ -49,24 +48,15 @@ interface Page {
 const MAX_LIST_BYTES = 32 * 1024 * 1024;
 const COUNT_ATTEMPTS = 3;
 
-/** The part of `Admin` that these calls use. */
-interface JobAdmin {
-  readonly bindings: BindingCalls;
-  readonly deadLetters: DeadLetterCalls;
+/** The parts of `Admin` that the calls for jobs use. */
+export interface JobAdmin {
+  readonly topics: TopicCalls;
+  readonly groups: GroupCalls;
   readonly namespaces: { readonly current: string | undefined };
   readonly schedules: ScheduleCalls;
-  describeGroup(groupId: string): Promise<GroupInfo>;
-  describeTopics(names: readonly string[], options: TopicReadOptions): Promise<readonly TopicDescription[]>;
 }
 
-/**
- * Inspects the jobs of a queue, and resends or discards dead ones. See `Admin` for the errors of every call.
- *
- * @example
- * const { counts } = await admin.jobs.status('emails');
- * if (counts.dead > 0) await admin.jobs.closeAll('emails', 'resend');
- */
-export class JobCalls {
+export class Jobs {
   readonly #admin: JobAdmin;
   readonly #calls: LeaderCalls;
   readonly #wiring: Wiring;
@@ -79,14 +69,13 @@ export class JobCalls {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Counts the jobs in each state. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist. */
   async status(queue: string): Promise<QueueStatus> {
     const [partitions, deadLetters] = await Promise.all([
       this.#jobPartitions(queue),
       this.deadLetterPartitions(queue),
     ]);
     const countDead = () =>
-      Promise.all(deadLetters.map((each) => this.#admin.deadLetters.listOpen(each, { maxCount: 0 })));
+      Promise.all(deadLetters.map((each) => this.#admin.groups.listDeadLetters(each, { maxCount: 0 })));
     let before = await countDead();
     for (let attempt = 1; ; attempt++) {
       const found = await Promise.all(partitions.map((each) => this.countIn(queue, each)));
@@ -114,11 +103,7 @@ export class JobCalls {
     }
   }
 
-  /**
-   * Lists jobs by partition and offset. The list also ends after about 32 MiB, so only an empty one shows that there are no more. Rejects with
-   * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with INVALID_REQUEST for an invalid `state` or `after`.
-   */
-  async list(queue: string, state: JobState, options: ListJobsOptions = {}): Promise<StoredJob[]> {
+  async list(queue: string, state: JobState, options: ListJobsOptions): Promise<StoredJob[]> {
     requireJobState(state);
     // The queue itself has dead jobs while their dead letters are paused.
     const partitions = [
@@ -128,15 +113,11 @@ export class JobCalls {
     return this.listIn(queue, state, partitions, options);
   }
 
-  /**
-   * Like `list`, for any share group and only in these partitions. The list ends at most about 1 MiB after `maxBytes`. Rejects with
-   * INVALID_REQUEST if `after` is in another partition.
-   */
   async listIn(
     queue: string,
     state: JobState,
     partitions: readonly (DeadLetterPartition | TopicPartition)[],
-    { limit = 100, after, maxBytes = MAX_LIST_BYTES }: ListJobsOptions & { readonly maxBytes?: number } = {},
+    { limit = 100, after, maxBytes = MAX_LIST_BYTES }: ListJobsOptions & { readonly maxBytes?: number },
   ): Promise<StoredJob[]> {
     const last = after && locationOf(after, 'after');
     const first = last
@@ -164,10 +145,6 @@ export class JobCalls {
     return this.#withWorkers(queue, jobs);
   }
 
-  /**
-   * The job at an offset of the queue, of a bound topic or of the dead-letter topic. Undefined if it is finished, resent or discarded, and
-   * for a delayed job. Rejects with INVALID_REQUEST if `job.record` lacks the topic, partition or offset.
-   */
   async get(queue: string, job: JobReference): Promise<StoredJob | undefined> {
     const { topic, topicId = '', partition, offset } = locationOf(job, 'the job');
     const { jobs } = await ((await this.#hasJobsIn(queue, topic))
@@ -183,11 +160,6 @@ export class JobCalls {
     return (await this.#withWorkers(queue, jobs)).find(({ record }) => record.offset === offset);
   }
 
-  /**
-   * Resends or discards a dead job. Resolves with false if it is not open, for example because another process was first. Rejects with
-   * INVALID_REQUEST if the job is not in the dead-letter topic. A resent job goes to the queue's own topic, also if it has come from a
-   * bound topic. Rejects with that topic's error if it does not accept the job.
-   */
   async close(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
     const { topic, topicId, partition, offset } = locationOf(job, 'the job');
     if (await this.#hasJobsIn(queue, topic)) {
@@ -195,27 +167,23 @@ export class JobCalls {
       throw new TidemarkError('INVALID_REQUEST', text);
     }
     const letters = { groupId: queue, sourceTopic: '', topic, topicId, partition };
-    const { closed, rejection } = await this.#admin.deadLetters.close(letters, action, [offset]);
+    const { closed, rejection } = await this.#admin.groups.closeDeadLetters(letters, action, [offset]);
     if (rejection !== undefined) throw rejection;
     return closed.length > 0;
   }
 
-  /**
-   * Resends or discards the jobs that are dead when it is called, and resolves with the number that this call has closed. If the queue does not accept
-   * some of them, it resends the others and then rejects.
-   */
   async closeAll(queue: string, action: 'discard' | 'resend'): Promise<number> {
-    const { deadLetters } = this.#admin;
+    const { groups } = this.#admin;
     const partitions = await this.deadLetterPartitions(queue);
-    const ends = await Promise.all(partitions.map((each) => deadLetters.listOpen(each, { maxCount: 0 })));
+    const ends = await Promise.all(partitions.map((each) => groups.listDeadLetters(each, { maxCount: 0 })));
     let count = 0;
     let rejection: TidemarkError | undefined;
     for (const [at, { topicId, endOffset }] of ends.entries()) {
       const partition = { ...partitions[at]!, topicId };
       for (let fromOffset = 0; fromOffset < endOffset;) {
-        const { offsets: open } = await deadLetters.listOpen(partition, { fromOffset });
+        const { offsets: open } = await groups.listDeadLetters(partition, { fromOffset });
         const offsets = open.filter((offset) => offset < endOffset);
-        const result = await deadLetters.close(partition, action, offsets);
+        const result = await groups.closeDeadLetters(partition, action, offsets);
         count += result.closed.length;
         rejection ??= result.rejection;
         fromOffset = (offsets.at(-1) ?? endOffset) + 1;
@@ -226,7 +194,6 @@ export class JobCalls {
     throw new TidemarkError(rejection.error, text, { cause: rejection });
   }
 
-  /** Counts the jobs of any share group in one partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does not exist. */
   async countIn(groupId: string, { topic, partition }: TopicPartition): Promise<PartitionJobCounts> {
     const request = { groupId, topic, partition };
     const counts = await this.#calls.callOne(
@@ -286,7 +253,7 @@ export class JobCalls {
 
   async #dead(letters: DeadLetterPartition, fromOffset: number, maxCount: number): Promise<Page> {
     const options = { fromOffset, maxCount, includeContent: true };
-    const { topicId, offsets, records } = await this.#admin.deadLetters.listOpen(letters, options);
+    const { topicId, offsets, records } = await this.#admin.groups.listDeadLetters(letters, options);
     const nowMs = this.#wiring.clock.wallMs();
     const last = records.at(-1)?.offset ?? offsets.at(-1);
     return {
@@ -299,7 +266,7 @@ export class JobCalls {
 
   async #withWorkers(queue: string, jobs: readonly StoredJob[]): Promise<StoredJob[]> {
     if (jobs.every(({ worker }) => worker === undefined)) return [...jobs];
-    const { members } = await this.#admin.describeGroup(queue);
+    const { members } = await this.#admin.groups.describe(queue);
     const workers = new Map(
       members.map(({ memberId, clientId, clientHost: host }) => [memberId, { memberId, clientId, host }]),
     );
@@ -308,7 +275,7 @@ export class JobCalls {
 
   /** Includes topics whose last binding was removed, because their earlier records remain jobs. */
   async #boundTopics(queue: string): Promise<readonly string[]> {
-    const bound = await this.#admin.bindings.list({ groupId: queue });
+    const bound = await this.#admin.groups.listBindings({ groupId: queue });
     return bound
       .map(({ topic }) => topic)
       .filter((topic) => topic !== queue)
@@ -325,7 +292,7 @@ export class JobCalls {
   }
 
   async #partitions(topic: string): Promise<readonly TopicPartition[]> {
-    const [described] = await this.#admin.describeTopics([topic], { skipTopicCreation: true });
+    const [described] = await this.#admin.topics.describeMany([topic], { skipTopicCreation: true });
     // The broker that has responded may not know a new topic yet.
     const { partitions } =
       described!.error === undefined
@@ -334,11 +301,10 @@ export class JobCalls {
     return partitions.map((_, partition) => ({ topic, partition }));
   }
 
-  /** @internal */
   async deadLetterPartitions(queue: string): Promise<readonly DeadLetterPartition[]> {
-    const [topic] = await this.#admin.deadLetters.topics([queue]);
+    const [topic] = await this.#admin.groups.deadLetterTopics([queue]);
     if (topic === undefined || topic === queue) return [];
-    const [described] = await this.#admin.describeTopics([topic], { skipTopicCreation: true });
+    const [described] = await this.#admin.topics.describeMany([topic], { skipTopicCreation: true });
     const { error, partitions } = described!;
     if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
     return partitions.map(({ partition }) => ({ groupId: queue, sourceTopic: '', topic, partition }));

@@ -14,7 +14,7 @@ export interface StoredTopics {
 
 /** How a topic is restored. */
 export interface RestoreOptions {
-  /** From `list`. */
+  /** From `listStored`. */
   readonly sourceCluster: string;
   /** The name in this cluster. Default: the same as in the bucket. */
   readonly as?: string | undefined;
@@ -110,25 +110,16 @@ export interface DoubtfulObjects {
   readonly isTruncated: boolean;
 }
 
-/**
- * Restores tiered topics from the object store, and reviews its doubtful objects. All calls need permission to alter the cluster.
- *
- * @example
- * const { sourceCluster, topics } = await admin.restores.list();
- * for (const name of topics) await admin.restores.restore(name, { sourceCluster });
- */
-export class RestoreCalls {
+export class TopicRestores {
   readonly #any: AnyBroker;
   readonly #maxWaitMs: number;
 
-  /** @internal */
   constructor(any: AnyBroker, requestTimeoutMs: number) {
     this.#any = any;
     this.#maxWaitMs = Math.ceil(requestTimeoutMs / 2);
   }
 
-  /** Lists the topics of a cluster in the bucket. Without `clusterId`, throws INVALID_REQUEST if there are several possible sources. */
-  async list(clusterId = ''): Promise<StoredTopics> {
+  async list(clusterId: string): Promise<StoredTopics> {
     const brokerId = await this.#chooseBroker();
     const topics: string[] = [];
     let [sourceCluster, token] = [clusterId, ''];
@@ -144,10 +135,6 @@ export class RestoreCalls {
     return { sourceCluster, topics: topics.sort() };
   }
 
-  /**
-   * Creates the topic with its settings and offsets, and waits as long as the broker checks its objects. It can be repeated after any error.
-   * Throws RESOURCE_NOT_FOUND if there is nothing to restore, POLICY_VIOLATION for an unsafe take-over or a queue, and the errors of `createTopic`.
-   */
   async restore(storedTopic: string, options: RestoreOptions): Promise<RestoredTopic> {
     const brokerId = await this.#chooseBroker();
     const request = {
@@ -178,15 +165,6 @@ export class RestoreCalls {
     }
   }
 
-  /** Lists the doubtful objects of a name in the folder of this cluster. The topic need not exist. */
-  listDoubtful(storedTopic: string): Promise<DoubtfulObjects> {
-    return this.deleteDoubtful(storedTopic, []);
-  }
-
-  /**
-   * Permanently deletes the folders that `listDoubtful` has returned with these IDs, unless they have changed or have a `refusal`. Their
-   * partitions then resume. Resolves with all doubtful folders, of which the deleted ones have `isDeleted`.
-   */
   async deleteDoubtful(storedTopic: string, ids: readonly string[]): Promise<DoubtfulObjects> {
     const brokerId = await this.#chooseBroker();
     const request = { requestId: randomUUID(), maxWaitMs: this.#maxWaitMs, storedTopic, deleteIds: [...ids] };

@@ -136,6 +136,7 @@ export class ScheduleCalls {
   readonly #callAll: AllBrokersCall;
   readonly #namespace: string;
 
+  /** @internal */
   constructor(calls: LeaderCalls, settings: AdminSettings, callAll: AllBrokersCall, namespace = '') {
     this.#calls = calls;
     this.#settings = settings;

@@ -89,6 +89,7 @@ const SALT_BYTES = 24;
 export class SecurityCalls {
   readonly #any: AnyBroker;
 
+  /** @internal */
   constructor(any: AnyBroker) {
     this.#any = any;
   }

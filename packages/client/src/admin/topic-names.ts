@@ -1,8 +1,8 @@
-// Implements `Admin.listTopicNames`.
+// Implements `Admin.topics.listNames`.
 import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import { adminService, clusterService, grpcStatusOf } from '@tidemark/grpc';
 import type { AnyBroker } from './any-broker.ts';
-import { describeConfigsOf } from './configs.ts';
+import { ConfigCalls } from './configs.ts';
 
 export async function listTopicNamesOf(broker: AnyBroker, queuesOnly: boolean): Promise<readonly string[]> {
   try {
@@ -20,6 +20,6 @@ async function listWithMetadata(broker: AnyBroker, queuesOnly: boolean): Promise
   );
   if (!queuesOnly || names.length === 0) return names;
   const resources = names.map((name) => ({ type: 'topic', name }) as const);
-  const described = await describeConfigsOf(broker, resources, [RETENTION_GROUPS_CONFIG], {});
+  const described = await new ConfigCalls(broker).describeMany(resources, [RETENTION_GROUPS_CONFIG]);
   return names.filter((name, at) => hasRetentionGroup(described[at]!.entries[0]?.value, name));
 }

@@ -1,13 +1,12 @@
-// Implements Admin's methods for transactions. Requests go to the coordinator of the transactional ID, except for the list, which is
+// Implements `admin.transactions`. Requests go to the coordinator of the transactional ID, except for the list, which is
 // collected from all brokers.
 import { TidemarkError } from '@tidemark/core';
 import { errorFromDetail, logService, throwFromDetail, transactionService } from '@tidemark/grpc';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
-import type { BrokerInfo, TopicPartition } from '../metadata/cluster-info.ts';
-import type { AdminSettings } from '../settings/admin-settings.ts';
-import type { Wiring } from '../settings/client-settings.ts';
+import type { TopicPartition } from '../metadata/cluster-info.ts';
 import { describeTransaction, endTransaction } from '../transaction/transaction-calls.ts';
 import { findTransactionCoordinator } from '../transaction/transaction-coordinator-client.ts';
+import type { AdminContext } from './admin-context.ts';
 import type { UnreachableBroker } from './admin-types.ts';
 import { callAllBrokers } from './call-all-brokers.ts';
 
@@ -58,41 +57,53 @@ export interface TransactionInfo extends TransactionListing {
 /** Tells a transaction from later ones of the same transactional ID. */
 export type ExpectedTransaction = Pick<TransactionInfo, 'producerEpoch' | 'startTimestampMs' | 'state'>;
 
+/**
+ * The transactions of producers.
+ *
+ * @example
+ * const { transactions } = await admin.transactions.list({ states: ['Ongoing'], minDurationMs: 600_000 });
+ * for (const { transactionalId } of transactions) await admin.transactions.abort(transactionalId);
+ */
 export class TransactionCalls {
-  readonly #wiring: Wiring;
-  readonly #settings: AdminSettings;
+  readonly #context: AdminContext;
 
-  constructor(wiring: Wiring, settings: AdminSettings) {
-    this.#wiring = wiring;
-    this.#settings = settings;
+  /** @internal */
+  constructor(context: AdminContext) {
+    this.#context = context;
   }
 
+  /** Lists the transactional IDs of all brokers. `timeoutMs` applies to each broker. Brokers that fail are listed in `incomplete`. */
   async list(
-    brokers: readonly BrokerInfo[],
-    { states = [], minDurationMs = 0 }: TransactionFilter,
-    timeoutMs: number,
+    { states = [], minDurationMs = 0 }: TransactionFilter = {},
+    { timeoutMs = this.#context.settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
   ): Promise<TransactionList> {
+    const brokers = await this.#context.brokers();
     const transactions: TransactionListing[] = [];
     const request = { states: [...states], minDurationMs };
-    const incomplete = await callAllBrokers(this.#wiring.connections, brokers, async (channel, brokerId) => {
-      const response = await channel.unary(transactionService.ListTransactions, request, { timeoutMs });
-      for (const each of response.transactions) {
-        const { transactionalId, state, startTimestampMs, preparedTimestampMs, producerId } = each;
-        transactions.push({
-          transactionalId,
-          state,
-          startTimestampMs,
-          preparedTimestampMs,
-          producerId,
-          coordinatorId: brokerId,
-        });
-      }
-      throwFromDetail(response.error);
-    });
+    const incomplete = await callAllBrokers(
+      this.#context.wiring.connections,
+      brokers,
+      async (channel, brokerId) => {
+        const response = await channel.unary(transactionService.ListTransactions, request, { timeoutMs });
+        for (const each of response.transactions) {
+          const { transactionalId, state, startTimestampMs, preparedTimestampMs, producerId } = each;
+          transactions.push({
+            transactionalId,
+            state,
+            startTimestampMs,
+            preparedTimestampMs,
+            producerId,
+            coordinatorId: brokerId,
+          });
+        }
+        throwFromDetail(response.error);
+      },
+    );
     transactions.sort((one, other) => (one.transactionalId < other.transactionalId ? -1 : 1));
     return { transactions, incomplete };
   }
 
+  /** Describes the current or last transaction of a transactional ID. Throws TRANSACTIONAL_ID_NOT_FOUND. */
   async describe(transactionalId: string): Promise<TransactionInfo> {
     const calls = this.#callsFor(transactionalId);
     const described = await describeTransaction(calls, transactionalId, this.#untilDeadline);
@@ -115,25 +126,30 @@ export class TransactionCalls {
     };
   }
 
+  /** Describes results of `list`, in order, with one request to each coordinator and no retries. `timeoutMs` applies to each. */
   async describeListed(
-    brokers: readonly BrokerInfo[],
     listed: readonly TransactionListing[],
-    timeoutMs: number,
+    { timeoutMs = this.#context.settings.requestTimeoutMs }: { readonly timeoutMs?: number } = {},
   ): Promise<readonly (TransactionInfo | TidemarkError)[]> {
+    const brokers = await this.#context.brokers();
     const found = new Map<string, TransactionInfo | TidemarkError>();
-    const failed = await callAllBrokers(this.#wiring.connections, brokers, async (channel, coordinatorId) => {
-      const transactionalIds = listed
-        .filter((each) => each.coordinatorId === coordinatorId)
-        .map(({ transactionalId }) => transactionalId);
-      if (transactionalIds.length === 0) return;
-      const response = await channel.unary(
-        transactionService.DescribeTransactions,
-        { transactionalIds },
-        { timeoutMs },
-      );
-      for (const { error, ...info } of response.transactions)
-        found.set(info.transactionalId, errorFromDetail(error) ?? { ...info, coordinatorId });
-    });
+    const failed = await callAllBrokers(
+      this.#context.wiring.connections,
+      brokers,
+      async (channel, coordinatorId) => {
+        const transactionalIds = listed
+          .filter((each) => each.coordinatorId === coordinatorId)
+          .map(({ transactionalId }) => transactionalId);
+        if (transactionalIds.length === 0) return;
+        const response = await channel.unary(
+          transactionService.DescribeTransactions,
+          { transactionalIds },
+          { timeoutMs },
+        );
+        for (const { error, ...info } of response.transactions)
+          found.set(info.transactionalId, errorFromDetail(error) ?? { ...info, coordinatorId });
+      },
+    );
     return listed.map(
       ({ transactionalId, coordinatorId }) =>
         found.get(transactionalId) ??
@@ -142,6 +158,11 @@ export class TransactionCalls {
     );
   }
 
+  /**
+   * Aborts the open transaction of a transactional ID and fences its producer, which then has to be restarted. If the transaction is
+   * prepared, its producer can continue. Throws TRANSACTIONAL_ID_NOT_FOUND, or INVALID_TXN_STATE if no transaction is open or it is
+   * not the `expected` one.
+   */
   async abort(transactionalId: string, expected?: ExpectedTransaction): Promise<void> {
     const { state, timeoutMs, producerId, producerEpoch } = await this.#current(transactionalId, expected);
     if (state !== 'Ongoing' && state !== 'Prepared') {
@@ -166,6 +187,10 @@ export class TransactionCalls {
     throwFromDetail(response.error);
   }
 
+  /**
+   * Commits a prepared transaction whose application cannot do it any more. First make sure that the application has committed its part.
+   * Throws INVALID_TXN_STATE if the transaction is not prepared, or not the `expected` one.
+   */
   async commit(transactionalId: string, expected?: ExpectedTransaction): Promise<void> {
     const { state, producerId, producerEpoch } = await this.#current(transactionalId, expected);
     if (state !== 'Prepared') {
@@ -190,13 +215,13 @@ export class TransactionCalls {
   }
 
   get #untilDeadline(): { readonly deadlineMs: number } {
-    return { deadlineMs: this.#wiring.clock.monotonicMs() + this.#settings.apiTimeoutMs };
+    return { deadlineMs: this.#context.wiring.clock.monotonicMs() + this.#context.settings.apiTimeoutMs };
   }
 
   #callsFor(transactionalId: string): CoordinatorCalls {
-    const { clock, random } = this.#wiring;
-    const { requestTimeoutMs, retryBackoff } = this.#settings;
-    const transport = transportOf(this.#wiring);
+    const { clock, random } = this.#context.wiring;
+    const { requestTimeoutMs, retryBackoff } = this.#context.settings;
+    const transport = transportOf(this.#context.wiring);
     return new CoordinatorCalls({
       groupId: transactionalId,
       find: findTransactionCoordinator,

@@ -32,12 +32,12 @@ async function reasonToKeep(
   queue: string,
   topic: string,
 ): Promise<string | undefined> {
-  const { jobs, deadLetters } = provisioner.admin;
+  const { queues, groups } = provisioner.admin;
   try {
-    const partitions = await jobs.deadLetterPartitions(queue);
+    const partitions = await queues.deadLetterPartitions(queue);
     // The metadata may be from a broker that lags.
     if (partitions.length === 0 && (await provisioner.hasTopic(topic))) return 'which may have dead jobs';
-    const found = await Promise.all(partitions.map((each) => deadLetters.listOpen(each, { maxCount: 0 })));
+    const found = await Promise.all(partitions.map((each) => groups.listDeadLetters(each, { maxCount: 0 })));
     return found.some(({ openCount }) => openCount > 0) ? 'which has dead jobs' : undefined;
   } catch (error) {
     if (!(error instanceof TidemarkError)) throw error;

@@ -71,12 +71,12 @@ export class Provisioner {
   #createTopic(topic: NewTopicSpec): Promise<boolean> {
     return this.#retried(async () => {
       // A topic that the broker creates by itself would have neither the partitions nor the settings.
-      const [found] = await this.admin.describeTopics([topic.name], { skipTopicCreation: true });
+      const [found] = await this.admin.topics.describeMany([topic.name], { skipTopicCreation: true });
       const error = found?.error;
       // If the application needs a topic that it may not describe, that request reports it.
       if (error === undefined || isDenied(error)) return false;
       if (error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
-      const [created] = await this.admin.createTopics([topic]);
+      const [created] = await this.admin.topics.createMany([topic]);
       if (created?.error !== undefined && created.error.error !== 'TOPIC_ALREADY_EXISTS') throw created.error;
       return created?.error === undefined;
     });
@@ -161,14 +161,13 @@ export class Provisioner {
     resource: ConfigResourceRef,
     keys?: readonly string[],
   ): Promise<ReadonlyMap<string, string>> {
-    const [described] = await this.admin.describeConfigs([resource], keys);
-    if (described!.error !== undefined) throw described!.error;
-    const entries = described!.entries.filter(({ source }) => source === `dynamic-${resource.type}`);
+    const described = await this.admin.configs.describe(resource, keys);
+    const entries = described.entries.filter(({ source }) => source === `dynamic-${resource.type}`);
     return new Map(entries.map((entry) => [entry.name, entry.value]));
   }
 
   async #alter(alteration: ConfigAlteration): Promise<void> {
-    const [altered] = await this.admin.alterConfigs([alteration]);
+    const [altered] = await this.admin.configs.alterMany([alteration]);
     const error = altered?.error;
     if (error === undefined) return;
     if (error.error !== 'GROUP_AUTHORIZATION_FAILED') throw error;

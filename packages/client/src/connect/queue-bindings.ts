@@ -16,13 +16,13 @@ export async function bindQueue(
     const text = `the queue ${queue} already gets all records of its own topic; bind it to another topic`;
     throw new TidemarkError('INVALID_REQUEST', text);
   }
-  const [deadLetterTopic = defaultDeadLetterTopic(queue)] = await admin.deadLetters.topics([queue]);
+  const [deadLetterTopic = defaultDeadLetterTopic(queue)] = await admin.groups.deadLetterTopics([queue]);
   if (topic === deadLetterTopic) {
     const text = `${topic} is the dead-letter topic of ${queue}, so failed jobs would return without end; bind another queue to it`;
     throw new TidemarkError('INVALID_REQUEST', text);
   }
   await provisioner.ensureTopicNamed(topic);
-  const isChanged = await admin.bindings.add(queue, topic, bindings);
+  const isChanged = await admin.groups.bind(queue, topic, bindings);
   // After a rejected binding, the topic would keep all its records for a queue that never reads them.
   await keepJobs(provisioner, queue, topic);
   return isChanged;

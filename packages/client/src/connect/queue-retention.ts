@@ -131,7 +131,7 @@ async function warnUnlessKept(
   cause: unknown,
 ): Promise<void> {
   // If it fails, so do the requests for jobs, which report the reason.
-  const described = await provisioner.admin.describeReplicas([topic]).catch(() => undefined);
+  const described = await provisioner.admin.topics.describeReplicas([topic]).catch(() => undefined);
   const replica = described?.replicas.find(({ error }) => error === undefined);
   const groups = replica?.retentionGroups.map(({ groupId }) => groupId);
   if (groups?.includes(queue) === false) warn(provisioner, queue, topic, cause, groups);

@@ -1,10 +1,10 @@
-// Implements `Queue.process` with a QueueConsumer.
+// Implements `Queue.process` with a ShareConsumer.
 import { jobHeaders } from '@tidemark/record';
 import { jobTopic, type JobQueue } from '../admin/job-topic.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses } from '../handler-outcome.ts';
-import type { Job } from '../queue/job.ts';
-import { QueueConsumer } from '../queue/queue-consumer.ts';
+import type { ShareRecord } from '../queue/share-record.ts';
+import { ShareConsumer } from '../queue/share-consumer.ts';
 import { replyAddress } from '../request/request-headers.ts';
 import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
@@ -15,7 +15,7 @@ import { UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
 
-type LockedJob = Job<string, Uint8Array>;
+type LockedJob = ShareRecord<string, Uint8Array>;
 
 /**
  * What the handler of a queue receives.
@@ -77,7 +77,7 @@ const RESTORE_MS = 10_000;
 export class QueueWorker<T> implements WorkerLoop {
   readonly #clients: SharedClients;
   readonly #options: QueueWorkerOptions<T>;
-  readonly #consumer: QueueConsumer<string>;
+  readonly #consumer: ShareConsumer<string>;
   readonly #queue: JobQueue;
   readonly #limit: TimeLimit;
   #restoredAtMs = -Infinity;
@@ -89,7 +89,7 @@ export class QueueWorker<T> implements WorkerLoop {
     this.#options = options;
     this.#queue = { groupId: queue, namespace: clients.options.namespace };
     this.#limit = new TimeLimit(clients.clock, maxProcessingMs);
-    this.#consumer = new QueueConsumer<string>({
+    this.#consumer = new ShareConsumer<string>({
       ...clients.options,
       groupId: queue,
       topics: [queue],

@@ -3,7 +3,7 @@ import { settledWithin } from '@tidemark/async';
 import { encodeUtf8, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, type RecordHeader } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
-import type { DrainOptions } from '../admin/group-seeks.ts';
+import type { DrainOptions } from '../admin/queue-drain.ts';
 import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
@@ -244,14 +244,14 @@ export class Queue<T = unknown, R = unknown> {
   /** The delayed, waiting, active, retrying or dead job with this ID. Undefined if there is none, for example because it was completed. */
   async find(id: string): Promise<JobInfo<T> | undefined> {
     requireJobId(id);
-    const job = await this.#ifUsed(({ jobIds }) => jobIds.find(this.name, id), undefined);
+    const job = await this.#ifUsed(({ queues }) => queues.findJob(this.name, id), undefined);
     return job && jobInfo(job, this.#format);
   }
 
   /** Removes a delayed, waiting or retrying job. Only after `'cancelled'` it is certain that the job does not start. */
   async cancel(id: string): Promise<CancelJobOutcome> {
     requireJobId(id);
-    return this.#ifUsed(({ jobIds }) => jobIds.cancel(this.name, id), 'not-found');
+    return this.#ifUsed(({ queues }) => queues.cancelJob(this.name, id), 'not-found');
   }
 
   /**
@@ -358,7 +358,7 @@ export class Queue<T = unknown, R = unknown> {
     const { provisioner } = this.#clients;
     return this.#clients.call(async () => {
       requireName('topic', topic);
-      return provisioner.admin.bindings.remove(this.name, topic, binding).catch((error: unknown) => {
+      return provisioner.admin.groups.unbind(this.name, topic, binding).catch((error: unknown) => {
         if (error instanceof TidemarkError && error.error === 'UNKNOWN_TOPIC_OR_PARTITION') return false;
         throw error;
       });
@@ -368,7 +368,7 @@ export class Queue<T = unknown, R = unknown> {
   /** The current bindings, by topic. */
   bindings(): Promise<QueueBindings[]> {
     return this.#clients.call(async () => {
-      const listed = await this.#clients.provisioner.admin.bindings.list({ groupId: this.name });
+      const listed = await this.#clients.provisioner.admin.groups.listBindings({ groupId: this.name });
       return listed.flatMap(({ topic, bindings }) => (bindings.length === 0 ? [] : [{ topic, bindings }]));
     });
   }
@@ -388,7 +388,7 @@ export class Queue<T = unknown, R = unknown> {
 
   /** Removes all waiting and retrying jobs, while workers keep running. Their IDs stay taken for `deduplicationWindow`. Active and dead jobs stay. */
   drain(options: DrainOptions = {}): Promise<void> {
-    return this.#ifUsed(({ groups }) => groups.drainQueue(this.name, options), undefined);
+    return this.#ifUsed(({ queues }) => queues.drain(this.name, options), undefined);
   }
 
   /** Whether the queue is paused, by this process or any other. */
@@ -421,7 +421,7 @@ export class Queue<T = unknown, R = unknown> {
   /** The number of jobs in each state. */
   counts(): Promise<JobCounts> {
     const none = { waiting: 0, delayed: 0, active: 0, retrying: 0, dead: 0 };
-    return this.#ifUsed(async ({ jobs }) => (await jobs.status(this.name)).counts, none);
+    return this.#ifUsed(async ({ queues }) => (await queues.status(this.name)).counts, none);
   }
 
   /** Lists jobs by topic and partition, the oldest first. A list also ends after about 32 MiB: continue with `after` until it is empty. */
@@ -429,7 +429,7 @@ export class Queue<T = unknown, R = unknown> {
     requireJobState(state);
     requireKnownProperties('list', listOptions, options);
     requireInteger('limit', options.limit, 1);
-    const listed = await this.#ifUsed(({ jobs }) => jobs.list(this.name, state, options), []);
+    const listed = await this.#ifUsed(({ queues }) => queues.listJobs(this.name, state, options), []);
     return listed.map((job) => jobInfo(job, this.#format));
   }
 
@@ -438,7 +438,10 @@ export class Queue<T = unknown, R = unknown> {
    * INVALID_REQUEST if the job is not dead.
    */
   resend(job: JobReference): Promise<boolean> {
-    return this.#ifUsed(({ jobs }) => this.#retaining(jobs.close(this.name, 'resend', job)), false);
+    return this.#ifUsed(
+      ({ queues }) => this.#retaining(queues.closeDeadJob(this.name, 'resend', job)),
+      false,
+    );
   }
 
   /**
@@ -446,7 +449,7 @@ export class Queue<T = unknown, R = unknown> {
    * rejects with the topic's error.
    */
   resendAll(): Promise<number> {
-    return this.#ifUsed(({ jobs }) => this.#retaining(jobs.closeAll(this.name, 'resend')), 0);
+    return this.#ifUsed(({ queues }) => this.#retaining(queues.closeDeadJobs(this.name, 'resend')), 0);
   }
 
   /**
@@ -454,12 +457,12 @@ export class Queue<T = unknown, R = unknown> {
    * dead.
    */
   discard(job: JobReference): Promise<boolean> {
-    return this.#ifUsed(({ jobs }) => jobs.close(this.name, 'discard', job), false);
+    return this.#ifUsed(({ queues }) => queues.closeDeadJob(this.name, 'discard', job), false);
   }
 
   /** Discards the jobs that are dead now, and resolves with their number. */
   discardAll(): Promise<number> {
-    return this.#ifUsed(({ jobs }) => jobs.closeAll(this.name, 'discard'), 0);
+    return this.#ifUsed(({ queues }) => queues.closeDeadJobs(this.name, 'discard'), 0);
   }
 
   /** Does not create the queue: its name may be misspelled, or this process may not have the option `partitions`. */

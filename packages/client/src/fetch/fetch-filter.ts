@@ -11,7 +11,7 @@ export function fetchFilterOf(
 ): FetchFilter | undefined {
   if (bindings === undefined) return groupId === undefined ? undefined : { groupId };
   if (groupId !== undefined) {
-    const text = `bindings cannot be combined with a group, because its members must get the same records: use admin.bindings.add('${groupId}', topic, bindings)`;
+    const text = `bindings cannot be combined with a group, because its members must get the same records: use admin.groups.bind('${groupId}', topic, bindings)`;
     throw new TidemarkError('INVALID_CONFIG', text);
   }
   return { inlineBindings: { bindings: [bindings].flat().map(toWireBinding) } };

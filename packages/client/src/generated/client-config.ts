@@ -286,8 +286,8 @@ export interface ConsumerConfigOptions extends ClientConfigOptions {
   /** @deprecated Use the `valueDeserializer` option of the client, outside `config`, with a function. */ readonly valueDeserializer?: UnknownSetting<'Use the `valueDeserializer` option of the client, outside `config`, with a function.'>;
 }
 
-/** The settings of a queue consumer. */
-export interface QueueConsumerConfigOptions extends ClientConfigOptions {
+/** The settings of a share consumer. */
+export interface ShareConsumerConfigOptions extends ClientConfigOptions {
   /** How many records the consumer fetches ahead of the application, divided among the brokers. These records are locked, so other consumers cannot get them. Use a low value if a job takes long. _int · default `500` · at least 1_ */
   readonly 'max.poll.records'?: ConfigNumber | undefined;
   /** Whether the last batch may exceed max.poll.records. `batch_optimized` delivers batches as a whole, as far as possible. `record_limit` never exceeds the limit, which then includes records that the application processes. It transfers a batch again for each of its parts. _enum · default `batch_optimized` · one of `batch_optimized`, `record_limit`_ */

@@ -2,30 +2,30 @@
 import { TidemarkError } from '@tidemark/core';
 import { type HandlerResult, errorMessageWithCauses } from '../handler-outcome.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
-import type { Job } from './job.ts';
+import type { ShareRecord } from './share-record.ts';
 
-export interface QueueRunOptions {
+export interface ShareRunOptions {
   /** Maximum number of jobs that are processed at the same time. Default: 1. */
   readonly concurrency?: number | undefined;
   /** Ends the run. Jobs that have begun are finished. */
   readonly signal?: AbortSignal | undefined;
 }
 
-const runOptions = createPropertyCheck<QueueRunOptions>({ concurrency: true, signal: true });
+const runOptions = createPropertyCheck<ShareRunOptions>({ concurrency: true, signal: true });
 
-export type JobHandler<K, V> = (job: Job<K, V>) => HandlerResult;
+export type ShareRecordHandler<K, V> = (job: ShareRecord<K, V>) => HandlerResult;
 
 export interface JobRun<K, V> {
   /** Undefined if no job is available now. Throws the errors that end the run. */
-  readonly take: () => Job<K, V> | undefined;
+  readonly take: () => ShareRecord<K, V> | undefined;
   /** Resolves when there may be another job, or the run may have to end. */
   readonly changed: () => Promise<void>;
   readonly isClosing: () => boolean;
-  readonly handler: JobHandler<K, V>;
-  readonly options: QueueRunOptions;
+  readonly handler: ShareRecordHandler<K, V>;
+  readonly options: ShareRunOptions;
   /** Resolves the promise of `changed`. */
   readonly wake: () => void;
-  readonly onError: (error: unknown, job: Job<K, V>) => void;
+  readonly onError: (error: unknown, job: ShareRecord<K, V>) => void;
 }
 
 /** Settles when all handlers have finished. */
@@ -47,7 +47,7 @@ export async function runJobs<K, V>({
   let failure: { readonly error: unknown } | undefined;
   let running = 0;
   const shouldStop = (): boolean => failure !== undefined || signal?.aborted === true || isClosing();
-  const next = (): Job<K, V> | undefined => {
+  const next = (): ShareRecord<K, V> | undefined => {
     try {
       return shouldStop() ? undefined : take();
     } catch (error) {
@@ -56,9 +56,9 @@ export async function runJobs<K, V>({
     }
   };
   // A loop exists only while it has jobs, so unused concurrency costs nothing.
-  const work = async (first: Job<K, V>): Promise<void> => {
+  const work = async (first: ShareRecord<K, V>): Promise<void> => {
     try {
-      for (let job: Job<K, V> | undefined = first; job !== undefined; job = next()) {
+      for (let job: ShareRecord<K, V> | undefined = first; job !== undefined; job = next()) {
         try {
           await handler(job);
           // Not awaited, so that the results of several jobs are sent together.

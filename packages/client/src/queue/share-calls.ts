@@ -1,4 +1,4 @@
-// Sends the requests of a queue consumer to brokers. Those to the same broker share a stream, because a call of its own costs several times as much
+// Sends the requests of a share consumer to brokers. Those to the same broker share a stream, because a call of its own costs several times as much
 // as a message.
 //
 // Contract: every call settles. If a response is late, the stream is closed, so that the broker locks no records for a call that was abandoned. The

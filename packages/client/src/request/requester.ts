@@ -42,7 +42,7 @@ const TIMEOUT_MS = 30_000;
 const RETENTION_MS = 3_600_000;
 
 /**
- * Sends requests as records and waits for their replies, which workers send with `Consumer.reply` or `QueueConsumer.reply`.
+ * Sends requests as records and waits for their replies, which workers send with `Consumer.reply` or `ShareConsumer.reply`.
  *
  * @example
  * await using requester = new Requester({ brokers: ['localhost:9290'], replyDeserializer: stringDeserializer });
@@ -161,18 +161,24 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
     this.#admin = admin;
     try {
       const configs = { 'retention.ms': `${RETENTION_MS}` };
-      await admin.createTopic({ name: this.#topic, configs }).catch((error: unknown) => {
+      await admin.topics.create({ name: this.#topic, configs }).catch((error: unknown) => {
         // An operator may have created it, and this client may not be allowed to.
         const known = error instanceof TidemarkError ? error.error : '';
         if (known !== 'TOPIC_ALREADY_EXISTS' && !known.endsWith('AUTHORIZATION_FAILED')) throw error;
       });
       const topic = this.#topic;
-      const { partitions } = await admin.describeTopic(topic);
+      const { partitions } = await admin.topics.describe(topic);
       const partition = Math.floor((this.#options.random ?? Math.random)() * partitions.length);
-      const [end] = await admin.listOffsets([{ topic, partition, spec: 'end' }]);
+      const [end] = await admin.topics.listOffsets([{ topic, partition, spec: 'end' }]);
       const { offset } = end!;
       // Reads nothing, but needs the permission to read. Without it, a worker would carry out a request whose reply cannot arrive.
-      await admin.searchRecords({ topic, partition, fromOffset: offset, endOffset: offset, selectors: [] });
+      await admin.topics.searchRecords({
+        topic,
+        partition,
+        fromOffset: offset,
+        endOffset: offset,
+        selectors: [],
+      });
       return { topic, partition, position: offset };
     } finally {
       this.#admin = undefined;

@@ -1,9 +1,9 @@
-// The settings of a queue consumer, validated by the config table in core.
+// The settings of a share consumer, validated by the config table in core.
 import type { BackoffRange } from '@tidemark/async';
 import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
-import { queueConsumerConfigs } from '@tidemark/config';
+import { shareConsumerConfigs } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
-import type { QueueConsumerConfigOptions } from '../generated/client-config.ts';
+import type { ShareConsumerConfigOptions } from '../generated/client-config.ts';
 import { resolveClientConfig } from './config-values.ts';
 
 export interface QueueSettings {
@@ -22,14 +22,14 @@ export interface QueueSettings {
 
 /** Throws INVALID_CONFIG if a setting is unknown or invalid. */
 export function queueSettings(
-  options: QueueConsumerConfigOptions | undefined,
+  options: ShareConsumerConfigOptions | undefined,
   groupId: string | undefined,
 ): QueueSettings {
   if (groupId === undefined || groupId === '' || exceedsMaxStringBytes(groupId)) {
-    const text = `groupId is ${JSON.stringify(groupId)}; a queue consumer needs a name of 1 to ${MAX_STRING_BYTES} bytes`;
+    const text = `groupId is ${JSON.stringify(groupId)}; a share consumer needs a name of 1 to ${MAX_STRING_BYTES} bytes`;
     throw new TidemarkError('INVALID_CONFIG', text);
   }
-  const config = resolveClientConfig(queueConsumerConfigs, options);
+  const config = resolveClientConfig(shareConsumerConfigs, options);
   return {
     groupId,
     clientId: config.get('client.id'),

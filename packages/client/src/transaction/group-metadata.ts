@@ -64,10 +64,10 @@ export function groupOffsetSource(
   });
   return {
     async commitInTransaction(producer, offsets, timeoutMs) {
-      // JavaScript callers may pass a QueueConsumer, which has no such property.
+      // JavaScript callers may pass a ShareConsumer, which has no such property.
       if ((groupId as string | undefined) === undefined) {
         const text =
-          'sendOffsets needs a Consumer or its groupMetadata(); the acknowledgements of a QueueConsumer cannot be part of a transaction, so accept the job after the commit';
+          'sendOffsets needs a Consumer or its groupMetadata(); the acknowledgements of a ShareConsumer cannot be part of a transaction, so accept the job after the commit';
         throw new TidemarkError('INVALID_REQUEST', text);
       }
       if (offsets === undefined) {

@@ -2,7 +2,7 @@
 // are converted.
 import { Server, ServerCredentials, status, type UntypedServiceImplementation } from '@grpc/grpc-js';
 import { expect } from 'chai';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { errorTable, type ErrorName } from '@tidemark/core';
 import { adminService, clusterService, quorumService } from '@tidemark/grpc';
 import { TestClock, quiet, seededRandom, until } from '../fakes/test-clock.ts';
@@ -88,11 +88,11 @@ describe('admin requests to the controller', () => {
   it('follow the redirect of a node, for reads and changes', async () => {
     one.responses = { DescribeQuorum: elsewhere, AddVoter: elsewhere };
     two.responses = { DescribeQuorum: () => ({ nodeId: 2, leaderId: 2, role: 'QUORUM_ROLE_LEADER' }) };
-    expect(await admin.describeQuorum()).to.include({ nodeId: 2, role: 'leader' });
+    expect(await admin.cluster.describeQuorum()).to.include({ nodeId: 2, role: 'leader' });
     const voter = { nodeId: 4, directoryId: 'd', host: 'h', port: 1 };
     let sent: object = {};
     two.responses['AddVoter'] = (request) => ((sent = request), {});
-    await admin.addVoter(voter);
+    await admin.cluster.addVoter(voter);
     expect(one.requested).to.deep.equal(['DescribeQuorum', 'AddVoter']);
     expect(two.requested).to.deep.equal(['DescribeQuorum', 'AddVoter']);
     expect(sent).to.include(voter);
@@ -102,11 +102,11 @@ describe('admin requests to the controller', () => {
     const moved = { topic: 'a', partition: 0, error: detail('NOT_CONTROLLER', { controller: two.hint(2) }) };
     one.responses['ElectLeaders'] = () => ({ results: [moved, moved] });
     two.responses['ElectLeaders'] = () => ({ results: [{ topic: 'a', partition: 0 }] });
-    expect(await admin.electLeaders('preferred')).to.deep.equal([
+    expect(await admin.cluster.electLeaders('preferred')).to.deep.equal([
       { topic: 'a', partition: 0, error: undefined },
     ]);
     one.responses['ElectLeaders'] = () => ({ results: [{ topic: 'a', partition: 1 }, moved] });
-    const half = await admin.electLeaders('preferred');
+    const half = await admin.cluster.electLeaders('preferred');
     expect(half.map(({ error }) => error?.error)).to.deep.equal([undefined, 'NOT_CONTROLLER']);
     expect(two.requested).to.have.length(1);
   });
@@ -115,12 +115,12 @@ describe('admin requests to the controller', () => {
     const both = new Admin({ brokers: [one.address, two.address], clock, random: seededRandom() });
     one.responses['DescribeQuorum'] = () => new Promise(() => undefined);
     two.responses['DescribeQuorum'] = () => ({ nodeId: 2 });
-    const read = both.describeQuorum();
+    const read = both.cluster.describeQuorum();
     await until(() => one.requested.length === 1);
     clock.advance(1500);
     expect((await read).nodeId).to.equal(2);
     // The unresponsive node is queried last for a while.
-    for (let reads = 0; reads < 3; reads++) expect((await both.describeQuorum()).nodeId).to.equal(2);
+    for (let reads = 0; reads < 3; reads++) expect((await both.cluster.describeQuorum()).nodeId).to.equal(2);
     expect(one.requested).to.have.length(1);
     await both.close();
   });
@@ -132,7 +132,7 @@ describe('admin requests to the controller', () => {
     two.responses['DescribeQuorum'] = () => ({
       error: detail('NOT_CONTROLLER', { controller: one.hint(1) }),
     });
-    const read = both.describeQuorum();
+    const read = both.cluster.describeQuorum();
     await until(() => one.requested.length === 1);
     clock.advance(1500);
     await until(() => two.requested.length === 1);
@@ -147,7 +147,7 @@ describe('admin requests to the controller', () => {
     let tries = 0;
     one.responses['TransferLeadership'] = () =>
       ++tries < 4 ? { error: detail('NOT_CONTROLLER'), leaderId: -1 } : { leaderId: 3 };
-    expect(await admin.transferLeadership(3)).to.equal(3);
+    expect(await admin.cluster.transferLeadership(3)).to.equal(3);
     expect(tries).to.equal(4);
   });
 
@@ -157,7 +157,7 @@ describe('admin requests to the controller', () => {
       error: detail('NOT_CONTROLLER', { controller: one.hint(1) }),
     });
     const startedMs = clock.monotonicMs();
-    const error = await rejection(admin.describeQuorum({ timeoutMs: 10_000 }));
+    const error = await rejection(admin.cluster.describeQuorum({ timeoutMs: 10_000 }));
     expect(error.error).to.equal('NOT_CONTROLLER');
     const calls = one.requested.length + two.requested.length;
     // The backoff grows to a maximum of one second.
@@ -170,7 +170,7 @@ describe('admin requests to the controller', () => {
     let tries = 0;
     one.responses['RemoveVoter'] = () =>
       ++tries === 1 ? { error: detail('NOT_CONTROLLER', { controller: gone }) } : {};
-    await admin.removeVoter({ nodeId: 3 });
+    await admin.cluster.removeVoter({ nodeId: 3 });
     expect(tries).to.equal(2);
   });
 
@@ -182,16 +182,16 @@ describe('admin requests to the controller', () => {
       clock.advance(Number(timeoutMs));
       return { error: detail('NOT_CONTROLLER') };
     };
-    expect((await rejection(patient.removeVoter({ nodeId: 3 }))).error).to.equal('NOT_CONTROLLER');
+    expect((await rejection(patient.cluster.removeVoter({ nodeId: 3 }))).error).to.equal('NOT_CONTROLLER');
     expect(one.requested).to.deep.equal(['RemoveVoter']);
     await patient.close();
   });
 
   it('are not retried if a change may have been applied', async () => {
     one.responses['RemoveVoter'] = () => status.UNAVAILABLE;
-    expect((await rejection(admin.removeVoter({ nodeId: 3 }))).error).to.equal('NETWORK_EXCEPTION');
+    expect((await rejection(admin.cluster.removeVoter({ nodeId: 3 }))).error).to.equal('NETWORK_EXCEPTION');
     one.responses['RemoveVoter'] = () => ({ error: detail('REQUEST_TIMED_OUT') });
-    expect((await rejection(admin.removeVoter({ nodeId: 3 }))).error).to.equal('REQUEST_TIMED_OUT');
+    expect((await rejection(admin.cluster.removeVoter({ nodeId: 3 }))).error).to.equal('REQUEST_TIMED_OUT');
     expect(one.requested).to.deep.equal(['RemoveVoter', 'RemoveVoter']);
   });
 });
@@ -222,7 +222,7 @@ describe('admin requests to an unhealthy cluster', () => {
         },
       ],
     });
-    const cluster = await admin.describeCluster({ timeoutMs: 10_000 });
+    const cluster = await admin.cluster.describe({ timeoutMs: 10_000 });
     expect(cluster.stale?.error).to.equal('REQUEST_TIMED_OUT');
     expect(cluster.nodes[0]).to.deep.include({ roles: ['broker', 'controller'], membership: 'voter' });
   });
@@ -236,10 +236,10 @@ describe('admin requests to an unhealthy cluster', () => {
       ['127.0.0.1:1', node.address],
     ]) {
       const both = new Admin({ brokers, clock: new TestClock(), random: seededRandom() });
-      const cluster = await both.describeCluster({ timeoutMs: 10_000 });
+      const cluster = await both.cluster.describe({ timeoutMs: 10_000 });
       expect(cluster).to.deep.include({ clusterId: 'c' });
       expect(cluster.stale?.error).to.equal('NOT_CONTROLLER');
-      expect((await both.createTopics([{ name: 't' }]))[0]!.error?.error).to.equal('NOT_CONTROLLER');
+      expect((await both.topics.createMany([{ name: 't' }]))[0]!.error?.error).to.equal('NOT_CONTROLLER');
       await both.close();
     }
   });
@@ -251,7 +251,7 @@ describe('admin requests to an unhealthy cluster', () => {
       allowStale === true
         ? { healthy: false, reasons: [fenced], nodeId: 1, controllerId: 9 }
         : { error: detail('NOT_CONTROLLER', { controller: gone }) };
-    const health = await admin.clusterHealth({ timeoutMs: 10_000 });
+    const health = await admin.cluster.health({ timeoutMs: 10_000 });
     expect(health.healthy).to.equal(false);
     expect(health.reasons.map(({ what, severity }) => `${severity} ${what}`)).to.deep.equal([
       'critical controller-unreachable',
@@ -265,14 +265,14 @@ describe('admin requests to an unhealthy cluster', () => {
       const metadataOffset = offsets.shift()!;
       return { metadataOffset, topics: [{ name: `at-${metadataOffset}` }] };
     };
-    expect((await admin.listTopics({ minMetadataOffset: 6 })).map(({ name }) => name)).to.deep.equal([
+    expect((await admin.topics.list({ minMetadataOffset: 6 })).map(({ name }) => name)).to.deep.equal([
       'at-6',
     ]);
   });
 
   it('fail if no node responds', async () => {
     node.responses['DescribeClusterHealth'] = () => status.UNAVAILABLE;
-    const error = await rejection(admin.clusterHealth({ timeoutMs: 10_000 }));
+    const error = await rejection(admin.cluster.health({ timeoutMs: 10_000 }));
     // The last attempt may have had no time left.
     expect(error.error).to.be.oneOf(['NETWORK_EXCEPTION', 'REQUEST_TIMED_OUT']);
     expect(node.requested.length).to.be.above(4);
@@ -281,7 +281,7 @@ describe('admin requests to an unhealthy cluster', () => {
   it('distinguish reassignments from cancellations, and reject an empty broker list', async () => {
     let sent: unknown;
     node.responses['ReassignPartitions'] = ({ partitions }) => ((sent = partitions), {});
-    await admin.reassignPartitions([
+    await admin.cluster.reassignPartitions([
       { topic: 'a', partition: 0, brokerIds: [3, 1] },
       { topic: 'a', partition: 1, brokerIds: null },
     ]);
@@ -289,12 +289,12 @@ describe('admin requests to an unhealthy cluster', () => {
       { topic: 'a', partition: 0, brokerIds: [3, 1] },
       { topic: 'a', partition: 1, brokerIds: [] },
     ]);
-    const nowhere = admin.reassignPartitions([{ topic: 'a', partition: 0, brokerIds: [] }]);
+    const nowhere = admin.cluster.reassignPartitions([{ topic: 'a', partition: 0, brokerIds: [] }]);
     expect((await rejection(nowhere)).error).to.equal('INVALID_REPLICA_ASSIGNMENT');
     node.responses['ListPartitionReassignments'] = () => ({
       reassignments: [{ topic: 'a', partition: 0, topicId: 'i', replicas: [1, 3], addingReplicas: [3] }],
     });
-    expect((await admin.listPartitionReassignments())[0]).to.deep.include({
+    expect((await admin.cluster.listPartitionReassignments())[0]).to.deep.include({
       addingReplicas: [3],
       removingReplicas: [],
     });

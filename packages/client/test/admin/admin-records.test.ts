@@ -1,6 +1,6 @@
 // Admin requests that go to partition leaders.
 import { expect } from 'chai';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { batchOf } from '../batches.ts';
 import { seededRandom } from '../fakes/test-clock.ts';
 import { rejection, startFixture, type Fixture } from '../fixture.ts';
@@ -27,7 +27,9 @@ describe('deleteRecords', () => {
       log.place(batchOf(['later']));
       return 'REQUEST_TIMED_OUT';
     };
-    const deleted = await admin.deleteRecords([{ topic: 'orders', partition: 0, beforeOffset: 'end' }]);
+    const deleted = await admin.topics.deleteRecords([
+      { topic: 'orders', partition: 0, beforeOffset: 'end' },
+    ]);
     expect(deleted).to.deep.equal([{ topic: 'orders', partition: 0, logStartOffset: 2 }]);
     expect(cluster.deletions).to.deep.equal([2, 2, 2]);
   });
@@ -38,7 +40,9 @@ describe('deleteRecords', () => {
     const endMs = clock.monotonicMs() + 60_000;
     cluster.onDelete = () =>
       endMs - clock.monotonicMs() < 1_400 ? 'REQUEST_TIMED_OUT' : 'NOT_ENOUGH_REPLICAS';
-    const error = await rejection(admin.deleteRecords([{ topic: 'orders', partition: 0, beforeOffset: 0 }]));
+    const error = await rejection(
+      admin.topics.deleteRecords([{ topic: 'orders', partition: 0, beforeOffset: 0 }]),
+    );
     expect(error.message).to.contain('NOT_ENOUGH_REPLICAS');
   });
 
@@ -46,7 +50,7 @@ describe('deleteRecords', () => {
     const { cluster } = fixture;
     const { partitions } = cluster.addTopic('orders', 2);
     for (const value of ['a', 'b', 'c']) partitions[1]!.place(batchOf([value]));
-    const deleted = await admin.deleteRecords([
+    const deleted = await admin.topics.deleteRecords([
       { topic: 'orders', partition: 0, beforeOffset: 0 },
       { topic: 'orders', partition: 1, beforeOffset: 'end' },
     ]);

@@ -1,6 +1,6 @@
 // Arguments of `Admin.schedules` that are rejected before a request is sent.
 import { expect } from 'chai';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { seededRandom } from '../fakes/test-clock.ts';
 import { rejection, startFixture, type Fixture } from '../fixture.ts';
 

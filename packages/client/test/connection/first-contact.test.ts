@@ -2,7 +2,8 @@
 import { createServer as createHttpServer } from 'node:http';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { expect } from 'chai';
-import { Admin, BrokersUnreachable, Consumer, Producer, type ClientOptions } from '@tidemark/client';
+import { BrokersUnreachable, Consumer, Producer, type ClientOptions } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { NO_LIMIT } from '@tidemark/config';
 import { TidemarkError } from '@tidemark/core';
 import { errorFromStatus, type AddressFinding, type AddressState } from '@tidemark/grpc';
@@ -68,10 +69,13 @@ describe('a client that cannot reach any broker', () => {
   const ways: readonly (readonly [string, () => Promise<unknown>])[] = [
     ['send()', () => producerAt().send({ topic: 'orders', value: 'a' })],
     ['partitionsFor()', () => producerAt().partitionsFor('orders')],
-    ['an admin request that reads', () => adminAt().listTopics()],
-    ['an admin request that changes the cluster', () => adminAt().createTopic({ name: 'orders' })],
-    ['an offset lookup', () => adminAt().listOffsets([{ topic: 'orders', partition: 0, spec: 'end' }])],
-    ['describeGroup', () => adminAt().describeGroup('billing')],
+    ['an admin request that reads', () => adminAt().topics.list()],
+    ['an admin request that changes the cluster', () => adminAt().topics.create({ name: 'orders' })],
+    [
+      'an offset lookup',
+      () => adminAt().topics.listOffsets([{ topic: 'orders', partition: 0, spec: 'end' }]),
+    ],
+    ['describeGroup', () => adminAt().groups.describe('billing')],
     ['assignAll()', () => consumerAt().assignAll(['orders'])],
     ['committed()', () => consumerAt().committed([{ topic: 'orders', partition: 0 }])],
     [
@@ -144,7 +148,7 @@ describe('a client that cannot reach any broker', () => {
     const config = { 'default.api.timeout.ms': 2500, 'bootstrap.timeout.ms': -1 };
     const admin = new Admin({ ...options(), clock: strict, config });
     cleanUp.push(() => admin.close());
-    const failed = rejection(admin.listTopics());
+    const failed = rejection(admin.topics.list());
     for (let passedMs = 0; passedMs < 2500; passedMs += 500) {
       await quiet();
       strict.advance(500);

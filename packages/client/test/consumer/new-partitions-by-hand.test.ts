@@ -1,6 +1,7 @@
 // Calls that name a partition created after the client's last metadata refresh. Each call waits for it, up to its own timeout.
 import { expect } from 'chai';
-import { Admin, stringDeserializer } from '@tidemark/client';
+import { stringDeserializer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { batchOf } from '../batches.ts';
 import { until } from '../fakes/test-clock.ts';
 import { numbered, pollValues, rejection, startFixture, type Fixture } from '../fixture.ts';
@@ -88,14 +89,14 @@ describe('a partition that is not in the metadata of the client yet', () => {
     const admin = new Admin({ brokers, clock: fixture.clock, config: { 'default.api.timeout.ms': 7000 } });
     const consumer = fixture.consumer({ config: { 'default.api.timeout.ms': 7000 } });
     const uses = [
-      () => admin.listOffsets([{ ...one, spec: 'end' }]),
-      () => admin.deleteRecords([{ ...one, beforeOffset: 0 }]),
+      () => admin.topics.listOffsets([{ ...one, spec: 'end' }]),
+      () => admin.topics.deleteRecords([{ ...one, beforeOffset: 0 }]),
       () => consumer.endOffsets([one]),
       () => consumer.beginningOffsets([one]),
       () => consumer.offsetsForTime([one], 0),
     ];
     const zero = { topic: 'orders', partition: 0 };
-    await Promise.all([admin.listOffsets([{ ...zero, spec: 'end' }]), consumer.endOffsets([zero])]);
+    await Promise.all([admin.topics.listOffsets([{ ...zero, spec: 'end' }]), consumer.endOffsets([zero])]);
     const rejected = uses.map((use) => rejection(use()));
     await retries();
     fixture.clock.advance(7001);

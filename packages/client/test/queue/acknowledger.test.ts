@@ -72,7 +72,7 @@ class Fixture {
   }
 }
 
-describe('acknowledgements of a queue consumer', () => {
+describe('acknowledgements of a share consumer', () => {
   it('are sent together while another request is in flight, as ranges', async () => {
     const fixture = new Fixture();
     const { acknowledger } = fixture;

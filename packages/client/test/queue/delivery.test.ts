@@ -1,4 +1,4 @@
-// What a queue consumer does with the batches of a delivery.
+// What a share consumer does with the batches of a delivery.
 import { expect } from 'chai';
 import { stringDeserializer } from '@tidemark/client';
 import type { LeaderEpoch, Offset } from '@tidemark/core';

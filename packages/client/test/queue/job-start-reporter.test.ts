@@ -1,4 +1,4 @@
-// What a queue consumer reports to the broker about the jobs that it starts, and when it starts suspects.
+// What a share consumer reports to the broker about the jobs that it starts, and when it starts suspects.
 import { expect } from 'chai';
 import { TidemarkError } from '@tidemark/core';
 import type { LockedRecords } from '../../src/queue/locked-records.ts';
@@ -86,7 +86,7 @@ class Fixture {
   }
 }
 
-describe('a queue consumer', () => {
+describe('a share consumer', () => {
   it('reports the start of jobs that take long, and neither that of quick nor of prefetched ones', async () => {
     const fixture = await Fixture.start(['REPORT', 'REPORT', 'REPORT']);
     expect([fixture.take(), fixture.take()]).to.deep.equal([0, 1]);

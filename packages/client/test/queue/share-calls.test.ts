@@ -1,4 +1,4 @@
-// The stream that a queue consumer shares among its requests to a broker.
+// The stream that a share consumer shares among its requests to a broker.
 import { expect } from 'chai';
 import { TidemarkError } from '@tidemark/core';
 import type { ShareStreamRequest } from '@tidemark/messages';
@@ -39,7 +39,7 @@ function fixture() {
 const nameOf = (call: Promise<object>): Promise<unknown> =>
   call.catch((error: unknown) => (error as TidemarkError).error);
 
-describe('the requests of a queue consumer', () => {
+describe('the requests of a share consumer', () => {
   it('share a stream, and get their own responses in any order', async () => {
     const { calls, streams, clock } = fixture();
     const fetched = calls.fetch('a:1', { groupId: 'g' }, 5_000);

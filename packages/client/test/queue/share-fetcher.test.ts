@@ -1,4 +1,4 @@
-// How many records a queue consumer fetches from several brokers.
+// How many records a share consumer fetches from several brokers.
 import { expect } from 'chai';
 import type { ErrorName } from '@tidemark/core';
 import { errorDetail, type ShareFetchRequest } from '@tidemark/messages';
@@ -74,7 +74,7 @@ class Fixture {
   }
 }
 
-describe('the fetches of a queue consumer with an exact limit', () => {
+describe('the fetches of a share consumer with an exact limit', () => {
   it('take one record at a time from all brokers together, and none while it is processed', async () => {
     const fixture = new Fixture(1);
     expect([...fixture.polls]).to.deep.equal([

@@ -1,12 +1,11 @@
 // The types of settings. The compiler checks this file (`make verify`): an `@ts-expect-error` fails when its error disappears.
 import { expect } from 'chai';
 import {
-  Admin,
   Consumer,
   type ConsumerOptions,
   Producer,
-  QueueConsumer,
-  type QueueConsumerOptions,
+  ShareConsumer,
+  type ShareConsumerOptions,
   Requester,
   type RequesterOptions,
   type ConfigOptions,
@@ -14,6 +13,7 @@ import {
   type ProducerConfigOptions,
   type ProducerOptions,
 } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import type { ClientProperty } from '../../src/settings/client-properties.ts';
 import type { MisplacedSettings } from '../../src/settings/misplaced-settings.ts';
 
@@ -101,7 +101,7 @@ describe('types of client settings', () => {
 
   it('reject properties that no client has, but allow one object for several clients', () => {
     const shared = { brokers, groupId: 'billing', topics: ['orders'], traceHeaders: false, retry: undefined };
-    for (const Client of [Admin, Consumer, Producer, QueueConsumer, Requester] as (new (
+    for (const Client of [Admin, Consumer, Producer, ShareConsumer, Requester] as (new (
       options: typeof shared,
     ) => object)[]) {
       const withProperty = (name: string) => () => new Client({ ...shared, [name]: true });
@@ -114,7 +114,7 @@ describe('types of client settings', () => {
 
 describe('the properties that clients accept', () => {
   it('are exactly those of their option types', () => {
-    type Options = ConsumerOptions & ProducerOptions & QueueConsumerOptions & RequesterOptions;
+    type Options = ConsumerOptions & ProducerOptions & ShareConsumerOptions & RequesterOptions;
     type Declared = Exclude<keyof Options, keyof MisplacedSettings>;
     type Same<A, B> = [A, B] extends [B, A] ? true : Exclude<A, B> | Exclude<B, A>;
     // The compiler's error names the properties that only one side has.

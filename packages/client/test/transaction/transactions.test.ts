@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import {
   CommitFailed,
   ProducerFenced,
-  QueueConsumer,
+  ShareConsumer,
   TransactionNotVisible,
   TransactionOutcomeUnknown,
   type Producer,
@@ -74,8 +74,8 @@ describe('a transactional producer', () => {
     expect(committed()).to.deep.equal(['b']);
   });
 
-  it('aborts if it gets a queue consumer for the offsets, and says why', async () => {
-    const queue = new QueueConsumer({
+  it('aborts if it gets a share consumer for the offsets, and says why', async () => {
+    const queue = new ShareConsumer({
       brokers: fixture.cluster.bootstrap,
       groupId: 'workers',
       topics: ['audit'],
@@ -85,7 +85,7 @@ describe('a transactional producer', () => {
       await tx.sendOffsets(queue as never);
     });
     const { message } = await rejection(failed).finally(() => queue.close());
-    expect(message).to.match(/INVALID_REQUEST.*QueueConsumer cannot be part of a transaction/);
+    expect(message).to.match(/INVALID_REQUEST.*ShareConsumer cannot be part of a transaction/);
     expect(committed()).to.deep.equal([]);
   });
 

@@ -40,7 +40,7 @@ export * from './security/security-rules.ts';
 export * from './security/security-protocol.ts';
 export * from './group/share-backlog.ts';
 export * from './group/share-filter.ts';
-export * from './client/queue-consumer-configs.ts';
+export * from './client/share-consumer-configs.ts';
 export * from './group/share-retry.ts';
 export { ACCESS_MODE_CONFIG, type AccessMode } from './topic/access-mode.ts';
 export * from './topic/topic-configs.ts';

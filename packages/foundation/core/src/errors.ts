@@ -240,7 +240,12 @@ export function failure(error: ErrorName, message: string = errorTable[error].me
   return { ok: false, error, message };
 }
 
-/** An expected error as an exception, thrown at the edges. `code` and `retriable` come from the table. */
+/**
+ * An expected error as an exception. `error` is its name, such as `NOT_ENOUGH_REPLICAS`. `code` and `retriable` come from the error table.
+ *
+ * @example
+ * if (error instanceof TidemarkError && error.retriable) console.log(`try again after ${error.error}`);
+ */
 export class TidemarkError extends Error {
   override readonly name = 'TidemarkError';
   readonly error: ErrorName;
@@ -261,6 +266,7 @@ export class TidemarkError extends Error {
     this.retriable = errorTable[error].retriable;
   }
 
+  /** Turns an error value into an exception. */
   static from(value: Failure): TidemarkError {
     return new TidemarkError(value.error, value.message);
   }

@@ -1,6 +1,6 @@
 // One admin client for each active user, and the limits on their requests.
 
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { ANONYMOUS } from '@tidemark/config';
 import type { Timer } from '@tidemark/core';
 import { RESPONSE_TIMEOUT_MS } from '@tidemark/operations';

@@ -123,6 +123,14 @@ export {
   type PartitionRange,
   type StartingOffset,
 } from './partitions/offset-spec.ts';
+export { explainPartition } from './partition-explanation/partition-explanation.ts';
+export type {
+  ExplainedReplica,
+  LeaderCandidate,
+  NextStep,
+  PartitionExplanation,
+  Writability,
+} from './partition-explanation/partition-explanation.ts';
 export { diagnosePartition, electPartitionLeader } from './partitions/partition-leader.ts';
 export {
   formatPartitions,

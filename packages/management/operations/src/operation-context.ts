@@ -1,5 +1,6 @@
 // What operations need from their caller if an admin client is not enough, and the rules for details that may be missing.
-import type { Admin, ClientOptions } from '@tidemark/client';
+import type { ClientOptions } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 
 export type ClientConfig = Readonly<Record<string, string | number | boolean>>;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { ActivitySample, BrokerActivity } from '@tidemark/client';
+import type { ActivitySample, BrokerActivity } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { clusterActivity } from '../src/cluster/activity.ts';
 

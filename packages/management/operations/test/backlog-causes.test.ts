@@ -1,4 +1,4 @@
-import type { GroupInfo } from '@tidemark/client';
+import type { GroupInfo } from '@tidemark/client/admin';
 import { expect } from 'chai';
 import { backlogCauses } from '../src/backlog/backlog-causes.ts';
 import type { BacklogFacts } from '../src/backlog/backlog-types.ts';

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Admin, RecordsToRedeliver } from '@tidemark/client';
+import type { Admin, RecordsToRedeliver } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { deletedTopicCheck } from '../src/dead-letters/dead-letters.ts';
 import { resendRecords } from '../src/dead-letters/resend.ts';
@@ -11,7 +11,7 @@ describe('the origin of a dead letter', () => {
       { name: 'gone', error: new TidemarkError('UNKNOWN_TOPIC_OR_PARTITION') },
       { name: 'secret', error: new TidemarkError('TOPIC_AUTHORIZATION_FAILED') },
     ];
-    const admin = { describeTopics: () => Promise.resolve(topics) } as unknown as Admin;
+    const admin = { topics: { describeMany: () => Promise.resolve(topics) } } as unknown as Admin;
     const isDeleted = await deletedTopicCheck(admin, ['jobs:0:1', 'gone:0:1', 'secret:0:1']);
     const check = (topic: string, topicId: string): boolean => isDeleted({ origin: `${topic}:0:1`, topicId });
     expect([check('jobs', 'old'), check('gone', 'old')]).deep.equal([true, true]);
@@ -30,10 +30,12 @@ describe('resending many records', () => {
     const requests: (readonly number[])[] = [];
     const controller = new AbortController();
     const admin = {
-      describeShareRecord: () => Promise.resolve({ state: 'archived' }),
-      redeliverRecords(_groupId: string, [records]: readonly RecordsToRedeliver[]) {
-        if (requests.push(records!.offsets) === abortAfterRequests) controller.abort();
-        return Promise.resolve();
+      groups: {
+        describeShareRecord: () => Promise.resolve({ state: 'archived' }),
+        redeliverRecords(_groupId: string, [records]: readonly RecordsToRedeliver[]) {
+          if (requests.push(records!.offsets) === abortAfterRequests) controller.abort();
+          return Promise.resolve();
+        },
       },
     } as unknown as Admin;
     const context = {

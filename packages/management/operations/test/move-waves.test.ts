@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { startMovesInWaves } from '../src/moves/partition-moves.ts';
 
 describe('moves that start in waves', () => {
@@ -10,7 +10,7 @@ describe('moves that start in waves', () => {
     const note = (call: number | string): void => {
       if (calls.push(call) === abortAtCall) interruption.abort();
     };
-    const admin = {
+    const cluster = {
       reassignPartitions: (wave: readonly object[]) => {
         note(wave.length);
         return Promise.resolve(wave);
@@ -21,7 +21,7 @@ describe('moves that start in waves', () => {
       },
     };
     const plan = Array.from({ length: moves }, (_, partition) => ({ topic: 't', partition, replicas: [4] }));
-    const { started } = await startMovesInWaves(admin as unknown as Admin, plan, interruption.signal);
+    const { started } = await startMovesInWaves({ cluster } as unknown as Admin, plan, interruption.signal);
     expect(started).to.equal(moves);
     return calls;
   }

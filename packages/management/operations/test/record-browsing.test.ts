@@ -1,4 +1,4 @@
-import type { Admin, FoundRecord } from '@tidemark/client';
+import type { Admin, FoundRecord } from '@tidemark/client/admin';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import type { OperationContext } from '../src/operation-context.ts';
@@ -28,7 +28,7 @@ function logOf(entries: readonly Entry[], partition: number): Log {
 
 /** Each partition has its own leader, and ends with a transaction marker. */
 function contextOf(logs: readonly Log[], perResponse: number, frozenLeader = -1): OperationContext {
-  const reads: Pick<Admin, 'listOffsets' | 'searchRecords'> = {
+  const reads: Pick<Admin['topics'], 'listOffsets' | 'searchRecords'> = {
     listOffsets: (targets) =>
       new Promise((resolve) => {
         const endOf = (partition: number): number => (logs[partition]!.at(-1)?.offset ?? -1) + 2;
@@ -59,7 +59,7 @@ function contextOf(logs: readonly Log[], perResponse: number, frozenLeader = -1)
     },
   };
   const partitions = logs.map((_, partition) => ({ partition, leaderId: partition }));
-  const admin = { ...reads, describeTopic: () => Promise.resolve({ partitions }) } as unknown as Admin;
+  const admin = { topics: { ...reads, describe: () => Promise.resolve({ partitions }) } } as unknown as Admin;
   return {
     admin,
     brokerTimeoutMs: 1,

@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { MeteredObjectStore } from '../src/metrics/metered-object-store.ts';
 import { PrometheusWriter } from '../src/metrics/prometheus-writer.ts';
 import { brokerObjectStore } from '../src/process/broker-object-store.ts';
@@ -48,7 +48,7 @@ describe('the object store of a broker', () => {
     const broker = await TestBroker.start(UNREACHABLE);
     const admin = new Admin({ brokers: [`127.0.0.1:${broker.port}`] });
     try {
-      const configs = JSON.stringify(await admin.describeConfigs([{ type: 'broker', name: '1' }]));
+      const configs = JSON.stringify(await admin.configs.describeMany([{ type: 'broker', name: '1' }]));
       expect(configs).to.include('s3://bucket/prefix').and.not.include('hunter2');
       const page = await fetch(`http://${broker.broker.addresses['HTTP']}/metrics`);
       expect(await page.text()).to.include('tidemark_object_store_bytes_total{operation="put"} 0');

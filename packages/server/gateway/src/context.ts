@@ -1,7 +1,7 @@
 // What the streams of RecordService need of their node.
 
 import type { Caller } from '@tidemark/api';
-import type { Transport } from '@tidemark/client';
+import type { Transport } from '@tidemark/client/internal';
 import type { Clock, SharedCapacity } from '@tidemark/core';
 
 /** Options of a client in this process. */

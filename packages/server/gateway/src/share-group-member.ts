@@ -1,6 +1,6 @@
 // A member of a share group for a client. Locks are renewed until the client acknowledges the record, at most for its processing timeout.
 
-import { QueueConsumer, type Job } from '@tidemark/client';
+import { ShareConsumer, type ShareRecord } from '@tidemark/client';
 import { TidemarkError } from '@tidemark/core';
 import type { ConsumeAcknowledgeOutput } from '@tidemark/messages';
 import {
@@ -12,13 +12,13 @@ import {
 } from './group-member.ts';
 import type { RetainedRecord } from './retained-memory.ts';
 
-type AnyJob = Job<Uint8Array, Uint8Array>;
+type AnyJob = ShareRecord<Uint8Array, Uint8Array>;
 
 const NO_CONTENT: RetainedRecord = { headers: [], keyBytes: null, valueBytes: null };
 
 export class ShareGroupMember implements GroupMember {
   readonly #options: MemberOptions;
-  readonly #queue: QueueConsumer;
+  readonly #queue: ShareConsumer;
   readonly #leaving = new AbortController();
   readonly #delivering: Promise<void>;
   /** The jobs that the client has, by ID. */
@@ -33,7 +33,7 @@ export class ShareGroupMember implements GroupMember {
     const { groupId, topics, maxRecords, processingMs } = join;
     this.#options = options;
     const notify = (error: unknown): void => outbox.error(TidemarkError.wrap(error));
-    this.#queue = new QueueConsumer({
+    this.#queue = new ShareConsumer({
       ...connection,
       groupId,
       topics,

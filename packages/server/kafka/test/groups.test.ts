@@ -2,7 +2,8 @@
 
 import { expect } from 'chai';
 import { ANONYMOUS_CALLER, type BrokerContext } from '@tidemark/api';
-import { Admin, Consumer, stringDeserializer } from '@tidemark/client';
+import { Consumer, stringDeserializer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { errorTable } from '@tidemark/core';
 import { rangeAssignor, assignorMembers, type GroupId, type MemberId } from '@tidemark/group';
 import { adminService, clusterService, groupService } from '@tidemark/grpc';
@@ -409,14 +410,14 @@ describe('consumer groups over the Kafka protocol', () => {
       await classic.sync();
       const admin = new Admin({ brokers: [`127.0.0.1:${broker.port}`] });
       const outcomes = [
-        await admin.bindings.add('bound', 'orders', 'eu.#').catch(String),
-        await admin.bindings.add('bound', 'orders', ['eu.#', { type: 'fanout' }]),
-        await admin.bindings.remove('bound', 'orders', { type: 'fanout' }).catch(String),
+        await admin.groups.bind('bound', 'orders', 'eu.#').catch(String),
+        await admin.groups.bind('bound', 'orders', ['eu.#', { type: 'fanout' }]),
+        await admin.groups.unbind('bound', 'orders', { type: 'fanout' }).catch(String),
       ];
-      await admin.alterConfigs([
+      await admin.configs.alterMany([
         { resource: { type: 'group', name: 'bound' }, changes: { 'share.filter.tags': 'a' } },
       ]);
-      await admin.bindings.add('idle', 'orders', 'eu.#').finally(() => admin.close());
+      await admin.groups.bind('idle', 'orders', 'eu.#').finally(() => admin.close());
       expect(outcomes.join()).to.match(/NON_EMPTY_GROUP.*,true,.*NON_EMPTY_GROUP/);
       expect(await classic.heartbeat()).to.equal('REBALANCE_IN_PROGRESS');
       expect((await classic.join()).errorCode).to.equal(errorTable.INCONSISTENT_GROUP_PROTOCOL.code);

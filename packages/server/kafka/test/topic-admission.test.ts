@@ -1,7 +1,7 @@
 // Access modes and unroutable records for Kafka's clients, with retries and ACLs.
 
 import { expect } from 'chai';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { nodeCodecs } from '@tidemark/compression';
 import { errorTable } from '@tidemark/core';
 import { adminService, logService } from '@tidemark/grpc';
@@ -59,7 +59,7 @@ describe('settings of a topic that reject records', () => {
 
   it('name the unroutable records, and acknowledge the retry of a stored batch', async () => {
     await secured.broker.createTopic('orders', 1, { 'unroutable.policy': 'reject' });
-    await admin.bindings.add('billing', 'orders', 'eu');
+    await admin.groups.bind('billing', 'orders', 'eu');
     const { errorCode, recordErrors } = await send(
       'orders',
       batchOf(['eu', 'us', 'eu', ''], { compression: 'gzip' }),
@@ -70,7 +70,7 @@ describe('settings of a topic that reject records', () => {
     const { producerId } = await secured.admin.call(logService.InitProducerId, {});
     const batch = (baseSequence: number) => batchOf(['eu'], { producerId, producerEpoch: 0, baseSequence });
     await send('orders', batch(0));
-    await admin.bindings.remove('billing', 'orders', 'eu');
+    await admin.groups.unbind('billing', 'orders', 'eu');
     await set('orders', 'access.mode', 'read-only');
     expect(await send('orders', batch(0))).to.include({ errorCode: 0, baseOffset: 0 });
     expect(await send('orders', batch(1))).to.include({ errorCode: errorTable.POLICY_VIOLATION.code });
@@ -82,7 +82,7 @@ describe('settings of a topic that reject records', () => {
     await secured.broker.createTopic('long');
     const batch = batchOf(['x'.repeat(255), 'x'.repeat(256)]);
     expect(await send('long', batch)).to.include({ errorCode: 0 });
-    await admin.bindings.add('billing', 'long', '#');
+    await admin.groups.bind('billing', 'long', '#');
     const { errorMessage, recordErrors } = await send('long', batch);
     expect(errorMessage).to.include('256 bytes');
     expect(recordErrors.map(({ batchIndex }) => batchIndex)).to.deep.equal([1]);
@@ -100,7 +100,7 @@ describe('settings of a topic that reject records', () => {
   it('forward in the order of the request, from several topics, and within a limit', async () => {
     await secured.broker.createTopic('shared');
     for (const topic of ['one', 'two']) await secured.broker.createTopic(topic, 1, { [TARGET]: 'shared' });
-    await admin.bindings.add('billing', 'one', 'eu');
+    await admin.groups.bind('billing', 'one', 'eu');
     const many = Array.from({ length: 300 }, (_, at) => `${at}`);
     await send('one', Buffer.concat([batchOf(['first']), batchOf(['eu', ...many])]));
     await values('shared', 301);
@@ -133,7 +133,7 @@ describe('settings of a topic that reject records', () => {
     const error = async () => (await send('source', batchOf(['us']))).errorMessage;
     expect(await error()).to.equal(null);
 
-    await admin.deleteTopic('target');
+    await admin.topics.delete('target');
     await secured.broker.createTopic('target');
     expect(await error()).to.include('created again by another user');
     await set('source', TARGET, 'target', ann);

@@ -9,13 +9,13 @@ export function testBindings(test: ConsoleTest): void {
     ui,
   }) => {
     const [groupId, topic] = ['claims/fraud-check', 'claim-events'];
-    const bindings = async () => (await admin.bindings.list({ groupId }))[0]!.bindings;
+    const bindings = async () => (await admin.groups.listBindings({ groupId }))[0]!.bindings;
     const repeat = async (command: string) =>
       (await runInProcess([...command.replaceAll("'", '').split(' ').slice(1), '--brokers', brokers.join()]))
         .stdout;
-    await admin.createTopic({ name: topic, partitions: 1 });
-    await admin.bindings.add('claims-archive', topic, { type: 'fanout' });
-    await admin.bindings.add('claims-payout', topic, [
+    await admin.topics.create({ name: topic, partitions: 1 });
+    await admin.groups.bind('claims-archive', topic, { type: 'fanout' });
+    await admin.groups.bind('claims-payout', topic, [
       { type: 'direct', key: 'claim.approved' },
       { type: 'headers', selector: "region = 'eu' AND amount < 500" },
     ]);

@@ -4,12 +4,12 @@ import type { ConsoleTest } from '../console-fixture.ts';
 
 export function testClients(test: ConsoleTest): void {
   test('shows what a client writes, and closes its connection', async ({ admin, brokers, own, ui }) => {
-    await admin.createTopic({ name: 'clicks', partitions: 1 });
+    await admin.topics.create({ name: 'clicks', partitions: 1 });
     await own(new Producer({ brokers, config: { 'client.id': 'storefront' } })).send({
       topic: 'clicks',
       value: 'x',
     });
-    const { id } = (await admin.connections.list({ topic: 'clicks' })).connections[0]!;
+    const { id } = (await admin.cluster.listConnections({ topic: 'clicks' })).connections[0]!;
     await ui.open('clients');
     await ui.audit('clients');
     await ui.page.keyboard.type('/clicks');

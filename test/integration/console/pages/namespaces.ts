@@ -10,7 +10,7 @@ export function testNamespaces(test: ConsoleTest): void {
     const name = 'logistics';
     await Promise.all(
       ['logistics.parcels', 'logistics-archive'].map((topic) =>
-        admin.createTopic({ name: topic, partitions: 2 }),
+        admin.topics.create({ name: topic, partitions: 2 }),
       ),
     );
     await ui.open('namespaces');
@@ -56,7 +56,7 @@ export function testNamespaces(test: ConsoleTest): void {
       .and.not.include('archive');
     await ui.dialog.getByLabel('to confirm').fill(name);
     await ui.submit('Delete namespace');
-    expect((await admin.describeTopics(['logistics.parcels']))[0]!.error?.error).to.equal(
+    expect((await admin.topics.describeMany(['logistics.parcels']))[0]!.error?.error).to.equal(
       'UNKNOWN_TOPIC_OR_PARTITION',
     );
     await ui.open('access');

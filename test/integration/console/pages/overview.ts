@@ -1,4 +1,5 @@
-import { Admin, connect, Producer } from '@tidemark/client';
+import { connect, Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { LocalCluster } from '@tidemark/launcher';
 import { clusterActivity } from '@tidemark/operations';
 import { expect } from 'chai';
@@ -20,23 +21,23 @@ export function testOverview(test: ConsoleTest): void {
   }) => {
     // The coordinator of the group has only one of the partitions.
     const topic = 'grid-consumption';
-    await admin.createTopic({ name: topic, assignments: [[1], [2], [3]] });
+    await admin.topics.create({ name: topic, assignments: [[1], [2], [3]] });
     const producer = own(new Producer({ brokers }));
     await Promise.all(
       Array.from({ length: 300 }, (_, at) => producer.send({ topic, partition: at % 3, value: `${at} kWh` })),
     );
-    await admin.alterGroupOffsets(
+    await admin.groups.alterOffsets(
       'tariff-calculator',
       [0, 1, 2].map((partition) => ({ topic, partition, offset: 40 })),
     );
     await own(connect(brokers)).queue('meter-inspections').add({ meter: 4711 });
     const lag = await totalLag(admin);
     await eventually('a sample with this load', async () => {
-      const { series } = clusterActivity(await admin.describeActivity({ limit: 2 }));
+      const { series } = clusterActivity(await admin.cluster.describeActivity({ limit: 2 }));
       expect(series.consumerLag.at(-1)).to.equal(lag).and.be.at.least(180);
       return series.waitingJobs.at(-1)! > 0;
     });
-    const samples = (await admin.describeActivity()).brokers.flatMap((each) => each.samples);
+    const samples = (await admin.cluster.describeActivity()).brokers.flatMap((each) => each.samples);
     expect(
       samples.some((each) => each.recordsInPerSecond > 0 && Math.max(...each.produceLatencyCounts) > 0),
     ).to.equal(true);
@@ -45,7 +46,7 @@ export function testOverview(test: ConsoleTest): void {
     await ui.see('The cluster is healthy');
     await ui.see(`Consumer lag ${lag.toLocaleString('en-US')}`);
     await ui.see(/ of .*iB free/, ui.row('Broker 3'));
-    await ui.see('leader', ui.row(`Node ${(await admin.describeQuorum()).leaderId}`));
+    await ui.see('leader', ui.row(`Node ${(await admin.cluster.describeQuorum()).leaderId}`));
     await ui.audit('overview');
   });
 
@@ -108,8 +109,8 @@ function testDeadBroker(test: ConsoleTest): void {
     ui,
   }) => {
     const { page } = ui;
-    await admin.createTopic({ name: 'depot-scans', assignments: [[3]] });
-    await admin.createTopic({ name: 'depot-routes', assignments: [[1, 2, 3]] });
+    await admin.topics.create({ name: 'depot-scans', assignments: [[3]] });
+    await admin.topics.create({ name: 'depot-routes', assignments: [[1, 2, 3]] });
     await ui.open('overview');
     await ui.see('The cluster is healthy');
     await cluster.node(3).kill();
@@ -139,7 +140,7 @@ function testDeadBroker(test: ConsoleTest): void {
     } finally {
       await cluster.node(3).start();
     }
-    await eventually('a healthy cluster', async () => (await admin.clusterHealth()).healthy);
+    await eventually('a healthy cluster', async () => (await admin.cluster.health()).healthy);
     await ui.open('overview');
     await ui.see('The cluster is healthy');
   });
@@ -147,13 +148,15 @@ function testDeadBroker(test: ConsoleTest): void {
 
 /** Includes the groups of other tests. */
 async function totalLag(admin: Admin): Promise<number> {
-  const groups = (await admin.listGroups()).groups.filter(({ type }) => type !== 'share');
-  const offsets = (await Promise.all(groups.map(({ groupId }) => admin.groupOffsets(groupId))))
+  const groups = (await admin.groups.list()).groups.filter(({ type }) => type !== 'share');
+  const offsets = (await Promise.all(groups.map(({ groupId }) => admin.groups.listOffsets(groupId))))
     .flat()
     .filter(({ offset }) => offset >= 0);
   const lookUp = (spec: 'start' | 'end') =>
     Promise.all(
-      offsets.map(async ({ topic, partition }) => (await admin.listOffsets([{ topic, partition, spec }]))[0]),
+      offsets.map(
+        async ({ topic, partition }) => (await admin.topics.listOffsets([{ topic, partition, spec }]))[0],
+      ),
     );
   const [starts, ends] = [await lookUp('start'), await lookUp('end')];
   return offsets.reduce(

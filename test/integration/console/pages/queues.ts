@@ -29,9 +29,9 @@ export function testQueues(test: ConsoleTest): void {
       paid.push(cents);
     });
     await ui.click('Resume', ui.page.getByRole('region', { name: 'Why it is behind' }));
-    expect((await admin.jobs.status(name)).counts.waiting).to.equal(3);
+    expect((await admin.queues.status(name)).counts.waiting).to.equal(3);
     await ui.submit('Resume');
-    await until(async () => (await admin.jobs.status(name)).counts.retrying === 1);
+    await until(async () => (await admin.queues.status(name)).counts.retrying === 1);
     await ui.open('queue', { name });
     await ui.see(/key "seller-17".*payout-1250/);
     expect(await ui.row('payout-1250').innerText()).to.match(
@@ -62,7 +62,7 @@ export function testQueues(test: ConsoleTest): void {
       if (isDown) throw new UnrecoverableError(`${partner}.example.com responded with 410 Gone`);
       delivered.push(partner);
     });
-    await until(async () => (await admin.jobs.status(name)).counts.dead === 4);
+    await until(async () => (await admin.queues.status(name)).counts.dead === 4);
     isDown = false;
     await ui.open('queue', { name, state: 'dead' });
     await ui.see('410 Gone', ui.row('alder'));
@@ -92,11 +92,11 @@ export function testQueues(test: ConsoleTest): void {
     const gate = new AbortController();
     queue.process(() => gate.signal.aborted || once(gate.signal, 'abort'));
     try {
-      await until(async () => (await admin.jobs.status(name)).counts.active === 1);
+      await until(async () => (await admin.queues.status(name)).counts.active === 1);
       const states = () =>
         Promise.all(
           [0, 1, 29].map(async (offset) => ({
-            ...(await admin.describeShareRecord(name, { topic: name, partition: 0, offset })),
+            ...(await admin.groups.describeShareRecord(name, { topic: name, partition: 0, offset })),
             remainingMs: 0,
           })),
         );
@@ -114,7 +114,7 @@ export function testQueues(test: ConsoleTest): void {
       await ui.click('Remove jobs');
       await ui.dialog.getByLabel('to confirm').fill(name);
       await ui.submit('Remove jobs');
-      expect((await admin.jobs.status(name)).counts).to.include({ waiting: 0, active: 1 });
+      expect((await admin.queues.status(name)).counts).to.include({ waiting: 0, active: 1 });
       await ui.click('Add a job');
       await ui.dialog.getByLabel('Value', { exact: true }).fill('{"file":"trailer.mov"}');
       await ui.submit('Send');
@@ -123,6 +123,6 @@ export function testQueues(test: ConsoleTest): void {
     } finally {
       gate.abort();
     }
-    await until(async () => (await admin.jobs.status(name)).counts.waiting === 0);
+    await until(async () => (await admin.queues.status(name)).counts.waiting === 0);
   });
 }

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { connect, Producer, QueueConsumer } from '@tidemark/client';
+import { connect, Producer, ShareConsumer } from '@tidemark/client';
 import { expect } from 'chai';
 import {
   AVRO_PAYOUT,
@@ -33,7 +33,7 @@ export function testRecords(test: ConsoleTest): void {
     ui,
   }) => {
     const topic = 'parcel-scans';
-    await admin.createTopic({ name: topic, partitions: 3 });
+    await admin.topics.create({ name: topic, partitions: 3 });
     const producer = own(new Producer({ brokers }));
     const startMs = Date.now() - 3_600_000;
     const scan = (at: number) =>
@@ -49,7 +49,7 @@ export function testRecords(test: ConsoleTest): void {
         headers: { carrier: 'nordpost', grams: String(50 * at) },
       });
     await Promise.all(Array.from({ length: 60 }, (_, at) => scan(at)));
-    const groupIds = async () => (await admin.listGroups()).groups.map(({ groupId }) => groupId);
+    const groupIds = async () => (await admin.groups.list()).groups.map(({ groupId }) => groupId);
     const groupsBefore = await groupIds();
     const seeKeys = (first: number, count: number, step = -1) =>
       until(
@@ -97,7 +97,7 @@ export function testRecords(test: ConsoleTest): void {
     ui,
   }) => {
     const topic = 'product-reviews';
-    await admin.createTopic({ name: topic, partitions: 1 });
+    await admin.topics.create({ name: topic, partitions: 1 });
     const value = `{"id":9223372036854775807,"price":1.10,"2":[],"text":"<b>It's good</b>, \\"ok\\""}`;
     const key = Buffer.of(0xff, 0x00);
     const headers = ['web', 'a\r\nb', '', null].map((text) => ({
@@ -121,7 +121,7 @@ export function testRecords(test: ConsoleTest): void {
       [...command!.split(' '), '--brokers', brokers[0]!],
       execFileSync('sh', ['-c', input!]),
     );
-    const { records } = await admin.searchRecords({
+    const { records } = await admin.topics.searchRecords({
       topic,
       partition: 0,
       fromOffset: 1,
@@ -140,7 +140,7 @@ export function testRecords(test: ConsoleTest): void {
 
   test('cuts a large payload, and downloads and copies all of it', async ({ admin, brokers, own, ui }) => {
     const [topic, value] = ['scanned-contracts', 'Fee: 10 €. '.repeat(50_000)];
-    await admin.createTopic({ name: topic, partitions: 1 });
+    await admin.topics.create({ name: topic, partitions: 1 });
     const producer = own(new Producer({ brokers }));
     for (let at = 0; at < 3; at++) await producer.send({ topic, value });
     await browse(ui, topic);
@@ -159,7 +159,7 @@ export function testRecords(test: ConsoleTest): void {
 
   test('marks the records of aborted and open transactions', async ({ admin, brokers, own, ui }) => {
     const topic = 'wallet-moves';
-    await admin.createTopic({ name: topic, partitions: 1 });
+    await admin.topics.create({ name: topic, partitions: 1 });
     const producer = own(new Producer({ brokers, config: { 'transactional.id': 'wallet-writer' } }));
     for (const end of ['commitTransaction', 'abortTransaction', undefined] as const) {
       await producer.beginTransaction();
@@ -181,7 +181,7 @@ export function testRecords(test: ConsoleTest): void {
     ui,
   }) => {
     const topic = 'seller-payouts';
-    await admin.createTopic({ name: topic, partitions: 1 });
+    await admin.topics.create({ name: topic, partitions: 1 });
     const producer = own(new Producer({ brokers }));
     await Promise.all(
       [AVRO_PAYOUT.bytes, PROTOBUF_PAYOUT.bytes, framed(9, '02'), 'plain text'].map((value) =>
@@ -208,10 +208,10 @@ export function testRecords(test: ConsoleTest): void {
   }) => {
     const topic = 'hotel-bookings';
     const record = { topic, partition: 0, offset: 0 };
-    await admin.createTopics([topic, `${topic}-failed`].map((name) => ({ name, partitions: 1 })));
-    await admin.bindings.add('hotel-refunds', topic, '*.cancelled');
-    await admin.bindings.add('hotel-surveys', topic, '*.confirmed');
-    await admin.bindings.add('hotel-mailer', topic, '#');
+    await admin.topics.createMany([topic, `${topic}-failed`].map((name) => ({ name, partitions: 1 })));
+    await admin.groups.bind('hotel-refunds', topic, '*.cancelled');
+    await admin.groups.bind('hotel-surveys', topic, '*.confirmed');
+    await admin.groups.bind('hotel-mailer', topic, '#');
     const value = '{"hotel":"Seehof","nights":3,"guest":{"name":"Ada Moreau","country":"FR"},"total":412.50}';
     await own(new Producer({ brokers })).send({
       topic,
@@ -219,17 +219,17 @@ export function testRecords(test: ConsoleTest): void {
       routingKey: 'booking.confirmed',
       value,
     });
-    await admin.alterGroupOffsets('hotel-analytics', [{ ...record, offset: 1 }]);
-    await admin.alterGroupOffsets('hotel-archive', [record]);
+    await admin.groups.alterOffsets('hotel-analytics', [{ ...record, offset: 1 }]);
+    await admin.groups.alterOffsets('hotel-archive', [record]);
     const take = async (groupId: string) => {
       const changes = {
         'errors.deadletterqueue.topic.name': `${topic}-failed`,
         'share.auto.offset.reset': 'earliest',
         'share.record.lock.duration.ms': '60000',
       };
-      await admin.alterConfigs([{ resource: { type: 'group', name: groupId }, changes }]);
+      await admin.configs.alterMany([{ resource: { type: 'group', name: groupId }, changes }]);
       for await (const job of own(
-        new QueueConsumer({ brokers, groupId, topics: [topic], config: { 'client.id': `${groupId}-1` } }),
+        new ShareConsumer({ brokers, groupId, topics: [topic], config: { 'client.id': `${groupId}-1` } }),
       ))
         return job;
       throw new Error('the consumer was closed');
@@ -243,7 +243,9 @@ export function testRecords(test: ConsoleTest): void {
       mail.fail({ delayMs: 600_000, reason: 'SMTP 451: try again later' }),
       points.reject({ reason: 'unknown loyalty card' }),
     ]);
-    await until(async () => (await admin.describeShareRecord('hotel-points', record)).state === 'passed');
+    await until(
+      async () => (await admin.groups.describeShareRecord('hotel-points', record)).state === 'passed',
+    );
 
     await ui.open('find');
     await field(ui, 'Key or job ID').fill('booking-7731');
@@ -266,11 +268,11 @@ export function testRecords(test: ConsoleTest): void {
     await ui.see('unknown loyalty card', ui.row('hotel-points'));
     await ui.see('SMTP 451', ui.row('hotel-mailer'));
     await ui.audit('record');
-    expect(await admin.describeShareRecord('hotel-billing', record)).to.include({
+    expect(await admin.groups.describeShareRecord('hotel-billing', record)).to.include({
       state: 'acquired',
       deliveryCount: 1,
     });
-    expect(await admin.groupOffsets('hotel-surveys')).to.deep.equal([]);
+    expect(await admin.groups.listOffsets('hotel-surveys')).to.deep.equal([]);
   });
 
   test('finds jobs by their ID, and sends a copy that is not dropped as a duplicate', async ({

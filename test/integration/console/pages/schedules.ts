@@ -15,7 +15,7 @@ export function testSchedules(test: ConsoleTest): void {
       { topic: 'mail-digests', partition: 0 },
     ];
     await Promise.all(
-      [reports, digests].map(({ topic }) => admin.createTopic({ name: topic, partitions: 1 })),
+      [reports, digests].map(({ topic }) => admin.topics.create({ name: topic, partitions: 1 })),
     );
     const value = '{"ledger":9007199254740993}';
     const closing = { ...reports, name: 'year-end-closing', value, headers: { format: 'pdf' } };
@@ -60,7 +60,7 @@ export function testSchedules(test: ConsoleTest): void {
     await ui.audit('schedules');
     expect((await cli('schedule', 'list')).stdout).to.include(lastRun.slice(0, 19));
 
-    const end = async () => (await admin.listOffsets([{ ...reports, spec: 'end' }]))[0]!.offset;
+    const end = async () => (await admin.topics.listOffsets([{ ...reports, spec: 'end' }]))[0]!.offset;
     const before = await end();
     await ui.click('Run now', ui.row(closing.name));
     await cli(...(await ui.submit('Run now')).split(' ').slice(1));
@@ -81,7 +81,7 @@ export function testSchedules(test: ConsoleTest): void {
     ui,
   }) => {
     const topic = 'trial-reminders';
-    await admin.createTopic({ name: topic, partitions: 3 });
+    await admin.topics.create({ name: topic, partitions: 3 });
     const producer = own(new Producer({ brokers }));
     await Promise.all(
       Array.from({ length: 53 }, (_, at) =>

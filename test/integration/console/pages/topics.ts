@@ -1,4 +1,5 @@
-import { connect, Consumer, Producer, type Admin } from '@tidemark/client';
+import { connect, Consumer, Producer } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { expect } from 'chai';
 import type { Request } from 'playwright-core';
 import { until } from '../../../eventually.ts';
@@ -15,7 +16,7 @@ const cells = async (ui: ConsoleBrowser, row: string | RegExp): Promise<string[]
   (await ui.row(row).getByRole('cell').allInnerTexts()).map((text) => text.replaceAll(/\s+/g, ' ').trim());
 
 const settingOf = async (admin: Admin, name: string, key: string) =>
-  (await admin.describeConfigs([{ type: 'topic', name }], [key]))[0]!.entries[0]?.value;
+  (await admin.configs.describeMany([{ type: 'topic', name }], [key]))[0]!.entries[0]?.value;
 
 /** The command line accepts what a dialog has shown. */
 async function expectValid(command: string, brokers: readonly string[]): Promise<void> {
@@ -36,20 +37,20 @@ export function testTopics(test: ConsoleTest): void {
     ui,
   }) => {
     const topic = 'freight.bookings';
-    await admin.createTopics([
+    await admin.topics.createMany([
       { name: topic, partitions: 3 },
       { name: 'freight.tariffs', partitions: 1, configs: { 'access.mode': 'read-only' } },
     ]);
     await send(own(new Producer({ brokers })), topic, 40);
-    await admin.alterGroupOffsets('freight-customs', [{ topic, partition: 0, offset: 12 }]);
-    await admin.alterGroupOffsets('freight-planner', [{ topic, partition: 0, offset: 40 }]);
-    await admin.alterShareGroupOffsets('freight-insurance', [{ topic, partition: 0, startOffset: 35 }]);
+    await admin.groups.alterOffsets('freight-customs', [{ topic, partition: 0, offset: 12 }]);
+    await admin.groups.alterOffsets('freight-planner', [{ topic, partition: 0, offset: 40 }]);
+    await admin.groups.alterShareOffsets('freight-insurance', [{ topic, partition: 0, startOffset: 35 }]);
     await own(connect(brokers.join())).queue('freight.labels').add({ booking: 7 });
     const planner = own(new Consumer({ brokers, groupId: 'freight-planner' }));
     planner.subscribe([topic]);
     await until(async () => {
       await planner.poll({ timeoutMs: 10 });
-      return (await admin.describeGroup('freight-planner')).state === 'Stable';
+      return (await admin.groups.describe('freight-planner')).state === 'Stable';
     });
 
     await ui.open('topics', { filter: 'freight' });
@@ -85,7 +86,7 @@ export function testTopics(test: ConsoleTest): void {
 
   test('pages and filters many topics, without a request per row or keystroke', async ({ admin, ui }) => {
     const names = Array.from({ length: 52 }, (_, at) => `turbine-${100 + at}`);
-    await admin.createTopics(names.map((name) => ({ name, partitions: 1, replicationFactor: 1 })));
+    await admin.topics.createMany(names.map((name) => ({ name, partitions: 1, replicationFactor: 1 })));
     await ui.open('topics', { filter: '__' });
     await ui.see('Nothing matches');
     const requests = new Set<string>();
@@ -106,7 +107,7 @@ export function testTopics(test: ConsoleTest): void {
     expect([...requests].filter((url) => url.startsWith('api') && !url.includes('__'))).to.deep.equal(
       [1, 2].map((page) => `api/topics?filter=turbine&page=${page}&internal=false`),
     );
-    await admin.deleteTopics(names);
+    await admin.topics.deleteMany(names);
   });
 
   test('creates, extends, empties and deletes a topic', async ({ admin, brokers, own, ui }) => {
@@ -124,7 +125,7 @@ export function testTopics(test: ConsoleTest): void {
     await ui.click('Partitions');
     await ui.click('Add partitions');
     await expectValid(await ui.submit('Add partitions'), brokers);
-    await until(async () => (await admin.describeTopic(name)).partitions.length === 3);
+    await until(async () => (await admin.topics.describe(name)).partitions.length === 3);
 
     const producer = own(new Producer({ brokers }));
     await send(producer, name, 5);
@@ -133,30 +134,32 @@ export function testTopics(test: ConsoleTest): void {
     await send(producer, name, 2);
     await ui.dialog.getByLabel('to confirm').fill(name);
     await expectValid(await ui.submit('Delete records'), brokers);
-    expect((await admin.listOffsets([{ topic: name, partition: 0, spec: 'start' }]))[0]!.offset).to.equal(5);
+    expect(
+      (await admin.topics.listOffsets([{ topic: name, partition: 0, spec: 'start' }]))[0]!.offset,
+    ).to.equal(5);
 
     await ui.click('Delete');
     await ui.dialog.getByLabel('to confirm').fill(name);
     expect(await ui.submit('Delete topic')).to.equal(`tidemark topic delete ${name}`);
-    expect(await admin.listTopicNames()).to.not.include(name);
+    expect(await admin.topics.listNames()).to.not.include(name);
   });
 
   test('does not delete a topic that was created again after the preview', async ({ admin, ui }) => {
     const name = 'price-imports';
-    await admin.createTopic({ name, partitions: 1 });
+    await admin.topics.create({ name, partitions: 1 });
     await ui.open('topic', { name, tab: 'groups' });
     await ui.click('Delete');
     await ui.dialog.getByLabel('to confirm').fill(name);
     await ui.dialog.locator('[aria-busy]').waitFor({ state: 'detached' });
-    await admin.deleteTopic(name);
-    const { topicId } = await admin.createTopic({ name, partitions: 2 });
+    await admin.topics.delete(name);
+    const { topicId } = await admin.topics.create({ name, partitions: 2 });
     // After the first attempt, the page behind the dialog shows the new topic.
     for (let attempt = 0; attempt < 2; attempt++) {
       await ui.click('Delete topic', ui.dialog);
       await ui.see('was deleted and created again', ui.dialog);
       await ui.see(/^2$/, ui.dialog);
     }
-    expect(await admin.describeTopic(name)).to.include({ topicId });
+    expect(await admin.topics.describe(name)).to.include({ topicId });
   });
 
   test('keeps 64-bit settings exact, and warns before a reset deletes records', async ({
@@ -165,7 +168,7 @@ export function testTopics(test: ConsoleTest): void {
     ui,
   }) => {
     const [name, large] = ['contracts', '9007199254740993'];
-    await admin.createTopic({ name, partitions: 1, configs: { 'retention.ms': '365d' } });
+    await admin.topics.create({ name, partitions: 1, configs: { 'retention.ms': '365d' } });
     await ui.open('topic', { name, tab: 'settings' });
     const first = ui.page.getByRole('row').nth(1);
     await ui.see('(365 d)', first);
@@ -185,7 +188,7 @@ export function testTopics(test: ConsoleTest): void {
   });
 
   test('reads the settings of each broker from that broker', async ({ admin }) => {
-    const described = await admin.describeConfigs(
+    const described = await admin.configs.describeMany(
       ['1', '2', '3', '9'].map((name) => ({ type: 'broker', name })),
       ['node.id'],
     );

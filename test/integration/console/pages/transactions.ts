@@ -10,11 +10,11 @@ export function testTransactions(test: ConsoleTest): void {
     ui,
   }) => {
     const topic = 'payout-events';
-    await admin.createTopic({ name: topic, partitions: 1 });
+    await admin.topics.create({ name: topic, partitions: 1 });
     const producerOf = (id: string) => own(new Producer({ brokers, config: { 'transactional.id': id } }));
     const [worker, outbox] = [producerOf('payout-worker'), producerOf('payout-outbox')];
     const prepare = () => outbox.prepareTransaction((tx) => tx.send({ topic, value: 'approved' }));
-    const stateOf = async (id: string) => (await admin.describeTransaction(id)).state;
+    const stateOf = async (id: string) => (await admin.transactions.describe(id)).state;
     await producerOf('payout-audit').transaction((tx) => tx.send({ topic, value: 'checked' }), {
       waitUntilVisible: true,
     });

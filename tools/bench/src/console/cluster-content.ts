@@ -1,5 +1,6 @@
 // Fills a cluster so that the first page of each list is expensive: all of its topics, groups and queues have a backlog.
-import { Admin, connect, Producer } from '@tidemark/client';
+import { connect, Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 
 export interface ContentSize {
   readonly topics: number;
@@ -40,26 +41,26 @@ export async function fillCluster(
         producer.send({ topic, value: new Uint8Array(100) }),
       ),
     );
-    throwFirstError(await admin.alterGroupOffsets(nameOf('app', at), [{ topic, partition: 0, offset: 0 }]));
+    throwFirstError(await admin.groups.alterOffsets(nameOf('app', at), [{ topic, partition: 0, offset: 0 }]));
   };
   const addQueue = async (at: number): Promise<void> => {
     const name = nameOf('jobs', at);
     const queue = tidemark.queue(name);
     await Promise.all([queue.add({ at }), queue.add({ at }, { delay: '1h' })]);
-    const { partitions } = await admin.describeTopic(name);
+    const { partitions } = await admin.topics.describe(name);
     throwFirstError(
-      await admin.alterShareGroupOffsets(
+      await admin.groups.alterShareOffsets(
         name,
         partitions.map(({ partition }) => ({ topic: name, partition, startOffset: 0 })),
       ),
     );
-    await admin.bindings.add(name, nameOf('events', at % topics), 'order.#');
+    await admin.groups.bind(name, nameOf('events', at % topics), 'order.#');
   };
   try {
     const shape = { partitions: 1, replicationFactor: replicas, configs: { 'retention.ms': '30d' } };
     await inBatches(topics, async (batch) =>
       throwFirstError(
-        await admin.createTopics(batch.map((at) => ({ name: nameOf('events', at), ...shape }))),
+        await admin.topics.createMany(batch.map((at) => ({ name: nameOf('events', at), ...shape }))),
       ),
     );
     const queues = Math.ceil(groups / GROUPS_PER_QUEUE);

@@ -1,6 +1,6 @@
 // Measures the web console of a cluster with many topics and groups: how soon its pages appear, and how much CPU time the brokers need for it.
 import { setTimeout as delay } from 'node:timers/promises';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import {
   defineScenario,
   option,
@@ -99,13 +99,13 @@ async function settle(cluster: LocalCluster): Promise<void> {
   const deadline = AbortSignal.timeout(READY_TIMEOUT_MS);
   try {
     while (
-      (await admin.describeCluster()).underReplicatedPartitionCount > 0 ||
-      (await admin.listGroups()).incomplete.length > 0
+      (await admin.cluster.describe()).underReplicatedPartitionCount > 0 ||
+      (await admin.groups.list()).incomplete.length > 0
     ) {
       if (deadline.aborted) throw new Error(`the cluster is not healthy after ${READY_TIMEOUT_MS / 1_000} s`);
       await delay(500);
     }
-    await admin.electLeaders('preferred');
+    await admin.cluster.electLeaders('preferred');
   } finally {
     await admin.close();
   }

@@ -1,6 +1,6 @@
 // The same as load/QueueLoad.java, with Tidemark's own client: `queue-load.js SERVERS TOPIC GROUP JOBS MAX_POLL_RECORDS`.
 import { setTimeout as delay } from 'node:timers/promises';
-import { Producer, QueueConsumer } from '@tidemark/client';
+import { Producer, ShareConsumer } from '@tidemark/client';
 
 const WORKERS = 100;
 const ATTEMPTS = 5;
@@ -24,7 +24,7 @@ let lastMs: number;
 const consumers = Array.from(
   { length: WORKERS },
   () =>
-    new QueueConsumer({
+    new ShareConsumer({
       brokers,
       groupId,
       topics: [topic],

@@ -1,6 +1,7 @@
 // Measures the time from `send` of an urgent record to the worker, with one partition and a worker that needs 1 ms for each job.
 import { setTimeout as delay } from 'node:timers/promises';
-import { Admin, Producer, QueueConsumer } from '@tidemark/client';
+import { Producer, ShareConsumer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { defineScenario, option, progress, type OptionValues } from '@tidemark/harness';
 import { alignedTable, count, fixed } from '../report.ts';
 import { range } from '../rounds.ts';
@@ -48,7 +49,7 @@ async function overtake(
   trials: number,
 ): Promise<readonly number[]> {
   const config = { 'max.poll.records': 1, 'share.acquire.mode': 'record_limit' } as const;
-  const queue = new QueueConsumer({ brokers: [broker.address], groupId: topic, topics: [topic], config });
+  const queue = new ShareConsumer({ brokers: [broker.address], groupId: topic, topics: [topic], config });
   let arrived = (): void => undefined;
   const running = queue.run(async ({ record }) => {
     if (Buffer.from(record.header('JMSPriority')!).toString() === URGENT) arrived();
@@ -77,10 +78,9 @@ async function measure(
   const admin = new Admin({ brokers: [broker.address] });
   const producer = new Producer({ brokers: [broker.address] });
   try {
-    await admin.createTopic({ name: kind, partitions: 1 });
+    await admin.topics.create({ name: kind, partitions: 1 });
     const changes = { 'share.auto.offset.reset': 'earliest', 'share.priority.enable': 'true' };
-    const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name: kind }, changes }]);
-    if (altered?.error !== undefined) throw altered.error;
+    await admin.configs.alter({ resource: { type: 'group', name: kind }, changes });
     await fill(producer, kind, backlog, KINDS[kind]);
     const [firstMs, ...timesMs] = await overtake(broker, producer, kind, trials);
     return [

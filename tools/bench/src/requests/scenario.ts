@@ -2,7 +2,8 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { Admin, Requester } from '@tidemark/client';
+import { Requester } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { defineScenario, option, processUsage, progress, type OptionValues } from '@tidemark/harness';
 import { alignedTable, count, fixed } from '../report.ts';
 import { median } from '../rounds.ts';
@@ -123,7 +124,7 @@ async function run(options: Options): Promise<void> {
   const broker = await ScalingBroker.start();
   try {
     const admin = new Admin({ brokers: [broker.address] });
-    await admin.createTopic({ name: TOPIC, partitions: options.partitions });
+    await admin.topics.create({ name: TOPIC, partitions: options.partitions });
     await admin.close();
     for (let round = 0; round < options.rounds; round++) {
       for (const kind of options.kinds) results.push(...(await measure(broker, kind, options)));

@@ -1,6 +1,6 @@
 // A process with workers that reply to requests at once: `worker.js ADDRESS group|queue COUNT`. The benchmark starts it and ends it by closing
 // the channel.
-import { Consumer, QueueConsumer } from '@tidemark/client';
+import { Consumer, ShareConsumer } from '@tidemark/client';
 import { TOPIC, type WorkerKind } from './topic.ts';
 
 const [address = '', kind, count] = process.argv.slice(2) as [string?, WorkerKind?, string?];
@@ -14,8 +14,8 @@ function startConsumer(): () => Promise<void> {
   return () => consumer.close();
 }
 
-function startQueueConsumer(): () => Promise<void> {
-  const queue = new QueueConsumer({ brokers, groupId: 'queue', topics: [TOPIC] });
+function startShareConsumer(): () => Promise<void> {
+  const queue = new ShareConsumer({ brokers, groupId: 'queue', topics: [TOPIC] });
   const run = queue.run(
     async (job) => {
       await queue.reply(job, null);
@@ -31,7 +31,7 @@ function fail(error: unknown): never {
   process.exit(1);
 }
 
-const closes = Array.from({ length: Number(count) }, kind === 'queue' ? startQueueConsumer : startConsumer);
+const closes = Array.from({ length: Number(count) }, kind === 'queue' ? startShareConsumer : startConsumer);
 process.on('disconnect', () => {
   Promise.all(closes.map((close) => close())).then(() => process.exit(0), fail);
 });

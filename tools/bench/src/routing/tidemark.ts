@@ -1,5 +1,6 @@
 // Tidemark in the routing benchmark: a topic with one partition, and a share group with a binding for each queue.
-import { Admin, Producer, QueueConsumer } from '@tidemark/client';
+import { Producer, ShareConsumer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { startSingleBroker } from '../tidemark-system.ts';
 import { EXCHANGE, PATTERN, type RoutingSystem, type Topology } from './load.ts';
 
@@ -12,16 +13,15 @@ export async function startTidemarkRouting({
   const { pid, address } = cluster.node(1);
   const brokers = [address];
   const admin = new Admin({ brokers });
-  await admin.createTopic({ name: EXCHANGE, partitions: 1 });
+  await admin.topics.create({ name: EXCHANGE, partitions: 1 });
   for (const name of queues) {
     const changes = { 'share.partition.max.record.locks': String(prefetch) };
-    const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
-    if (altered?.error !== undefined) throw altered.error;
-    await admin.bindings.add(name, EXCHANGE, PATTERN);
+    await admin.configs.alter({ resource: { type: 'group', name }, changes });
+    await admin.groups.bind(name, EXCHANGE, PATTERN);
   }
   const config = { 'max.poll.records': prefetch };
   const consumers = queues.map(
-    (groupId) => new QueueConsumer({ brokers, groupId, topics: [EXCHANGE], config }),
+    (groupId) => new ShareConsumer({ brokers, groupId, topics: [EXCHANGE], config }),
   );
   const runs = consumers.map((consumer, queue) =>
     consumer.run(() => onDelivery(queue), { concurrency: prefetch }),

@@ -1,6 +1,7 @@
 // The four series. Each size starts with a new broker, so that earlier sizes leave no memory or files behind.
 import { connect, type ClientHttp2Session } from 'node:http2';
-import { Admin, Producer } from '@tidemark/client';
+import { Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { ScalingBroker, type Usage } from './broker.ts';
 import type { Line, Series } from './figures.ts';
 import { steadyLoad, TOPIC, type Load, type LoadResult } from './load.ts';
@@ -49,7 +50,7 @@ async function withAdmin<T>({ address }: ScalingBroker, use: (admin: Admin) => P
 }
 
 const createTopic = (broker: ScalingBroker, partitions: number): Promise<unknown> =>
-  withAdmin(broker, (admin) => admin.createTopic({ name: TOPIC, partitions }));
+  withAdmin(broker, (admin) => admin.topics.create({ name: TOPIC, partitions }));
 
 async function loaded(
   broker: ScalingBroker,
@@ -135,7 +136,7 @@ async function lookUpMs(admin: Admin, fromMs: number, toMs: number): Promise<num
   for (let at = 0; at < LOOKUPS; at++) {
     const timestampMs = Math.round(fromMs + ((toMs - fromMs) * ((at * 7) % LOOKUPS)) / LOOKUPS);
     const startMs = performance.now();
-    await admin.listOffsets([{ topic: TOPIC, partition: 0, spec: { timestampMs } }]);
+    await admin.topics.listOffsets([{ topic: TOPIC, partition: 0, spec: { timestampMs } }]);
     times.push(performance.now() - startMs);
   }
   return times.sort((a, b) => a - b)[times.length >> 1]!;
@@ -156,7 +157,7 @@ export async function logSeries(isSmall: boolean, progress: Progress): Promise<S
       return withAdmin(broker, async (admin) => {
         const lookupMs = await lookUpMs(admin, fromMs, toMs);
         const startMs = performance.now();
-        await admin.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset: 'end' }]);
+        await admin.topics.deleteRecords([{ topic: TOPIC, partition: 0, beforeOffset: 'end' }]);
         const { rssMebibytes } = broker.usage();
         return [afterStopMs, afterKillMs, lookupMs, performance.now() - startMs, rssMebibytes];
       });

@@ -1,7 +1,8 @@
 // Schedules records, and measures how late they are delivered while other records are written.
 import { setTimeout as delay } from 'node:timers/promises';
 import { LatencyHistogram } from '@tidemark/cli';
-import { Admin, Consumer, Producer } from '@tidemark/client';
+import { Consumer, Producer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 
 export interface ScheduleLoad {
   /** Scheduled records, whose times are spread evenly over `seconds`. */
@@ -40,7 +41,7 @@ export async function scheduleLoad(address: string, load: ScheduleLoad): Promise
   const { records, seconds, rate } = load;
   const brokers = [address];
   const admin = new Admin({ brokers });
-  for (const name of [TOPIC, OTHERS]) await admin.createTopic({ name, partitions: PARTITIONS });
+  for (const name of [TOPIC, OTHERS]) await admin.topics.create({ name, partitions: PARTITIONS });
   await admin.close();
   const consumer = new Consumer({ brokers });
   const places = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic: TOPIC, partition }));

@@ -139,7 +139,7 @@ async function measureLatency(
   };
   const during = (work: () => Promise<number>, megabytesPerSecond?: number) => async () => {
     const limit = megabytesPerSecond === undefined ? null : `${Math.ceil((megabytesPerSecond * MB) / 3)}`;
-    await cluster.admin.alterConfigs([
+    await cluster.admin.configs.alterMany([
       {
         resource: { type: 'broker', name: '' },
         changes: { 'remote.log.manager.fetch.max.bytes.per.second': limit },
@@ -172,11 +172,14 @@ async function measureJoin({ admin, servers }: TieredCluster, { rounds }: Option
   await servers.node(SPARE_BROKER).start();
   const join = (topic: string) => async () => {
     const move = async (added: readonly number[]): Promise<void> => {
-      const outcomes = await admin.reassignPartitions(
+      const outcomes = await admin.cluster.reassignPartitions(
         PARTITIONS.map((partition) => ({ topic, partition, brokerIds: [1, 2, 3, ...added] })),
       );
       for (const { error } of outcomes) if (error !== undefined) throw error;
-      await waitFor('the reassignment', async () => (await admin.listPartitionReassignments()).length === 0);
+      await waitFor(
+        'the reassignment',
+        async () => (await admin.cluster.listPartitionReassignments()).length === 0,
+      );
     };
     const seconds = await timed(() => move([SPARE_BROKER]));
     await move([]);
@@ -190,7 +193,7 @@ async function measureJoin({ admin, servers }: TieredCluster, { rounds }: Option
     Object.fromEntries(TOPICS.map((topic) => [topic, join(topic)])),
   );
   await servers.node(SPARE_BROKER).stop();
-  await admin.unregisterBroker(SPARE_BROKER);
+  await admin.cluster.unregisterBroker(SPARE_BROKER);
 }
 
 async function run(options: Options, { defer }: RunContext): Promise<void> {

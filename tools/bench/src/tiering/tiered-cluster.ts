@@ -1,7 +1,8 @@
 // Three brokers and a spare one on a real store, with the loads of both tiering benchmarks. Sizes are in bytes.
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Admin, Consumer, Producer, type ReplicaInfo } from '@tidemark/client';
+import { Consumer, Producer } from '@tidemark/client';
+import { Admin, type ReplicaInfo } from '@tidemark/client/admin';
 import type { S3Server } from '@tidemark/harness';
 import { LocalCluster, type ServerSettings } from '@tidemark/launcher';
 import { CLI, PROCESS_OPTIONS } from '../tidemark-system.ts';
@@ -69,7 +70,7 @@ export class TieredCluster {
             'remote.storage.enable': 'true',
             'local.retention.bytes': `${Math.floor(localBytes / PARTITIONS.length)}`,
           };
-    await this.admin.createTopic({ name, partitions: PARTITIONS.length, replicationFactor: 3, configs });
+    await this.admin.topics.create({ name, partitions: PARTITIONS.length, replicationFactor: 3, configs });
   }
 
   /** Writes random values as fast as possible, with acks=all. */
@@ -113,7 +114,7 @@ export class TieredCluster {
 
   /** Uploads the last, incomplete objects, too. */
   async finishUploads(topic: string): Promise<void> {
-    await this.admin.alterConfigs([
+    await this.admin.configs.alterMany([
       { resource: { type: 'topic', name: topic }, changes: { 'remote.upload.interval.ms': '1' } },
     ]);
     await this.waitForReplicas(topic, ({ tiers, logEndOffset }) => tiers?.remoteEndOffset === logEndOffset);
@@ -121,7 +122,7 @@ export class TieredCluster {
 
   waitForReplicas(topic: string, isDone: (replica: ReplicaInfo) => boolean): Promise<void> {
     return waitFor(`the replicas of ${topic}`, async () =>
-      (await this.admin.describeReplicas([topic])).replicas.every(isDone),
+      (await this.admin.topics.describeReplicas([topic])).replicas.every(isDone),
     );
   }
 

@@ -74,7 +74,7 @@ async function pauses(cluster: Cluster): Promise<void> {
   const partitions = 48;
   for (const strategy of ['range', 'cooperative-sticky'] as const) {
     const topic = `pause-${strategy}`;
-    await cluster.admin().createTopic({ name: topic, partitions, replicationFactor: 3 });
+    await cluster.admin().topics.create({ name: topic, partitions, replicationFactor: 3 });
     const lastMs = new Array<number>(partitions).fill(0);
     const worstMs = new Array<number>(partitions).fill(0);
     const seen = (partition: number): void => {
@@ -123,7 +123,7 @@ async function pauses(cluster: Cluster): Promise<void> {
 
 async function rebalances(cluster: Cluster): Promise<void> {
   const topic = 'many';
-  await cluster.admin().createTopic({ name: topic, partitions: 1_000, replicationFactor: 3 });
+  await cluster.admin().topics.create({ name: topic, partitions: 1_000, replicationFactor: 3 });
   for (const strategy of ['range', 'cooperative-sticky'] as const) {
     const groupId = `many-${strategy}`;
     const begunMs = performance.now();
@@ -162,7 +162,7 @@ async function coordinatorOf(
 
 async function commits(cluster: Cluster): Promise<void> {
   const admin = cluster.admin();
-  await admin.createTopic({ name: 'committed', partitions: 100, replicationFactor: 3 });
+  await admin.topics.create({ name: 'committed', partitions: 100, replicationFactor: 3 });
   for (const offsetsEach of [1, 10]) {
     for (const groups of [1, 100]) {
       const nodes = await Promise.all(
@@ -205,7 +205,7 @@ async function failover(cluster: Cluster): Promise<void> {
   const groups = 1_000;
   const each = 100;
   const admin = cluster.admin();
-  await admin.createTopic({ name: 'owned', partitions: each, replicationFactor: 1 }).catch(() => undefined);
+  await admin.topics.create({ name: 'owned', partitions: each, replicationFactor: 1 }).catch(() => undefined);
   const names = Array.from({ length: groups }, (_, at) => `owned-${at}`);
   const coordinators = new Map<string, ClusterNode>();
   for (const name of names) coordinators.set(name, await coordinatorOf(cluster, name, cluster.nodes[0]!));

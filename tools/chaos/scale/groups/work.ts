@@ -102,7 +102,7 @@ async function run(values: Options): Promise<Verdict> {
 
   try {
     const admin = cluster.admin();
-    await admin.createTopic({
+    await admin.topics.create({
       name: TOPIC,
       partitions: values.partitions,
       replicationFactor: 3,
@@ -133,7 +133,7 @@ async function run(values: Options): Promise<Verdict> {
     const committed = new Array<number>(values.partitions).fill(0);
     let samples = 0;
     async function sampleCommitted(): Promise<void> {
-      const offsets = await admin.groupOffsets(GROUP);
+      const offsets = await admin.groups.listOffsets(GROUP);
       samples++;
       for (const { partition, offset } of offsets) {
         if (offset < committed[partition]!) {
@@ -198,7 +198,7 @@ async function run(values: Options): Promise<Verdict> {
         return listed.code === 0 && (JSON.parse(listed.stdout) as unknown[]).length === 0 ? true : undefined;
       });
     }
-    const { coordinatorId } = await admin.describeGroup(GROUP);
+    const { coordinatorId } = await admin.groups.describe(GROUP);
     const coordinator = cluster.node(coordinatorId);
     await coordinator.server.kill();
     say(`killed broker ${coordinator.id}, the group's coordinator`);

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { defineScenario, option, processUsage, type OptionValues, type Verdict } from '@tidemark/harness';
 import { WORKER_ENVIRONMENT } from '../../worker-process.ts';
 import { batchOf } from '../../../../packages/server/broker/test/harness.ts';
@@ -53,7 +53,7 @@ async function run(values: Options): Promise<Verdict> {
   });
   const port = Number(server.listeners.KAFKA!.split(':')[1]);
   const admin = new Admin({ brokers: [server.address] });
-  await admin.createTopics([
+  await admin.topics.createMany([
     { name: TOPIC, partitions: PARTITIONS },
     { name: 'healthy', partitions: 1 },
   ]);

@@ -2,7 +2,7 @@
 // broker's listener and back. The production codecs serialize requests and responses.
 
 import { status } from '@grpc/grpc-js';
-import type { CallStream, Connection } from '@tidemark/client';
+import type { CallStream, Connection } from '@tidemark/client/internal';
 import { TidemarkError } from '@tidemark/core';
 import { type CallDefinition, type CallOptions, errorFromStatus } from '@tidemark/grpc';
 import type { NodeSimClock } from '../ports/node-sim-clock.ts';

@@ -1,7 +1,7 @@
 // The network between clients and brokers, modelled on TCP and HTTP/2. Messages of a connection arrive in order, and a cut delays them. A
 // connection ends when a process ends or the cut lasts too long. Delays and faults follow from the seed.
 
-import { type Transport } from '@tidemark/client';
+import type { Transport } from '@tidemark/client/internal';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { type ServingBroker } from '../cluster/nodes/simulated-node.ts';
 import { type NodeSimClock } from '../ports/node-sim-clock.ts';

@@ -1,7 +1,8 @@
 // Producers add jobs with the same IDs to different partitions, some of them delayed or in transactions that may abort. One client cancels IDs, each
 // once. No run is longer than the window, so only a cancellation frees an ID.
 
-import { Admin, Producer, QueueConsumer, stringDeserializer, type Receipt } from '@tidemark/client';
+import { Producer, ShareConsumer, stringDeserializer, type Receipt } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { JOB_ID_HEADER } from '@tidemark/record';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
@@ -117,7 +118,7 @@ export class JobIdLoad {
       if (history.mayBeCancelled) return;
       const [holder] = history.stored;
       history.mayBeCancelled = true;
-      if ((await admin.jobIds.cancel(QUEUE, id)) === 'cancelled') history.cancelled = holder;
+      if ((await admin.queues.cancelJob(QUEUE, id)) === 'cancelled') history.cancelled = holder;
       if (this.#prng.chance(20)) await this.#topics.extend(() => Promise.resolve());
     });
   }
@@ -125,7 +126,7 @@ export class JobIdLoad {
   async #work(process: ClientProcess): Promise<void> {
     // Some jobs are cancelled before the group exists.
     await process.pause(this.#prng.below(3_000));
-    const consumer = new QueueConsumer({
+    const consumer = new ShareConsumer({
       ...process.options,
       groupId: QUEUE,
       topics: [QUEUE],

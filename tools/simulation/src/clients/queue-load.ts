@@ -1,6 +1,7 @@
 // A share group: a producer writes jobs, and workers that are killed, closed and replaced process them. An auditor reads the dead letters.
 
-import { Admin, Consumer, stringDeserializer } from '@tidemark/client';
+import { Consumer, stringDeserializer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import {
   JOB_GROUP as GROUP,
   JOB_TOPIC as JOBS,
@@ -45,7 +46,7 @@ export interface QueueLoadOptions {
   readonly hasJobIds?: boolean;
 }
 
-type ConfigChange = Parameters<Admin['alterConfigs']>[0][number];
+type ConfigChange = Parameters<Admin['configs']['alter']>[0];
 /** Retries until the settings are changed. */
 type Alter = (resource: ConfigChange['resource'], changes: ConfigChange['changes']) => Promise<void>;
 
@@ -196,7 +197,7 @@ export class QueueLoad {
   async #alter(process: ClientProcess, admin: Admin, change: ConfigChange): Promise<void> {
     for (;;) {
       try {
-        const [altered] = await admin.alterConfigs([change]);
+        const [altered] = await admin.configs.alterMany([change]);
         if (altered?.error === undefined) return;
         this.#world.clock.trace.note('queue settings', altered.error.message);
       } catch (error) {

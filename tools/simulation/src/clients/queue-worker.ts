@@ -1,6 +1,6 @@
-// One process that works for a share group: a production QueueConsumer whose jobs take some time. Some fail, are released or rejected.
+// One process that works for a share group: a production ShareConsumer whose jobs take some time. Some fail, are released or rejected.
 
-import { type Job, QueueConsumer, stringDeserializer } from '@tidemark/client';
+import { type ShareRecord, ShareConsumer, stringDeserializer } from '@tidemark/client';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientNetwork } from './client-network.ts';
@@ -28,7 +28,7 @@ export class QueueWorker {
   readonly #options: QueueWorkerOptions;
   readonly #prng: SimPrng;
   readonly #process: ClientProcess;
-  readonly #consumer: QueueConsumer<Uint8Array, string>;
+  readonly #consumer: ShareConsumer<Uint8Array, string>;
   #hasStopped = false;
 
   constructor(world: SimWorld, network: ClientNetwork, options: QueueWorkerOptions, prng: SimPrng) {
@@ -40,7 +40,7 @@ export class QueueWorker {
     const note = (what: string, error: unknown): void => {
       if (!(error instanceof PlannedFailure)) world.clock.trace.note(what, this.name, String(error));
     };
-    this.#consumer = new QueueConsumer<Uint8Array, string>({
+    this.#consumer = new ShareConsumer<Uint8Array, string>({
       ...this.#process.options,
       groupId: options.groupId,
       topics: [options.topic],
@@ -80,7 +80,7 @@ export class QueueWorker {
     }
   }
 
-  async #work(job: Job<Uint8Array, string>): Promise<void> {
+  async #work(job: ShareRecord<Uint8Array, string>): Promise<void> {
     const prng = this.#prng;
     // Long jobs end with the other faults. Otherwise, a single worker might not finish its backlog within the recovery time.
     const isLong = prng.chance(20) && !this.#options.faultsStopped();

@@ -1,7 +1,7 @@
 // An application that declares a recurring record again and again, mostly unchanged. Each response names the next time. That time must be
 // served once, whatever is declared later.
 
-import { type Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientProcess } from './client-process.ts';

@@ -1,7 +1,8 @@
 // A share group and a consumer group whose bindings change all the time, while producers send records with routing keys. Their members start late
 // and fall behind, so they read records long after the bindings have changed, often from another leader.
 
-import { Admin, Consumer, Producer, QueueConsumer, stringDeserializer, type Binding } from '@tidemark/client';
+import { Consumer, Producer, ShareConsumer, stringDeserializer, type Binding } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { JOB_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';
@@ -94,7 +95,7 @@ export class RoutingLoad {
     const process = this.#process('routing-admin');
     const admin = new Admin({ ...process.options, config: TIMEOUTS });
     await this.#retried(process, async () => {
-      const results = await admin.alterConfigs([
+      const results = await admin.configs.alterMany([
         { resource: { type: 'group', name: SHARED }, changes: GROUP_SETTINGS },
         { resource: { type: 'topic', name: TOPIC }, changes: TOPIC_SETTINGS[this.#options.unroutable] ?? {} },
       ]);
@@ -104,7 +105,7 @@ export class RoutingLoad {
 
   async #bind(group: string): Promise<void> {
     const [history, prng, process] = [this.#history, this.#prng, this.#process(`${group}-admin`)];
-    const { bindings } = new Admin({ ...process.options, config: TIMEOUTS });
+    const { groups } = new Admin({ ...process.options, config: TIMEOUTS });
     const active = new Map<Binding, BindingPeriod>();
     for (let round = 0; round === 0 || !this.#faultsStopped; round++) {
       const [binding, keys] = prng.pick(BINDINGS);
@@ -117,7 +118,11 @@ export class RoutingLoad {
         period.removed = span;
       }
       const operation = period === undefined ? 'add' : 'remove';
-      if (!(await this.#retried(process, () => bindings[operation](group, TOPIC, binding))))
+      if (
+        !(await this.#retried(process, () =>
+          groups[operation === 'add' ? 'bind' : 'unbind'](group, TOPIC, binding),
+        ))
+      )
         this.#world.violations.report(
           'record-misrouted',
           `${group}: ${operation} of ${JSON.stringify(binding)} reports no change`,
@@ -163,7 +168,7 @@ export class RoutingLoad {
     const onError = (error: unknown): void => this.#note(error);
     const options = { ...process.options, groupId: receiver, valueDeserializer: stringDeserializer };
     if (receiver === SHARED) {
-      const worker = new QueueConsumer({
+      const worker = new ShareConsumer({
         ...options,
         topics: [TOPIC],
         config: READER_CONFIG,

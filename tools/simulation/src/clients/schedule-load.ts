@@ -1,6 +1,7 @@
 // Records that are delivered later: a producer mixes them with others, also in transactions, and cancels and moves some. An auditor reads the topic.
 
-import { Admin, Consumer, Producer, stringDeserializer, stringSerializer } from '@tidemark/client';
+import { Consumer, Producer, stringDeserializer, stringSerializer } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { SCHEDULE_TOPIC_PREFIX } from '../cluster/checkers/client-history.ts';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';

@@ -1,7 +1,8 @@
 // A second share group for the jobs, with tiny limits. Its first job fails until all others are processed, and an operator resends finished jobs,
 // which fail until the faults end. Checks that finished jobs use up no limit, that resends respect the limit, and that they are delivered.
 
-import { type Admin, type Job, QueueConsumer } from '@tidemark/client';
+import { type ShareRecord, ShareConsumer } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import type { SimWorld } from '../cluster/nodes/sim-world.ts';
 import type { ClientProcess } from './client-process.ts';
 
@@ -54,7 +55,7 @@ export class StuckJobGroup {
   async #work(): Promise<void> {
     const { process, topic } = this.#options;
     const note = (error: unknown): void => this.#world.clock.trace.note('stuck job error', String(error));
-    const consumer = new QueueConsumer({
+    const consumer = new ShareConsumer({
       ...process.options,
       groupId: STUCK_JOB_GROUP,
       topics: [topic],
@@ -68,7 +69,7 @@ export class StuckJobGroup {
     }
   }
 
-  async #handle(job: Job<Uint8Array, Uint8Array>): Promise<void> {
+  async #handle(job: ShareRecord<Uint8Array, Uint8Array>): Promise<void> {
     const { faultsStopped, isComplete } = this.#options;
     const { partition, offset } = job.record;
     const isResent = partition === 0 && this.#resent.has(offset);
@@ -86,10 +87,12 @@ export class StuckJobGroup {
       const offset = this.#accepted.shift();
       if (offset !== undefined) {
         this.#resent.set(offset, false);
-        await admin.redeliverRecords(STUCK_JOB_GROUP, [{ topic, partition: 0, offsets: [offset] }]).then(
-          () => this.#confirm(offset),
-          (error: unknown) => this.#world.clock.trace.note('resend error', String(error)),
-        );
+        await admin.groups
+          .redeliverRecords(STUCK_JOB_GROUP, [{ topic, partition: 0, offsets: [offset] }])
+          .then(
+            () => this.#confirm(offset),
+            (error: unknown) => this.#world.clock.trace.note('resend error', String(error)),
+          );
       }
       await process.pause(RESEND_PAUSE_MS);
     }

@@ -1,7 +1,7 @@
 // An administrator who deletes and recreates topics, adds partitions and temporarily denies read access, using a production Admin client.
 // Only one change runs at a time. After an error it checks whether the change took effect, as a person would.
 
-import { Admin } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { type SimWorld } from '../cluster/nodes/sim-world.ts';
 import { type SimPrng } from '../ports/sim-prng.ts';
 import { type ClientNetwork } from './client-network.ts';
@@ -90,7 +90,7 @@ export class TopicChanges {
     return this.#one(`recreate ${topic}`, async () => {
       await this.#persist(async () => {
         const before = this.#idOf(topic);
-        if (before !== undefined) await this.#admin.deleteTopic({ topicId: before });
+        if (before !== undefined) await this.#admin.topics.delete({ topicId: before });
       }, 'UNKNOWN_TOPIC_ID');
       await this.#process.pause(this.#prng.below(600));
       await this.#create(topic);
@@ -104,8 +104,7 @@ export class TopicChanges {
       const count = this.#world.furthest()?.partitionsOf(topic).length ?? 0;
       if (count === 0 || count >= MAX_PARTITIONS) return;
       const change = async (): Promise<void> => {
-        const [result] = await this.#admin.createPartitions([{ name: topic, totalCount: count + 1 }]);
-        if (result?.error !== undefined) throw result.error;
+        await this.#admin.topics.createPartitions({ name: topic, totalCount: count + 1 });
       };
       await this.#persist(change, 'INVALID_PARTITIONS');
       await added(topic, count);
@@ -163,7 +162,7 @@ export class TopicChanges {
     const requestedMs = this.#world.clock.monotonicMs();
     await this.#persist(
       () =>
-        this.#admin.createTopic({
+        this.#admin.topics.create({
           name,
           partitions: this.#partitions,
           replicationFactor: 3,

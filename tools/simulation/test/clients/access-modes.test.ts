@@ -10,7 +10,7 @@ const scenario =
       const { brokers, clock, random, transport } = fixture.process('application').options;
       const errors: string[] = [];
       const onError = (error: unknown): void => void errors.push(String(error));
-      await fixture.admin.createTopic({ name: 'orders', partitions: 1 });
+      await fixture.admin.topics.create({ name: 'orders', partitions: 1 });
       return body(fixture, connect(brokers, { clock, random, transport, onError }), errors);
     });
 
@@ -42,7 +42,7 @@ describe('a read-only topic @extended', () => {
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<number>('jobs');
       await queue.add(1);
-      await fixture.admin.createTopic({ name: 'jobs-dead' });
+      await fixture.admin.topics.create({ name: 'jobs-dead' });
       await tidemark.topic('orders').send(2, { delay: '1s' });
       for (const topic of ['orders', 'jobs-dead']) await setMode(fixture, topic, 'read-only');
       queue.process(() => Promise.reject(new UnrecoverableError('no address')));
@@ -105,7 +105,7 @@ describe('a write-only topic @extended', () => {
   it('needs metadata.version 2', () =>
     ClientFixture.run(
       async ({ admin }) => {
-        const created = admin.createTopic({ name: 'orders', configs: { 'access.mode': 'write-only' } });
+        const created = admin.topics.create({ name: 'orders', configs: { 'access.mode': 'write-only' } });
         expect(await failureOf(created)).to.include('tidemark cluster upgrade');
       },
       { isLevel1: true },

@@ -1,5 +1,5 @@
 // Stored bindings. The first part follows the behavior of RabbitMQ 4.2; docs/reference/routing.md lists the differences. `RoutingLoad` adds faults.
-import { Consumer, Producer, QueueConsumer, type Binding, type ConsumerRecord } from '@tidemark/client';
+import { Consumer, Producer, ShareConsumer, type Binding, type ConsumerRecord } from '@tidemark/client';
 import { expect } from 'chai';
 import { ClientFixture, failureOf, type FixtureOptions } from './client-fixture.ts';
 
@@ -17,8 +17,8 @@ class BoundGroup {
     this.#type = type;
   }
 
-  bind = (...bindings: Binding[]) => this.fixture.admin.bindings.add(groupId, topic, bindings);
-  unbind = (...bindings: Binding[]) => this.fixture.admin.bindings.remove(groupId, topic, bindings);
+  bind = (...bindings: Binding[]) => this.fixture.admin.groups.bind(groupId, topic, bindings);
+  unbind = (...bindings: Binding[]) => this.fixture.admin.groups.unbind(groupId, topic, bindings);
   send = (...keys: string[]) =>
     Promise.all(keys.map((routingKey) => this.producer.send({ topic, routingKey, value: '' })));
 
@@ -29,7 +29,7 @@ class BoundGroup {
       void seen.push(`${routingKey}@${offset}`);
     const options = { ...this.fixture.main.options, groupId };
     const member =
-      this.#type === 'share' ? new QueueConsumer({ ...options, topics: [topic] }) : new Consumer(options);
+      this.#type === 'share' ? new ShareConsumer({ ...options, topics: [topic] }) : new Consumer(options);
     if (member instanceof Consumer) member.subscribe([topic]);
     const running =
       member instanceof Consumer ? member.run({ eachMessage: see }) : member.run(({ record }) => see(record));
@@ -49,7 +49,7 @@ const scenario =
   ) =>
   (): Promise<void> =>
     ClientFixture.run(async (fixture) => {
-      await fixture.admin.createTopic({ name: topic, partitions: 1, replicationFactor: 3 });
+      await fixture.admin.topics.create({ name: topic, partitions: 1, replicationFactor: 3 });
       return body(new BoundGroup(fixture, type), fixture);
     }, options);
 
@@ -85,18 +85,18 @@ const cases: Readonly<Record<string, (group: BoundGroup, fixture: ClientFixture)
     for (const hasStarted of [false, true]) {
       await g.bind('a');
       if (hasStarted) await g.read();
-      expect((await admin.deleteGroups([groupId]))[0]!.error).to.equal(undefined);
-      expect(await admin.bindings.list()).to.deep.equal([]);
+      expect((await admin.groups.deleteMany([groupId]))[0]!.error).to.equal(undefined);
+      expect(await admin.groups.listBindings()).to.deep.equal([]);
     }
     await g.bind('a');
-    await admin.deleteTopic(topic);
-    await admin.createTopic({ name: topic, partitions: 1 });
-    expect(await admin.bindings.list()).to.deep.equal([]);
+    await admin.topics.delete(topic);
+    await admin.topics.create({ name: topic, partitions: 1 });
+    expect(await admin.groups.listBindings()).to.deep.equal([]);
   },
   'a binding covers partitions that are added later': async (g, { admin, main }) => {
     await g.bind('a', 'b');
     await g.unbind('b');
-    await admin.createPartitions([{ name: topic, totalCount: 2 }]);
+    await admin.topics.createPartitions({ name: topic, totalCount: 2 });
     const producer = new Producer(main.options);
     for (const routingKey of ['b', 'a']) await producer.send({ topic, partition: 1, routingKey, value: '' });
     expect(await g.read()).to.deep.equal(['a@1']);
@@ -123,14 +123,14 @@ describe('stored bindings @extended', () => {
   it(
     'need a topic but no group, and ignore CC and BCC',
     scenario('share', async (g, { admin }) => {
-      expect([await g.unbind('a'), await admin.bindings.list()]).to.deep.equal([false, []]);
-      expect(await failureOf(admin.bindings.add(groupId, 'missing', 'a'))).to.contain('does not exist');
-      expect(await failureOf(admin.bindings.add(groupId, '__consumer_offsets', 'a'))).to.contain(
+      expect([await g.unbind('a'), await admin.groups.listBindings()]).to.deep.equal([false, []]);
+      expect(await failureOf(admin.groups.bind(groupId, 'missing', 'a'))).to.contain('does not exist');
+      expect(await failureOf(admin.groups.bind(groupId, '__consumer_offsets', 'a'))).to.contain(
         'internal topic',
       );
       await g.bind('c', direct('b'));
       const bindings = [{ type: 'topic', pattern: 'c' }, direct('b')];
-      expect(await admin.bindings.list({ topic })).to.deep.equal([{ groupId, topic, bindings }]);
+      expect(await admin.groups.listBindings({ topic })).to.deep.equal([{ groupId, topic, bindings }]);
       await g.producer.send({ topic, routingKey: 'a', headers: { CC: 'c', BCC: 'b' }, value: '' });
       await g.send('c');
       expect(await g.read()).to.deep.equal(['c@1']);
@@ -142,7 +142,7 @@ describe('stored bindings @extended', () => {
     scenario('consumer', async (g, fixture) => {
       await g.bind('old');
       await g.send('old');
-      const { leaderId } = (await fixture.admin.describeTopic(topic)).partitions[0]!;
+      const { leaderId } = (await fixture.admin.topics.describe(topic)).partitions[0]!;
       const host = fixture.hosts.find(({ id }) => id === leaderId)!;
       fixture.stopReplicationFrom(host);
       const careless = new Producer({
@@ -183,7 +183,7 @@ describe('stored bindings @extended', () => {
       expect(await failureOf(g.bind(...selectors.slice(99)))).to.contain(
         '101 selectors, above the limit of 100',
       );
-      expect((await admin.bindings.list())[0]!.bindings).to.have.length(99);
+      expect((await admin.groups.listBindings())[0]!.bindings).to.have.length(99);
     }),
   );
 
@@ -197,7 +197,7 @@ describe('stored bindings @extended', () => {
       await g.unbind('a');
       await g.bind('b');
       await g.send('a', 'b');
-      await fixture.admin.deleteRecords([{ topic, partition: 0, beforeOffset: 2 }]);
+      await fixture.admin.topics.deleteRecords([{ topic, partition: 0, beforeOffset: 2 }]);
       expect(await g.read()).to.deep.equal(['a@2', 'b@5']);
     }),
   );
@@ -232,10 +232,10 @@ describe('stored bindings @extended', () => {
     'do not cross the border of a namespace',
     scenario('share', async (_g, { admin }) => {
       await admin.namespaces.create('shop', { allowAnonymous: true });
-      await admin.createTopic({ name: 'shop.orders', partitions: 1 });
-      expect(await failureOf(admin.bindings.add(groupId, 'shop.orders', 'a'))).to.contain('border');
-      expect(await failureOf(admin.bindings.add('shop.billing', topic, 'a'))).to.contain('border');
-      expect(await admin.bindings.add('shop.billing', 'shop.orders', 'a')).to.equal(true);
+      await admin.topics.create({ name: 'shop.orders', partitions: 1 });
+      expect(await failureOf(admin.groups.bind(groupId, 'shop.orders', 'a'))).to.contain('border');
+      expect(await failureOf(admin.groups.bind('shop.billing', topic, 'a'))).to.contain('border');
+      expect(await admin.groups.bind('shop.billing', 'shop.orders', 'a')).to.equal(true);
     }),
   );
 
@@ -245,7 +245,7 @@ describe('stored bindings @extended', () => {
       'share',
       async (g, { admin }) => {
         expect(await failureOf(g.bind('a'))).to.contain('tidemark cluster upgrade');
-        expect(await admin.bindings.list()).to.deep.equal([]);
+        expect(await admin.groups.listBindings()).to.deep.equal([]);
       },
       { isLevel1: true },
     ),

@@ -274,7 +274,7 @@ describe('a queue that rejects jobs', () => {
       expect(await failureOf(q.queue.add(3, { id: 'c' }))).to.match(FULL);
       await q.queue.cancel('b');
       expect(await q.queue.add(3, { id: 'c' })).to.deep.equal({ isDuplicate: false });
-      await fixture.admin.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 1 }]);
+      await fixture.admin.topics.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 1 }]);
       expect(await q.send([4, 5])).to.deep.equal([4]);
       await q.queue.drain();
       expect(await q.send([6, 7, 8])).to.deep.equal([6, 7]);
@@ -361,14 +361,14 @@ describe('a queue that rejects jobs', () => {
     'is empty after its topic was recreated, and unlimited after its group was deleted @extended',
     scenario({ jobs: 1 }, 1, async (q, fixture) => {
       await q.send([1]);
-      await fixture.admin.deleteTopics(['jobs']);
-      await fixture.admin.createTopic({ name: 'jobs', configs: { 'share.retention.groups': 'jobs' } });
+      await fixture.admin.topics.deleteMany(['jobs']);
+      await fixture.admin.topics.create({ name: 'jobs', configs: { 'share.retention.groups': 'jobs' } });
       await fixture.pause(500);
       expect(await q.send([2, 3])).to.deep.equal([2]);
-      await fixture.admin.deleteGroups(['jobs']);
+      await fixture.admin.groups.deleteMany(['jobs']);
       expect(await q.send([4, 5])).to.deep.equal([4, 5]);
       await fixture.pause(6_000);
-      expect((await fixture.admin.listGroups()).groups).to.deep.equal([]);
+      expect((await fixture.admin.groups.list()).groups).to.deep.equal([]);
     }),
   );
 
@@ -388,7 +388,7 @@ describe('a queue that rejects jobs', () => {
     scenario({ jobs: 2 }, 1, async (q, fixture) => {
       const send = (routingKey: string) => failureOf(q.tidemark.topic('events').send(0, { routingKey }));
       await send('paid.before');
-      await fixture.admin.bindings.add('jobs', 'events', 'paid.*');
+      await fixture.admin.groups.bind('jobs', 'events', 'paid.*');
       for (const key of ['paid.a', 'other', 'paid.b']) expect(await send(key)).to.equal('no error');
       expect(await send('paid.c')).to.match(FULL);
       await fixture.configureTopic('events', { 'share.retention.groups': '' });

@@ -1,5 +1,6 @@
 // Three production brokers on simulated time, for tests of applications. Nothing fails unless the test says so.
-import { Admin, Consumer, stringDeserializer, type ConsumerRecord } from '@tidemark/client';
+import { Consumer, stringDeserializer, type ConsumerRecord } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { ClientNetwork } from '../../src/clients/client-network.ts';
 import { ClientProcess } from '../../src/clients/client-process.ts';
 import { nodeFactoryFor } from '../../src/cluster/nodes/production-node.ts';
@@ -116,13 +117,11 @@ export class ClientFixture {
   }
 
   async configureGroup(name: string, changes: Readonly<Record<string, string>>): Promise<void> {
-    const [altered] = await this.admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
-    if (altered?.error !== undefined) throw altered.error;
+    await this.admin.configs.alter({ resource: { type: 'group', name }, changes });
   }
 
   async configureTopic(name: string, changes: Readonly<Record<string, string | null>>): Promise<void> {
-    const [altered] = await this.admin.alterConfigs([{ resource: { type: 'topic', name }, changes }]);
-    if (altered?.error !== undefined) throw altered.error;
+    await this.admin.configs.alter({ resource: { type: 'topic', name }, changes });
   }
 
   /** The committed records of a topic. */

@@ -114,7 +114,7 @@ describe('the attempts at a record of a topic @extended', () => {
   it(
     'include crashes of the process, and the other records are written once',
     scenario(async (fixture, tidemark) => {
-      await fixture.admin.createTopic({ name: 'invoices' });
+      await fixture.admin.topics.create({ name: 'invoices' });
       for (const order of ['a', 'crashes', 'b']) await tidemark.topic('orders').send(order);
       const seen: string[] = [];
       for (let starts = 1; !seen.includes('b 1') && starts < 6; starts++) {
@@ -198,7 +198,7 @@ describe('close() of connect() @extended', () => {
       expect(fixture.nowMs - startMs).to.be.below(1_000);
       expect(signals.map(({ aborted }) => aborted)).to.deep.equal([true, true]);
       for (const group of ['jobs', 'billing'])
-        expect((await fixture.admin.describeGroup(group)).members, group).to.deep.equal([]);
+        expect((await fixture.admin.groups.describe(group)).members, group).to.deep.equal([]);
     }),
   );
 });
@@ -209,10 +209,10 @@ describe('the setup of a queue @extended', () => {
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       await queue.add(1);
-      await fixture.admin.deleteTopic('jobs');
+      await fixture.admin.topics.delete('jobs');
       await fixture.pause(500);
       expect(await queue.counts()).to.include({ waiting: 0 });
-      await fixture.admin.deleteTopic('jobs');
+      await fixture.admin.topics.delete('jobs');
       await fixture.pause(500);
       expect(await queue.cancel('x')).to.equal('not-found');
     }),
@@ -225,10 +225,10 @@ describe('the setup of a queue @extended', () => {
       const add = (): Promise<unknown> =>
         tidemark.transaction((transaction) => queue.add(1, { transaction }));
       await add();
-      await fixture.admin.deleteTopic('jobs');
-      await fixture.admin.createTopic({ name: 'jobs' });
+      await fixture.admin.topics.delete('jobs');
+      await fixture.admin.topics.create({ name: 'jobs' });
       await add();
-      const [described] = await fixture.admin.describeConfigs([{ type: 'topic', name: 'jobs' }]);
+      const [described] = await fixture.admin.configs.describeMany([{ type: 'topic', name: 'jobs' }]);
       expect(described!.entries.find(({ name }) => name === 'share.retention.groups')!.value).to.equal(
         'jobs',
       );
@@ -242,8 +242,8 @@ describe('the setup of a queue @extended', () => {
       const addAll = (): Promise<string[]> =>
         Promise.all([undefined, 'a', 'b', 'c'].map((key) => failureOf(queue.add(1, { key }))));
       await addAll();
-      await fixture.admin.deleteTopic('jobs');
-      await fixture.admin.createTopic({ name: 'jobs', partitions: 1 });
+      await fixture.admin.topics.delete('jobs');
+      await fixture.admin.topics.create({ name: 'jobs', partitions: 1 });
       const startMs = fixture.nowMs;
       expect((await addAll()).join()).to.include('does not exist: topic "jobs" has 1 partition');
       expect(fixture.nowMs - startMs).to.be.below(5_000);
@@ -265,12 +265,12 @@ describe('the setup of a queue @extended', () => {
         () => tidemark.transaction((transaction) => queue.add('in a transaction', { transaction })),
       ];
       for (const [at, add] of [...adds, ...adds].entries()) {
-        if (at >= adds.length) await fixture.admin.deleteTopic('jobs');
+        if (at >= adds.length) await fixture.admin.topics.delete('jobs');
         await add();
         await fixture.until(() => done.length > at);
       }
-      expect((await fixture.admin.describeTopic('jobs')).partitions).to.have.length(2);
-      await fixture.admin.deleteTopic('jobs-dead');
+      expect((await fixture.admin.topics.describe('jobs')).partitions).to.have.length(2);
+      await fixture.admin.topics.delete('jobs-dead');
       await queue.add('bad');
       await fixture.pause(1_000);
       expect(await deadLetters(fixture, 'jobs-dead')).to.deep.equal([
@@ -282,19 +282,19 @@ describe('the setup of a queue @extended', () => {
   it(
     'keeps the options of a producer that starts together with a worker',
     scenario(async (fixture, tidemark) => {
-      await fixture.admin.createTopic({ name: 'failed' });
+      await fixture.admin.topics.create({ name: 'failed' });
       for (const [name, backoff] of [
         ['first', '1s'],
         ['second', ['1s']],
       ] as const) {
-        await fixture.admin.createTopic({ name });
+        await fixture.admin.topics.create({ name });
         let isDone = false;
         connected(fixture.process(name))
           .queue(name)
           .process(() => (isDone = true));
         await tidemark.queue(name, { backoff, deadLetterTopic: 'failed' }).add(1);
         await fixture.until(() => isDone);
-        const [described] = await fixture.admin.describeConfigs([{ type: 'group', name }]);
+        const [described] = await fixture.admin.configs.describeMany([{ type: 'group', name }]);
         expect(Object.fromEntries(described!.entries.map((each) => [each.name, each.value]))).to.include({
           'errors.deadletterqueue.topic.name': 'failed',
           ...(backoff === '1s' ? { 'share.retry.backoff.ms': '1000' } : { 'share.retry.delays': '1000ms' }),
@@ -377,7 +377,7 @@ describe('a transaction of connect() @extended', () => {
         const tidemark = connected(fixture.process('application'));
         const orders = tidemark.topic('orders');
         await tidemark.transaction((transaction) => orders.send(1, { transaction }));
-        await fixture.until(async () => (await fixture.admin.listTransactions()).transactions.length === 0);
+        await fixture.until(async () => (await fixture.admin.transactions.list()).transactions.length === 0);
         await tidemark.transaction((transaction) => orders.send(2, { transaction }));
         expect(await fixture.values('orders')).to.deep.equal(['1', '2']);
       },
@@ -439,14 +439,14 @@ describe('a record for a partition that the metadata lacks @extended', () => {
     scenario(async (fixture, tidemark) => {
       const { admin, network, hosts } = fixture;
       const [lagging, ...others] = network.addresses;
-      await admin.createTopic({ name: 'jobs', partitions: 1 });
+      await admin.topics.create({ name: 'jobs', partitions: 1 });
       await fixture.pause(500);
       fixture.isolateBroker(hosts[0]!);
       for (const name of ['main', 'application']) network.cut(name, lagging!);
       await fixture.pause(10_000);
-      await admin.describeTopic('jobs');
-      await admin.deleteTopic('jobs');
-      await admin.createTopic({ name: 'jobs', partitions: 8, replicationFactor: 2 });
+      await admin.topics.describe('jobs');
+      await admin.topics.delete('jobs');
+      await admin.topics.create({ name: 'jobs', partitions: 8, replicationFactor: 2 });
       const producer = new Producer(fixture.process('application').options);
       const queue = tidemark.queue('jobs');
       const send = (): Promise<string[]> =>
@@ -465,14 +465,14 @@ describe('a record for a partition that the metadata lacks @extended', () => {
     'waits in a plain Producer until the partition is added',
     scenario(async (fixture) => {
       const producer = new Producer(fixture.main.options);
-      await fixture.admin.createTopic({ name: 'orders', partitions: 2 });
+      await fixture.admin.topics.create({ name: 'orders', partitions: 2 });
       await producer.send({ topic: 'orders', partition: 1 });
-      await fixture.admin.deleteTopic('orders');
-      await fixture.admin.createTopic({ name: 'orders', partitions: 1 });
+      await fixture.admin.topics.delete('orders');
+      await fixture.admin.topics.create({ name: 'orders', partitions: 1 });
       const sent = failureOf(producer.send({ topic: 'orders', partition: 1 }));
       await fixture.pause(5_000);
-      await fixture.admin.deleteTopic('orders');
-      await fixture.admin.createTopic({ name: 'orders', partitions: 2 });
+      await fixture.admin.topics.delete('orders');
+      await fixture.admin.topics.create({ name: 'orders', partitions: 2 });
       expect(await sent).to.equal('no error');
     }),
   );

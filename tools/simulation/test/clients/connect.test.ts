@@ -86,7 +86,7 @@ describe('a queue', () => {
       let isDone = false;
       tidemark.queue('jobs').process(() => (isDone = true));
       await fixture.until(() => isDone);
-      const [described] = await fixture.admin.describeConfigs([{ type: 'group', name: 'jobs' }]);
+      const [described] = await fixture.admin.configs.describeMany([{ type: 'group', name: 'jobs' }]);
       expect(Object.fromEntries(described!.entries.map(({ name, value }) => [name, value]))).to.include({
         'share.order': 'none',
         'share.delivery.count.limit': '7',
@@ -235,7 +235,7 @@ describe('a queue', () => {
       expect(await failureOf(queue.list('failed' as never))).to.contain('use one of');
       await connected(fixture.main).queue('jobs', { partitions: 3 }).add(1, { id: 'a' });
       expect(await queue.find('a')).to.include({ data: 1 });
-      expect((await fixture.admin.describeTopic('jobs')).partitions).to.have.length(3);
+      expect((await fixture.admin.topics.describe('jobs')).partitions).to.have.length(3);
       const job = await new Promise((resolve) => queue.process(resolve));
       expect(Object.keys(job as object)).to.include('id');
     }),
@@ -278,7 +278,7 @@ describe('the processor of a topic', () => {
     'drops the writes of failed attempts, and continues behind dead letters @extended',
     scenario(async (fixture, tidemark) => {
       const [orders, invoices] = [tidemark.topic<string>('orders'), tidemark.topic<string>('invoices')];
-      await fixture.admin.createTopic({ name: 'invoices', configs: { 'max.message.bytes': '400' } });
+      await fixture.admin.topics.create({ name: 'invoices', configs: { 'max.message.bytes': '400' } });
       for (const order of ['a', 'flaky', 'bad', 'b', 'large', 'c']) await orders.send(order);
       await new Producer(fixture.main.options).send({ topic: 'orders', value: '{' });
       await orders.send('last');
@@ -306,7 +306,7 @@ describe('the processor of a topic', () => {
   it(
     'continues with other partitions while a record waits @extended',
     scenario(async (fixture, tidemark) => {
-      await fixture.admin.createTopic({ name: 'orders', partitions: 2 });
+      await fixture.admin.topics.create({ name: 'orders', partitions: 2 });
       const producer = new Producer(fixture.main.options);
       for (const value of ['0', '1']) await producer.send({ topic: 'orders', partition: 0, value });
       const seen: number[] = [];
@@ -331,7 +331,7 @@ describe('the processor of a topic', () => {
       const orders = tidemark.topic<number>('orders', { partitions: 3 });
       const all = Array.from({ length: 120 }, (_, at) => at);
       for (const at of all) await orders.send(at, { key: `${at}` });
-      await fixture.admin.createTopic({ name: 'invoices' });
+      await fixture.admin.topics.create({ name: 'invoices' });
       let handled = 0;
       for (const [at, how] of ['kill', 'cut', 'close', 'kill', 'cut', 'stay'].entries()) {
         const process = fixture.process(`worker-${at}`);

@@ -18,7 +18,7 @@ const scenario =
   (body: (fixture: ClientFixture, send: Send) => Promise<void>, options?: FixtureOptions) =>
   (): Promise<void> =>
     ClientFixture.run(async (fixture) => {
-      await fixture.admin.createTopic({ name: topic, partitions: 1 });
+      await fixture.admin.topics.create({ name: topic, partitions: 1 });
       const producer = new Producer(fixture.main.options);
       return body(fixture, (...keys) => Promise.all(keys.map((key) => producer.send(recordOf(key)))));
     }, options);
@@ -35,7 +35,7 @@ async function start(fixture: ClientFixture, options: Partial<ConsumerOptions>) 
 }
 
 const committed = (fixture: ClientFixture, offset: number): Promise<void> =>
-  fixture.until(async () => (await fixture.admin.groupOffsets('g'))[0]?.offset === offset);
+  fixture.until(async () => (await fixture.admin.groups.listOffsets('g'))[0]?.offset === offset);
 
 describe('a consumer with its own bindings @extended', () => {
   it(
@@ -64,7 +64,7 @@ describe('a consumer with its own bindings @extended', () => {
     'reports invalid bindings, and cannot have a group',
     scenario(async ({ main }) => {
       expect(() => new Consumer({ ...main.options, groupId: 'g', bindings: ['a'] })).to.throw(
-        'admin.bindings.add',
+        'admin.groups.bind',
       );
       const consumer = new Consumer({ ...main.options, bindings: [{ type: 'headers', selector: 'a =' }] });
       await consumer.assignAll([topic]);
@@ -96,15 +96,15 @@ describe('a consumer group with bindings @extended', () => {
     it(
       `starts at its first binding, and follows changes through a restart (${protocol}, ${reset})`,
       scenario(async (fixture, send) => {
-        const { bindings } = fixture.admin;
+        const { groups } = fixture.admin;
         await send('a');
-        await bindings.add('g', topic, 'a');
+        await groups.bind('g', topic, 'a');
         await send('a', 'b');
         const config = { 'group.protocol': protocol, 'auto.offset.reset': reset };
         const { seen } = await start(fixture, { groupId: 'g', config });
         await committed(fixture, 3);
-        await bindings.add('g', topic, 'b');
-        await bindings.remove('g', topic, 'a');
+        await groups.bind('g', topic, 'b');
+        await groups.unbind('g', topic, 'a');
         await fixture.restartBrokers();
         await send('a', 'b', 'a');
         await committed(fixture, 6);
@@ -116,7 +116,7 @@ describe('a consumer group with bindings @extended', () => {
   it(
     'also applies its filter settings, and commits past filtered records but not past a failed one',
     scenario(async (fixture, send) => {
-      await fixture.admin.bindings.add('g', topic, ['a', 'b']);
+      await fixture.admin.groups.bind('g', topic, ['a', 'b']);
       await fixture.configureGroup('g', { 'share.filter.tags': 'b || c' });
       const { brokers, clock, random, transport } = fixture.process('application').options;
       const seen: string[] = [];

@@ -9,7 +9,7 @@ const topic = 'orders';
 
 async function setUp(fixture: ClientFixture) {
   const { admin, hosts, main, network } = fixture;
-  await admin.createTopic({
+  await admin.topics.create({
     name: topic,
     partitions: 1,
     replicationFactor: 3,
@@ -78,7 +78,7 @@ describe('a consumer with client.rack', () => {
     scenario(async ({ fixture, start, send, receive, replicaOn, follower }) => {
       start({ groupId: 'g' });
       await receive('a');
-      await fixture.admin.bindings.add('g', topic, ['c']);
+      await fixture.admin.groups.bind('g', topic, ['c']);
       replicaOn(follower).log.read = () => expect.fail('the follower was read');
       await Promise.all(['b', 'c'].map(send));
       await receive('ac');
@@ -109,7 +109,7 @@ describe('a consumer with client.rack', () => {
       await fixture.pause(200);
       fixture.stopReplicationFrom(host);
       await send('c');
-      await fixture.admin.deleteRecords([{ topic, partition: 0, beforeOffset: 1 }]);
+      await fixture.admin.topics.deleteRecords([{ topic, partition: 0, beforeOffset: 1 }]);
       host.end('kill');
       await fixture.until(() => !replicaOn(follower).hasLeader);
       start();
@@ -165,8 +165,8 @@ describe('a consumer with client.rack', () => {
     scenario(async ({ fixture, start, receive }) => {
       start();
       await receive('a');
-      await fixture.admin.deleteTopics([topic]);
-      await fixture.admin.createTopic({ name: topic, partitions: 1, replicationFactor: 3 });
+      await fixture.admin.topics.deleteMany([topic]);
+      await fixture.admin.topics.create({ name: topic, partitions: 1, replicationFactor: 3 });
       const producer = new Producer(fixture.main.options);
       for (const routingKey of 'bc') await producer.send({ topic, routingKey, value: '1' });
       await receive('abc');

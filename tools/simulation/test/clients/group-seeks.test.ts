@@ -1,6 +1,7 @@
 // Moves of running groups on three brokers, also while they fail.
 import { expect } from 'chai';
-import { connect, Consumer, Producer, type GroupSeekTarget } from '@tidemark/client';
+import { connect, Consumer, Producer } from '@tidemark/client';
+import type { GroupSeekTarget } from '@tidemark/client/admin';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
 const PARTITIONS = [0, 1, 2];
@@ -16,7 +17,7 @@ function openQueue(fixture: ClientFixture) {
 
 /** Writes 0 to 8 in one batch for each partition, so that offset 1 has 3, 4 and 5. */
 async function fill({ admin, main }: ClientFixture): Promise<void> {
-  await admin.createTopic({ name: 'jobs', partitions: 3 });
+  await admin.topics.create({ name: 'jobs', partitions: 3 });
   const producer = new Producer(main.options);
   await Promise.all(
     Array.from({ length: 9 }, (_, at) => producer.send({ topic: 'jobs', partition: at % 3, value: `${at}` })),
@@ -81,10 +82,8 @@ describe('moving a running group', () => {
     ClientFixture.run(
       async (fixture) => {
         await fill(fixture);
-        expect(await failureOf(fixture.admin.groups.drainQueue('jobs'))).to.contain(
-          'needs metadata.version 2',
-        );
-        await fixture.admin.alterGroupOffsets('jobs', [{ topic: 'jobs', partition: 0, offset: 1 }]);
+        expect(await failureOf(fixture.admin.queues.drain('jobs'))).to.contain('needs metadata.version 2');
+        await fixture.admin.groups.alterOffsets('jobs', [{ topic: 'jobs', partition: 0, offset: 1 }]);
         expect(await failureOf(seek(fixture, 0))).to.contain('needs metadata.version 2');
       },
       { isLevel1: true },
@@ -104,9 +103,9 @@ describe('draining a queue', () => {
       await queue.add(0);
       await fixture.until(() => seen.length === 1);
       await queue.pause();
-      await fixture.admin.createTopic({ name: 'events' });
+      await fixture.admin.topics.create({ name: 'events' });
       await send(1, 'a');
-      await fixture.admin.bindings.add('jobs', 'events', 'a');
+      await fixture.admin.groups.bind('jobs', 'events', 'a');
       await Promise.all([send(2, 'a'), send(3, 'b'), send(4, 'a')]);
       await queue.drain();
       expect(await queue.counts()).to.include({ waiting: 0 });

@@ -1,6 +1,7 @@
 // Job IDs of `Queue` together with dead jobs, counts, schedules and the offsets of the group.
 import { expect } from 'chai';
-import { Admin, connect, Producer, UnrecoverableError, type Queue, type Tidemark } from '@tidemark/client';
+import { connect, Producer, UnrecoverableError, type Queue, type Tidemark } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
 const scenario = (body: (fixture: ClientFixture, tidemark: Tidemark) => Promise<void>) => (): Promise<void> =>
@@ -30,7 +31,7 @@ describe('a resend @extended', () => {
         operator.kill();
         restarted = fixture.restartBrokers();
       });
-      void failureOf(new Admin(operator.options).jobs.closeAll('jobs', 'resend'));
+      void failureOf(new Admin(operator.options).queues.closeDeadJobs('jobs', 'resend'));
       await fixture.until(() => restarted !== undefined);
       const done: string[] = [];
       queue.process(({ data }) => done.push(data));
@@ -51,8 +52,8 @@ describe('job IDs with other features @extended', () => {
       }
       await queue.add('new', { id: 'x' });
       expect(await failureOf(queue.resendAll())).to.match(/0 dead jobs.*an unfinished job has its ID "x"/);
-      await fixture.admin.deleteTopic('jobs');
-      await fixture.admin.createTopics([{ name: 'jobs' }]);
+      await fixture.admin.topics.delete('jobs');
+      await fixture.admin.topics.createMany([{ name: 'jobs' }]);
       expect(await failureOf(queue.resendAll())).to.include('1 dead jobs of jobs were resent');
       expect(await queue.find('x')).to.include({ data: 'dead 1', state: 'waiting' });
       expect(await queue.cancel('x')).to.equal('cancelled');
@@ -115,7 +116,7 @@ describe('job IDs with other features @extended', () => {
       const queue = tidemark.queue<string>('jobs');
       await queue.add('rejected', { id: 'x' });
       await reject(fixture, queue, 1);
-      await fixture.admin.alterShareGroupOffsets('jobs', [{ topic: 'jobs', partition: 0, startOffset: 0 }]);
+      await fixture.admin.groups.alterShareOffsets('jobs', [{ topic: 'jobs', partition: 0, startOffset: 0 }]);
       expect(await queue.cancel('x')).to.equal('cancelled');
     }),
   );
@@ -135,7 +136,7 @@ describe('job IDs with other features @extended', () => {
   it(
     'do not make a job too large for a resend by adding its owner',
     scenario(async (fixture, tidemark) => {
-      await fixture.admin.createTopics([{ name: 'jobs', configs: { 'max.message.bytes': '300' } }]);
+      await fixture.admin.topics.createMany([{ name: 'jobs', configs: { 'max.message.bytes': '300' } }]);
       const queue = tidemark.queue<string>('jobs');
       await queue.add('x'.repeat(189), { id: 'x', headers: { 'tidemark.job.owner': '?' } });
       await reject(fixture, queue, 1);

@@ -46,7 +46,7 @@ describe('job IDs', () => {
         true,
         false,
       ]);
-      await fixture.admin.createPartitions([{ name: 'jobs', totalCount: 4 }]);
+      await fixture.admin.topics.createPartitions({ name: 'jobs', totalCount: 4 });
       const producer = new Producer(fixture.main.options);
       const record = { topic: 'jobs', partition: 3, value: '"raw"', headers: { 'tidemark.job.id': 'x' } };
       expect(await producer.send(record)).to.include({ isDuplicateJob: true });
@@ -56,8 +56,8 @@ describe('job IDs', () => {
       await fixture.pause(2_000);
       expect(done.filter((each) => each !== 'once x')).to.deep.equal(['first -', '0 a', '1 -', '3 b', '5 -']);
       expect(done).to.have.length(6);
-      await fixture.admin.deleteTopic('jobs');
-      await fixture.admin.createTopics([{ name: 'jobs' }]);
+      await fixture.admin.topics.delete('jobs');
+      await fixture.admin.topics.createMany([{ name: 'jobs' }]);
       expect(await isDuplicate(connected(fixture.process('later')).queue('jobs'), 'x')).to.equal(false);
       expect(await failureOf(queue.add('', { id: 'ä'.repeat(129) }))).to.include(
         '258 bytes, above the maximum of 256',
@@ -161,7 +161,7 @@ describe('job IDs', () => {
       await fixture.until(() => started.length > 1);
       expect(started).to.deep.equal(['slow', 'last']);
       await queue.add('delayed', { id: 'delayed', delay: '1h' });
-      await fixture.admin.schedules.cancel((await fixture.admin.jobIds.locate('jobs', 'delayed'))!);
+      await fixture.admin.schedules.cancel((await fixture.admin.queues.locateJob('jobs', 'delayed'))!);
       expect(await isDuplicate(queue, 'delayed')).to.equal(false);
     }),
   );

@@ -1,13 +1,13 @@
 // A job's signal is aborted before another worker gets the job, and a handler can throw anything.
 import { expect } from 'chai';
-import { Producer, QueueConsumer, type Job, type QueueConsumerOptions } from '@tidemark/client';
+import { Producer, ShareConsumer, type ShareRecord, type ShareConsumerOptions } from '@tidemark/client';
 import { ClientFixture } from './client-fixture.ts';
 
 const LOCK_MS = 8_000;
-type AnyJob = Job<Uint8Array, Uint8Array>;
+type AnyJob = ShareRecord<Uint8Array, Uint8Array>;
 
 async function prepare(fixture: ClientFixture, count = 1): Promise<void> {
-  await fixture.admin.createTopic({ name: 'jobs', partitions: 1 });
+  await fixture.admin.topics.create({ name: 'jobs', partitions: 1 });
   await fixture.configureGroup('workers', {
     'share.auto.offset.reset': 'earliest',
     'share.record.lock.duration.ms': `${LOCK_MS}`,
@@ -19,10 +19,10 @@ async function prepare(fixture: ClientFixture, count = 1): Promise<void> {
 function worker(
   fixture: ClientFixture,
   name: string,
-  options: Partial<QueueConsumerOptions> = {},
-): QueueConsumer {
+  options: Partial<ShareConsumerOptions> = {},
+): ShareConsumer {
   const ignore = (): void => undefined;
-  return new QueueConsumer({
+  return new ShareConsumer({
     ...fixture.process(name).options,
     groupId: 'workers',
     topics: ['jobs'],
@@ -32,7 +32,7 @@ function worker(
   });
 }
 
-async function take(consumer: QueueConsumer): Promise<AnyJob> {
+async function take(consumer: ShareConsumer): Promise<AnyJob> {
   const { value } = await consumer.jobs().next();
   return value!;
 }
@@ -121,7 +121,7 @@ describe('the reason of a failed job @extended', () => {
         Object.defineProperty(new Error(), 'message', { get: (): never => expect.fail() }),
       ];
       await prepare(fixture, odd.length);
-      await fixture.admin.createTopic({ name: 'dead' });
+      await fixture.admin.topics.create({ name: 'dead' });
       await fixture.configureGroup('workers', { 'errors.deadletterqueue.topic.name': 'dead' });
       void worker(fixture, 'first').run((job) => {
         const thrown = odd[job.record.offset];

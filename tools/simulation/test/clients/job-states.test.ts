@@ -72,11 +72,11 @@ describe('the jobs of a queue', () => {
       ]);
       expect(await queue.list('waiting', { after: waiting[2]! })).to.deep.equal([]);
       expect(dataOf(await queue.list('delayed'))).to.deep.equal(['later']);
-      expect((await fixture.admin.jobs.status('jobs')).oldestWaitingAgeMs).to.be.above(1_000);
+      expect((await fixture.admin.queues.status('jobs')).oldestWaitingAgeMs).to.be.above(1_000);
       await producer.commitTransaction();
       await fixture.until(async () => (await queue.counts()).waiting === 4);
-      await fixture.admin.deleteTopic('jobs');
-      await fixture.admin.createTopic({ name: 'jobs' });
+      await fixture.admin.topics.delete('jobs');
+      await fixture.admin.topics.create({ name: 'jobs' });
       await fixture.pause(500);
       expect(await queue.counts()).to.deep.equal(counts({}));
     }),
@@ -131,7 +131,7 @@ describe('a dead job @extended', () => {
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs');
       await kill(fixture, queue, ['mail']);
-      await fixture.admin.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 'end' }]);
+      await fixture.admin.topics.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 'end' }]);
       const [job] = await queue.list('dead');
       expect(job).to.include({ data: 'mail', attempts: 1 });
       expect(job!.lastError).to.match(/^(\w+: )?no address$/);
@@ -195,7 +195,7 @@ describe('a dead job @extended', () => {
       const queue = tidemark.queue<string>('jobs');
       await kill(fixture, queue, ['a', 'x'.repeat(600), 'b']);
       const changes = { 'max.message.bytes': '400' };
-      await fixture.admin.alterConfigs([{ resource: { type: 'topic', name: 'jobs' }, changes }]);
+      await fixture.admin.configs.alterMany([{ resource: { type: 'topic', name: 'jobs' }, changes }]);
       await fixture.pause(500);
       expect(await failureOf(queue.resendAll())).to.contain('2 dead jobs of jobs were resent, but not all');
       expect(await queue.counts()).to.deep.equal(counts({ waiting: 2, dead: 1 }));

@@ -1,6 +1,7 @@
 // Namespaces on three brokers: the client's option, defaults, limits, and a deletion that is interrupted.
 import { expect } from 'chai';
-import { Admin, connect, Consumer, type NewNamespace, Producer, UnrecoverableError } from '@tidemark/client';
+import { connect, Consumer, Producer, UnrecoverableError } from '@tidemark/client';
+import { Admin, type NewNamespace } from '@tidemark/client/admin';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
 async function createShop(fixture: ClientFixture, settings: NewNamespace = {}) {
@@ -14,10 +15,10 @@ async function createShop(fixture: ClientFixture, settings: NewNamespace = {}) {
 
 async function namesIn(admin: Admin): Promise<readonly string[]> {
   return [
-    ...(await admin.listTopics()).filter(({ internal }) => !internal).map(({ name }) => name),
-    ...(await admin.listGroups()).groups.map(({ groupId }) => groupId),
-    ...(await admin.listConfiguredGroups()),
-    ...(await admin.listTransactions()).transactions.map(({ transactionalId }) => transactionalId),
+    ...(await admin.topics.list()).filter(({ internal }) => !internal).map(({ name }) => name),
+    ...(await admin.groups.list()).groups.map(({ groupId }) => groupId),
+    ...(await admin.configs.listGroups()),
+    ...(await admin.transactions.list()).transactions.map(({ transactionalId }) => transactionalId),
   ];
 }
 
@@ -40,9 +41,9 @@ describe('a namespace', () => {
       expect(await queue.request('ping')).to.equal('re: ping');
       await fixture.until(async () => seen.length === 3 && (await queue.counts()).dead === 1);
       expect(await queue.resendAll()).to.equal(1);
-      expect(await admin.describeGroup('audit')).to.include({ groupId: 'audit' });
+      expect(await admin.groups.describe('audit')).to.include({ groupId: 'audit' });
       const full = await namesIn(fixture.admin);
-      await fixture.admin.createTopic({ name: 'shopping.list' });
+      await fixture.admin.topics.create({ name: 'shopping.list' });
       expect((await namesIn(admin)).map((name) => `shop.${name}`)).to.have.members(full);
 
       application.kill();
@@ -66,7 +67,7 @@ describe('a namespace', () => {
       const { admin, options } = await createShop(fixture, {
         limits: { maxPartitions: 4, maxStorageBytes: 1_000 },
       });
-      const created = await admin.createTopics(
+      const created = await admin.topics.createMany(
         [3, 2, 1].map((partitions) => ({ name: `t${partitions}`, partitions, replicationFactor: 3 })),
       );
       expect(created.map(({ error }) => error?.error)).to.deep.equal([
@@ -84,7 +85,7 @@ describe('a namespace', () => {
       fixture.hosts[0]!.end('kill');
       await fixture.pause(15_000);
       expect(await send()).to.include('has a limit of 1000');
-      await admin.deleteTopics(['t3']);
+      await admin.topics.deleteMany(['t3']);
       await fixture.pause(1_500);
       expect(await send()).to.equal('no error');
     }));
@@ -96,15 +97,15 @@ describe('a namespace', () => {
         groupDefaults: { 'share.delivery.count.limit': '2', 'share.retry.delays': '1s' },
       });
       const settings = async (type: 'topic' | 'group') => {
-        const [described] = await admin.describeConfigs([{ type, name: 'a' }]);
+        const [described] = await admin.configs.describeMany([{ type, name: 'a' }]);
         return described!.entries
           .filter(({ source }) => source === `dynamic-${type}`)
           .map(({ name, value }) => `${name}=${value}`);
       };
-      await admin.createTopic({ name: 'a', configs: { 'retention.ms': '5' } });
+      await admin.topics.create({ name: 'a', configs: { 'retention.ms': '5' } });
       expect(await settings('topic')).to.have.members(['retention.ms=5', 'retention.bytes=2000']);
       const configs = { 'file.delete.delay.ms': '365d' };
-      expect(await failureOf(admin.createTopic({ name: 'b', configs }))).to.include(
+      expect(await failureOf(admin.topics.create({ name: 'b', configs }))).to.include(
         'above the limit of 60000',
       );
       expect(await failureOf(fixture.configureTopic('shop.a', configs))).to.include(
@@ -126,15 +127,15 @@ describe('a namespace', () => {
       const { admin } = fixture;
       const create = (adopt: boolean) =>
         failureOf(admin.namespaces.create('shop', { allowAnonymous: true, adopt }));
-      await admin.createTopic({ name: 'shop.a', configs: { 'share.retention.groups': 'audit' } });
+      await admin.topics.create({ name: 'shop.a', configs: { 'share.retention.groups': 'audit' } });
       expect(await create(false)).to.include('(topics: 1)');
       expect(await create(true)).to.include('names audit, which must be in namespace shop');
       await fixture.configureTopic('shop.a', { 'share.retention.groups': null });
-      await admin.createTopic({ name: 'shop_b' });
+      await admin.topics.create({ name: 'shop_b' });
       expect(await create(true)).to.include('shop_b conflicts');
-      await admin.deleteTopics(['shop_b']);
+      await admin.topics.deleteMany(['shop_b']);
       expect(await create(true)).to.equal('no error');
-      expect(await failureOf(admin.createTopic({ name: 'shop_b' }))).to.include('shop_b conflicts');
+      expect(await failureOf(admin.topics.create({ name: 'shop_b' }))).to.include('shop_b conflicts');
       expect(await failureOf(admin.namespaces.create('shop.eu'))).to.include('is not a namespace name');
       expect(
         await failureOf(fixture.configureTopic('shop.a', { 'share.retention.groups': 'shop.g, audit' })),
@@ -149,9 +150,9 @@ describe('a namespace', () => {
       const { admin, tidemark } = await createShop(fixture, {
         groupDefaults: { 'share.backlog.max.records': '1' },
       });
-      await admin.createTopic({ name: 'rest' });
-      await admin.createTopic({ name: 'a', configs: { 'unroutable.topic.name': 'rest' } });
-      await fixture.admin.createTopic({ name: 'rest' });
+      await admin.topics.create({ name: 'rest' });
+      await admin.topics.create({ name: 'a', configs: { 'unroutable.topic.name': 'rest' } });
+      await fixture.admin.topics.create({ name: 'rest' });
       expect(
         await failureOf(fixture.configureTopic('shop.a', { 'unroutable.topic.name': 'rest' })),
       ).to.include('must be in namespace shop');
@@ -167,7 +168,7 @@ describe('a namespace', () => {
       const { admin, options } = await createShop(fixture, {
         limits: { maxGroups: 1, maxTransactionalIds: 1 },
       });
-      await admin.createTopic({ name: 'a', partitions: 1 });
+      await admin.topics.create({ name: 'a', partitions: 1 });
       const write = (id: string) =>
         failureOf(
           new Producer({ ...options, config: { 'transactional.id': id } }).transaction((transaction) =>
@@ -187,12 +188,12 @@ describe('a namespace', () => {
       expect(await write('two')).to.include('has 1 transactional IDs and a limit of 1');
       for (const protocol of ['classic', 'consumer'] as const)
         expect(await read('two', protocol)).to.include('has 1 groups and a limit of 1');
-      await admin.deleteGroups(['one']);
+      await admin.groups.deleteMany(['one']);
       await fixture.pause(1_500);
       expect(await read('two')).to.equal('no error');
 
       const changes = { 'share.delivery.count.limit': '3' };
-      const altered = await admin.alterConfigs(
+      const altered = await admin.configs.alterMany(
         ['x', 'y'].map((name) => ({ resource: { type: 'group', name }, changes })),
       );
       expect(altered.map(({ error }) => error?.error)).to.deep.equal([undefined, 'POLICY_VIOLATION']);

@@ -45,7 +45,7 @@ const scenario =
     }, options);
 
 async function retentionGroups({ admin }: ClientFixture): Promise<readonly string[]> {
-  const [described] = await admin.describeConfigs(
+  const [described] = await admin.configs.describeMany(
     [{ type: 'topic', name: 'events' }],
     ['share.retention.groups'],
   );
@@ -75,7 +75,7 @@ describe('a bound queue', () => {
     'counts, lists and delivers its backlog after an unbind, a pause and a restart @extended',
     scenario(async ({ fixture, tidemark, queue, send, work }) => {
       await queue.bind('events', 'order.*');
-      expect((await fixture.admin.describeTopics(['events']))[0]!.partitions).to.have.length(2);
+      expect((await fixture.admin.topics.describeMany(['events']))[0]!.partitions).to.have.length(2);
       await queue.add('own');
       await send('order.a', 'user.new', 'order.b');
       await tidemark.topic('events').send('not due', { delay: '1h' });
@@ -134,7 +134,7 @@ describe('a bound queue', () => {
       await fixture.until(async () => (await queue.counts()).dead === 1);
       await failing.close();
       expect(audited).to.deep.equal(['events/a', 'events/b']);
-      await fixture.admin.deleteTopic('events');
+      await fixture.admin.topics.delete('events');
       expect((await queue.list('dead'))[0]).to.include({ topic: 'events' });
       expect(await queue.resendAll()).to.equal(1);
       const done = work();
@@ -153,10 +153,10 @@ describe('a bound queue', () => {
       await fixture.until(() => done.length === 1);
       await fixture.pause(500);
       // The worker stays subscribed, and learns of the new topic before it learns that the binding is gone.
-      const { coordinator } = await fixture.admin.describeGroup('mails');
+      const { coordinator } = await fixture.admin.groups.describe('mails');
       fixture.network.cut('worker of mails', coordinator);
-      await fixture.admin.deleteTopic('events');
-      await fixture.admin.createTopic({ name: 'events', partitions: 2 });
+      await fixture.admin.topics.delete('events');
+      await fixture.admin.topics.create({ name: 'events', partitions: 2 });
       const producer = new Producer(fixture.main.options);
       for (const partition of [0, 1]) await producer.send({ topic: 'events', partition, value: '""' });
       // Creates the state of the partitions, as the heartbeat of another worker would.
@@ -184,9 +184,9 @@ describe('a bound queue', () => {
         await failureOf(tidemark.queue('d').bind('events', { type: 'headers', selector: '=' })),
       ).to.include('INVALID_REQUEST');
       expect(await retentionGroups(fixture)).to.deep.equal(['a', 'b', 'c', 'mails']);
-      await fixture.admin.deleteGroups(['mails']);
+      await fixture.admin.groups.deleteMany(['mails']);
       expect(await queue.bindings()).to.deep.equal([]);
-      await fixture.admin.bindings.add('e', 'events', '#');
+      await fixture.admin.groups.bind('e', 'events', '#');
       work('e');
       await fixture.until(async () => (await retentionGroups(fixture)).join() === 'a,b,c,e');
     }),
@@ -198,7 +198,7 @@ describe('a bound queue', () => {
       await Promise.all([send('a'), queue.add('own')]);
       const others = Array.from({ length: 999 }, (_, at) => `queue-${at}`);
       await fixture.configureTopic('events', { 'share.retention.groups': others.join() });
-      await fixture.admin.bindings.add('mails', 'events', 'a');
+      await fixture.admin.groups.bind('mails', 'events', 'a');
       expect(await retentionGroups(fixture)).to.include('mails');
       expect(await queue.bind('events', 'b')).to.equal(true);
       const surplus = tidemark.queue('surplus');
@@ -215,7 +215,7 @@ describe('a bound queue', () => {
       async ({ fixture, queue, send, work }) => {
         const logStartOffset = async (): Promise<number> => {
           await fixture.pause(2_000);
-          const { replicas } = await fixture.admin.describeReplicas(['events']);
+          const { replicas } = await fixture.admin.topics.describeReplicas(['events']);
           return Math.max(...replicas.map((replica) => replica.logStartOffset));
         };
         await queue.bind('events', 'order.*');
@@ -291,7 +291,7 @@ describe('a bound queue', () => {
       expect(await failureOf(queue.bind('events', undefined as never))).to.include(
         'undefined is not a binding',
       );
-      expect(await failureOf(fixture.admin.bindings.add('mails', 'mails', 'a'))).to.include('its own topic');
+      expect(await failureOf(fixture.admin.groups.bind('mails', 'mails', 'a'))).to.include('its own topic');
     }),
   );
 

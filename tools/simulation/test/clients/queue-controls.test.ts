@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import {
   connect,
   Producer,
-  QueueConsumer,
+  ShareConsumer,
   type Queue,
   type QueueOptions,
   type Tidemark,
@@ -37,7 +37,7 @@ async function restartAll(fixture: ClientFixture): Promise<void> {
 }
 
 async function settingsOf(fixture: ClientFixture, type: 'group' | 'topic', name: string) {
-  const [described] = await fixture.admin.describeConfigs([{ type, name }]);
+  const [described] = await fixture.admin.configs.describeMany([{ type, name }]);
   return Object.fromEntries(described!.entries.map((entry) => [entry.name, entry.value]));
 }
 
@@ -110,7 +110,7 @@ describe('a paused queue @extended', () => {
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture, 'application');
       await queue.add(1);
-      const { leaderId } = await fixture.admin.describeQuorum();
+      const { leaderId } = await fixture.admin.cluster.describeQuorum();
       const slow = fixture.hosts.findLast(({ id }) => id !== leaderId)!;
       const address = fixture.network.addresses[fixture.hosts.indexOf(slow)]!;
       fixture.network.cut('operator', address);
@@ -202,7 +202,7 @@ describe('a queue with one attempt @extended', () => {
       await queueIn(fixture, 'producer').add(3);
       await addTo(fixture, [1]);
       const prefetching = fixture.process('prefetching');
-      await new QueueConsumer({ ...prefetching.options, groupId: 'jobs', topics: ['jobs'] }).jobs().next();
+      await new ShareConsumer({ ...prefetching.options, groupId: 'jobs', topics: ['jobs'] }).jobs().next();
       await fixture.pause(300);
       prefetching.kill();
       queueIn(fixture, 'next').process(({ data }) => started.push(data));
@@ -217,12 +217,12 @@ describe('a queue with one attempt @extended', () => {
 describe('retention of a queue @extended', () => {
   const startsOf = async (fixture: ClientFixture): Promise<readonly number[]> => {
     await fixture.pause(1_500);
-    return (await fixture.admin.describeReplicas(['jobs'])).replicas.map(
+    return (await fixture.admin.topics.describeReplicas(['jobs'])).replicas.map(
       ({ logStartOffset }) => logStartOffset,
     );
   };
   const expireAll = (fixture: ClientFixture): Promise<unknown> =>
-    fixture.admin.alterConfigs([
+    fixture.admin.configs.alterMany([
       { resource: { type: 'topic', name: 'jobs' }, changes: { 'retention.bytes': '0' } },
     ]);
 
@@ -234,7 +234,7 @@ describe('retention of a queue @extended', () => {
         await expireAll(fixture);
         await restartAll(fixture);
         expect(await startsOf(fixture)).to.deep.equal([0, 0, 0]);
-        const { replicas } = await fixture.admin.describeReplicas(['jobs']);
+        const { replicas } = await fixture.admin.topics.describeReplicas(['jobs']);
         const [hold] = replicas.find(({ isLeader }) => isLeader)!.retentionGroups;
         expect(hold).to.include({
           groupId: 'jobs',
@@ -258,15 +258,15 @@ describe('retention of a queue @extended', () => {
   it('covers an existing or recreated topic, and ends with DeleteRecords or the deletion of the group', () =>
     ClientFixture.run(
       async (fixture) => {
-        await fixture.admin.createTopic({ name: 'jobs', configs: { 'retention.bytes': '0' } });
+        await fixture.admin.topics.create({ name: 'jobs', configs: { 'retention.bytes': '0' } });
         const queue = queueIn(fixture, 'producer');
         for (const data of [1, 2, 3]) await queue.add(data);
-        await fixture.admin.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 1 }]);
+        await fixture.admin.topics.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 1 }]);
         expect(await startsOf(fixture)).to.deep.equal([1, 1, 1]);
-        expect((await fixture.admin.deleteGroups(['jobs']))[0]!.error).to.equal(undefined);
+        expect((await fixture.admin.groups.deleteMany(['jobs']))[0]!.error).to.equal(undefined);
         expect(await startsOf(fixture)).to.deep.equal([3, 3, 3]);
-        await fixture.admin.deleteTopic('jobs');
-        await fixture.admin.createTopic({ name: 'jobs' });
+        await fixture.admin.topics.delete('jobs');
+        await fixture.admin.topics.create({ name: 'jobs' });
         await queue.add(4);
         expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
       },
@@ -291,7 +291,7 @@ describe('retention of a queue @extended', () => {
         await queue.add(1);
         await fixture.pause(1_500);
         await worker.close();
-        expect((await fixture.admin.deleteGroups(['jobs']))[0]!.error).to.equal(undefined);
+        expect((await fixture.admin.groups.deleteMany(['jobs']))[0]!.error).to.equal(undefined);
         await use(queue, tidemark);
         await fixture.pause(1_200);
         expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
@@ -302,8 +302,8 @@ describe('retention of a queue @extended', () => {
     ClientFixture.run(async (fixture) => {
       const queue = queueIn(fixture, 'application');
       await queue.cron('nightly', '0 3 * * *', 1);
-      await fixture.admin.deleteTopic('jobs');
-      await fixture.admin.createTopic({ name: 'jobs' });
+      await fixture.admin.topics.delete('jobs');
+      await fixture.admin.topics.create({ name: 'jobs' });
       await queue.cron('nightly', '0 3 * * *', 1);
       await fixture.pause(1_200);
       expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
@@ -311,7 +311,7 @@ describe('retention of a queue @extended', () => {
 
   it('cannot be held back by a user who may not alter the topic, who gets a warning', () =>
     ClientFixture.run(async (fixture) => {
-      await fixture.admin.createTopic({ name: 'jobs' });
+      await fixture.admin.topics.create({ name: 'jobs' });
       await deny(fixture, 'alter-configs');
       const warnings = await warningsOf(async () => {
         await queueIn(fixture, 'producer').add(1);
@@ -368,7 +368,7 @@ describe('the dead letters of a queue @extended', () => {
       };
       await deploy('first');
       await deploy('second');
-      await fixture.admin.deleteTopic('failed');
+      await fixture.admin.topics.delete('failed');
       await queueIn(fixture, 'producer', options).add(1);
       expect(writes).to.equal(1);
       // Only a worker creates the topic again, and has to choose it then.

@@ -22,7 +22,7 @@ describe('a batch with invalid records', () => {
     it(`delivers the others once, in order and without a backoff: ${name}`, () =>
       ClientFixture.run(async (fixture) => {
         const topic = 'accounts';
-        await fixture.admin.createTopic({
+        await fixture.admin.topics.create({
           name: topic,
           partitions: 1,
           configs: { 'cleanup.policy': 'compact' },

@@ -1,6 +1,6 @@
 // Requests whose reply topic is forbidden or deleted.
 import { expect } from 'chai';
-import { Producer, QueueConsumer, Requester, stringDeserializer } from '@tidemark/client';
+import { Producer, ShareConsumer, Requester, stringDeserializer } from '@tidemark/client';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
 /** A topic with an ACL is closed for all other operations. */
@@ -9,7 +9,7 @@ async function topicFor(
   name: string,
   operation: 'describe' | 'read' | 'write',
 ): Promise<void> {
-  await fixture.admin.createTopic({ name });
+  await fixture.admin.topics.create({ name });
   await fixture.admin.security.createAcls([
     {
       principal: 'User:*',
@@ -26,7 +26,7 @@ async function topicFor(
 describe('the reply topic of a request', () => {
   it('must be writable for the producer, or readable and meant for replies', () =>
     ClientFixture.run(async (fixture) => {
-      await fixture.admin.createTopic({ name: 'jobs' });
+      await fixture.admin.topics.create({ name: 'jobs' });
       await topicFor(fixture, 'payments', 'read');
       await topicFor(fixture, 'inbox', 'write');
       await topicFor(fixture, 'annReplies', 'read');
@@ -60,8 +60,8 @@ describe('the reply topic of a request', () => {
 
   it('of a recurring record must stay usable for its owner', () =>
     ClientFixture.run(async (fixture) => {
-      await fixture.admin.createTopic({ name: 'jobs' });
-      await fixture.admin.createTopic({ name: 'inbox' });
+      await fixture.admin.topics.create({ name: 'jobs' });
+      await fixture.admin.topics.create({ name: 'inbox' });
       const at = { topic: 'jobs', partition: 0 };
       const headers = { kafka_replyTopic: 'inbox' };
       await fixture.admin.schedules.putRecurring({
@@ -71,7 +71,7 @@ describe('the reply topic of a request', () => {
         value: 'ping',
         headers,
       });
-      await fixture.admin.deleteTopic('inbox');
+      await fixture.admin.topics.delete('inbox');
       await topicFor(fixture, 'inbox', 'describe');
       await fixture.main.pause(2_000);
       const { length } = await fixture.values('jobs');
@@ -83,7 +83,7 @@ describe('the reply topic of a request', () => {
 
   it('must be readable before the request is sent', () =>
     ClientFixture.run(async (fixture) => {
-      await fixture.admin.createTopic({ name: 'jobs' });
+      await fixture.admin.topics.create({ name: 'jobs' });
       await topicFor(fixture, 'replies', 'write');
       const failure = await failureOf(
         new Requester(fixture.main.options).request({ topic: 'jobs', value: 'ping' }),
@@ -94,9 +94,9 @@ describe('the reply topic of a request', () => {
 
   it('fails the waiting requests when it is deleted, and is created again for the next one', () =>
     ClientFixture.run(async (fixture) => {
-      await fixture.admin.createTopic({ name: 'jobs' });
+      await fixture.admin.topics.create({ name: 'jobs' });
       await fixture.configureGroup('workers', { 'share.auto.offset.reset': 'earliest' });
-      const worker = new QueueConsumer({
+      const worker = new ShareConsumer({
         ...fixture.process('worker').options,
         groupId: 'workers',
         topics: ['jobs'],
@@ -108,7 +108,7 @@ describe('the reply topic of a request', () => {
       expect(await request()).to.equal('pong');
       const failure = failureOf(request());
       await fixture.until(() => requests === 2);
-      await fixture.admin.deleteTopic('replies');
+      await fixture.admin.topics.delete('replies');
       expect(await failure).to.match(/UNKNOWN_TOPIC_OR_PARTITION: the reply cannot be read/);
       expect(await request()).to.equal('pong');
     }));

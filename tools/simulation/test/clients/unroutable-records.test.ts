@@ -1,6 +1,6 @@
 // Records that no binding matches, together with failovers, transactions, schedules, dead letters and changes of the target.
 import { expect } from 'chai';
-import { connect, Producer, QueueConsumer, UnrecoverableError } from '@tidemark/client';
+import { connect, Producer, ShareConsumer, UnrecoverableError } from '@tidemark/client';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
 const TARGET = 'unroutable.topic.name';
@@ -15,11 +15,11 @@ const scenario =
   (configs: Record<string, string>, body: (fixture: ClientFixture, producer: Producer) => Promise<void>) =>
   (): Promise<void> =>
     ClientFixture.run(async (fixture) => {
-      await fixture.admin.createTopics([
+      await fixture.admin.topics.createMany([
         { name: 'other', partitions: 1 },
         { name: 'orders', partitions: 1, configs },
       ]);
-      await fixture.admin.bindings.add('billing', 'orders', 'eu.*');
+      await fixture.admin.groups.bind('billing', 'orders', 'eu.*');
       return body(fixture, new Producer({ ...fixture.main.options, config: { 'batch.size': 200 } }));
     });
 
@@ -72,13 +72,13 @@ describe('a topic that rejects unroutable records', () => {
     scenario(REJECT, async (fixture, producer) => {
       expect(await failureOf(producer.send({ ...record('us.1'), delayMs: 1_000 }))).to.include('no binding');
       await producer.send({ ...record('eu.2'), delayMs: 1_000 });
-      await fixture.admin.bindings.remove('billing', 'orders', 'eu.*');
+      await fixture.admin.groups.unbind('billing', 'orders', 'eu.*');
       const queue = connectTo(fixture).queue('jobs', { deadLetterTopic: 'orders' });
       await queue.add(3, { routingKey: 'us.3' });
       queue.process(() => Promise.reject(new UnrecoverableError('no address')));
       await fixture.pause(3_000);
       await expectValues(fixture, 'orders', ['eu.2']);
-      await fixture.admin.bindings.add('billing', 'orders', 'us.*');
+      await fixture.admin.groups.bind('billing', 'orders', 'us.*');
       await expectValues(fixture, 'orders', ['eu.2', '3']);
     }),
   );
@@ -139,10 +139,10 @@ describe('a topic that forwards unroutable records', () => {
       await Promise.all([
         repeat(() => producer.send(next())),
         repeat(() => transactional.transaction((transaction) => transaction.send(next()))),
-        repeat(() => admin.bindings[changes++ % 2 === 0 ? 'remove' : 'add']('billing', 'orders', 'eu.*')),
+        repeat(() => admin.groups[changes++ % 2 === 0 ? 'unbind' : 'bind']('billing', 'orders', 'eu.*')),
       ]);
       const received: unknown[] = [];
-      const consumer = new QueueConsumer({ ...main.options, groupId: 'billing', topics: ['orders'] });
+      const consumer = new ShareConsumer({ ...main.options, groupId: 'billing', topics: ['orders'] });
       void consumer.run((job) => void received.push(job.record.routingKey));
       await fixture.pause(8_000);
       const forwarded = await fixture.values('other');
@@ -166,8 +166,8 @@ describe('a topic that forwards unroutable records', () => {
       await Promise.all(
         ['eu.later', 'us.later'].map((key) => producer.send({ ...record(key), delayMs: 2_000 })),
       );
-      await fixture.admin.bindings.remove('billing', 'orders', 'eu.*');
-      await fixture.admin.bindings.add('billing', 'orders', 'us.*');
+      await fixture.admin.groups.unbind('billing', 'orders', 'eu.*');
+      await fixture.admin.groups.bind('billing', 'orders', 'us.*');
       await expectValues(fixture, 'other', ['us.committed', 'eu.later']);
       await expectValues(fixture, 'orders', ['us.later']);
     }),
@@ -188,8 +188,8 @@ describe('a topic that forwards unroutable records', () => {
     'follows a chain, and allows no cycle',
     scenario(FORWARD, async (fixture, producer) => {
       const { admin } = fixture;
-      await admin.createTopic({ name: 'last', configs: REJECT });
-      await admin.bindings.add('audit', 'last', 'us.*');
+      await admin.topics.create({ name: 'last', configs: REJECT });
+      await admin.groups.bind('audit', 'last', 'us.*');
       await fixture.configureTopic('other', { [TARGET]: 'last' });
       await producer.send(record('us.1'));
       expect(await failureOf(producer.send(record('asia.2')))).to.include(
@@ -226,10 +226,10 @@ describe('a topic that forwards unroutable records', () => {
       });
       expect(await send()).to.include('set a key');
       expect(await send({ key: 'x'.repeat(100) })).to.include('max.message.bytes');
-      await fixture.admin.deleteTopic('other');
+      await fixture.admin.topics.delete('other');
       await fixture.pause(200);
       expect(await send()).to.include('does not exist');
-      await fixture.admin.createTopic({ name: 'other' });
+      await fixture.admin.topics.create({ name: 'other' });
       await fixture.pause(200);
       await send();
       await expectValues(fixture, 'other', ['us.1']);
@@ -239,9 +239,9 @@ describe('a topic that forwards unroutable records', () => {
   it('needs metadata.version 2', () =>
     ClientFixture.run(
       async ({ admin }) => {
-        await admin.createTopic({ name: 'other' });
+        await admin.topics.create({ name: 'other' });
         for (const configs of [FORWARD, REJECT])
-          expect(await failureOf(admin.createTopic({ name: 'orders', configs }))).to.include(
+          expect(await failureOf(admin.topics.create({ name: 'orders', configs }))).to.include(
             'cluster upgrade',
           );
       },

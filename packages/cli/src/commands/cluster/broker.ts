@@ -1,5 +1,5 @@
 // Implements `tidemark broker ...`: lists, drains and replaces brokers.
-import type { Admin, BrokerInfo } from '@tidemark/client';
+import type { Admin, BrokerInfo } from '@tidemark/client/admin';
 import {
   brokerOverview,
   drainLeaders,

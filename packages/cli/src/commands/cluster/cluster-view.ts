@@ -1,5 +1,5 @@
 // Formats cluster descriptions and health reports as text, within 80 columns where possible. Pure functions.
-import type { ClusterDescription, ClusterHealth, NodeInfo } from '@tidemark/client';
+import type { ClusterDescription, ClusterHealth, NodeInfo } from '@tidemark/client/admin';
 import { brokerState, nodeAddress } from '@tidemark/operations';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';
 import { CONTROL_CHARACTERS } from '../../output/table.ts';

@@ -17,7 +17,7 @@ export function statusTimeoutMs({ patient, timeoutMs, dnsAllowanceMs = 0 }: Clus
 
 export async function clusterInfo(context: CommandContext): Promise<undefined> {
   const timeoutMs = statusTimeoutMs(context.cluster);
-  const cluster = await withAdmin(context.cluster, (admin) => admin.describeCluster({ timeoutMs }));
+  const cluster = await withAdmin(context.cluster, (admin) => admin.cluster.describe({ timeoutMs }));
   const { stale, ...data } = cluster;
   const document = stale === undefined ? data : { ...data, stale: stale.message };
   await writeWithBackpressure(
@@ -62,7 +62,7 @@ export async function unregisterBroker(
   _args: readonly string[],
   { id }: { readonly id: number },
 ): Promise<undefined> {
-  await withAdmin(context.cluster, (admin) => admin.unregisterBroker(id));
+  await withAdmin(context.cluster, (admin) => admin.cluster.unregisterBroker(id));
   const document = { brokerId: id, status: 'unregistered' };
   await writeWithBackpressure(
     context.io.stdout,

@@ -1,5 +1,5 @@
 // Implements `tidemark connection ...`.
-import type { ConnectionInfo } from '@tidemark/client';
+import type { ConnectionInfo } from '@tidemark/client/admin';
 import { hostAndPort } from '@tidemark/config';
 import { missingDataNote, responseTimeoutMs } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
@@ -51,7 +51,7 @@ export async function listConnections(
   { principal, client, topic, group }: ListOptions,
 ): Promise<number | undefined> {
   const { connections, unreachable } = await withAdmin(cluster, (admin) =>
-    admin.connections.list({
+    admin.cluster.listConnections({
       principal: principal === undefined || principal.includes(':') ? principal : `User:${principal}`,
       clientId: client,
       topic,
@@ -70,7 +70,7 @@ export async function closeConnection(
   { cluster, io }: CommandContext,
   [id]: readonly string[],
 ): Promise<undefined> {
-  await withAdmin(cluster, (admin) => admin.connections.close(id!));
+  await withAdmin(cluster, (admin) => admin.cluster.closeConnection(id!));
   io.stderr.write(`closed connection ${id!}\n`);
   return undefined;
 }

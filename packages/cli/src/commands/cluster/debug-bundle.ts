@@ -6,7 +6,7 @@ import { open, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import type { Admin, ClusterDescription } from '@tidemark/client';
+import type { Admin, ClusterDescription } from '@tidemark/client/admin';
 import { brokerConfigs, parseProperties, REDACTED } from '@tidemark/config';
 import { VERSION } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
@@ -52,7 +52,7 @@ export async function debugBundle(
     );
     let described: ClusterDescription | undefined;
     await bundle.add('cluster.json', async () => {
-      described = await admin.describeCluster({ timeoutMs, allowStale: true });
+      described = await admin.cluster.describe({ timeoutMs, allowStale: true });
       return described;
     });
     for (const [name, get] of clusterParts(admin, timeoutMs, described)) await bundle.add(name, get);
@@ -110,17 +110,17 @@ function clusterParts(
   described: ClusterDescription | undefined,
 ): readonly Part[] {
   return [
-    ['health.json', () => admin.clusterHealth({ timeoutMs })],
-    ['quorum.json', () => admin.describeQuorum({ timeoutMs, allowStale: true })],
-    ['partitions.json', () => admin.describePartitions([], { timeoutMs })],
-    ['reassignments.json', () => admin.listPartitionReassignments([], { timeoutMs })],
+    ['health.json', () => admin.cluster.health({ timeoutMs })],
+    ['quorum.json', () => admin.cluster.describeQuorum({ timeoutMs, allowStale: true })],
+    ['partitions.json', () => admin.topics.describePartitions([], { timeoutMs })],
+    ['reassignments.json', () => admin.cluster.listPartitionReassignments([], { timeoutMs })],
     [
       'configs.json',
       async () => {
         const brokers = (described?.brokers ?? []).slice(0, MAX_NODES);
         const resources = brokers.map(({ id }) => ({ type: 'broker', name: String(id) }) as const);
         // Brokers never return sensitive values.
-        return resources.length === 0 ? [] : admin.describeConfigs(resources);
+        return resources.length === 0 ? [] : admin.configs.describeMany(resources);
       },
     ],
   ];

@@ -104,7 +104,7 @@ export function recoverQuorum(
 /** A recovery would exclude the nodes of a working quorum. */
 async function checkNoLeader({ cluster, io }: CommandContext): Promise<void> {
   const timeoutMs = cluster.patient ? cluster.timeoutMs : PROBE_MS;
-  const quorum = await withAdmin(cluster, (admin) => admin.describeQuorum({ timeoutMs })).catch(
+  const quorum = await withAdmin(cluster, (admin) => admin.cluster.describeQuorum({ timeoutMs })).catch(
     (error: unknown) => {
       if (!(error instanceof TidemarkError && error.retriable)) throw error;
       io.stderr.write(`no active controller responds at ${cluster.brokers.join(', ')}\n`);

@@ -1,5 +1,5 @@
 // Formats the controller quorum as text and parses references to voters. Pure functions.
-import type { NewVoter, QuorumDescription, QuorumReplicaInfo, VoterReference } from '@tidemark/client';
+import type { NewVoter, QuorumDescription, QuorumReplicaInfo, VoterReference } from '@tidemark/client/admin';
 import { usageFailure } from '../../exit.ts';
 import { formatMs } from '../../output/quantity.ts';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';

@@ -37,7 +37,7 @@ export async function addVoter(
   const given = text === undefined ? undefined : parseNewVoter(text);
   const voter = await withAdmin(context.cluster, async (admin) => {
     const wanted = given ?? (await observerToAdd(admin, node!));
-    await admin.addVoter(wanted);
+    await admin.cluster.addVoter(wanted);
     return wanted;
   });
   await show(context, { ...voter, status: 'added' }, [
@@ -51,7 +51,7 @@ export async function addVoter(
 
 export async function removeVoter(context: CommandContext, [text]: readonly string[]): Promise<undefined> {
   const voter = parseVoterReference(text!);
-  await withAdmin(context.cluster, (admin) => admin.removeVoter(voter));
+  await withAdmin(context.cluster, (admin) => admin.cluster.removeVoter(voter));
   const { nodeId, directoryId } = voter;
   await show(context, { nodeId, directoryId, status: 'removed' }, [
     ['node', nodeId],
@@ -66,7 +66,7 @@ export async function transferLeadership(
   [text]: readonly string[],
 ): Promise<undefined> {
   const to = text === undefined ? undefined : parseNodeId(text);
-  const leaderId = await withAdmin(context.cluster, (admin) => admin.transferLeadership(to));
+  const leaderId = await withAdmin(context.cluster, (admin) => admin.cluster.transferLeadership(to));
   await show(context, { leaderId }, [
     ['leader', leaderId < 0 ? 'being elected; see `tidemark quorum status`' : leaderId],
   ]);

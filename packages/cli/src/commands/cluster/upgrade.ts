@@ -1,5 +1,5 @@
 // Implements `tidemark cluster upgrade`.
-import type { Admin, MetadataUpgrade } from '@tidemark/client';
+import type { Admin, MetadataUpgrade } from '@tidemark/client/admin';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { renderDocument, renderFields } from '../../output/report.ts';
@@ -37,7 +37,7 @@ async function upgrade(
   admin: Admin,
   { to, dryRun = false, yes = false }: UpgradeOptions,
 ): Promise<MetadataUpgrade & { readonly status: Status }> {
-  const checked = await admin.upgradeMetadataVersion({ level: to, validateOnly: true });
+  const checked = await admin.cluster.upgradeMetadataVersion({ level: to, validateOnly: true });
   const { level, previousLevel } = checked;
   if (level === previousLevel) return { ...checked, status: 'unchanged' };
   if (dryRun) return { ...checked, status: 'can be raised' };
@@ -47,5 +47,5 @@ async function upgrade(
       `Raise metadata.version from ${previousLevel} to ${level}? Afterwards, no node can go back to a version that does not support level ${level}.`,
     );
   }
-  return { ...(await admin.upgradeMetadataVersion({ level })), status: 'raised' };
+  return { ...(await admin.cluster.upgradeMetadataVersion({ level })), status: 'raised' };
 }

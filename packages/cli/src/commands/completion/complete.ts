@@ -1,6 +1,6 @@
 // Computes shell completions: subcommands, options, option values, topic names and node ids. The last word is the one being typed and may
 // be empty. Prints one candidate per line, with its description after a tab.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import type { Command, Option } from 'commander';
 import {
   DEFAULT_BROKERS,
@@ -103,7 +103,7 @@ async function named(
 }
 
 async function topicNames(admin: Admin): Promise<readonly Candidate[]> {
-  return (await admin.listTopics()).map(({ name }) => ({ word: name }));
+  return (await admin.topics.list()).map(({ name }) => ({ word: name }));
 }
 
 async function namespaceNames(admin: Admin): Promise<readonly Candidate[]> {
@@ -111,13 +111,13 @@ async function namespaceNames(admin: Admin): Promise<readonly Candidate[]> {
 }
 
 async function groupIds(admin: Admin): Promise<readonly Candidate[]> {
-  return (await admin.listGroups()).groups.map(({ groupId, state }) => ({ word: groupId, about: state }));
+  return (await admin.groups.list()).groups.map(({ groupId, state }) => ({ word: groupId, about: state }));
 }
 
 const replicaIds =
   (kind: 'voters' | 'observers') =>
   async (admin: Admin): Promise<readonly Candidate[]> => {
-    const quorum = await admin.describeQuorum();
+    const quorum = await admin.cluster.describeQuorum();
     const about = ({ nodeId }: { nodeId: number }): string => (nodeId === quorum.leaderId ? 'leader' : '');
     return quorum[kind].map((each) => ({ word: String(each.nodeId), about: about(each) }));
   };

@@ -1,5 +1,5 @@
 // Shows why a group or queue is behind, for `group explain` and `queue describe`.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import {
   formatRecordAddress,
   inspectBacklog,

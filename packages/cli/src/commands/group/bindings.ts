@@ -1,5 +1,5 @@
 // Implements `bind`, `unbind` and `bindings` of `tidemark group` and `tidemark queue`. A change without effect succeeds, so scripts can repeat it.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import {
   bindGroup,
@@ -58,7 +58,7 @@ export const addQueueBindings = changeCommand('add', async (admin, set, context)
 });
 
 export const removeBindings = changeCommand('remove', (admin, set) =>
-  admin.bindings.remove(set.group, set.topic, bindingsIn(set)),
+  admin.groups.unbind(set.group, set.topic, bindingsIn(set)),
 );
 
 export async function showBindings(

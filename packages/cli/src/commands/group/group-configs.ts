@@ -1,5 +1,5 @@
 // Implements `tidemark group alter` and `tidemark group configs`.
-import type { TidemarkError } from '@tidemark/core';
+import { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { CommandFailure, toCommandFailure } from '../../exit.ts';
@@ -19,10 +19,11 @@ export async function alterGroup(
 ): Promise<undefined> {
   const changes = configChanges(set, unset);
   const resource = { type: 'group', name: groupId! } as const;
-  const [result] = await withAdmin(context.cluster, (admin) =>
-    admin.alterConfigs([{ resource, changes }], { validateOnly: dryRun }),
+  await withAdmin(context.cluster, (admin) =>
+    admin.configs.alter({ resource, changes }, { validateOnly: dryRun }).catch((error: unknown) => {
+      throw error instanceof TidemarkError ? withHint(error, groupId!) : error;
+    }),
   );
-  if (result?.error !== undefined) throw withHint(result.error, groupId!);
   const row = { groupId: groupId!, status: dryRun ? 'would be altered' : 'altered' };
   await writeWithBackpressure(
     context.io.stdout,
@@ -52,13 +53,12 @@ export async function groupConfigs(
   context: CommandContext,
   [groupId]: readonly string[],
 ): Promise<undefined> {
-  const [result] = await withAdmin(context.cluster, (admin) =>
-    admin.describeConfigs([{ type: 'group', name: groupId! }]),
+  const { entries } = await withAdmin(context.cluster, (admin) =>
+    admin.configs.describe({ type: 'group', name: groupId! }),
   );
-  if (result?.error !== undefined) throw result.error;
   await writeWithBackpressure(
     context.io.stdout,
-    renderList(context.output ?? 'table', result?.entries ?? [], configColumns),
+    renderList(context.output ?? 'table', entries, configColumns),
   );
   return undefined;
 }

@@ -1,5 +1,6 @@
 // Formats groups, their partitions and recent rebalances as text. Pure functions.
-import type { GroupListing, GroupMemberInfo, TopicPartition } from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { GroupListing, GroupMemberInfo } from '@tidemark/client/admin';
 import { withNamespaceFlag } from '@tidemark/core';
 import {
   diagnoseGroup,

@@ -65,7 +65,7 @@ export async function describeGroup(
 export async function groupLag(context: CommandContext, groupIds: readonly string[]): Promise<undefined> {
   const rows = await withAdmin(context.cluster, async (admin) => {
     const named =
-      groupIds.length > 0 ? groupIds : (await admin.listGroups()).groups.map(({ groupId }) => groupId);
+      groupIds.length > 0 ? groupIds : (await admin.groups.list()).groups.map(({ groupId }) => groupId);
     const found: LagRow[] = [];
     for (const groupId of named) {
       const { partitions } = await fetchGroupStatus(admin, groupId);
@@ -113,7 +113,7 @@ export async function deleteGroups(
   { yes }: { readonly yes?: boolean },
 ): Promise<number | undefined> {
   if (yes !== true) await confirm(context, `Delete ${groupIds.join(', ')} and all committed offsets?`);
-  const outcomes = await withAdmin(context.cluster, (admin) => admin.deleteGroups(groupIds));
+  const outcomes = await withAdmin(context.cluster, (admin) => admin.groups.deleteMany(groupIds));
   const rows = outcomes.map(({ groupId, error }) => ({
     groupId,
     status: error === undefined ? 'deleted' : error.message,

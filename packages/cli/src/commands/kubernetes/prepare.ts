@@ -1,7 +1,7 @@
 // Implements `tidemark kubernetes prepare`, the hook before an install, upgrade or rollback. If it fails, Helm changes nothing.
 // Only a scale-down needs a working cluster, so that an upgrade can repair a broken one.
 import { existsSync } from 'node:fs';
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { awaitRestartable, checkRestart, emptyBrokers, undefinedOnError } from '@tidemark/operations';
 import { responseTimeoutMs } from '../../broker-responses.ts';
 import { withAdmin } from '../../cluster-access.ts';
@@ -24,7 +24,7 @@ export async function prepareRelease(
   await withAdmin(context.cluster, async (admin) => {
     if (next.brokers < installed.brokers) {
       await repeatUntilDone(context, async () => {
-        const { brokers } = await admin.describeCluster();
+        const { brokers } = await admin.cluster.describe();
         const leaving = brokers.map(({ id }) => id).filter((id) => id > next.brokers);
         await emptyBrokers(admin, leaving, scalingOptions(context, next));
       });
@@ -42,12 +42,12 @@ export async function prepareRelease(
  */
 async function requireSafeRoll(context: CommandContext, admin: Admin, release: Release): Promise<void> {
   const { io, cluster, interruption } = context;
-  if ((await undefinedOnError(admin.describeQuorum())) === undefined) {
+  if ((await undefinedOnError(admin.cluster.describeQuorum())) === undefined) {
     io.stderr.write('the cluster has no active controller; continuing, because the upgrade may repair it\n');
     return;
   }
   const check = async () => {
-    const { brokers } = await admin.describeCluster();
+    const { brokers } = await admin.cluster.describe();
     const remaining = brokers.filter(({ id }) => id <= release.brokers);
     const lastFenced = Math.max(0, ...remaining.filter(({ fenced }) => fenced).map(({ id }) => id));
     const restarted = brokerIds(release).filter((id) => id >= lastFenced);

@@ -1,6 +1,6 @@
 // Implements `tidemark kubernetes reconcile`, the hook after an install, upgrade or rollback: makes the cluster match the release.
 // Without `--wait`, Helm runs it while the pods are still starting or restarting.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import {
   applyChanges,
@@ -63,7 +63,7 @@ async function admitBrokers({
   const known = rows.filter(({ state, replicaCount }) => state !== 'fenced' || replicaCount > 0);
   const missing = brokerIds(release).filter((id) => !known.some((row) => row.id === id));
   if (missing.length > 0) return `brokers ${missing.join(', ')} have not started`;
-  for (const { id, drained } of (await admin.describeCluster()).nodes) {
+  for (const { id, drained } of (await admin.cluster.describe()).nodes) {
     if (!drained || id > release.brokers) continue;
     await restoreLeaders(admin, id);
     report(`broker ${id} is no longer drained`);
@@ -90,7 +90,7 @@ async function unregisterBrokers({
       );
     }
     try {
-      await admin.unregisterBroker(id);
+      await admin.cluster.unregisterBroker(id);
     } catch (error) {
       if (!(error instanceof TidemarkError)) throw error;
       if (error.error === 'INVALID_REQUEST') return `broker ${id} has not stopped`;

@@ -1,5 +1,5 @@
 // Prints the records that a search finds, and its progress.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { searchRecords, type SearchStats, type SearchOptions, type RangeSearch } from '@tidemark/operations';
 import type { CommandContext } from '../../command-context.ts';
 import { progressLine } from '../../output/progress-line.ts';

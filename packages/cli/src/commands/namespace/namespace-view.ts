@@ -1,5 +1,5 @@
 // Formats namespaces for people.
-import type { NamespaceDescription } from '@tidemark/client';
+import type { NamespaceDescription } from '@tidemark/client/admin';
 import type { NamespaceContents } from '@tidemark/operations';
 import { formatBytes } from '../../output/quantity.ts';
 import { type Column, renderFields } from '../../output/report.ts';

@@ -1,5 +1,5 @@
 // Implements `tidemark namespace ...` and `tidemark user unlock`.
-import type { Admin, NamespaceSettings } from '@tidemark/client';
+import type { Admin, NamespaceSettings } from '@tidemark/client/admin';
 import { generatePasswords, namespaceContents, type GeneratedPassword } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { type CommandContext, parseKeyValue, writeWithBackpressure } from '../../command-context.ts';

@@ -1,5 +1,10 @@
 // Formats partitions and their explanations as text, within 80 columns where possible. Pure functions.
-import type { ExplainedReplica, LeaderCandidate, PartitionExplanation, Writability } from '@tidemark/client';
+import type {
+  ExplainedReplica,
+  LeaderCandidate,
+  PartitionExplanation,
+  Writability,
+} from '@tidemark/operations';
 import { renderFields, renderTable, type Column } from '../../output/report.ts';
 import { CONTROL_CHARACTERS } from '../../output/table.ts';
 import { hangingIndent } from '../../output/wrap.ts';

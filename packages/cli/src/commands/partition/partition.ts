@@ -1,5 +1,5 @@
 // Implements `tidemark partition ...`: lists and explains unhealthy partitions, moves replicas and elects leaders.
-import { explainPartition, type PartitionExplanation } from '@tidemark/client';
+import { explainPartition, type PartitionExplanation } from '@tidemark/operations';
 import {
   findBlockedReads,
   diagnosePartition,
@@ -46,7 +46,7 @@ export async function listPartitions(
 ): Promise<number | undefined> {
   const timeoutMs = statusTimeoutMs(context.cluster);
   const situations = await withAdmin(context.cluster, (admin) =>
-    admin.describePartitions(options.topic === undefined ? [] : [options.topic], { timeoutMs }),
+    admin.topics.describePartitions(options.topic === undefined ? [] : [options.topic], { timeoutMs }),
   );
   const filters: ((row: PartitionExplanation) => boolean)[] = [
     ...(options.underReplicated === true ? [(row: PartitionExplanation) => row.underReplicated] : []),
@@ -112,7 +112,7 @@ export async function movePartition(
 
 /** Elects the preferred leader of every partition where it does not lead. Returns exit code 3 if that is not possible for all of them. */
 async function electPreferredLeaders(context: CommandContext): Promise<number | undefined> {
-  const outcomes = await withAdmin(context.cluster, (admin) => admin.electLeaders('preferred', []));
+  const outcomes = await withAdmin(context.cluster, (admin) => admin.cluster.electLeaders('preferred', []));
   const rows = outcomes.map(({ topic, partition, error }) => ({
     topic,
     partition,

@@ -1,5 +1,5 @@
 // Implements `tidemark reassign ...`: reassigns partitions with files in Kafka's format.
-import type { PartitionOutcome } from '@tidemark/client';
+import type { PartitionOutcome } from '@tidemark/client/admin';
 import { hostLookup } from '@tidemark/core';
 import {
   beginReassignment,
@@ -55,7 +55,7 @@ export async function planReassignment(
   const plan = await withAdmin(context.cluster, async (admin) => {
     const placements = await currentAssignment(admin, topics);
     if (current) return placements;
-    return proposeReassignment(placements, brokerIds, hostLookup((await admin.describeCluster()).nodes));
+    return proposeReassignment(placements, brokerIds, hostLookup((await admin.cluster.describe()).nodes));
   });
   await writeWithBackpressure(context.io.stdout, `${JSON.stringify(reassignmentFile(plan), null, 2)}\n`);
   return undefined;
@@ -138,17 +138,17 @@ export async function reassignmentStatus(
 /** Returns false if the command was interrupted. */
 async function waitForMoves(context: CommandContext, preserveThrottles: boolean): Promise<boolean> {
   return withAdmin(context.cluster, async (admin) => {
-    const ongoing = await admin.listPartitionReassignments();
+    const ongoing = await admin.cluster.listPartitionReassignments();
     if (!(await watchMoves(context, admin, ongoing.length))) return false;
     if (preserveThrottles) return true;
-    const topics = (await admin.listTopics()).map(({ name }) => name);
+    const topics = (await admin.topics.list()).map(({ name }) => name);
     context.io.stderr.write(`${await removeThrottle(admin, topics)}\n`);
     return true;
   });
 }
 
 async function showOngoing(context: CommandContext): Promise<undefined> {
-  const ongoing = await withAdmin(context.cluster, (admin) => admin.listPartitionReassignments());
+  const ongoing = await withAdmin(context.cluster, (admin) => admin.cluster.listPartitionReassignments());
   const rows = ongoing.map((move): MoveRow => ({
     topic: move.topic,
     partition: move.partition,

@@ -1,6 +1,6 @@
 // Balances leaders: shows which partitions get another leader, prompts once, changes the order of their replicas, and elects the preferred
 // leaders. No data is copied.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import {
   changeLeaders,
   formatPartition,

@@ -1,6 +1,6 @@
 // Runs reassignments interactively: shows the plan with the amount of data, prompts for confirmation, sets the throttle, and shows the
 // progress until all moves are complete. If the command is interrupted, the moves continue, and it prints how to follow them.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import {
   executeMoves,
   followMoves,

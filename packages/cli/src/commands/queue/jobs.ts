@@ -1,5 +1,7 @@
 // Implements `tidemark queue jobs`, `find`, `cancel`, `resend` and `discard`.
-import { jobStates, type JobState, type StoredJob } from '@tidemark/client';
+import type { JobState } from '@tidemark/client';
+import type { StoredJob } from '@tidemark/client/admin';
+import { jobStates } from '@tidemark/client/internal';
 import { closeDeadJobs, formatRecordAddress, requireQueue } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { terminalSize, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -96,10 +98,13 @@ export async function listJobs(
     await requireQueue(admin, queue!);
     const lists: (readonly StoredJob[])[] = [];
     for (const each of state === undefined ? jobStates : [state]) {
-      const listed = await admin.jobs.list(queue!, each, { limit, after });
+      const listed = await admin.queues.listJobs(queue!, each, { limit, after });
       lists.push(listed);
       const end = listed.at(-1);
-      if (end === undefined || (await admin.jobs.list(queue!, each, { limit: 1, after: end })).length === 0)
+      if (
+        end === undefined ||
+        (await admin.queues.listJobs(queue!, each, { limit: 1, after: end })).length === 0
+      )
         continue;
       context.io.stderr.write(
         `more ${each} jobs with --state ${each} --after ${formatRecordAddress(end.record)}\n`,
@@ -121,7 +126,7 @@ export async function findJob(
 ): Promise<undefined> {
   const job = await withAdmin(context.cluster, async (admin) => {
     await requireQueue(admin, queue);
-    return admin.jobIds.find(queue, id);
+    return admin.queues.findJob(queue, id);
   });
   if (job === undefined) throw noSuchJob(queue, id);
   const row = jobRow(job);
@@ -137,7 +142,7 @@ export async function cancelJob(
 ): Promise<undefined> {
   const outcome = await withAdmin(context.cluster, async (admin) => {
     await requireQueue(admin, queue);
-    return admin.jobIds.cancel(queue, id);
+    return admin.queues.cancelJob(queue, id);
   });
   if (outcome === 'not-found') throw noSuchJob(queue, id);
   if (outcome !== 'cancelled') {

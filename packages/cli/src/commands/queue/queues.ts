@@ -1,5 +1,7 @@
 // Implements `tidemark queue list`, `describe`, `drain`, `pause` and `resume`.
-import { jobStates, type JobState, type JobWorker } from '@tidemark/client';
+import type { JobState } from '@tidemark/client';
+import type { JobWorker } from '@tidemark/client/admin';
+import { jobStates } from '@tidemark/client/internal';
 import {
   inspectQueue,
   queueOverview,
@@ -89,7 +91,7 @@ export async function drainQueue(
   if (yes !== true) await confirm(context, `Remove all ${jobs}?`);
   await withAdmin(context.cluster, async (admin) => {
     await requireQueue(admin, name!);
-    await admin.groups.drainQueue(name!, { delayed });
+    await admin.queues.drain(name!, { delayed });
   });
   context.io.stderr.write(`removed the ${jobs}\n`);
   return undefined;

@@ -1,12 +1,7 @@
 // Implements `tidemark consume -g GROUP`, which reads as a group member. Offsets are committed periodically and at the end, only for
 // records that were written to stdout. If the command is killed or its reader disconnects, the remaining records are delivered again.
-import {
-  CommitFailed,
-  Consumer,
-  type FoundOffset,
-  type GroupEvent,
-  type TopicPartition,
-} from '@tidemark/client';
+import { CommitFailed, Consumer, type GroupEvent, type TopicPartition } from '@tidemark/client';
+import type { FoundOffset } from '@tidemark/client/admin';
 import { formatPartitions, formatPartition } from '@tidemark/operations';
 import { clientOptions, requireTopic, withAdmin } from '../../cluster-access.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -125,11 +120,13 @@ async function endOffsets(
   topics: readonly string[],
 ): Promise<ReadonlyMap<string, FoundOffset>> {
   return withAdmin(context.cluster, async (admin) => {
-    const described = await admin.describeTopics(topics);
+    const described = await admin.topics.describeMany(topics);
     const targets = described.flatMap(({ name, partitions }) =>
       partitions.map(({ partition }) => ({ topic: name, partition, spec: 'end' as const })),
     );
-    const found = await admin.listOffsets(targets, { isolationLevel: isolationLevelOf(context.cluster) });
+    const found = await admin.topics.listOffsets(targets, {
+      isolationLevel: isolationLevelOf(context.cluster),
+    });
     return new Map(found.map((each) => [formatPartition(each), each]));
   });
 }

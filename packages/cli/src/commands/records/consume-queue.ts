@@ -1,5 +1,5 @@
 // Implements `tidemark consume -q GROUP`, which takes records as a member of a share group. A record is acknowledged when it was written to stdout.
-import { QueueConsumer, type Job } from '@tidemark/client';
+import { ShareConsumer, type ShareRecord } from '@tidemark/client';
 import { TidemarkError, withNamespaceFlag } from '@tidemark/core';
 import { clientOptions, requireTopic, withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -33,7 +33,7 @@ export async function consumeQueue(
   await warnOfNewGroup(context, groupId);
   // Do not lock records that will not be printed.
   const limits = num < 500 ? { 'max.poll.records': num, 'share.acquire.mode': 'record_limit' } : {};
-  const queue = new QueueConsumer({
+  const queue = new ShareConsumer({
     ...clientOptions(context.cluster, limits),
     groupId,
     topics,
@@ -80,7 +80,7 @@ function checkOptions(options: ConsumeOptions): void {
 /** Returns false if stdout is closed. */
 function print(
   { io }: CommandContext,
-  { record }: Job<Uint8Array, Uint8Array>,
+  { record }: ShareRecord<Uint8Array, Uint8Array>,
   between: string,
   style: RecordOutputStyle,
 ): Promise<boolean> {
@@ -96,12 +96,12 @@ async function warnOfNewGroup(context: CommandContext, groupId: string): Promise
   const name = 'share.auto.offset.reset';
   const isLatest = await withAdmin(context.cluster, async (admin) => {
     try {
-      await admin.describeGroup(groupId);
+      await admin.groups.describe(groupId);
       return false;
     } catch (error) {
       if (!(error instanceof TidemarkError) || error.error !== 'GROUP_ID_NOT_FOUND') return false;
     }
-    const [described] = await admin.describeConfigs([{ type: 'group', name: groupId }], [name]);
+    const [described] = await admin.configs.describeMany([{ type: 'group', name: groupId }], [name]);
     return described?.entries.find((entry) => entry.name === name)?.value === 'latest';
   });
   if (!isLatest) return;

@@ -1,5 +1,6 @@
 // Implements `tidemark schedule ...`.
-import type { Admin, RecurringRecord, ScheduledRecord, ScheduleList, TopicPartition } from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { Admin, RecurringRecord, ScheduledRecord, ScheduleList } from '@tidemark/client/admin';
 import { formatPartition, rescheduleRecurring, runRecurring, selectPartitions } from '@tidemark/operations';
 import { withAdmin, withOperations } from '../../cluster-access.ts';
 import {

@@ -1,5 +1,5 @@
 // Implements `tidemark acl ...`: manages ACLs.
-import type { AclEntry } from '@tidemark/client';
+import type { AclEntry } from '@tidemark/client/admin';
 import { formatAccessReason, formatAcl, checkAcl } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';

@@ -1,5 +1,5 @@
 // Implements `tidemark quota ...`: manages client quotas.
-import type { QuotaDescription, QuotaTarget } from '@tidemark/client';
+import type { QuotaDescription, QuotaTarget } from '@tidemark/client/admin';
 import { withAdmin } from '../../cluster-access.ts';
 import { parseKeyValue, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { usageFailure } from '../../exit.ts';

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import type { Admin, UserCredential } from '@tidemark/client';
+import type { Admin, UserCredential } from '@tidemark/client/admin';
 import type { ScramMechanism } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';

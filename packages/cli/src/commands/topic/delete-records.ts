@@ -37,7 +37,7 @@ export async function deleteRecords(
     await confirm(context, `Permanently delete ${total} offsets: ${named}?`);
   }
   // Partitions that already start at the offset are included, because some replicas may not have applied the change yet.
-  if (!dryRun) await withAdmin(context.cluster, (admin) => admin.deleteRecords(rows));
+  if (!dryRun) await withAdmin(context.cluster, (admin) => admin.topics.deleteRecords(rows));
   await writeWithBackpressure(context.io.stdout, renderList(context.output ?? 'table', rows, columns));
   return undefined;
 }

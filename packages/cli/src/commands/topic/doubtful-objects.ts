@@ -1,5 +1,5 @@
 // Implements `tidemark objects list-doubtful` and `delete-doubtful`. The broker deletes only what the listing has shown.
-import type { Admin, DoubtfulFolder } from '@tidemark/client';
+import type { Admin, DoubtfulFolder } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -56,7 +56,7 @@ export async function deleteDoubtful(
     let deleted = 0;
     for (const topic of new Set(wanted.map((row) => row.topic))) {
       const ids = wanted.filter((row) => row.topic === topic).map(({ id }) => id);
-      deleted += (await admin.restores.deleteDoubtful(topic, ids)).folders.filter(
+      deleted += (await admin.topics.deleteDoubtfulObjects(topic, ids)).folders.filter(
         ({ isDeleted }) => isDeleted,
       ).length;
     }
@@ -78,7 +78,7 @@ async function show(
   const notes = new Set<string>();
   for (const topic of names.length > 0 ? new Set(names) : await ownTopics(admin)) {
     context.interruption.signal.throwIfAborted();
-    const { folders, isTruncated } = await admin.restores.listDoubtful(topic);
+    const { folders, isTruncated } = await admin.topics.listDoubtfulObjects(topic);
     for (const folder of folders) {
       rows.push({ topic, ...folder });
       notes.add(
@@ -95,9 +95,9 @@ async function show(
 
 /** The names in the folder of this cluster, which does not exist before its first upload. */
 async function ownTopics(admin: Admin): Promise<readonly string[]> {
-  const { clusterId } = await admin.describeCluster();
+  const { clusterId } = await admin.cluster.describe();
   try {
-    return (await admin.restores.list(clusterId)).topics;
+    return (await admin.topics.listStored(clusterId)).topics;
   } catch (error) {
     if (error instanceof TidemarkError && ['RESOURCE_NOT_FOUND', 'INVALID_REQUEST'].includes(error.error))
       return [];

@@ -1,5 +1,5 @@
 // Implements `tidemark topic producers`.
-import type { PartitionProducers, ProducerInfo } from '@tidemark/client';
+import type { PartitionProducers, ProducerInfo } from '@tidemark/client/admin';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
 import { isoTime } from '../../format/output-format.ts';
@@ -22,9 +22,9 @@ const columns: readonly Column<Row>[] = [
 
 export async function listProducers(context: CommandContext, [name]: readonly string[]): Promise<undefined> {
   const found = await withAdmin(context.cluster, async (admin) => {
-    const { error, partitions } = await admin.describeTopic(name!);
+    const { error, partitions } = await admin.topics.describe(name!);
     if (error !== undefined) throw error;
-    return admin.describeProducers(partitions.map(({ partition }) => ({ topic: name!, partition })));
+    return admin.topics.describeProducers(partitions.map(({ partition }) => ({ topic: name!, partition })));
   });
   const rows = found.flatMap(({ partition, producers }) => producers.map((each) => ({ partition, ...each })));
   await writeWithBackpressure(context.io.stdout, renderList<Row>(context.output ?? 'table', rows, columns));

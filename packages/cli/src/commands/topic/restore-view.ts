@@ -1,5 +1,5 @@
 // The report of `tidemark restore`: how far each partition reaches, what is missing, and the next steps.
-import type { RestoredPartition, RestoredTopic } from '@tidemark/client';
+import type { RestoredPartition, RestoredTopic } from '@tidemark/client/admin';
 import { formatBytes } from '../../output/quantity.ts';
 import { renderDocument, renderTable, type Column, type OutputFormat } from '../../output/report.ts';
 

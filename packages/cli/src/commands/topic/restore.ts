@@ -1,5 +1,5 @@
 // Implements `tidemark restore`. A topic that fails does not stop the others.
-import type { Admin, RestoreOptions } from '@tidemark/client';
+import type { Admin, RestoreOptions } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { withAdmin } from '../../cluster-access.ts';
 import { parseKeyValues, writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -31,8 +31,8 @@ export async function restore(
   if (options.acceptLoss !== undefined && !takeOver) throw usageFailure('--accept-loss needs --take-over');
   const configs = parseKeyValues(options.topicConfig ?? []);
   return withAdmin(context.cluster, async (admin) => {
-    const { sourceCluster, topics: stored } = await admin.restores.list(
-      detach ? (await admin.describeCluster()).clusterId : options.fromCluster,
+    const { sourceCluster, topics: stored } = await admin.topics.listStored(
+      detach ? (await admin.cluster.describe()).clusterId : options.fromCluster,
     );
     if (!dryRun && !yes && takeOver)
       await confirm(
@@ -83,7 +83,7 @@ export async function restore(
 async function restoreOne(admin: Admin, storedTopic: string, options: RestoreOptions): Promise<RestoreRow> {
   const names = { topic: options.as ?? storedTopic, storedTopic };
   try {
-    return { ...names, ...(await admin.restores.restore(storedTopic, options)) };
+    return { ...names, ...(await admin.topics.restore(storedTopic, options)) };
   } catch (error) {
     if (!(error instanceof TidemarkError)) throw error;
     const result = error.error === 'RESOURCE_NOT_FOUND' ? 'not-found' : 'failed';

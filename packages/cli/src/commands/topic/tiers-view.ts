@@ -1,5 +1,5 @@
 // The part of `tidemark topic describe` for tiered topics.
-import type { ReplicaTiers } from '@tidemark/client';
+import type { ReplicaTiers } from '@tidemark/client/admin';
 import type { PartitionRow } from '@tidemark/operations';
 import { formatBytes, formatMs } from '../../output/quantity.ts';
 import { renderTable, type Column } from '../../output/report.ts';

@@ -1,5 +1,5 @@
 // Implements `tidemark topic ...`. Commands for several topics show the outcome of each one. The first error determines the exit code.
-import type { RetentionGroupInfo } from '@tidemark/client';
+import type { RetentionGroupInfo } from '@tidemark/client/admin';
 import { ACCESS_MODE_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 import {
@@ -69,7 +69,7 @@ export async function createTopics(
   const configs = parseKeyValues(options.topicConfig ?? []);
   const { partitions, replicas, dryRun = false } = options;
   const results = await withAdmin(context.cluster, (admin) =>
-    admin.createTopics(
+    admin.topics.createMany(
       names.map((name) => ({ name, partitions, replicationFactor: replicas, configs })),
       { validateOnly: dryRun },
     ),
@@ -221,12 +221,10 @@ export async function alterTopic(
   { set: settings = [], topicConfig = [], unset = [], dryRun = false }: AlterOptions,
 ): Promise<undefined> {
   const changes = configChanges([...settings, ...topicConfig], unset);
-  const [result] = await withAdmin(context.cluster, (admin) =>
-    admin.alterConfigs([{ resource: { type: 'topic', name: name! }, changes }], { validateOnly: dryRun }),
+  await withAdmin(context.cluster, (admin) =>
+    admin.configs.alter({ resource: { type: 'topic', name: name! }, changes }, { validateOnly: dryRun }),
   );
-  await showOutcomes(context, [
-    { topic: name!, status: dryRun ? 'would be altered' : 'altered', error: result?.error },
-  ]);
+  await showOutcomes(context, [{ topic: name!, status: dryRun ? 'would be altered' : 'altered' }]);
   return undefined;
 }
 
@@ -241,7 +239,7 @@ export async function deleteTopics(
       `Delete ${names.join(', ')} and every record in ${names.length === 1 ? 'it' : 'them'}?`,
     );
   }
-  const results = await withAdmin(context.cluster, (admin) => admin.deleteTopics(names));
+  const results = await withAdmin(context.cluster, (admin) => admin.topics.deleteMany(names));
   await showOutcomes(
     context,
     results.map(({ error }, at) => ({ topic: names[at]!, status: 'deleted', error })),
@@ -255,11 +253,11 @@ export async function addPartitions(
   { num, dryRun = false }: { readonly num: number; readonly dryRun?: boolean },
 ): Promise<undefined> {
   const outcome = await withAdmin(context.cluster, async (admin) => {
-    const { partitions } = await admin.describeTopic(name!);
+    const { partitions } = await admin.topics.describe(name!);
     const totalCount = partitions.length + num;
-    const [result] = await admin.createPartitions([{ name: name!, totalCount }], { validateOnly: dryRun });
+    await admin.topics.createPartitions({ name: name!, totalCount }, { validateOnly: dryRun });
     const status = `${dryRun ? 'would have' : 'has'} ${totalCount} partitions`;
-    return { topic: name!, status, partitionCount: totalCount, error: result?.error };
+    return { topic: name!, status, partitionCount: totalCount };
   });
   await showOutcomes(context, [outcome]);
   return undefined;

@@ -1,5 +1,5 @@
 // Implements `tidemark transaction ...`.
-import type { TransactionFilter, TransactionInfo, TransactionListing } from '@tidemark/client';
+import type { TransactionFilter, TransactionInfo, TransactionListing } from '@tidemark/client/admin';
 import { formatPartitions } from '@tidemark/operations';
 import { withAdmin } from '../../cluster-access.ts';
 import { writeWithBackpressure, type CommandContext } from '../../command-context.ts';
@@ -39,7 +39,7 @@ export function findHangingTransactions(
 }
 
 async function list(context: CommandContext, filter: TransactionFilter): Promise<number | undefined> {
-  const found = await withAdmin(context.cluster, (admin) => admin.listTransactions(filter));
+  const found = await withAdmin(context.cluster, (admin) => admin.transactions.list(filter));
   await writeWithBackpressure(
     context.io.stdout,
     renderList(context.output ?? 'table', found.transactions, columns),
@@ -54,7 +54,7 @@ export async function describeTransaction(
   context: CommandContext,
   [transactionalId]: readonly string[],
 ): Promise<undefined> {
-  const info = await withAdmin(context.cluster, (admin) => admin.describeTransaction(transactionalId!));
+  const info = await withAdmin(context.cluster, (admin) => admin.transactions.describe(transactionalId!));
   const text = renderDocument(context.output ?? 'table', info, () => [transactionView(info)]);
   await writeWithBackpressure(context.io.stdout, text);
   return undefined;
@@ -83,7 +83,7 @@ export async function commitTransaction(
 ): Promise<undefined> {
   const what = `Commit the prepared transaction of ${transactionalId!}? Its application must have committed its part.`;
   if (yes !== true) await confirm(context, what);
-  await withAdmin(context.cluster, (admin) => admin.commitTransaction(transactionalId!));
+  await withAdmin(context.cluster, (admin) => admin.transactions.commit(transactionalId!));
   context.io.stderr.write(`committed the prepared transaction of ${transactionalId!}\n`);
   return undefined;
 }
@@ -95,7 +95,7 @@ export async function abortTransaction(
 ): Promise<undefined> {
   const what = `Abort the transaction of ${transactionalId!}? Unless it is prepared, its producer must then be restarted.`;
   if (yes !== true) await confirm(context, what);
-  await withAdmin(context.cluster, (admin) => admin.abortTransaction(transactionalId!));
+  await withAdmin(context.cluster, (admin) => admin.transactions.abort(transactionalId!));
   context.io.stderr.write(`aborted the transaction of ${transactionalId!}\n`);
   return undefined;
 }

@@ -91,7 +91,7 @@ export const bindingEndpoints = {
     output: z.object({ isChanged: z.boolean() }),
     audit: (input) => input,
     handle: async (input, { admin }) => ({
-      isChanged: await admin.bindings.remove(input.groupId, input.topic, bindingsIn(setOf(input))),
+      isChanged: await admin.groups.unbind(input.groupId, input.topic, bindingsIn(setOf(input))),
     }),
   }),
 };

@@ -28,7 +28,9 @@ export const clientEndpoints = {
       unreachable: z.array(z.object({ brokerId: z.int(), error: errorOutput })),
     }),
     async handle(paging, { admin, brokerTimeoutMs }) {
-      const { connections, unreachable } = await admin.connections.list({ timeoutMs: brokerTimeoutMs });
+      const { connections, unreachable } = await admin.cluster.listConnections({
+        timeoutMs: brokerTimeoutMs,
+      });
       const denied = unreachable.find(({ error }) => error.error === 'CLUSTER_AUTHORIZATION_FAILED');
       if (denied !== undefined && connections.length === 0) throw denied.error;
       // Most clients also have connections that are only for metadata.
@@ -52,7 +54,7 @@ export const clientEndpoints = {
     output: z.object({}),
     audit: (input) => input,
     async handle({ id }, { admin }) {
-      await admin.connections.close(id);
+      await admin.cluster.closeConnection(id);
       return {};
     },
   }),

@@ -53,7 +53,7 @@ export const clusterEndpoints = {
       underReplicatedPartitionCount: z.int(),
     }),
     async handle(_input, { admin }) {
-      const cluster = await admin.describeCluster({ allowStale: true });
+      const cluster = await admin.cluster.describe({ allowStale: true });
       const brokers = cluster.nodes.filter(({ roles }) => roles.includes('broker'));
       const running = brokers.filter(({ fenced }) => !fenced);
       return {
@@ -70,7 +70,9 @@ export const clusterEndpoints = {
     output: z.object({ isDenied: z.boolean() }),
     async handle(_input, { admin, brokerTimeoutMs, namespace }) {
       if (namespace !== undefined) return { isDenied: true };
-      const { error } = await attempt(admin.describeQuorum({ allowStale: true, timeoutMs: brokerTimeoutMs }));
+      const { error } = await attempt(
+        admin.cluster.describeQuorum({ allowStale: true, timeoutMs: brokerTimeoutMs }),
+      );
       if (error !== undefined && statusOf(error) !== 403) throw error;
       return { isDenied: error !== undefined };
     },
@@ -115,7 +117,7 @@ export const clusterEndpoints = {
       unreachable: z.array(z.object({ brokerId: z.int(), error: errorOutput })),
     }),
     async handle(_input, { admin, brokerTimeoutMs }) {
-      const { brokers, unreachable } = await admin.describeActivity({ timeoutMs: brokerTimeoutMs });
+      const { brokers, unreachable } = await admin.cluster.describeActivity({ timeoutMs: brokerTimeoutMs });
       if (brokers.length === 0 && unreachable[0] !== undefined) throw unreachable[0].error;
       return { ...clusterActivity({ brokers, unreachable }), unreachable };
     },

@@ -75,7 +75,7 @@ export const groupOffsetEndpoints = {
     output: z.object({}),
     audit: ({ name, offsets }) => ({ name, offsets: offsets.map(formatRecordAddress) }),
     async handle({ name: groupId, forwardOnly, offsets: wanted }, { admin }) {
-      const { type, members } = await admin.describeGroup(groupId);
+      const { type, members } = await admin.groups.describe(groupId);
       const outcomes = await applyOffsetReset(admin, {
         groupId,
         forwardOnly,

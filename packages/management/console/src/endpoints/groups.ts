@@ -80,7 +80,7 @@ export const groupEndpoints = {
     input: backlogListInput,
     output: backlogListOutput,
     async handle(paging, context) {
-      const { groups, incomplete } = await context.admin.listGroups([], {
+      const { groups, incomplete } = await context.admin.groups.list([], {
         timeoutMs: context.brokerTimeoutMs,
       });
       const page = pageOf(
@@ -131,8 +131,7 @@ export const groupEndpoints = {
     output: z.object({}),
     audit: (input) => input,
     async handle({ name }, { admin }) {
-      const [deleted] = await admin.deleteGroups([name]);
-      if (deleted!.error !== undefined) throw deleted!.error;
+      await admin.groups.delete(name);
       return {};
     },
   }),

@@ -1,6 +1,6 @@
 // Namespaces with their users, limits and contents.
 
-import type { Admin, NamespaceDescription } from '@tidemark/client';
+import type { Admin, NamespaceDescription } from '@tidemark/client/admin';
 import { qualifiedName } from '@tidemark/core';
 import { generatePasswords, namespaceContents, type GeneratedPassword } from '@tidemark/operations';
 import * as z from 'zod';

@@ -1,6 +1,7 @@
 // Queues, and the jobs and dead letters of all share groups.
 
-import { jobStates, type UnreachableBroker } from '@tidemark/client';
+import type { UnreachableBroker } from '@tidemark/client/admin';
+import { jobStates } from '@tidemark/client/internal';
 import {
   closeDeadJobs,
   closeDeadLetters,
@@ -102,7 +103,7 @@ export const queueEndpoints = {
     audit: (input) => input,
     async handle({ name, delayed }, { admin }) {
       await requireQueue(admin, name);
-      await admin.groups.drainQueue(name, { delayed });
+      await admin.queues.drain(name, { delayed });
       return {};
     },
   }),

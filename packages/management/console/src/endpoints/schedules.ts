@@ -1,6 +1,6 @@
 // Recurring and delayed records of all topics.
 
-import type { ScheduleList } from '@tidemark/client';
+import type { ScheduleList } from '@tidemark/client/admin';
 import {
   formatRecordAddress,
   requireRecurring,

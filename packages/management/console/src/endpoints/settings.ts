@@ -47,8 +47,7 @@ export const settingEndpoints = {
     output: z.object({}),
     audit: (input) => input,
     async handle({ setting, value, ...resource }, { admin }) {
-      const [altered] = await admin.alterConfigs([{ resource, changes: { [setting]: value ?? null } }]);
-      if (altered!.error !== undefined) throw altered!.error;
+      await admin.configs.alter({ resource, changes: { [setting]: value ?? null } });
       return {};
     },
   }),

@@ -1,6 +1,6 @@
 // Creates, extends, empties and deletes topics. Deletions name the ID of the topic, so brokers never apply them to a later topic with the same name.
 
-import type { Admin, NewTopicSpec } from '@tidemark/client';
+import type { Admin, NewTopicSpec } from '@tidemark/client/admin';
 import { awaitPartitionCount, planRecordDeletion } from '@tidemark/operations';
 import * as z from 'zod';
 import { action, query } from '../endpoint.ts';
@@ -35,7 +35,7 @@ function specOf({ settings, ...topic }: z.output<typeof newTopic>): NewTopicSpec
 
 /** Gives a clear error, and makes sure that the logged name is that of the affected topic. */
 async function requireSameTopic(admin: Admin, { name, topicId }: z.output<typeof knownTopic>): Promise<void> {
-  const current = await admin.describeTopic(name, { skipTopicCreation: true });
+  const current = await admin.topics.describe(name, { skipTopicCreation: true });
   if (current.topicId === topicId) return;
   throw new HttpError(
     409,
@@ -49,7 +49,7 @@ export const topicChangeEndpoints = {
     summary: 'Validates a new topic, and fills in the defaults of the cluster.',
     input: newTopic,
     output: created,
-    handle: (input, { admin }) => admin.createTopic(specOf(input), { validateOnly: true }),
+    handle: (input, { admin }) => admin.topics.create(specOf(input), { validateOnly: true }),
   }),
   'topic/create': action({
     summary: 'Creates a topic.',
@@ -57,7 +57,7 @@ export const topicChangeEndpoints = {
     output: created,
     audit: (input) => input,
     async handle(input, context) {
-      const topic = await context.admin.createTopic(specOf(input));
+      const topic = await context.admin.topics.create(specOf(input));
       await awaitPartitionCount(context, input.name, topic.partitionCount);
       return topic;
     },
@@ -68,8 +68,7 @@ export const topicChangeEndpoints = {
     output: z.object({}),
     audit: (input) => input,
     async handle(input, context) {
-      const [result] = await context.admin.createPartitions([input]);
-      if (result!.error !== undefined) throw result!.error;
+      await context.admin.topics.createPartitions(input);
       await awaitPartitionCount(context, input.name, input.totalCount);
       return {};
     },
@@ -83,7 +82,7 @@ export const topicChangeEndpoints = {
     }),
     async handle({ name }, { admin }) {
       // Planning alone could create a missing topic.
-      await admin.describeTopic(name, { skipTopicCreation: true });
+      await admin.topics.describe(name, { skipTopicCreation: true });
       const partitions = await planRecordDeletion(admin, [{ topic: name, partition: undefined }], {
         kind: 'end',
       });
@@ -102,7 +101,7 @@ export const topicChangeEndpoints = {
     audit: ({ partitions, ...topic }) => ({ ...topic, partitionCount: partitions.length }),
     async handle({ name, topicId, partitions }, { admin }) {
       await requireSameTopic(admin, { name, topicId });
-      await admin.deleteRecords(partitions.map((each) => ({ ...each, topic: name, topicId })));
+      await admin.topics.deleteRecords(partitions.map((each) => ({ ...each, topic: name, topicId })));
       return {};
     },
   }),
@@ -113,7 +112,7 @@ export const topicChangeEndpoints = {
     audit: (input) => input,
     async handle(input, context) {
       await requireSameTopic(context.admin, input);
-      await context.admin.deleteTopic({ topicId: input.topicId });
+      await context.admin.topics.delete({ topicId: input.topicId });
       await awaitPartitionCount(context, input.name, 0);
       return {};
     },

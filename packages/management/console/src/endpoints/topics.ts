@@ -88,7 +88,7 @@ export const topicEndpoints = {
     }),
     output: z.object({ ...pageOutput(topicRow), unreachable: brokerErrors }),
     async handle({ internal, ...paging }, context) {
-      const names = (await context.admin.listTopicNames()).filter(
+      const names = (await context.admin.topics.listNames()).filter(
         (name) => internal || !isInternalTopic(name),
       );
       const page = pageOf(names, paging, (name) => name);

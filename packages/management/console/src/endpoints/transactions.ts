@@ -1,6 +1,6 @@
 // The transactions of producers.
 
-import type { TransactionListing } from '@tidemark/client';
+import type { TransactionListing } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { measureBlockedOffsets, withinBrokerTimeout } from '@tidemark/operations';
 import * as z from 'zod';
@@ -57,10 +57,10 @@ export const transactionEndpoints = {
     }),
     async handle(paging, context) {
       const { admin, brokerTimeoutMs: timeoutMs } = context;
-      const { transactions, incomplete } = await admin.listTransactions({}, { timeoutMs });
+      const { transactions, incomplete } = await admin.transactions.list({}, { timeoutMs });
       const sorted = transactions.toSorted((one, other) => startOf(one) - startOf(other));
       const page = pageOf(sorted, paging, ({ transactionalId }) => transactionalId);
-      const described = await admin.describeListedTransactions(page.rows, { timeoutMs });
+      const described = await admin.transactions.describeListed(page.rows, { timeoutMs });
       const shown = described.map((each) =>
         each instanceof TidemarkError ? [] : each.partitions.slice(0, MAX_PARTITIONS),
       );
@@ -85,7 +85,7 @@ export const transactionEndpoints = {
     output: z.object({}),
     audit: (input) => input,
     handle: ({ transactionalId, expected }, { admin }) =>
-      admin.abortTransaction(transactionalId, expected).then(() => ({})),
+      admin.transactions.abort(transactionalId, expected).then(() => ({})),
   }),
   'transactions/commit': action({
     summary: 'Commits a prepared transaction.',
@@ -93,6 +93,6 @@ export const transactionEndpoints = {
     output: z.object({}),
     audit: (input) => input,
     handle: ({ transactionalId, expected }, { admin }) =>
-      admin.commitTransaction(transactionalId, expected).then(() => ({})),
+      admin.transactions.commit(transactionalId, expected).then(() => ({})),
   }),
 };

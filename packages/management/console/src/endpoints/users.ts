@@ -1,6 +1,6 @@
 // Users and their passwords. Passwords appear only in the bodies of requests.
 
-import type { Admin, UserCredential } from '@tidemark/client';
+import type { Admin, UserCredential } from '@tidemark/client/admin';
 import { scramMechanisms } from '@tidemark/core';
 import * as z from 'zod';
 import { withinBrokerTimeout } from '@tidemark/operations';
@@ -108,7 +108,7 @@ export const userEndpoints = {
     async handle({ user }, { admin, brokerTimeoutMs: timeoutMs }) {
       const principal = `User:${user}`;
       const [{ connections, unreachable }, acls] = await Promise.all([
-        admin.connections.list({ timeoutMs }),
+        admin.cluster.listConnections({ timeoutMs }),
         admin.security.describeAcls({ principal }),
       ]);
       return {

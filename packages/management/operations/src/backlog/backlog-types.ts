@@ -1,5 +1,6 @@
 // What a consumer group, share group or queue has not processed, and why.
-import type { GroupInfo, JobState, StoredJob, TopicPartition } from '@tidemark/client';
+import type { JobState, TopicPartition } from '@tidemark/client';
+import type { GroupInfo, StoredJob } from '@tidemark/client/admin';
 import type { TidemarkError } from '@tidemark/core';
 import type { PausedDeadLetters } from '../dead-letters/paused-dead-letters.ts';
 import type { RecordAddress } from '../partitions/partition-names.ts';

@@ -1,5 +1,6 @@
 // Measures the backlog of a consumer group, share group or queue, and collects the evidence for its causes.
-import type { Admin, JobState } from '@tidemark/client';
+import type { JobState } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { pausedDeadLetters } from '../dead-letters/paused-dead-letters.ts';
 import { undefinedOnError } from '../operation-context.ts';
 import { unstablePartitions } from '../partitions/unstable-partitions.ts';
@@ -79,7 +80,7 @@ async function shareFacts(reads: PartialReads, scope: GroupScope) {
 async function countDeadLetters(admin: Admin, groupId: string, topic: string | undefined): Promise<number> {
   const partitions = await deadLetterPartitions(admin, groupId, topic);
   const counts = await Promise.all(
-    partitions.map((each) => admin.deadLetters.listOpen(each, { maxCount: 0 })),
+    partitions.map((each) => admin.groups.listDeadLetters(each, { maxCount: 0 })),
   );
   return counts.reduce((sum, { openCount }) => sum + openCount, 0);
 }
@@ -94,9 +95,10 @@ async function findFailingJob(
     .toSorted((one, other) => other.jobs!.waiting - one.jobs!.waiting)
     .slice(0, SAMPLED_PARTITIONS)
     .map(({ topic, partition }) => ({ topic, partition }));
-  const retrying = await admin.jobs.listIn(groupId, 'retrying', sampled, SAMPLE);
+  const retrying = await admin.queues.listJobsIn(groupId, 'retrying', sampled, SAMPLE);
   const keyed = retrying.filter(({ key }) => isOrderedByKey && key !== undefined);
-  const waiting = keyed.length === 0 ? [] : await admin.jobs.listIn(groupId, 'waiting', sampled, SAMPLE);
+  const waiting =
+    keyed.length === 0 ? [] : await admin.queues.listJobsIn(groupId, 'waiting', sampled, SAMPLE);
   const blocking = keyed.find(({ key, record: { topic, partition } }) =>
     waiting.some(
       (job) => job.key === key && job.record.topic === topic && job.record.partition === partition,

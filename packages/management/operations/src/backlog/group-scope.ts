@@ -1,5 +1,5 @@
 // Finds out what kind of group a name stands for, and which partitions it reads.
-import type { Admin, GroupInfo } from '@tidemark/client';
+import type { Admin, GroupInfo } from '@tidemark/client/admin';
 import { isTopicName, TidemarkError } from '@tidemark/core';
 import { isQueueGroup } from '../groups/group-bindings.ts';
 import { sharedTopics } from '../groups/group-status.ts';
@@ -20,7 +20,7 @@ export async function groupScope(admin: Admin, groupId: string): Promise<GroupSc
   if (group !== undefined && group.type !== 'share')
     return { groupId, group, kind: 'consumer', partitions: await consumedPartitions(admin, group) };
   const bindings =
-    group === undefined || group.isFiltered === true ? await admin.bindings.list({ groupId }) : [];
+    group === undefined || group.isFiltered === true ? await admin.groups.listBindings({ groupId }) : [];
   const own = await ownPartitions(admin, groupId);
   if (own.length > 0 && (await readsOwnTopic(admin, groupId, group))) {
     const subscribed = group?.members.flatMap(({ partitions }) => partitions) ?? [];
@@ -30,7 +30,7 @@ export async function groupScope(admin: Admin, groupId: string): Promise<GroupSc
     return { groupId, group, kind: 'queue', partitions: [...own, ...(await partitionsOf(admin, others))] };
   }
   if (group !== undefined) {
-    const offsets = await admin.shareGroupOffsets(groupId);
+    const offsets = await admin.groups.listShareOffsets(groupId);
     const read = new Set(offsets.map(formatPartition));
     const all = await partitionsOf(
       admin,
@@ -52,7 +52,7 @@ async function readsOwnTopic(admin: Admin, groupId: string, group: GroupInfo | u
   const isOwn = ({ topic }: { readonly topic: string }): boolean => topic === groupId;
   if (group?.members.some(({ partitions }) => partitions.some(isOwn)) === true) return true;
   if (await isQueueGroup(admin, groupId)) return true;
-  return group !== undefined && (await admin.shareGroupOffsets(groupId)).some(isOwn);
+  return group !== undefined && (await admin.groups.listShareOffsets(groupId)).some(isOwn);
 }
 
 /** The user of a share group need not have access to a topic with its name. */
@@ -66,7 +66,7 @@ async function ownPartitions(admin: Admin, groupId: string): Promise<readonly Gr
 }
 
 async function consumedPartitions(admin: Admin, group: GroupInfo): Promise<readonly GroupPartition[]> {
-  const reading = { group, committed: await admin.groupOffsets(group.groupId) };
+  const reading = { group, committed: await admin.groups.listOffsets(group.groupId) };
   const offsets = new Map(reading.committed.map((each) => [formatPartition(each), each.offset]));
   const shared = new Set(sharedTopics(reading));
   const all = await partitionsOf(admin, [...shared, ...reading.committed.map(({ topic }) => topic)]);
@@ -81,7 +81,7 @@ export async function partitionsOf(
   topics: readonly string[],
 ): Promise<readonly GroupPartition[]> {
   if (topics.length === 0) return [];
-  const described = await admin.describeTopics([...new Set(topics)].sort(), { skipTopicCreation: true });
+  const described = await admin.topics.describeMany([...new Set(topics)].sort(), { skipTopicCreation: true });
   return described.flatMap(({ name: topic, partitions, error }) => {
     if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
     return partitions.map(({ partition, leaderId }) => ({ topic, partition, leaderId }));

@@ -1,5 +1,6 @@
 // Lists the jobs of a queue or share group in small pages.
-import { readDeadLetterHeaders, type JobState, type ListJobsOptions, type StoredJob } from '@tidemark/client';
+import { readDeadLetterHeaders, type JobState } from '@tidemark/client';
+import type { ListJobsOptions, StoredJob } from '@tidemark/client/admin';
 import { invalidInputError } from '../operation-error.ts';
 import type { RecordAddress } from '../partitions/partition-names.ts';
 import { deadLetterPartitions, groupScope } from './group-scope.ts';
@@ -27,7 +28,7 @@ export async function listGroupJobs(
   const { kind, partitions } = await reads.required(`the group ${groupId}`, groupScope(admin, groupId));
   if (kind === 'consumer')
     throw invalidInputError(`${groupId} is a consumer group; only queues and share groups have jobs`);
-  const [letterTopic] = state === 'dead' ? await admin.deadLetters.topics([groupId]) : [];
+  const [letterTopic] = state === 'dead' ? await admin.groups.deadLetterTopics([groupId]) : [];
   const all = [
     ...(await deadLetterPartitions(admin, groupId, letterTopic)),
     // Bindings apply to a delayed record only when it is due.
@@ -35,7 +36,7 @@ export async function listGroupJobs(
   ];
   const online = all.filter(({ leaderId }) => leaderId >= 0);
   const list = (options: ListJobsOptions) =>
-    reads.required('the jobs', admin.jobs.listIn(groupId, state, online, options));
+    reads.required('the jobs', admin.queues.listJobsIn(groupId, state, online, options));
   const jobs = await list({ ...PAGE, after: after && { record: after } });
   const next = jobs.length === 0 ? [] : await list({ limit: 1, after: jobs.at(-1) });
   return {

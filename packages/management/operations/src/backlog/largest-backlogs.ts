@@ -1,5 +1,5 @@
 // Selects the groups and queues that are worth a diagnosis. The number of requests depends only on the number of brokers.
-import type { ReplicaInfo, UnreachableBroker } from '@tidemark/client';
+import type { ReplicaInfo, UnreachableBroker } from '@tidemark/client/admin';
 import { offsetLag } from '../topics/topic-lags.ts';
 import type { ReadContext } from './partial-reads.ts';
 
@@ -8,10 +8,12 @@ export async function largestBacklogs(
   { admin, brokerTimeoutMs: timeoutMs }: ReadContext,
   limit: number,
 ): Promise<{ readonly groupIds: readonly string[]; readonly unreachable: readonly UnreachableBroker[] }> {
-  const { groups, incomplete } = await admin.listTopicGroups(await admin.listTopicNames(), { timeoutMs });
+  const { groups, incomplete } = await admin.groups.listByTopic(await admin.topics.listNames(), {
+    timeoutMs,
+  });
   if (groups.length === 0) return { groupIds: [], unreachable: incomplete };
   const leaders = new Map(groups.map(({ topic }): [string, ReplicaInfo[]] => [topic, []]));
-  const { replicas } = await admin.describeReplicas([...leaders.keys()], { timeoutMs });
+  const { replicas } = await admin.topics.describeReplicas([...leaders.keys()], { timeoutMs });
   for (const replica of replicas) if (replica.isLeader) leaders.get(replica.topic)?.push(replica);
   const lags = new Map<string, number>();
   for (const group of groups) {

@@ -1,5 +1,5 @@
 // Reads the parts of one result, so that a denied request or a dead broker costs only its part.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { withinBrokerTimeout } from '../records/partition-bounds.ts';

@@ -1,6 +1,6 @@
 // Counts what a group has not processed in each partition. A leader that fails affects only its own partitions.
 import { Semaphore } from '@tidemark/async';
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { formatPartition } from '../partitions/partition-names.ts';
 import type { GroupPartition, PartitionBacklog } from './backlog-types.ts';
@@ -41,7 +41,7 @@ async function countRecords(
     partition,
     fromOffset: Math.max(0, committedOffset),
   }));
-  const counts = await admin.countRecords(targets);
+  const counts = await admin.topics.countRecords(targets);
   return counts.map(
     ({ count, isUpperBound, firstOffset, firstTimestampMs = -1, lastStableOffset, highWatermark }, at) => {
       const { fromOffset } = targets[at]!;
@@ -68,20 +68,20 @@ async function countJobs(
   { groupId }: GroupScope,
   partitions: readonly GroupPartition[],
 ): Promise<PartitionBacklog[]> {
-  const ends = await admin.countRecords(
+  const ends = await admin.topics.countRecords(
     partitions.map(({ topic, partition }) => ({ topic, partition, fromOffset: Number.MAX_SAFE_INTEGER })),
   );
   const limit = new Semaphore(REQUESTS_PER_LEADER);
   return Promise.all(
     ends.map(({ topic, partition, lastStableOffset, highWatermark }, at) =>
       limit.run(async () => {
-        const { isUpperBound, oldestWaitingTimestampMs, ...jobs } = await admin.jobs.countIn(groupId, {
+        const { isUpperBound, oldestWaitingTimestampMs, ...jobs } = await admin.queues.countJobsIn(groupId, {
           topic,
           partition,
         });
         const [unstable] =
           lastStableOffset < highWatermark
-            ? await admin.countRecords([{ topic, partition, fromOffset: lastStableOffset }])
+            ? await admin.topics.countRecords([{ topic, partition, fromOffset: lastStableOffset }])
             : [];
         return {
           ...partitions[at]!,

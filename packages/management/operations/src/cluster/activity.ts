@@ -1,5 +1,5 @@
 // Adds up the recorded activity of all brokers. A value that no broker has recorded is null, never 0.
-import type { ActivityDescription, ActivitySample, BrokerActivity } from '@tidemark/client';
+import type { ActivityDescription, ActivitySample, BrokerActivity } from '@tidemark/client/admin';
 
 type Amount = Exclude<keyof ActivitySample, 'timestampMs' | 'produceLatencyCounts'>;
 

@@ -1,5 +1,5 @@
 // The state, load and disk of each broker. Unlike `brokerOverview`, it transfers nothing per partition, so it can be repeated often.
-import type { Admin, BrokerActivity, LogDirInfo, NodeInfo } from '@tidemark/client';
+import type { Admin, BrokerActivity, LogDirInfo, NodeInfo } from '@tidemark/client/admin';
 import { hostAndPort } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 
@@ -31,9 +31,9 @@ export function nodeAddress({ endpoints }: NodeInfo): string | undefined {
 /** Works without a quorum. `timeoutMs` applies to each broker. */
 export async function brokerStatuses(admin: Admin, timeoutMs: number): Promise<readonly BrokerStatus[]> {
   const [{ nodes }, { brokers }, { logDirs, unreachable }] = await Promise.all([
-    admin.describeCluster({ allowStale: true }),
-    admin.describeActivity({ limit: 1, includeSize: true, timeoutMs }),
-    admin.describeLogDirs({ timeoutMs }),
+    admin.cluster.describe({ allowStale: true }),
+    admin.cluster.describeActivity({ limit: 1, includeSize: true, timeoutMs }),
+    admin.cluster.describeLogDirs({ timeoutMs }),
   ]);
   return nodes
     .filter(({ roles }) => roles.includes('broker'))

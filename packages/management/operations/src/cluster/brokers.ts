@@ -1,5 +1,5 @@
 // Lists brokers with their load, and moves leaders away from a broker and back.
-import type { Admin, BrokerInfo, ClusterDescription, UnreachableBroker } from '@tidemark/client';
+import type { Admin, BrokerInfo, ClusterDescription, UnreachableBroker } from '@tidemark/client/admin';
 import { OperationError } from '../operation-error.ts';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
 import { brokerDisks } from './disk-usage.ts';
@@ -30,12 +30,12 @@ export async function brokerOverview(
   admin: Admin,
   timeoutMs: number,
 ): Promise<{ readonly rows: readonly BrokerRow[]; readonly unreachable: readonly UnreachableBroker[] }> {
-  const cluster = await admin.describeCluster();
+  const cluster = await admin.cluster.describe();
   const available = new Set(availableBrokers(cluster).map(({ id }) => id));
   const topics = await describeLatestTopics(admin);
   const [replicas, logDirs] = await Promise.all([
-    admin.describeReplicas([], { timeoutMs }),
-    admin.describeLogDirs({ timeoutMs }),
+    admin.topics.describeReplicas([], { timeoutMs }),
+    admin.cluster.describeLogDirs({ timeoutMs }),
   ]);
   const disks = new Map(brokerDisks(replicas, logDirs).map((disk) => [disk.id, disk]));
   const partitions = topics.flatMap((topic) => topic.partitions);
@@ -54,7 +54,7 @@ export async function brokerOverview(
 }
 
 export async function requireRegisteredBroker(admin: Admin, brokerId: number): Promise<BrokerInfo> {
-  const { brokers } = await admin.describeCluster();
+  const { brokers } = await admin.cluster.describe();
   const found = brokers.find(({ id }) => id === brokerId);
   if (found !== undefined) return found;
   throw new OperationError({ type: 'unknown-broker' }, `broker ${brokerId} is not registered`);
@@ -62,10 +62,7 @@ export async function requireRegisteredBroker(admin: Admin, brokerId: number): P
 
 export async function setDrained(admin: Admin, id: number, isDrained: boolean): Promise<void> {
   const resource = { type: 'broker', name: `${id}` } as const;
-  const [result] = await admin.alterConfigs([
-    { resource, changes: { [DRAINED]: isDrained ? 'true' : null } },
-  ]);
-  if (result?.error !== undefined) throw result.error;
+  await admin.configs.alter({ resource, changes: { [DRAINED]: isDrained ? 'true' : null } });
 }
 
 /** Drains the broker, and elects preferred leaders where possible. Returns the number of partitions that the broker still leads. */
@@ -78,7 +75,7 @@ export async function drainLeaders(admin: Admin, id: number): Promise<number> {
         .map(({ partition }) => ({ topic: name, partition })),
     );
   const before = await led();
-  if (before.length > 0) await admin.electLeaders('preferred', before);
+  if (before.length > 0) await admin.cluster.electLeaders('preferred', before);
   return (await led()).length;
 }
 
@@ -90,7 +87,7 @@ export async function restoreLeaders(admin: Admin, id: number): Promise<number> 
       .filter(({ replicas, leaderId }) => replicas[0] === id && leaderId !== id)
       .map(({ partition }) => ({ topic, partition })),
   );
-  if (preferred.length > 0) await admin.electLeaders('preferred', preferred);
+  if (preferred.length > 0) await admin.cluster.electLeaders('preferred', preferred);
   const partitions = (await describeLatestTopics(admin)).flatMap((topic) => topic.partitions);
   return partitions.filter(({ leaderId }) => leaderId === id).length;
 }

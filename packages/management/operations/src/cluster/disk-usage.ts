@@ -1,5 +1,10 @@
 // Disk usage by broker and by topic.
-import type { Admin, LogDirsDescription, ReplicasDescription, UnreachableBroker } from '@tidemark/client';
+import type {
+  Admin,
+  LogDirsDescription,
+  ReplicasDescription,
+  UnreachableBroker,
+} from '@tidemark/client/admin';
 
 export interface BrokerDisk {
   readonly id: number;
@@ -80,8 +85,8 @@ export async function diskOverview(
   readonly unreachable: readonly UnreachableBroker[];
 }> {
   const [described, dirs] = await Promise.all([
-    admin.describeReplicas([], { timeoutMs }),
-    admin.describeLogDirs({ timeoutMs }),
+    admin.topics.describeReplicas([], { timeoutMs }),
+    admin.cluster.describeLogDirs({ timeoutMs }),
   ]);
   return {
     brokers: brokerDisks(described, dirs),

@@ -1,5 +1,5 @@
 // The health of the cluster, with the brokers that are drained.
-import type { Admin, ClusterHealth } from '@tidemark/client';
+import type { Admin, ClusterHealth } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 
 export interface HealthWithDrained extends ClusterHealth {
@@ -9,8 +9,8 @@ export interface HealthWithDrained extends ClusterHealth {
 
 export async function healthWithDrained(admin: Admin, timeoutMs: number): Promise<HealthWithDrained> {
   const [health, nodes] = await Promise.all([
-    admin.clusterHealth({ timeoutMs }),
-    admin.describeCluster({ timeoutMs, allowStale: true }).then(
+    admin.cluster.health({ timeoutMs }),
+    admin.cluster.describe({ timeoutMs, allowStale: true }).then(
       (cluster) => cluster.nodes,
       (error: unknown) => {
         // The health is worth showing without this note.

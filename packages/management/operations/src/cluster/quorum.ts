@@ -1,5 +1,5 @@
 // Describes the controller quorum, also without a leader, and finds the observer that is to become a voter.
-import type { Admin, NewVoter, QuorumDescription } from '@tidemark/client';
+import type { Admin, NewVoter, QuorumDescription } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
 
@@ -9,16 +9,16 @@ export async function quorumOverview(
   timeoutMs: number,
 ): Promise<{ readonly quorum: QuorumDescription; readonly stale: TidemarkError | undefined }> {
   try {
-    return { quorum: await admin.describeQuorum({ timeoutMs }), stale: undefined };
+    return { quorum: await admin.cluster.describeQuorum({ timeoutMs }), stale: undefined };
   } catch (error) {
     if (!(error instanceof TidemarkError) || !error.retriable) throw error;
-    return { quorum: await admin.describeQuorum({ timeoutMs, allowStale: true }), stale: error };
+    return { quorum: await admin.cluster.describeQuorum({ timeoutMs, allowStale: true }), stale: error };
   }
 }
 
 /** Returns the observer with this node id, including the data that is needed to add it as a voter. */
 export async function observerToAdd(admin: Admin, nodeId: number): Promise<NewVoter> {
-  const { voters, observers } = await admin.describeQuorum();
+  const { voters, observers } = await admin.cluster.describeQuorum();
   const found = observers.filter((observer) => observer.nodeId === nodeId);
   const [observer] = found;
   if (observer === undefined) {

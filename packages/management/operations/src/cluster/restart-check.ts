@@ -1,7 +1,9 @@
 // Checks which nodes can be stopped now, or waits until they can. It waits only for conditions that can change by themselves.
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
-import { BrokersUnreachable, explainPartition, type Admin } from '@tidemark/client';
+import { BrokersUnreachable } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
+import { explainPartition } from '../partition-explanation/partition-explanation.ts';
 import { hostLookup, TidemarkError } from '@tidemark/core';
 import { restartRows, type RestartRow } from './restart-rules.ts';
 
@@ -14,9 +16,9 @@ export async function checkRestart(
   timeoutMs: number,
   allowUnavailable: boolean,
 ): Promise<readonly RestartRow[]> {
-  const { nodes } = await admin.describeCluster({ timeoutMs });
-  const situations = await admin.describePartitions([], { timeoutMs });
-  const quorum = await admin.describeQuorum({ timeoutMs });
+  const { nodes } = await admin.cluster.describe({ timeoutMs });
+  const situations = await admin.topics.describePartitions([], { timeoutMs });
+  const quorum = await admin.cluster.describeQuorum({ timeoutMs });
   const nodeIds = nodes.map(({ id }) => id);
   return restartRows(nodeIds, situations.map(explainPartition), quorum, allowUnavailable, hostLookup(nodes));
 }

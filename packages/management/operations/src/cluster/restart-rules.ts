@@ -1,5 +1,7 @@
 // Decides which nodes can be stopped without rejecting writes or losing the controllers' majority, and in which order to restart them. Pure.
-import type { PartitionExplanation, QuorumDescription, TopicPartition } from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { QuorumDescription } from '@tidemark/client/admin';
+import type { PartitionExplanation } from '../partition-explanation/partition-explanation.ts';
 import { hostLookup, type HostLookup } from '@tidemark/core';
 import { formatPartition } from '../partitions/partition-names.ts';
 

@@ -1,5 +1,5 @@
 // Adapts a cluster to more or fewer brokers. Each function starts from the state of the cluster, so it can be repeated after an interruption.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { hostLookup } from '@tidemark/core';
 import { changeLeaders, planLeaderRebalance } from '../moves/leader-rebalance.ts';
 import {
@@ -43,7 +43,7 @@ export async function emptyBrokers(
 /** Gives new brokers their share of the replicas and leaders. Throws when it is aborted. */
 export async function fillNewBrokers(admin: Admin, options: ScalingOptions): Promise<void> {
   await finishMoves(admin, options);
-  const cluster = await admin.describeCluster();
+  const cluster = await admin.cluster.describe();
   const places = await fetchPartitionPlacements(admin, options.brokerTimeoutMs);
   const plan = expansionPlan(places, availableBrokers(cluster), hostLookup(cluster.nodes));
   if (plan.length === 0) return;
@@ -55,15 +55,15 @@ export async function fillNewBrokers(admin: Admin, options: ScalingOptions): Pro
 
 /** Such a move never ends if its broker has failed. One that the controller cannot cancel safely continues. */
 async function cancelMovesTo(admin: Admin, ids: readonly number[]): Promise<void> {
-  for (const { topic, partition, addingReplicas } of await admin.listPartitionReassignments()) {
+  for (const { topic, partition, addingReplicas } of await admin.cluster.listPartitionReassignments()) {
     if (addingReplicas.some((id) => ids.includes(id)))
-      await admin.reassignPartitions([{ topic, partition, brokerIds: null }]);
+      await admin.cluster.reassignPartitions([{ topic, partition, brokerIds: null }]);
   }
 }
 
 /** Waits for the moves of an interrupted run, and removes their throttle. */
 async function finishMoves(admin: Admin, options: MoveOptions): Promise<void> {
-  const { length } = await admin.listPartitionReassignments();
+  const { length } = await admin.cluster.listPartitionReassignments();
   if (length > 0) await followMoves(admin, length, options);
   options.signal.throwIfAborted();
   const topics = (await describeLatestTopics(admin)).map(({ name }) => name);

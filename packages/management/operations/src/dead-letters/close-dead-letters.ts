@@ -1,5 +1,5 @@
 // Resends or discards the open dead letters of a share group. Other groups do not get resent records.
-import type { RecordsToRedeliver } from '@tidemark/client';
+import type { RecordsToRedeliver } from '@tidemark/client/admin';
 import type { OperationContext } from '../operation-context.ts';
 import { invalidInputError, OperationError } from '../operation-error.ts';
 import { formatPartition, formatRecordAddress, type RecordAddress } from '../partitions/partition-names.ts';
@@ -35,7 +35,7 @@ export async function closeDeadLetters(
   for (const sourceTopic of new Set(letters.map(({ origin }) => origin.topic))) {
     const copies = letters.filter(({ origin }) => origin.topic === sourceTopic).map(({ copy }) => copy);
     for (const { offsets, ...partition } of offsetsByPartition(copies)) {
-      const { closed } = await context.admin.deadLetters.close(
+      const { closed } = await context.admin.groups.closeDeadLetters(
         { ...partition, groupId, sourceTopic },
         'discard',
         offsets,

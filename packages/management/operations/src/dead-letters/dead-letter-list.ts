@@ -1,5 +1,5 @@
 // Lists the dead-letter topics of a cluster and the dead letters of a group, and finds that of a record.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition, type RecordAddress } from '../partitions/partition-names.ts';
@@ -63,11 +63,11 @@ const latest = (rows: readonly Letter[], num: number): Letter[] =>
   [...rows].sort((one, other) => one.timestampMs - other.timestampMs).slice(-num);
 
 export async function deadLetterTopics(admin: Admin): Promise<readonly DeadLetterTopic[]> {
-  const { groups } = await admin.listGroups();
+  const { groups } = await admin.groups.list();
   const groupIds = groups.filter(({ type }) => type === 'share').map((each) => each.groupId);
-  const topics = await admin.deadLetters.topics(groupIds);
+  const topics = await admin.groups.deadLetterTopics(groupIds);
   const used = new Set(topics.filter((topic) => topic !== undefined));
-  const described = used.size === 0 ? [] : await admin.describeTopics([...used]);
+  const described = used.size === 0 ? [] : await admin.topics.describeMany([...used]);
   const partitions = described.flatMap(({ name: topic, partitions: all }) =>
     all.map(({ partition }) => ({ topic, partition })),
   );

@@ -1,5 +1,6 @@
 // Reads the dead letters of a share group from its dead-letter topic. Other groups can use the same topic.
-import { Consumer, readDeadLetterHeaders, type Admin, type ConsumerRecord } from '@tidemark/client';
+import { Consumer, readDeadLetterHeaders, type ConsumerRecord } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { isTopicName, localName } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
@@ -26,7 +27,7 @@ export async function deletedTopicCheck(admin: Admin, origins: readonly string[]
   const topicOf = (origin: string): string => origin.split(':')[0]!;
   const names = [...new Set(origins.map(topicOf))].filter(isTopicName);
   const topics = new Map(
-    (names.length === 0 ? [] : await admin.describeTopics(names)).map((each) => [each.name, each]),
+    (names.length === 0 ? [] : await admin.topics.describeMany(names)).map((each) => [each.name, each]),
   );
   return ({ origin, topicId }) => {
     const topic = topics.get(topicOf(origin));
@@ -43,9 +44,9 @@ export async function readDeadLetters(
   visit: (letter: DeadLetter) => void,
 ): Promise<void> {
   const { admin } = context;
-  const [topic] = await admin.deadLetters.topics([groupId]);
+  const [topic] = await admin.groups.deadLetterTopics([groupId]);
   if (topic === undefined) throw noTopic(groupId);
-  const { partitions: all } = await admin.describeTopic(topic);
+  const { partitions: all } = await admin.topics.describe(topic);
   const partitions = all.map(({ partition }) => ({ topic, partition }));
   const consumer = new Consumer(context.clientOptions({ 'auto.offset.reset': 'earliest' }));
   const { signal } = context;

@@ -1,5 +1,5 @@
 // Asks the leaders of a dead-letter topic which dead letters were neither resent nor discarded.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { formatPartition, type RecordAddress } from '../partitions/partition-names.ts';
 
@@ -28,7 +28,7 @@ export async function fetchOpenDeadLetters(
   for (const letter of letters.toSorted((one, other) => one.offset - other.offset)) {
     const { topic, partition, offset: fromOffset } = letter;
     if (fromOffset < (listedTo.get(formatPartition(letter)) ?? 0)) continue;
-    const { offsets } = await admin.deadLetters.listOpen(
+    const { offsets } = await admin.groups.listDeadLetters(
       { groupId, topic, partition, sourceTopic: '' },
       { fromOffset },
     );

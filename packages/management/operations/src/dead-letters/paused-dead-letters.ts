@@ -1,5 +1,6 @@
 // Asks the leaders of a share group's partitions whether its dead letters are paused.
-import type { Admin, ShareRecordInfo, TopicPartition } from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { Admin, ShareRecordInfo } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 
 export type PausedDeadLetters = TopicPartition & NonNullable<ShareRecordInfo['pausedDeadLetters']>;
@@ -15,7 +16,7 @@ export async function pausedDeadLetters(
   const found = await Promise.all(
     behind.map(async ({ topic, partition, startOffset: offset }) => {
       try {
-        const { pausedDeadLetters: paused } = await admin.describeShareRecord(groupId, {
+        const { pausedDeadLetters: paused } = await admin.groups.describeShareRecord(groupId, {
           topic,
           partition,
           offset,

@@ -1,5 +1,6 @@
 // Delivers the original records of dead letters to their group again.
-import type { Admin, RecordsToRedeliver, ShareRecordState, TopicPartition } from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { Admin, RecordsToRedeliver, ShareRecordState } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { OperationError } from '../operation-error.ts';
@@ -35,7 +36,7 @@ export async function resendRecords(
       await requireFinished(admin, groupId, each);
       // The caller may already be trying again, which would deliver the records twice.
       if (context.signal.aborted) throw new OperationError({ type: 'aborted' }, 'interrupted');
-      await admin.redeliverRecords(groupId, [each]);
+      await admin.groups.redeliverRecords(groupId, [each]);
     } catch (thrown) {
       throw explained(thrown, groupId, each, done);
     }
@@ -66,7 +67,7 @@ async function requireDeadLetters(
       offsets.map((offset) => `${topic}:${partition}:${offset}`),
     ),
   );
-  const [topic] = await context.admin.deadLetters.topics([groupId]);
+  const [topic] = await context.admin.groups.deadLetterTopics([groupId]);
   const topicIds = await topicIdsOf(context.admin, records);
   const former = new Set<string>();
   if (topic !== undefined) {
@@ -121,7 +122,7 @@ async function closeLetters(
   try {
     for (const partition of new Set(own.map((letter) => letter.partition))) {
       const offsets = own.filter((letter) => letter.partition === partition).map(({ offset }) => offset);
-      await admin.deadLetters.close(
+      await admin.groups.closeDeadLetters(
         { groupId, topic: own[0]!.topic, partition, sourceTopic: record.topic },
         'discard',
         offsets,
@@ -137,7 +138,7 @@ async function topicIdsOf(
   admin: Admin,
   records: readonly RecordsToRedeliver[],
 ): Promise<ReadonlyMap<string, string>> {
-  const topics = await admin.describeTopics([...new Set(records.map(({ topic }) => topic))]);
+  const topics = await admin.topics.describeMany([...new Set(records.map(({ topic }) => topic))]);
   for (const { error } of topics)
     if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
   return new Map(topics.map(({ name, topicId }) => [name, topicId]));
@@ -152,7 +153,7 @@ async function requireFinished(
   { topic, partition, offsets }: RecordsToRedeliver,
 ): Promise<void> {
   for (const offset of offsets) {
-    const { state } = await admin.describeShareRecord(groupId, { topic, partition, offset });
+    const { state } = await admin.groups.describeShareRecord(groupId, { topic, partition, offset });
     if (!UNFINISHED.has(state)) continue;
     const record = `${topic}:${partition}:${offset}`;
     throw new OperationError(

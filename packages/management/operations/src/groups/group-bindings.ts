@@ -1,5 +1,5 @@
 // Adds, removes and lists the bindings of groups and queues.
-import type { Admin, TypedBinding } from '@tidemark/client';
+import type { Admin, TypedBinding } from '@tidemark/client/admin';
 import { hasRetentionGroup, lacksRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 
@@ -40,7 +40,7 @@ export async function listBindings(
   admin: Admin,
   filter: { readonly groupId?: string; readonly topic?: string } = {},
 ): Promise<readonly BindingSet[]> {
-  const listed = await admin.bindings.list(filter);
+  const listed = await admin.groups.listBindings(filter);
   const sets = listed.map(({ groupId: group, topic, bindings }): BindingSet => {
     const patterns = bindings.flatMap((each) => (each.type === 'topic' ? [each.pattern] : [])).sort();
     const keys = bindings.flatMap((each) => (each.type === 'direct' ? [each.key] : [])).sort();
@@ -69,7 +69,7 @@ export async function bindGroup(
   set: BindingSet,
   onNotRetained: (error: TidemarkError) => void,
 ): Promise<boolean> {
-  const isChanged = await admin.bindings.add(set.group, set.topic, bindingsIn(set));
+  const isChanged = await admin.groups.bind(set.group, set.topic, bindingsIn(set));
   const error = set.group === set.topic ? undefined : await retainForQueue(admin, set);
   if (error !== undefined) onNotRetained(error);
   return isChanged;
@@ -77,7 +77,7 @@ export async function bindGroup(
 
 /** Whether the topic with the name of the group keeps jobs for it. False if its settings cannot be read. */
 export async function isQueueGroup(admin: Admin, group: string): Promise<boolean> {
-  const [own] = await admin.describeConfigs([{ type: 'topic', name: group }], [RETENTION_GROUPS_CONFIG]);
+  const [own] = await admin.configs.describeMany([{ type: 'topic', name: group }], [RETENTION_GROUPS_CONFIG]);
   return hasRetentionGroup(own!.entries[0]?.value, group);
 }
 
@@ -87,10 +87,10 @@ async function retainForQueue(
 ): Promise<TidemarkError | undefined> {
   const resource = { type: 'topic', name: topic } as const;
   if (!(await isQueueGroup(admin, group))) return undefined;
-  const [bound] = await admin.describeConfigs([resource], [RETENTION_GROUPS_CONFIG]);
+  const [bound] = await admin.configs.describeMany([resource], [RETENTION_GROUPS_CONFIG]);
   const value = bound!.entries.find(({ source }) => source === 'dynamic-topic')?.value;
   if (bound!.error !== undefined || !lacksRetentionGroup(value, group)) return bound!.error;
-  const [altered] = await admin.alterConfigs([
+  const [altered] = await admin.configs.alterMany([
     { resource, changes: {}, append: { [RETENTION_GROUPS_CONFIG]: group } },
   ]);
   return altered!.error;

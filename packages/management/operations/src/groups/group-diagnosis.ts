@@ -1,5 +1,6 @@
 // Explains the state, the rebalances and the lag of a group. Pure functions.
-import type { GroupMemberInfo, RebalanceInfo, TopicPartition } from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { GroupMemberInfo, RebalanceInfo } from '@tidemark/client/admin';
 import type { UnstablePartition } from '../partitions/unstable-partitions.ts';
 import { lagPrecision, type GroupStatus } from './group-status.ts';
 

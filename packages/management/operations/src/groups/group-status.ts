@@ -1,13 +1,7 @@
 // A snapshot of a group: its members, committed offsets and the partitions' end offsets. The committed offsets are read before the end
 // offsets, so that the lag is never too low.
-import type {
-  Admin,
-  CommittedOffset,
-  GroupInfo,
-  GroupList,
-  GroupListing,
-  TopicPartition,
-} from '@tidemark/client';
+import type { CommittedOffset, TopicPartition } from '@tidemark/client';
+import type { Admin, GroupInfo, GroupList, GroupListing } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { pausedDeadLetters, type PausedDeadLetters } from '../dead-letters/paused-dead-letters.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
@@ -60,8 +54,8 @@ interface GroupReading {
 }
 
 async function readGroup(admin: Admin, groupId: string): Promise<GroupReading> {
-  const group = await admin.describeGroup(groupId);
-  return { group, committed: await admin.groupOffsets(groupId) };
+  const group = await admin.groups.describe(groupId);
+  return { group, committed: await admin.groups.listOffsets(groupId) };
 }
 
 export async function fetchGroupStatus(admin: Admin, groupId: string): Promise<GroupStatus> {
@@ -78,7 +72,7 @@ async function shareRows(
   admin: Admin,
   { groupId, isFiltered }: GroupInfo,
 ): Promise<Pick<GroupStatus, 'partitions' | 'totalLag'>> {
-  const offsets = await admin.shareGroupOffsets(groupId);
+  const offsets = await admin.groups.listShareOffsets(groupId);
   const noMember = { memberId: '', clientId: '', clientHost: '', metadata: '' };
   const partitions = offsets.map(({ topic, partition, startOffset, lag }) => ({
     topic,
@@ -120,7 +114,7 @@ type PartitionsByTopic = ReadonlyMap<string, readonly TopicPartition[]>;
 
 async function partitionsByTopic(admin: Admin, topics: ReadonlySet<string>): Promise<PartitionsByTopic> {
   if (topics.size === 0) return new Map();
-  const described = await admin.describeTopics([...topics]);
+  const described = await admin.topics.describeMany([...topics]);
   return new Map(
     described
       .filter(({ error }) => error === undefined)
@@ -259,7 +253,7 @@ export async function groupOverview(
     readonly rows: readonly (GroupListing & LagPrecision & { readonly totalLag: number })[];
   }
 > {
-  const found = await admin.listGroups(states);
+  const found = await admin.groups.list(states);
   const ids = found.groups.map(({ groupId }) => groupId);
   const totals = new Map<string, number>();
   const filtered = new Set<string>();

@@ -1,5 +1,6 @@
 // Plans and applies changes to the committed offsets of a group, or to where a share group continues.
-import type { Admin, GroupInfo, OffsetToCommit, PartitionOutcome, TopicPartition } from '@tidemark/client';
+import type { OffsetToCommit, TopicPartition } from '@tidemark/client';
+import type { Admin, GroupInfo, PartitionOutcome } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { grpcStatusOf } from '@tidemark/grpc';
 import { OperationError } from '../operation-error.ts';
@@ -76,7 +77,7 @@ export async function planGroupClone(admin: Admin, source: string, target: strin
   const isShare = await isShareGroup(admin, source);
   const wanted = await offsetsOf(admin, source, isShare);
   await requireNoMembers(admin, target);
-  const existing = await admin.groupOffsets(target);
+  const existing = await admin.groups.listOffsets(target);
   if (existing.length > 0) {
     throw new OperationError(
       { type: 'group-has-offsets', source, target },
@@ -103,10 +104,10 @@ export async function applyOffsetReset(
   }
   if (!isShare) {
     await requireNoStandaloneConsumers(admin, groupId);
-    return admin.alterGroupOffsets(groupId, wanted);
+    return admin.groups.alterOffsets(groupId, wanted);
   }
   const starts = wanted.map(({ offset, ...at }) => ({ ...at, startOffset: offset }));
-  return admin.alterShareGroupOffsets(groupId, starts);
+  return admin.groups.alterShareOffsets(groupId, starts);
 }
 
 function previewOf(wanted: readonly OffsetToCommit[], from: ReadonlyMap<string, number>): readonly SeekRow[] {
@@ -128,8 +129,8 @@ async function currentOffsets(
   groupId: string,
   isShare: boolean,
 ): Promise<readonly OffsetToCommit[]> {
-  if (!isShare) return admin.groupOffsets(groupId);
-  const offsets = await admin.shareGroupOffsets(groupId);
+  if (!isShare) return admin.groups.listOffsets(groupId);
+  const offsets = await admin.groups.listShareOffsets(groupId);
   return offsets
     .filter(({ startOffset }) => startOffset >= 0)
     .map(({ topic, partition, startOffset }) => ({ topic, partition, offset: startOffset }));
@@ -148,7 +149,7 @@ async function offsetsOf(
 /** Undefined if the group does not exist. */
 export async function findGroup(admin: Admin, groupId: string): Promise<GroupInfo | undefined> {
   try {
-    return await admin.describeGroup(groupId);
+    return await admin.groups.describe(groupId);
   } catch (error) {
     if (error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND') return undefined;
     throw error;

@@ -1,5 +1,5 @@
 // Skips one record in a group.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { undefinedOnError } from '../operation-context.ts';
 import type { RecordAddress } from '../partitions/partition-names.ts';
@@ -24,8 +24,8 @@ async function isNextRecord(
   groupId: string,
   { topic, partition, offset }: RecordAddress,
 ): Promise<boolean> {
-  const [committed] = await admin.groupOffsets(groupId, [{ topic, partition }]);
-  const [counted] = await admin.countRecords([
+  const [committed] = await admin.groups.listOffsets(groupId, [{ topic, partition }]);
+  const [counted] = await admin.topics.countRecords([
     { topic, partition, fromOffset: Math.max(0, committed?.offset ?? 0) },
   ]);
   // The records of an open transaction are not counted, but may still be committed.

@@ -1,5 +1,5 @@
 // ACLs as text, and checks that need no cluster.
-import type { AclEntry } from '@tidemark/client';
+import type { AclEntry } from '@tidemark/client/admin';
 import { validateAclEnums } from '@tidemark/core';
 import { invalidInputError } from '../operation-error.ts';
 

@@ -1,5 +1,5 @@
 // Plans the bindings of a manifest.
-import type { TypedBinding } from '@tidemark/client';
+import type { TypedBinding } from '@tidemark/client/admin';
 import {
   hasRetentionGroup,
   lacksRetentionGroup,

@@ -1,5 +1,5 @@
 // Reads a cluster as a manifest, to export it or to compare it with a file.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { isInternalTopic, TidemarkError } from '@tidemark/core';
 import { grpcStatusOf } from '@tidemark/grpc';
 import { listBindings } from '../groups/group-bindings.ts';
@@ -27,7 +27,7 @@ async function settingsOf(
   names: readonly string[],
 ): Promise<readonly Required<GroupManifest>[]> {
   if (names.length === 0) return [];
-  const described = await admin.describeConfigs(names.map((name) => ({ type, name })));
+  const described = await admin.configs.describeMany(names.map((name) => ({ type, name })));
   return described.map(({ resource, entries, error }) => {
     if (error !== undefined) throw error;
     const own = entries.filter(({ source }) => source === `dynamic-${type}`);
@@ -40,7 +40,7 @@ async function topicsOf(
   admin: Admin,
   names: ReadonlySet<string> | undefined,
 ): Promise<readonly TopicManifest[]> {
-  const known = await admin.listTopics();
+  const known = await admin.topics.list();
   const chosen = known.filter(({ name, internal }) => names?.has(name) ?? !internal).sort(byName);
   const settings = await settingsOf(
     admin,
@@ -128,7 +128,7 @@ export async function clusterManifest(
   const cron = await cronOf(admin, topics).catch(omit('cron'));
   const bindings = (await listBindings(admin)).filter(({ topic }) => isWhole || names.includes(topic));
   const related = new Set([...names, ...bindings.map(({ group }) => group)]);
-  const configured = await admin.listConfiguredGroups().catch(omit('groups'));
+  const configured = await admin.configs.listGroups().catch(omit('groups'));
   const groupIds = configured?.filter((name) => isWhole || related.has(name));
   const { security } = admin;
   const scope = admin.namespaces.current;
@@ -195,7 +195,7 @@ export async function manifestChanges(
   const { changes, conflicts } = planManifest(current, withNamespaceDefaults(current, wanted, scope), prune);
   // Other commands need not load the rules of the brokers.
   const { validatePlan } = await import('./plan-validation.ts');
-  const existingTopics = (await admin.listTopics()).map(({ name }) => name);
+  const existingTopics = (await admin.topics.list()).map(({ name }) => name);
   const problems = [...conflicts, ...validatePlan(wanted, changes, existingTopics, Date.now())];
   if (problems.length > 0) {
     throw new OperationError({ type: 'manifest-conflict' }, `nothing was changed: ${problems.join('; ')}`);

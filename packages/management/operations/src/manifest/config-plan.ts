@@ -1,5 +1,5 @@
 // Plans the settings of one topic or group.
-import type { ConfigResourceRef } from '@tidemark/client';
+import type { ConfigResourceRef } from '@tidemark/client/admin';
 import { PAUSED_CONFIG, ACCESS_MODE_CONFIG } from '@tidemark/config';
 import { isMoveSetting } from '../moves/reassignment-throttle.ts';
 import type { ManifestChange } from './manifest-change.ts';

@@ -1,6 +1,6 @@
 // Recurring records in a manifest. Equal records have equal entries, whatever notation the file has used.
 import { Buffer } from 'node:buffer';
-import type { NewRecurringRecord, ScheduledContent } from '@tidemark/client';
+import type { NewRecurringRecord, ScheduledContent } from '@tidemark/client/admin';
 import { decodeUtf8Strict } from '@tidemark/core';
 import { invalidInputError } from '../operation-error.ts';
 import { fieldsOf, textOf } from './manifest-fields.ts';

@@ -1,5 +1,5 @@
 // Carries out a plan.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { toRecurringRecord } from './cron-entry.ts';
 import type { ManifestAction, ManifestChange } from './manifest-change.ts';
 
@@ -25,27 +25,25 @@ async function applyAction(admin: Admin, action: ManifestAction): Promise<void> 
     case 'alterNamespace':
       return admin.namespaces.alter(action.name, action.changes);
     case 'createTopic':
-      await admin.createTopic(action.topic);
+      await admin.topics.create(action.topic);
       return;
     case 'addPartitions': {
-      const [result] = await admin.createPartitions([action]);
-      if (result?.error !== undefined) throw result.error;
+      await admin.topics.createPartitions(action);
       return;
     }
     case 'alterConfigs': {
-      const [result] = await admin.alterConfigs([action.alteration]);
-      if (result?.error !== undefined) throw result.error;
+      await admin.configs.alter(action.alteration);
       return;
     }
     case 'bind':
-      await admin.bindings.add(action.group, action.topic, action.bindings);
+      await admin.groups.bind(action.group, action.topic, action.bindings);
       return;
     case 'unbind':
-      await admin.bindings.remove(action.group, action.topic, action.bindings);
+      await admin.groups.unbind(action.group, action.topic, action.bindings);
       return;
     case 'bindToNothing':
-      await admin.bindings.add(action.group, action.topic, NO_RECORD);
-      await admin.bindings.remove(action.group, action.topic, NO_RECORD);
+      await admin.groups.bind(action.group, action.topic, NO_RECORD);
+      await admin.groups.unbind(action.group, action.topic, NO_RECORD);
       return;
     case 'putCron':
       await admin.schedules.putRecurring(toRecurringRecord(action.entry));

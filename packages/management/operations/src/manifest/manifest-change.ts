@@ -7,7 +7,7 @@ import type {
   NewNamespace,
   NewTopicSpec,
   QuotaDescription,
-} from '@tidemark/client';
+} from '@tidemark/client/admin';
 import type { CronEntry } from './cron-entry.ts';
 
 /** One change in a plan. `remove` deletes an entry or resets a setting. */

@@ -1,6 +1,6 @@
 // Computes the changes that make a cluster match a manifest. Pure: the same cluster and file result in the same plan. If the cluster
 // already matches, the plan is empty.
-import type { AclEntry, QuotaDescription } from '@tidemark/client';
+import type { AclEntry, QuotaDescription } from '@tidemark/client/admin';
 import { UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import { formatAcl } from './acl-entry.ts';
 import { bindingChanges, withQueueRetention } from './binding-plan.ts';

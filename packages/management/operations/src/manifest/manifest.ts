@@ -1,6 +1,6 @@
 // The manifest, a YAML document with namespaces, topics, group settings, bindings, cron entries, ACLs and quotas. The whole document is
 // validated before anything is changed. Unknown fields are errors, because a misspelled one would otherwise be ignored.
-import type { AclEntry, NamespaceLimits, QuotaDescription } from '@tidemark/client';
+import type { AclEntry, NamespaceLimits, QuotaDescription } from '@tidemark/client/admin';
 import { formatSetting, groupConfigs, parseConfigValue, specOf, topicConfigs } from '@tidemark/config';
 import { formatBindingTarget, type BindingSet } from '../groups/group-bindings.ts';
 import { invalidInputError } from '../operation-error.ts';

@@ -1,5 +1,5 @@
 // Plans a manifest that is applied without a review of the changes. It can be older than the cluster's state, as in a rollback.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { REMOTE_STORAGE_CONFIG } from '@tidemark/config';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
 import { planSettingChange } from '../settings/settings.ts';
@@ -51,7 +51,7 @@ export async function omittedRetention(
       ([name, value]) => value === null && name.startsWith('retention.'),
     );
     if (removed.length === 0) continue;
-    const [described] = await admin.describeConfigs([alteration.resource], [REMOTE_STORAGE_CONFIG]);
+    const [described] = await admin.configs.describeMany([alteration.resource], [REMOTE_STORAGE_CONFIG]);
     if (described!.entries[0]?.value !== 'true') continue;
     risks.push(
       ...(await risksOf(

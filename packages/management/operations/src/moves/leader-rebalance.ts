@@ -1,6 +1,7 @@
 // Balances leaders: changes the order of replicas, and elects the preferred leaders. No data is copied.
 import { retry, Sleeper } from '@tidemark/async';
-import type { Admin, PartitionOutcome, TopicPartition } from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { Admin, PartitionOutcome } from '@tidemark/client/admin';
 import { failure } from '@tidemark/core';
 import { nodeClock } from '@tidemark/grpc';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
@@ -19,7 +20,7 @@ interface LeaderPlan {
 }
 
 export async function planLeaderRebalance(admin: Admin): Promise<LeaderPlan> {
-  const { nodes } = await admin.describeCluster();
+  const { nodes } = await admin.cluster.describe();
   const drained = new Set(nodes.filter((node) => node.drained).map(({ id }) => id));
   const fenced = new Set(nodes.filter((node) => node.fenced).map(({ id }) => id));
   const states = {
@@ -68,7 +69,7 @@ async function elect(
       topic,
       partition,
     }));
-    const outcomes = await admin.electLeaders('preferred', open);
+    const outcomes = await admin.cluster.electLeaders('preferred', open);
     failed = outcomes.filter(({ error }) => error !== undefined && error.error !== 'ELECTION_NOT_NEEDED');
     const lagging = failed.find(({ error }) => error!.error === 'PREFERRED_LEADER_NOT_AVAILABLE')?.error;
     return lagging === undefined ? failed : failure(lagging.error, lagging.message);

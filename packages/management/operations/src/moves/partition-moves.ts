@@ -1,6 +1,6 @@
 // Previews, starts and follows the moves of a plan. Moves that have started continue when the signal is aborted.
 import { setTimeout } from 'node:timers/promises';
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import type { TidemarkError } from '@tidemark/core';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
@@ -59,7 +59,7 @@ export async function fetchPartitionPlacements(
 ): Promise<readonly SizedPartition[]> {
   const found = await describeLatestTopics(admin, topics);
   // A frozen broker must not hold up the operation that replaces it: other brokers know the sizes of its partitions.
-  const { replicas } = await admin.describeReplicas(topics, { timeoutMs });
+  const { replicas } = await admin.topics.describeReplicas(topics, { timeoutMs });
   const sizes = new Map<string, number>();
   for (const each of replicas) {
     if (each.error === undefined)
@@ -149,7 +149,7 @@ export async function executeMoves(
 
 /** Fails if any partitions are being moved. The controller could replace these moves, and the result would differ from the plan shown. */
 export async function requireNoMoves(admin: Admin): Promise<void> {
-  const ongoing = await admin.listPartitionReassignments();
+  const ongoing = await admin.cluster.listPartitionReassignments();
   if (ongoing.length === 0) return;
   throw new OperationError(
     { type: 'moves-in-progress' },
@@ -165,7 +165,7 @@ export async function startMoves(
 ): Promise<{ readonly started: number; readonly refused: TidemarkError | undefined }> {
   let started = 0;
   for (let at = 0; at < plan.length && !signal.aborted; at += MOVES_PER_REQUEST) {
-    const outcomes = await admin.reassignPartitions(
+    const outcomes = await admin.cluster.reassignPartitions(
       plan
         .slice(at, at + MOVES_PER_REQUEST)
         .map(({ topic, partition, replicas }) => ({ topic, partition, brokerIds: replicas })),
@@ -201,7 +201,7 @@ export async function startMovesInWaves(
 async function awaitWave(admin: Admin, signal: AbortSignal): Promise<void> {
   for (let poll = 0; poll < MAX_WAVE_POLLS && !signal.aborted; poll++) {
     // An outage of the controller must not end the plan here.
-    if ((await undefinedOnError(admin.listPartitionReassignments()))?.length === 0) return;
+    if ((await undefinedOnError(admin.cluster.listPartitionReassignments()))?.length === 0) return;
     await setTimeout(WAVE_POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
   }
 }
@@ -242,7 +242,7 @@ export async function followMoves(
 ): Promise<boolean> {
   let shown = -1;
   while (!signal.aborted) {
-    const left = (await admin.listPartitionReassignments()).length;
+    const left = (await admin.cluster.listPartitionReassignments()).length;
     const done = Math.max(0, total - left);
     if (done !== shown) onProgress?.(done, total);
     shown = done;

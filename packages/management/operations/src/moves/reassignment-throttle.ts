@@ -1,6 +1,6 @@
 // Sets and removes the throttles of a reassignment (KIP-73): the rate on every broker that sends or receives data, and the list of
 // throttled replicas on each topic. Removal resets the rates on all brokers, because they have no purpose after the last reassignment.
-import type { Admin, ConfigAlteration } from '@tidemark/client';
+import type { Admin, ConfigAlteration } from '@tidemark/client/admin';
 import { mergeThrottledReplicas, type MoveThrottle } from './reassignment-plan.ts';
 
 const RATES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
@@ -12,7 +12,8 @@ export const isMoveSetting = (name: string): boolean => name === LEADERS || name
 
 async function listsOf(admin: Admin, topics: readonly string[]) {
   const resources = topics.map((name) => ({ type: 'topic', name }) as const);
-  const results = resources.length === 0 ? [] : await admin.describeConfigs(resources, [LEADERS, FOLLOWERS]);
+  const results =
+    resources.length === 0 ? [] : await admin.configs.describeMany(resources, [LEADERS, FOLLOWERS]);
   return results.map(({ resource, entries, error }) => {
     if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
     const valueOf = (name: string): string => entries.find((entry) => entry.name === name)?.value ?? '';
@@ -22,7 +23,7 @@ async function listsOf(admin: Admin, topics: readonly string[]) {
 
 async function alter(admin: Admin, alterations: readonly ConfigAlteration[]): Promise<void> {
   if (alterations.length === 0) return;
-  for (const { error } of await admin.alterConfigs(alterations)) if (error !== undefined) throw error;
+  for (const { error } of await admin.configs.alterMany(alterations)) if (error !== undefined) throw error;
 }
 
 const ratesOf = (brokerIds: readonly number[], value: string | null): ConfigAlteration[] =>
@@ -65,7 +66,7 @@ export async function hasThrottle(admin: Admin, topics: readonly string[]): Prom
 }
 
 export async function removeThrottle(admin: Admin, topics: readonly string[]): Promise<string> {
-  const { brokers } = await admin.describeCluster();
+  const { brokers } = await admin.cluster.describe();
   const throttled = await throttledTopics(admin, topics);
   const brokerIds = brokers.map(({ id }) => id);
   await alter(admin, [

@@ -1,5 +1,5 @@
 // Starts, verifies and cancels a reassignment without waiting for it, like the reassignment tool of Kafka.
-import type { Admin, OngoingMove, PartitionOutcome } from '@tidemark/client';
+import type { Admin, OngoingMove, PartitionOutcome } from '@tidemark/client/admin';
 import { OperationError } from '../operation-error.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 import { describeLatestTopics } from '../partitions/partition-selection.ts';
@@ -42,24 +42,24 @@ export async function beginReassignment(
   plan: readonly PlannedPartition[],
   { throttle: rate, additional = false }: ReassignmentOptions,
 ): Promise<{ readonly outcomes: readonly PartitionOutcome[]; readonly throttle: string }> {
-  const ongoing = await admin.listPartitionReassignments();
+  const ongoing = await admin.cluster.listPartitionReassignments();
   if (ongoing.length > 0 && !additional) {
     throw new OperationError({ type: 'reassignment-in-progress' }, `${countOf(ongoing)} already being moved`);
   }
   const topics = [...new Set(plan.map(({ topic }) => topic))];
   const placements = await currentAssignment(admin, topics);
   const moves = plan.map(({ topic, partition, replicas }) => ({ topic, partition, brokerIds: replicas }));
-  if (rate === undefined) return { outcomes: await admin.reassignPartitions(moves), throttle: '' };
+  if (rate === undefined) return { outcomes: await admin.cluster.reassignPartitions(moves), throttle: '' };
   let hasBegun = false;
   try {
     // Set the throttle before the reassignment, so that it applies from the start.
     const throttle = await setThrottle(admin, planMoveThrottle(placements, plan), rate);
-    const outcomes = await admin.reassignPartitions(moves);
+    const outcomes = await admin.cluster.reassignPartitions(moves);
     hasBegun = outcomes.some(({ error }) => error === undefined);
     return { outcomes, throttle: hasBegun ? throttle : '' };
   } finally {
     // Moves in progress keep their throttle. They may include these, if the response was lost.
-    if (!hasBegun && (await admin.listPartitionReassignments()).length === 0) {
+    if (!hasBegun && (await admin.cluster.listPartitionReassignments()).length === 0) {
       await removeThrottle(admin, topics);
     }
   }
@@ -72,7 +72,7 @@ export async function verifyReassignment(
   { preserveThrottles }: { readonly preserveThrottles: boolean },
 ): Promise<{ readonly rows: readonly MoveRow[]; readonly throttle: string }> {
   const topics = [...new Set(plan.map(({ topic }) => topic))];
-  const ongoing = await admin.listPartitionReassignments();
+  const ongoing = await admin.cluster.listPartitionReassignments();
   const placements = await currentAssignment(admin, topics);
   const moving = new Map(ongoing.map((move) => [formatPartition(move), move]));
   const now = new Map(placements.map((placement) => [formatPartition(placement), placement]));
@@ -116,11 +116,11 @@ export async function cancelMoves(
   readonly outcomes: readonly PartitionOutcome[];
   readonly throttle: string;
 }> {
-  const ongoing = await admin.listPartitionReassignments();
+  const ongoing = await admin.cluster.listPartitionReassignments();
   const names = new Set(ongoing.map(formatPartition));
   const found = plan.filter((each) => names.has(formatPartition(each)));
   const taken = found.map(({ topic, partition }) => ({ topic, partition, brokerIds: null }));
-  const results = taken.length === 0 ? [] : await admin.reassignPartitions(taken);
+  const results = taken.length === 0 ? [] : await admin.cluster.reassignPartitions(taken);
   const topics = [...new Set(plan.map(({ topic }) => topic))];
   const failed = results.some(({ error }) => error !== undefined);
   const others = ongoing.length - found.length;

@@ -1,6 +1,6 @@
 // Reads the state of the cluster, and plans moves that balance, empty or replace brokers. Changes nothing.
 import { setTimeout } from 'node:timers/promises';
-import type { Admin, BrokerInfo } from '@tidemark/client';
+import type { Admin, BrokerInfo } from '@tidemark/client/admin';
 import { hostLookup } from '@tidemark/core';
 import { availableBrokers } from '../cluster/brokers.ts';
 import { OperationError } from '../operation-error.ts';
@@ -41,7 +41,7 @@ export async function planRebalance(
   timeoutMs: number,
 ): Promise<MovePlan> {
   const placements = await fetchPartitionPlacements(admin, timeoutMs);
-  const cluster = await admin.describeCluster();
+  const cluster = await admin.cluster.describe();
   const loads = options.by === 'load' ? await loadsOf(admin, timeoutMs, placements) : undefined;
   const weighed = placements.map((placement) =>
     loads === undefined
@@ -63,7 +63,7 @@ export async function planEvacuation(
   ids: readonly number[],
   timeoutMs: number,
 ): Promise<MovePlan> {
-  const cluster = await admin.describeCluster();
+  const cluster = await admin.cluster.describe();
   const others = availableBrokers(cluster).filter(({ id }) => !ids.includes(id));
   const placements = await fetchPartitionPlacements(admin, timeoutMs);
   const planned = new Map<string, PlannedPartition>();
@@ -92,7 +92,7 @@ export async function planReplacement(
       `broker ${next.id} is fenced and cannot take replicas`,
     );
   }
-  const cluster = await admin.describeCluster();
+  const cluster = await admin.cluster.describe();
   const available = availableBrokers(cluster);
   if (!available.some(({ id }) => id === next.id)) {
     throw new OperationError(

@@ -1,10 +1,10 @@
 // Explains the state of one partition, and elects its leader.
+import type { TopicPartition } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import {
   explainPartition,
-  type Admin,
   type PartitionExplanation,
-  type TopicPartition,
-} from '@tidemark/client';
+} from '../partition-explanation/partition-explanation.ts';
 import { TidemarkError } from '@tidemark/core';
 import { noSuchPartition } from './partition-selection.ts';
 
@@ -13,7 +13,7 @@ export async function diagnosePartition(
   { topic, partition }: TopicPartition,
   timeoutMs: number,
 ): Promise<PartitionExplanation> {
-  const situations = await admin.describePartitions([topic], { timeoutMs });
+  const situations = await admin.topics.describePartitions([topic], { timeoutMs });
   const situation = situations.find((each) => each.partition === partition);
   if (situation === undefined) throw noSuchPartition(topic, partition, situations.length);
   return explainPartition(situation);
@@ -25,9 +25,9 @@ export async function electPartitionLeader(
   { topic, partition }: TopicPartition,
   type: 'preferred' | 'unclean',
 ): Promise<number> {
-  const [outcome] = await admin.electLeaders(type, [{ topic, partition }]);
+  const [outcome] = await admin.cluster.electLeaders(type, [{ topic, partition }]);
   if (outcome === undefined) throw new TidemarkError('UNKNOWN_SERVER_ERROR', 'the answer is empty');
   if (outcome.error !== undefined && outcome.error.error !== 'ELECTION_NOT_NEEDED') throw outcome.error;
-  const found = await admin.describeTopic(topic);
+  const found = await admin.topics.describe(topic);
   return found.partitions.find((each) => each.partition === partition)?.leaderId ?? -1;
 }

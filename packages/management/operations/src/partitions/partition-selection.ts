@@ -1,5 +1,6 @@
 // Looks up topics and partitions, and resolves positions to offsets.
-import type { Admin, OffsetToCommit, TopicDescription, TopicPartition } from '@tidemark/client';
+import type { OffsetToCommit, TopicPartition } from '@tidemark/client';
+import type { Admin, TopicDescription } from '@tidemark/client/admin';
 import { OperationError } from '../operation-error.ts';
 import { startingOffset, type OffsetSpec } from './offset-spec.ts';
 import { formatPartition } from './partition-names.ts';
@@ -12,9 +13,9 @@ export async function describeLatestTopics(
   admin: Admin,
   names: readonly string[] = [],
 ): Promise<readonly TopicDescription[]> {
-  const { metadataOffset, stale } = await admin.describeCluster();
+  const { metadataOffset, stale } = await admin.cluster.describe();
   const options = stale === undefined ? { minMetadataOffset: metadataOffset } : {};
-  return names.length === 0 ? admin.listTopics(options) : admin.describeTopics(names, options);
+  return names.length === 0 ? admin.topics.list(options) : admin.topics.describeMany(names, options);
 }
 
 /** All partitions of a topic, or one of them. */
@@ -44,7 +45,7 @@ export async function selectPartitions(
   if (selectors.length === 0) return otherwise.map(({ topic, partition }) => ({ topic, partition }));
   const chosen = new Map<string, TopicPartition>();
   for (const { topic, partition } of selectors) {
-    const all = (await admin.describeTopic(topic)).partitions.map((each) => each.partition);
+    const all = (await admin.topics.describe(topic)).partitions.map((each) => each.partition);
     if (partition !== undefined && !all.includes(partition)) {
       throw noSuchPartition(topic, partition, all.length);
     }
@@ -62,7 +63,7 @@ export async function fetchOffsetRanges(
 ): Promise<ReadonlyMap<string, PartitionOffsetRange>> {
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   if (topics.length === 0) return new Map();
-  const described = await admin.describeTopics(topics);
+  const described = await admin.topics.describeMany(topics);
   const led = new Set(
     described
       .filter(({ error }) => error === undefined)
@@ -75,7 +76,7 @@ export async function fetchOffsetRanges(
   const requested = partitions.filter((each) => led.has(formatPartition(each)));
   if (requested.length === 0) return new Map();
   const check = (spec: 'start' | 'end') =>
-    admin.listOffsets(requested.map(({ topic, partition }) => ({ topic, partition, spec })));
+    admin.topics.listOffsets(requested.map(({ topic, partition }) => ({ topic, partition, spec })));
   const [starts, ends] = await Promise.all([check('start'), check('end')]);
   return new Map(
     requested.map((each, at) => [
@@ -110,7 +111,7 @@ export async function resolvePositions(
 ): Promise<readonly OffsetToCommit[]> {
   const found =
     spec.kind === 'timestamp'
-      ? await admin.listOffsets(
+      ? await admin.topics.listOffsets(
           partitions.map((each) => ({ ...each, spec: { timestampMs: spec.timestampMs } })),
         )
       : undefined;

@@ -1,12 +1,8 @@
 // Finds partitions whose last stable offset is behind the high watermark, and the open transaction that causes it. Consumers with
 // `isolation.level=read_committed` wait there.
-import type {
-  Admin,
-  PartitionExplanation,
-  ProducerInfo,
-  TopicPartition,
-  TransactionInfo,
-} from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { Admin, ProducerInfo, TransactionInfo } from '@tidemark/client/admin';
+import type { PartitionExplanation } from '../partition-explanation/partition-explanation.ts';
 import { RESPONSE_TIMEOUT_MS, undefinedOnError } from '../operation-context.ts';
 import { formatPartition } from './partition-names.ts';
 import { fetchOffsetRanges } from './partition-selection.ts';
@@ -42,7 +38,9 @@ export async function unstablePartitions(
 ): Promise<readonly UnstablePartition[]> {
   if (partitions.length === 0) return [];
   const targets = partitions.map(({ topic, partition }) => ({ topic, partition, spec: 'end' as const }));
-  const stable = await undefinedOnError(admin.listOffsets(targets, { isolationLevel: 'read_committed' }));
+  const stable = await undefinedOnError(
+    admin.topics.listOffsets(targets, { isolationLevel: 'read_committed' }),
+  );
   if (stable === undefined) return [];
   const unstable = partitions
     .map(({ topic, partition, highWatermark }, at) => ({
@@ -79,7 +77,7 @@ async function oldestTransactions(
   partitions: readonly TopicPartition[],
 ): Promise<ReadonlyMap<string, ProducerInfo>> {
   const requested = partitions.map(({ topic, partition }) => ({ topic, partition }));
-  const described = await undefinedOnError(admin.describeProducers(requested));
+  const described = await undefinedOnError(admin.topics.describeProducers(requested));
   const oldest = new Map<string, ProducerInfo>();
   for (const each of described ?? []) {
     const [first] = each.producers
@@ -103,14 +101,14 @@ async function coordinatorView(
   const found = new Map<number, TransactionInfo>();
   if (producerIds.size === 0) return found;
   const listed = await undefinedOnError(
-    admin.listTransactions({ states: OPEN_STATES }, { timeoutMs: RESPONSE_TIMEOUT_MS }),
+    admin.transactions.list({ states: OPEN_STATES }, { timeoutMs: RESPONSE_TIMEOUT_MS }),
   );
   const ids = (listed?.transactions ?? [])
     .filter(({ producerId }) => producerIds.has(producerId))
     .map(({ transactionalId }) => transactionalId);
   for (let at = 0; at < ids.length; at += AT_ONCE) {
     const infos = await Promise.all(
-      ids.slice(at, at + AT_ONCE).map((id) => undefinedOnError(admin.describeTransaction(id))),
+      ids.slice(at, at + AT_ONCE).map((id) => undefinedOnError(admin.transactions.describe(id))),
     );
     for (const info of infos) if (info !== undefined) found.set(info.producerId, info);
   }

@@ -1,5 +1,5 @@
 // Reads and changes the backlog limit of a queue.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import {
   BACKLOG_MAX_BYTES_CONFIG,
   BACKLOG_MAX_RECORDS_CONFIG,
@@ -21,9 +21,8 @@ const SETTINGS = [
 
 /** Null if the queue has no limit. */
 export async function queueLimit(admin: Admin, name: string): Promise<QueueLimit | null> {
-  const [described] = await admin.describeConfigs([{ type: 'group', name }]);
-  if (described!.error !== undefined) throw described!.error;
-  const values = new Map(described!.entries.map((entry) => [entry.name, entry.value]));
+  const described = await admin.configs.describe({ type: 'group', name });
+  const values = new Map(described.entries.map((entry) => [entry.name, entry.value]));
   const limitOf = (setting: string): number | null => {
     const value = Number(values.get(setting));
     return value > 0 && Number.isSafeInteger(value) ? value : null;
@@ -45,6 +44,5 @@ export async function alterQueueLimit(
   const changes = Object.fromEntries(
     changed.map(([part, setting]) => [setting, limit?.[part]?.toString() ?? null]),
   );
-  const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
-  if (altered?.error !== undefined) throw altered.error;
+  await admin.configs.alter({ resource: { type: 'group', name }, changes });
 }

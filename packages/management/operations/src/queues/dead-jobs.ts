@@ -1,5 +1,5 @@
 // Resends or discards the dead jobs of a queue.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { formatRecordAddress, type RecordAddress } from '../partitions/partition-names.ts';
 import { requireQueue } from './queues.ts';
 
@@ -11,17 +11,17 @@ export async function closeDeadJobs(
   jobs: 'all' | { readonly locations: readonly RecordAddress[]; readonly ids: readonly string[] },
 ): Promise<{ readonly count: number; readonly notOpen: readonly string[] }> {
   await requireQueue(admin, queue);
-  if (jobs === 'all') return { count: await admin.jobs.closeAll(queue, action), notOpen: [] };
+  if (jobs === 'all') return { count: await admin.queues.closeDeadJobs(queue, action), notOpen: [] };
   const { locations, ids } = jobs;
   const notOpen: string[] = [];
   let closed = 0;
   for (const record of locations) {
-    if (await admin.jobs.close(queue, action, { record })) closed++;
+    if (await admin.queues.closeDeadJob(queue, action, { record })) closed++;
     else notOpen.push(formatRecordAddress(record));
   }
   for (const id of new Set(ids)) {
-    const job = await admin.jobIds.find(queue, id);
-    if (job?.state === 'dead' && (await admin.jobs.close(queue, action, job))) closed++;
+    const job = await admin.queues.findJob(queue, id);
+    if (job?.state === 'dead' && (await admin.queues.closeDeadJob(queue, action, job))) closed++;
     else notOpen.push(id);
   }
   return { count: closed, notOpen };

@@ -1,5 +1,6 @@
 // Lists, describes, pauses and resumes queues.
-import type { Admin, JobCounts, JobWorker, UnreachableBroker } from '@tidemark/client';
+import type { JobCounts } from '@tidemark/client';
+import type { Admin, JobWorker, UnreachableBroker } from '@tidemark/client/admin';
 import {
   DEAD_LETTER_TOPIC_CONFIG,
   PAUSED_CONFIG,
@@ -39,15 +40,15 @@ export async function queueNames(
   options: { readonly timeoutMs?: number } = {},
 ): Promise<readonly string[]> {
   const [{ groups, incomplete }, retaining] = await Promise.all([
-    admin.listGroups([], options),
-    admin.listTopicNames({ queuesOnly: true }),
+    admin.groups.list([], options),
+    admin.topics.listNames({ queuesOnly: true }),
   ]);
   for (const broker of incomplete) onUnreachable(broker);
   const names = new Set(retaining);
   const others = groups.filter(({ type, groupId }) => type === 'share' && !names.has(groupId));
   if (others.length === 0) return retaining;
   const topics = others.map(({ groupId }) => groupId);
-  for (const { groupId, topic } of (await admin.listTopicGroups(topics, options)).groups)
+  for (const { groupId, topic } of (await admin.groups.listByTopic(topics, options)).groups)
     if (groupId === topic) names.add(topic);
   return [...names].sort();
 }
@@ -64,7 +65,7 @@ export async function inspectQueue(
   }
 > {
   await requireQueue(admin, name);
-  const [deadLetterTopic = null] = await admin.deadLetters.topics([name]);
+  const [deadLetterTopic = null] = await admin.groups.deadLetterTopics([name]);
   return {
     ...(await rowOf(admin, name)),
     deadLetterTopic,
@@ -77,7 +78,7 @@ export async function inspectQueue(
 /** A binding to its own topic would hide jobs of the queue, and one to its dead-letter topic would repeat failed jobs without end. */
 export async function requireBindableQueue(admin: Admin, name: string, topic: string): Promise<void> {
   await requireQueue(admin, name);
-  if (![name, ...(await admin.deadLetters.topics([name]))].includes(topic)) return;
+  if (![name, ...(await admin.groups.deadLetterTopics([name]))].includes(topic)) return;
   throw invalidInputError(
     `${topic} is the topic or the dead-letter topic of the queue ${name}`,
     'bind the queue to another topic',
@@ -93,8 +94,7 @@ export async function setQueuePaused(admin: Admin, name: string, isPaused: boole
 /** For any share group. It need not exist. */
 export async function setGroupPaused(admin: Admin, name: string, isPaused: boolean): Promise<void> {
   const changes = { [PAUSED_CONFIG]: isPaused ? 'true' : null };
-  const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name }, changes }]);
-  if (altered?.error !== undefined) throw altered.error;
+  await admin.configs.alter({ resource: { type: 'group', name }, changes });
 }
 
 export async function shareControls(admin: Admin, name: string): Promise<ShareControls> {
@@ -106,9 +106,8 @@ export async function shareControls(admin: Admin, name: string): Promise<ShareCo
     'share.order',
     'share.isolation.level',
   ];
-  const [described] = await admin.describeConfigs([{ type: 'group', name }], keys);
-  if (described!.error !== undefined) throw described!.error;
-  const values = new Map(described!.entries.map((entry) => [entry.name, entry.value]));
+  const described = await admin.configs.describe({ type: 'group', name }, keys);
+  const values = new Map(described.entries.map((entry) => [entry.name, entry.value]));
   const max = Number(values.get(RATE_LIMIT_MAX_CONFIG));
   const perMs = Number(values.get(RATE_LIMIT_WINDOW_CONFIG));
   const isLimited = max > 0 && Number.isSafeInteger(max);
@@ -122,7 +121,7 @@ export async function shareControls(admin: Admin, name: string): Promise<ShareCo
 }
 
 async function rowOf(admin: Admin, name: string): Promise<QueueRow> {
-  const { counts, oldestWaitingAgeMs = null } = await admin.jobs.status(name);
+  const { counts, oldestWaitingAgeMs = null } = await admin.queues.status(name);
   const { isPaused, rateLimit } = await shareControls(admin, name);
   return {
     name,
@@ -136,7 +135,7 @@ async function rowOf(admin: Admin, name: string): Promise<QueueRow> {
 
 async function workersOf(admin: Admin, name: string): Promise<readonly JobWorker[]> {
   try {
-    const { members } = await admin.describeGroup(name);
+    const { members } = await admin.groups.describe(name);
     return members.map(({ memberId, clientId, clientHost: host }) => ({ memberId, clientId, host }));
   } catch (error) {
     if (error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND') return [];
@@ -146,7 +145,7 @@ async function workersOf(admin: Admin, name: string): Promise<readonly JobWorker
 
 /** Rejects a misspelled name, also in a cluster that creates topics on first use. */
 export async function requireQueue(admin: Admin, name: string): Promise<void> {
-  const [described] = await admin.describeTopics([name], { skipTopicCreation: true });
+  const [described] = await admin.topics.describeMany([name], { skipTopicCreation: true });
   const { error } = described!;
   if (error === undefined) return;
   if (error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;

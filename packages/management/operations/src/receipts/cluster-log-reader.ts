@@ -80,7 +80,7 @@ export class ClusterLogReader implements LogReader {
   async *forwarded(topic: string, partition: number): AsyncGenerator<readonly number[], void, undefined> {
     let [name, index] = [topic, partition];
     for (let hops = 0; hops < MAX_UNROUTABLE_HOPS; hops++) {
-      const [described] = await this.#context.admin.describeConfigs(
+      const [described] = await this.#context.admin.configs.describeMany(
         [{ type: 'topic', name }],
         [UNROUTABLE_TOPIC_CONFIG],
       );
@@ -200,7 +200,7 @@ export class ClusterLogReader implements LogReader {
 
   async #lookUp(name: string): Promise<{ topicId: string; partitions: number } | undefined> {
     try {
-      const { topicId, partitions } = await this.#context.admin.describeTopic(name);
+      const { topicId, partitions } = await this.#context.admin.topics.describe(name);
       return { topicId, partitions: partitions.length };
     } catch (error) {
       if (error instanceof TidemarkError && error.error === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined;

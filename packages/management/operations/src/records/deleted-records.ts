@@ -1,5 +1,6 @@
 // Explains why the first records of partitions are missing: when the oldest remaining ones were written, and the topic's retention.
-import type { Admin, TopicPartition } from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { undefinedOnError } from '../operation-context.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 
@@ -15,7 +16,7 @@ export async function deletionNote(admin: Admin, starts: readonly PartitionStart
   const { topic, partition, startOffset } = first!;
   const [found, retention] = await Promise.all([
     // Only records without a timestamp are older.
-    undefinedOnError(admin.listOffsets([{ topic, partition, spec: { timestampMs: 0 } }])),
+    undefinedOnError(admin.topics.listOffsets([{ topic, partition, spec: { timestampMs: 0 } }])),
     retentionOf(admin, topic),
   ]);
   const oldest = found?.[0];
@@ -29,11 +30,9 @@ export async function deletionNote(admin: Admin, starts: readonly PartitionStart
 
 /** For example `retention.ms=604800000`. Empty if the user must not see the settings. */
 async function retentionOf(admin: Admin, topic: string): Promise<string> {
-  const described = await undefinedOnError(
-    admin.describeConfigs([{ type: 'topic', name: topic }], RETENTION),
-  );
+  const described = await undefinedOnError(admin.configs.describe({ type: 'topic', name: topic }, RETENTION));
   return RETENTION.flatMap((name) => {
-    const entry = described?.[0]?.entries.find((each) => each.name === name);
+    const entry = described?.entries.find((each) => each.name === name);
     return entry === undefined ? [] : [`${name}=${entry.value}`];
   }).join(', ');
 }

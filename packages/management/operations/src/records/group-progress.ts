@@ -1,5 +1,5 @@
 // Finds out how far the groups of a topic are with one of its records.
-import type { Admin, GroupListing, ShareRecordInfo, UnreachableBroker } from '@tidemark/client';
+import type { Admin, GroupListing, ShareRecordInfo, UnreachableBroker } from '@tidemark/client/admin';
 import { localName, TidemarkError } from '@tidemark/core';
 import { grpcStatusOf } from '@tidemark/grpc';
 import { DEAD_LETTER_HEADER_PREFIX, readDeadLetterHeaders } from '@tidemark/record';
@@ -80,9 +80,9 @@ export async function groupProgress(
 
 /** Brokers of the previous version can only list all groups. */
 async function possibleReaders({ admin, brokerTimeoutMs: timeoutMs }: OperationContext, topic: string) {
-  const listed = await admin.listTopicGroups([topic], { timeoutMs });
+  const listed = await admin.groups.listByTopic([topic], { timeoutMs });
   return listed.incomplete.some(({ error }) => grpcStatusOf(error) === 'UNIMPLEMENTED')
-    ? admin.listGroups([], { timeoutMs })
+    ? admin.groups.list([], { timeoutMs })
     : listed;
 }
 
@@ -93,8 +93,8 @@ async function consumerProgress(
 ): Promise<ConsumerGroupProgress | undefined> {
   const place = { topic, partition };
   const [{ members }, [committed]] = await Promise.all([
-    admin.describeGroup(groupId),
-    admin.groupOffsets(groupId, [place]),
+    admin.groups.describe(groupId),
+    admin.groups.listOffsets(groupId, [place]),
   ]);
   const reader = members.find(({ partitions }) =>
     partitions.some((each) => formatPartition(each) === formatPartition(place)),
@@ -117,7 +117,7 @@ async function shareProgress(
   record: RecordAddress,
 ): Promise<ShareGroupProgress | undefined> {
   const { admin } = context;
-  const offsets = await admin.shareGroupOffsets(groupId);
+  const offsets = await admin.groups.listShareOffsets(groupId);
   const place = offsets.find((each) => formatPartition(each) === formatPartition(record));
   if (place === undefined) return undefined;
   if (place.error !== undefined) throw place.error;
@@ -127,7 +127,7 @@ async function shareProgress(
     record,
     place.startOffset,
   );
-  const { members } = memberId === '' ? { members: [] } : await admin.describeGroup(groupId);
+  const { members } = memberId === '' ? { members: [] } : await admin.groups.describe(groupId);
   const member = members.find((each) => each.memberId === memberId);
   const isEnded = state === 'archived' || state === 'passed';
   return {
@@ -158,7 +158,7 @@ function stateOf(
   // No member has read the partition yet, which decides where the group starts.
   if (startOffset < 0) return Promise.resolve(withState('unknown'));
   if (startOffset > record.offset) return Promise.resolve(withState('passed'));
-  return admin.describeShareRecord(groupId, record);
+  return admin.groups.describeShareRecord(groupId, record);
 }
 
 async function deadLetterOf(
@@ -167,7 +167,7 @@ async function deadLetterOf(
   { topic, partition, offset }: RecordAddress,
 ): Promise<ShareGroupProgress['deadLetter']> {
   const { admin } = context;
-  const [deadLetterTopic] = await admin.deadLetters.topics([groupId]);
+  const [deadLetterTopic] = await admin.groups.deadLetterTopics([groupId]);
   if (deadLetterTopic === undefined) return undefined;
   const name = `${topic}:${partition}:${offset}`;
   const isTopicDeleted = await deletedTopicCheck(admin, [name]);

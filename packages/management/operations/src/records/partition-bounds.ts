@@ -1,5 +1,6 @@
 // The offsets between which partitions can be read. A partition whose leader does not respond has an error instead.
-import type { TopicDescription, TopicPartition } from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { TopicDescription } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import type { PartitionRange } from '../partitions/offset-spec.ts';
@@ -53,12 +54,12 @@ async function boundsOf(
   const targets = (spec: 'start' | 'end' | { timestampMs: number }) =>
     partitions.map((each) => ({ ...each, spec }));
   const [starts, ends, found] = await Promise.all([
-    admin.listOffsets(targets('start')),
-    admin.listOffsets(targets('end')),
-    timestampMs === undefined ? [] : admin.listOffsets(targets({ timestampMs })),
+    admin.topics.listOffsets(targets('start')),
+    admin.topics.listOffsets(targets('end')),
+    timestampMs === undefined ? [] : admin.topics.listOffsets(targets({ timestampMs })),
   ]);
   // After the ends. Otherwise, a record that arrives in between would seem to be in a transaction.
-  const stable = await admin.listOffsets(targets('end'), { isolationLevel: 'read_committed' });
+  const stable = await admin.topics.listOffsets(targets('end'), { isolationLevel: 'read_committed' });
   return partitions.map(({ topic, partition }, at) => ({
     topic,
     partition,

@@ -1,7 +1,7 @@
 // Reads the matching records of one partition in either direction, one request at a time.
 //
 // Contract: a scan that begins at the `position` of another one continues it, without a gap or a repetition.
-import type { Admin, FoundRecord } from '@tidemark/client';
+import type { Admin, FoundRecord } from '@tidemark/client/admin';
 import type { PartitionBounds } from './partition-bounds.ts';
 import type { RecordView } from './record-view.ts';
 
@@ -41,7 +41,7 @@ export class PartitionScan<Content> {
   readonly found: ScannedRecord<Content>[] = [];
   searchedRecords = 0;
   receivedBytes = 0;
-  readonly #admin: Pick<Admin, 'searchRecords'>;
+  readonly #admin: Admin;
   readonly #options: ScanOptions<Content>;
   readonly #isBackward: boolean;
   readonly #lastOffset: number;
@@ -51,7 +51,7 @@ export class PartitionScan<Content> {
 
   /** `expectedRecords`: how many the caller will probably use. */
   constructor(
-    admin: Pick<Admin, 'searchRecords'>,
+    admin: Admin,
     bounds: PartitionBounds,
     origin: number,
     expectedRecords: number,
@@ -97,7 +97,7 @@ export class PartitionScan<Content> {
           endOffset: this.#lastOffset,
           maxRecords: Math.min(this.#stride, limit),
         };
-    const { records, nextOffset, searchedRecords } = await this.#admin.searchRecords({
+    const { records, nextOffset, searchedRecords } = await this.#admin.topics.searchRecords({
       topic,
       partition,
       selectors,
@@ -143,7 +143,7 @@ export class PartitionScan<Content> {
       endOffset: Math.max(...aborted) + 1,
     };
     for (let fromOffset = Math.min(...aborted); fromOffset < search.endOffset;) {
-      const committed = await this.#admin.searchRecords({
+      const committed = await this.#admin.topics.searchRecords({
         ...search,
         fromOffset,
         isolationLevel: 'read_committed',

@@ -62,7 +62,10 @@ export async function recordDeliveries<Page extends { readonly rows: readonly st
 ): Promise<Omit<Page, 'rows'> & { readonly rows: readonly RecordDelivery[] }> {
   const { admin } = context;
   const { topic } = trace;
-  const [bindings, isQueue] = await Promise.all([admin.bindings.list({ topic }), keepsJobs(admin, topic)]);
+  const [bindings, isQueue] = await Promise.all([
+    admin.groups.listBindings({ topic }),
+    keepsJobs(admin, topic),
+  ]);
   const bound = new Set(bindings.map(({ groupId }) => groupId));
   const started = new Map(trace.groups.map((each) => [each.groupId, each]));
   const page = select(
@@ -73,7 +76,7 @@ export async function recordDeliveries<Page extends { readonly rows: readonly st
     const delivery: RecordDelivery =
       progress === undefined ? { groupId, state: 'not-started' } : await deliveryOf(context, progress);
     if (delivery.deliveryCount && (groupId === topic || bound.has(groupId))) {
-      const job = await undefinedOnError(admin.jobs.get(groupId, { record: trace }));
+      const job = await undefinedOnError(admin.queues.getJob(groupId, { record: trace }));
       return { ...delivery, lastError: delivery.lastError ?? job?.lastError };
     }
     try {
@@ -100,14 +103,14 @@ async function requireVisible(context: OperationContext, groupId: string): Promi
   await withinBrokerTimeout(
     context,
     'the coordinator of the group',
-    context.admin.describeGroup(groupId),
+    context.admin.groups.describe(groupId),
   ).catch((error: unknown) => {
     if (!(error instanceof TidemarkError && error.error === 'GROUP_ID_NOT_FOUND')) throw error;
   });
 }
 
 async function mayHaveFilter({ admin }: OperationContext, name: string): Promise<boolean> {
-  const [described] = await admin.describeConfigs(
+  const [described] = await admin.configs.describeMany(
     [{ type: 'group', name }],
     [SELECTOR_SETTING, TAGS_SETTING],
   );
@@ -138,7 +141,7 @@ async function shareDelivery(
   const [topic, partition, offset] = deadLetter.record.split(':');
   const copy = { topic: topic!, partition: Number(partition), offset: Number(offset) };
   const open = await undefinedOnError(
-    admin.deadLetters.listOpen(
+    admin.groups.listDeadLetters(
       { ...copy, groupId, sourceTopic: '' },
       { fromOffset: copy.offset, maxCount: 1 },
     ),

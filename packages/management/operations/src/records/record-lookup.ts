@@ -1,6 +1,6 @@
 // Finds the newest records with a key or job ID, in one topic after the other. Each topic gets a limited time, so that a large one does not
 // delay the others.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import { isInternalTopic, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
@@ -39,7 +39,7 @@ export async function lookUpRecords<Content>(
   options: LookupOptions<Content>,
 ): Promise<{ readonly topics: readonly TopicLookup<Content>[]; readonly remainingTopics: number }> {
   const all = await topicsToSearch(context.admin, options);
-  const next = await context.admin.describeTopics(all.slice(0, MAX_TOPICS), { skipTopicCreation: true });
+  const next = await context.admin.topics.describeMany(all.slice(0, MAX_TOPICS), { skipTopicCreation: true });
   if (options.topic !== undefined && next[0]!.error !== undefined) throw next[0]!.error;
   const { bounds, unreadable } = await partitionBounds(context, next);
   const deadlineMs = performance.now() + BUDGET_MS;
@@ -66,7 +66,7 @@ async function topicsToSearch(
   { topic, after = '' }: LookupOptions<unknown>,
 ): Promise<readonly string[]> {
   if (topic !== undefined) return [topic];
-  return (await admin.listTopicNames()).filter((name) => !isInternalTopic(name) && name > after).sort();
+  return (await admin.topics.listNames()).filter((name) => !isInternalTopic(name) && name > after).sort();
 }
 
 async function lookUpIn<Content>(
@@ -109,13 +109,13 @@ async function isDelayedJob(context: OperationContext, topic: string, id: string
   const job = await withinBrokerTimeout(
     context,
     'the search for a delayed job',
-    admin.jobIds.locate(topic, id),
+    admin.queues.locateJob(topic, id),
   );
   return job?.isDelayed === true;
 }
 
 /** Whether the topic keeps its records for the queue with its name. Undefined if the user must not see its settings. */
 export async function keepsJobs(admin: Admin, name: string): Promise<boolean | undefined> {
-  const [described] = await admin.describeConfigs([{ type: 'topic', name }], [RETENTION_GROUPS_CONFIG]);
+  const [described] = await admin.configs.describeMany([{ type: 'topic', name }], [RETENTION_GROUPS_CONFIG]);
   return described!.error === undefined ? hasRetentionGroup(described!.entries[0]?.value, name) : undefined;
 }

@@ -1,5 +1,5 @@
 // Lets brokers search ranges of partitions, several at a time.
-import type { Admin, FoundRecord } from '@tidemark/client';
+import type { Admin, FoundRecord } from '@tidemark/client/admin';
 import type { IsolationLevel } from '@tidemark/core';
 import type { PartitionReadRange } from './record-range.ts';
 
@@ -48,7 +48,12 @@ export async function searchRecords(
     for (let next = fromOffset; next < endOffset && !isEnded();) {
       const range = { topic, partition, fromOffset: next, endOffset };
       const left = Math.min(maxRecords - count, MAX_PAGE_RECORDS);
-      const page = await admin.searchRecords({ ...range, selectors, isolationLevel, maxRecords: left });
+      const page = await admin.topics.searchRecords({
+        ...range,
+        selectors,
+        isolationLevel,
+        maxRecords: left,
+      });
       const records = isEnded() ? [] : page.records.slice(0, maxRecords - count);
       count += records.length;
       next = page.nextOffset;

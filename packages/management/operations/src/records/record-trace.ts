@@ -1,5 +1,6 @@
 // Follows a record from its producer to its replicas and to the groups that read it.
-import { exchangeOf, type ReplicaInfo } from '@tidemark/client';
+import type { ReplicaInfo } from '@tidemark/client/admin';
+import { exchangeOf } from '@tidemark/client/internal';
 import { undefinedOnError, type OperationContext } from '../operation-context.ts';
 import type { RecordAddress } from '../partitions/partition-names.ts';
 import { groupProgress, type GroupProgress, type TraceGap } from './group-progress.ts';
@@ -43,7 +44,7 @@ export async function readRecordTrace(
   const timeoutMs = context.brokerTimeoutMs;
   const [transaction, described, groups] = await Promise.all([
     transactionOf(context, name, stored.batch),
-    undefinedOnError(admin.describeReplicas([name.topic], { timeoutMs })),
+    undefinedOnError(admin.topics.describeReplicas([name.topic], { timeoutMs })),
     groupProgress(context, name, onGap),
   ]);
   for (const each of described?.unreachable ?? []) {

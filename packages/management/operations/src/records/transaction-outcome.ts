@@ -18,7 +18,7 @@ export async function transactionOf(
 ): Promise<RecordTransaction | undefined> {
   const { admin } = context;
   if (!isTransactional) return undefined;
-  const listed = await undefinedOnError(admin.listTransactions({}, { timeoutMs: RESPONSE_TIMEOUT_MS }));
+  const listed = await undefinedOnError(admin.transactions.list({}, { timeoutMs: RESPONSE_TIMEOUT_MS }));
   const known = listed?.transactions.find((each) => each.producerId === producerId);
   return {
     outcome: await outcomeOf(context, name, producerId),
@@ -33,13 +33,13 @@ async function outcomeOf(
 ): Promise<RecordTransaction['outcome']> {
   const { admin } = context;
   const { topic, partition, offset } = name;
-  const [stable] = await admin.listOffsets([{ topic, partition, spec: 'end' }], {
+  const [stable] = await admin.topics.listOffsets([{ topic, partition, spec: 'end' }], {
     isolationLevel: 'read_committed',
   });
   if (offset < stable!.offset) {
     return (await readRecord(context, name, 'read_committed')) === undefined ? 'aborted' : 'committed';
   }
-  const [described] = (await undefinedOnError(admin.describeProducers([{ topic, partition }]))) ?? [];
+  const [described] = (await undefinedOnError(admin.topics.describeProducers([{ topic, partition }]))) ?? [];
   const producer = described?.producers.find((each) => each.producerId === producerId);
   const startOffset = producer?.transactionStartOffset ?? 0;
   return startOffset >= 0 && startOffset <= offset ? 'open' : 'ended';

@@ -1,5 +1,6 @@
 // Changes and runs a recurring record without the caller knowing its content. Both need permission to read and write its topic.
-import { Producer, type Admin, type RecurringRecord, type ScheduledContent } from '@tidemark/client';
+import { Producer } from '@tidemark/client';
+import type { Admin, RecurringRecord, ScheduledContent } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
 import { formatPartition } from '../partitions/partition-names.ts';

@@ -1,5 +1,5 @@
 // Explains the result of `explainAccess` in words.
-import type { AccessAnswer } from '@tidemark/client';
+import type { AccessAnswer } from '@tidemark/client/admin';
 
 const REASONS: Readonly<Record<string, string>> = {
   'no-authorizer': 'everything is allowed, because no authorizer is configured',

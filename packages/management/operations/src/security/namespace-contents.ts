@@ -1,5 +1,5 @@
 // Lists what a namespace holds, and what its deletion removes.
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { localName } from '@tidemark/core';
 
 /** The names are those within the namespace. */
@@ -18,10 +18,10 @@ export async function namespaceContents(
   options: { readonly timeoutMs?: number } = {},
 ): Promise<NamespaceContents> {
   const [topics, groups, configured, transactions] = await Promise.all([
-    admin.listTopicNames(),
-    admin.listGroups([], options),
-    admin.listConfiguredGroups(),
-    admin.listTransactions({}, options),
+    admin.topics.listNames(),
+    admin.groups.list([], options),
+    admin.configs.listGroups(),
+    admin.transactions.list({}, options),
   ]);
   const prefix = admin.namespaces.current === undefined ? namespace : undefined;
   const own = (names: readonly string[]): string[] => names.flatMap((name) => localName(prefix, name) ?? []);

@@ -1,6 +1,6 @@
 // Generates and sets the passwords of users.
 import { randomBytes } from 'node:crypto';
-import type { Admin } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { scramMechanisms } from '@tidemark/core';
 
 export interface GeneratedPassword {

@@ -1,5 +1,5 @@
 // Describes the settings of a topic, group or broker, and previews a change. Values stay text, so that 64-bit numbers are exact.
-import type { Admin, ConfigItem, ConfigResourceRef } from '@tidemark/client';
+import type { Admin, ConfigItem, ConfigResourceRef } from '@tidemark/client/admin';
 import {
   brokerConfigs,
   describeValidValues,
@@ -31,9 +31,8 @@ async function entriesOf(
   resource: ConfigResourceRef,
   keys: readonly string[],
 ): Promise<readonly ConfigItem[]> {
-  const [described] = await admin.describeConfigs([resource], keys, { includeSynonyms: keys.length > 0 });
-  if (described!.error !== undefined) throw described!.error;
-  return described!.entries;
+  const described = await admin.configs.describe(resource, keys, { includeSynonyms: keys.length > 0 });
+  return described.entries;
 }
 
 const isSetFor = ({ type }: ConfigResourceRef, { source }: Pick<ConfigItem, 'source'>): boolean =>

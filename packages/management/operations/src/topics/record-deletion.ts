@@ -1,5 +1,6 @@
-// Previews which offsets `Admin.deleteRecords` would delete.
-import type { Admin, TopicPartition } from '@tidemark/client';
+// Previews which offsets `Admin.topics.deleteRecords` would delete.
+import type { TopicPartition } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import type { OffsetSpec } from '../partitions/offset-spec.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 import {

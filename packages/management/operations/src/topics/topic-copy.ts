@@ -1,5 +1,6 @@
 // Copies records to another topic with all their fields. The offsets are assigned by the target topic.
-import { Consumer, Producer, type Admin, type ConsumerBatch, type TopicPartition } from '@tidemark/client';
+import { Consumer, Producer, type ConsumerBatch, type TopicPartition } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { ACCESS_MODE_CONFIG, UNROUTABLE_POLICY_CONFIG, UNROUTABLE_TOPIC_CONFIG } from '@tidemark/config';
 import { replicationFactorOf } from '../moves/reassignment-plan.ts';
 import { isMoveSetting } from '../moves/reassignment-throttle.ts';
@@ -27,22 +28,21 @@ export async function prepareTopicCopy(
     ignorePartitions = false,
   }: { readonly create?: boolean; readonly ignorePartitions?: boolean },
 ): Promise<readonly number[]> {
-  const { partitions } = await admin.describeTopic(source);
+  const { partitions } = await admin.topics.describe(source);
   if (create) {
-    const [described] = await admin.describeConfigs([{ type: 'topic', name: source }]);
-    if (described?.error !== undefined) throw described.error;
-    const own = (described?.entries ?? []).filter(
+    const described = await admin.configs.describe({ type: 'topic', name: source });
+    const own = described.entries.filter(
       ({ name, source: origin }) =>
         origin === 'dynamic-topic' && !isMoveSetting(name) && !NOT_COPIED.has(name),
     );
-    await admin.createTopic({
+    await admin.topics.create({
       name: target,
       partitions: partitions.length,
       replicationFactor: replicationFactorOf(partitions),
       configs: Object.fromEntries(own.map(({ name, value }) => [name, value])),
     });
   } else if (!ignorePartitions) {
-    const { length } = (await admin.describeTopic(target)).partitions;
+    const { length } = (await admin.topics.describe(target)).partitions;
     if (length < partitions.length) {
       throw new OperationError(
         { type: 'too-few-partitions' },

@@ -7,7 +7,7 @@ import type {
   RetentionGroupInfo,
   TopicDescription,
   UnreachableBroker,
-} from '@tidemark/client';
+} from '@tidemark/client/admin';
 
 export interface PartitionRow extends PartitionDescription, Pick<ReplicaInfo, 'tiers'> {
   readonly logStartOffset: number;
@@ -31,9 +31,7 @@ export function partitionRow(partition: PartitionDescription, leader: ReplicaInf
 }
 
 async function topicConfigs(admin: Admin, topic: string): Promise<readonly ConfigItem[]> {
-  const [result] = await admin.describeConfigs([{ type: 'topic', name: topic }]);
-  if (result?.error !== undefined) throw result.error;
-  return result?.entries ?? [];
+  return (await admin.configs.describe({ type: 'topic', name: topic })).entries;
 }
 
 export interface TopicInspection {
@@ -46,8 +44,8 @@ export interface TopicInspection {
 }
 
 export async function inspectTopic(admin: Admin, name: string): Promise<TopicInspection> {
-  const found = await admin.describeTopic(name);
-  const { replicas, unreachable } = await admin.describeReplicas([name]);
+  const found = await admin.topics.describe(name);
+  const { replicas, unreachable } = await admin.topics.describeReplicas([name]);
   const leaders = new Map(
     replicas.filter(({ isLeader }) => isLeader).map((replica) => [replica.partition, replica]),
   );

@@ -1,6 +1,6 @@
 // The lag of groups on topics. A difference of offsets includes transaction markers and compacted records, so an idle group would seem to be behind.
 // The leaders therefore count short ranges. The cost of that is limited, and the remaining lags are upper bounds.
-import type { RecordCount, RecordsToCount, TopicGroupInfo } from '@tidemark/client';
+import type { RecordCount, RecordsToCount, TopicGroupInfo } from '@tidemark/client/admin';
 import { undefinedOnError, type OperationContext } from '../operation-context.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
 import { withinBrokerTimeout } from '../records/partition-bounds.ts';
@@ -38,7 +38,7 @@ export async function topicGroupRows(
   await Promise.all(
     countRequests(unread.flatMap((ranges) => ranges ?? [])).map(async (ranges) => {
       const counted = await undefinedOnError(
-        withinBrokerTimeout(context, 'a leader', context.admin.countRecords(ranges)),
+        withinBrokerTimeout(context, 'a leader', context.admin.topics.countRecords(ranges)),
       );
       for (const [at, count] of counted?.entries() ?? []) counts.set(keyOf(ranges[at]!), count);
     }),

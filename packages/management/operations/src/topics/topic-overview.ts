@@ -1,5 +1,10 @@
 // Lists topics with their size, traffic and lag.
-import type { Admin, PartitionDescription, TopicDescription, UnreachableBroker } from '@tidemark/client';
+import type {
+  Admin,
+  PartitionDescription,
+  TopicDescription,
+  UnreachableBroker,
+} from '@tidemark/client/admin';
 import type { TidemarkError } from '@tidemark/core';
 import { topicLags } from '../groups/group-status.ts';
 
@@ -85,9 +90,9 @@ async function topicDetails(
     details.set(topic, { ...before, ...by(before) });
   };
   const [{ replicas }, { entries, unreachable }, { groups }] = await Promise.all([
-    admin.describeReplicas(names, { timeoutMs }),
-    admin.describeTraffic('topics', { limit: MAX_RATES, timeoutMs }),
-    admin.listGroups([], { timeoutMs }),
+    admin.topics.describeReplicas(names, { timeoutMs }),
+    admin.cluster.describeTraffic('topics', { limit: MAX_RATES, timeoutMs }),
+    admin.groups.list([], { timeoutMs }),
   ]);
   for (const { topic, ...rates } of entries) {
     change(topic, () => ({
@@ -123,7 +128,7 @@ export async function topicOverview(
   readonly unreachable: readonly UnreachableBroker[];
   readonly error: TidemarkError | undefined;
 }> {
-  const topics = await (names.length === 0 ? admin.listTopics() : admin.describeTopics(names));
+  const topics = await (names.length === 0 ? admin.topics.list() : admin.topics.describeMany(names));
   const { details, unreachable } = await topicDetails(admin, names, options.timeoutMs);
   const silent = new Set(unreachable.map(({ brokerId }) => brokerId));
   const missing = topics.find(({ error }) => error !== undefined);

@@ -12,7 +12,8 @@ export async function awaitPartitionCount(
 ): Promise<void> {
   const deadline = AbortSignal.timeout(timeoutMs);
   while (!deadline.aborted) {
-    const { replicas = [] } = (await undefinedOnError(admin.describeReplicas([name], { timeoutMs }))) ?? {};
+    const { replicas = [] } =
+      (await undefinedOnError(admin.topics.describeReplicas([name], { timeoutMs }))) ?? {};
     const isAgreed = replicas.every(({ error }) => (error === undefined) === partitionCount > 0);
     if (isAgreed && replicas.filter(({ isLeader }) => isLeader).length === partitionCount) return;
     await sleep(POLL_MS);

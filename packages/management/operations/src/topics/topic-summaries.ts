@@ -1,5 +1,5 @@
 // The state, size and backlog of some topics. The number of requests does not grow with topics or groups. DESCRIBE on a topic is enough.
-import type { ReplicaInfo, TopicDescription, UnreachableBroker } from '@tidemark/client';
+import type { ReplicaInfo, TopicDescription, UnreachableBroker } from '@tidemark/client/admin';
 import { ACCESS_MODE_CONFIG } from '@tidemark/config';
 import type { TidemarkError } from '@tidemark/core';
 import type { OperationContext } from '../operation-context.ts';
@@ -33,10 +33,10 @@ export async function summarizeTopics(
   if (names.length === 0) return { topics: [], unreachable: [] };
   const { admin, brokerTimeoutMs: timeoutMs } = context;
   const [described, { groups, incomplete }, { replicas, unreachable }, configs] = await Promise.all([
-    admin.describeTopics(names, { skipTopicCreation: true }),
-    admin.listTopicGroups(names, { timeoutMs }),
-    admin.describeReplicas(names, { timeoutMs }),
-    admin.describeConfigs(
+    admin.topics.describeMany(names, { skipTopicCreation: true }),
+    admin.groups.listByTopic(names, { timeoutMs }),
+    admin.topics.describeReplicas(names, { timeoutMs }),
+    admin.configs.describeMany(
       names.map((name) => ({ type: 'topic', name })),
       [ACCESS_MODE_CONFIG],
       { allowStale: true },

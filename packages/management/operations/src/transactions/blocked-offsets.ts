@@ -1,5 +1,6 @@
 // Measures what open transactions keep from consumers with `isolation.level=read_committed`.
-import type { Admin, TopicPartition } from '@tidemark/client';
+import type { TopicPartition } from '@tidemark/client';
+import type { Admin } from '@tidemark/client/admin';
 import { isInternalTopic } from '@tidemark/core';
 import { formatPartition } from '../partitions/partition-names.ts';
 import { fetchOffsetRanges } from '../partitions/partition-selection.ts';
@@ -16,7 +17,7 @@ export async function measureBlockedOffsets(
   if (wanted.length === 0) return () => undefined;
   const distinct = [...new Map(wanted.map((each) => [formatPartition(each), each])).values()];
   const ranges = await fetchOffsetRanges(admin, distinct);
-  const described = await admin.describeProducers(
+  const described = await admin.topics.describeProducers(
     distinct.filter((each) => ranges.has(formatPartition(each))),
   );
   const producers = new Map(described.map((each) => [formatPartition(each), each.producers]));

@@ -8,7 +8,7 @@ import { setMaxListeners } from 'node:events';
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import type { Caller } from '@tidemark/api';
-import type { CallStream, Connection, Transport } from '@tidemark/client';
+import type { CallStream, Connection, Transport } from '@tidemark/client/internal';
 import { hostAndPort, type BrokerConfig } from '@tidemark/config';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import {

@@ -1,5 +1,5 @@
 // What is known about each replica of a partition, with remarks for the operator. Pure.
-import type { PartitionSituation, ReplicaAnswer } from '../admin/partition-situation.ts';
+import type { PartitionSituation, ReplicaAnswer } from '@tidemark/client/admin';
 
 export interface ExplainedReplica {
   readonly brokerId: number;

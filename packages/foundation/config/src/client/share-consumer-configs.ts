@@ -1,4 +1,4 @@
-// The settings of queue consumers, with the names and defaults of Kafka's share consumer.
+// The settings of share consumers, with the names and defaults of Kafka's share consumer.
 
 import { configTable, type Config, type ConfigRule } from '../config.ts';
 import { int, oneOf } from '../descriptor.ts';
@@ -7,7 +7,7 @@ import { clientConfigs } from './client-configs.ts';
 
 const scope = 'client';
 
-const queueConsumerSpecs = {
+const shareConsumerSpecs = {
   ...clientConfigs.specs,
   'max.poll.records': int(500, {
     scope,
@@ -30,8 +30,8 @@ const queueConsumerSpecs = {
     doc: 'How long the broker waits for a record before it responds. Closing the consumer can take as long.',
   }),
 };
-export type QueueConsumerSpecs = typeof queueConsumerSpecs;
-export type QueueConsumerConfig = Config<QueueConsumerSpecs>;
+export type ShareConsumerSpecs = typeof shareConsumerSpecs;
+export type ShareConsumerConfig = Config<ShareConsumerSpecs>;
 
 /** Settings that all workers of a group share. */
 const groupSettings = Object.keys(groupConfigs.specs).filter((name) => !name.startsWith('consumer.'));
@@ -39,11 +39,11 @@ const groupSettings = Object.keys(groupConfigs.specs).filter((name) => !name.sta
 const ofGroup = (name: string): string =>
   `Set ${name} for the group, with \`tidemark group alter GROUP --set\`.`;
 
-export const queueConsumerConfigs = configTable<QueueConsumerSpecs>({
-  title: 'queue consumer',
-  specs: queueConsumerSpecs,
+export const shareConsumerConfigs = configTable<ShareConsumerSpecs>({
+  title: 'share consumer',
+  specs: shareConsumerSpecs,
   synonyms: clientConfigs.synonyms ?? {},
-  rules: (clientConfigs.rules ?? []) as unknown as readonly ConfigRule<QueueConsumerSpecs>[],
+  rules: (clientConfigs.rules ?? []) as unknown as readonly ConfigRule<ShareConsumerSpecs>[],
   elsewhere: {
     ...clientConfigs.elsewhere,
     ...Object.fromEntries(groupSettings.map((name) => [name, ofGroup(name)])),

@@ -11,11 +11,11 @@ export interface JobContext<K, V> {
   readonly clock: Clock;
   readonly acknowledger: Acknowledger;
   readonly maxProcessingMs: number;
-  readonly onLate: (job: Job<K, V>, error: TidemarkError) => void;
+  readonly onLate: (job: ShareRecord<K, V>, error: TidemarkError) => void;
   /** Called when the application has decided on the result, `durationMs` after it got the job. */
-  readonly onResult: (job: Job<K, V>, durationMs: number) => void;
+  readonly onResult: (job: ShareRecord<K, V>, durationMs: number) => void;
   /** Called when the result is stored or the lock is lost. */
-  readonly onEnd: (job: Job<K, V>) => void;
+  readonly onEnd: (job: ShareRecord<K, V>) => void;
 }
 
 export interface RejectOptions {
@@ -44,12 +44,12 @@ const LOCK_MARGIN = 0.05;
  * stored the result and failed before it could confirm it. They never reject, but a second call throws INVALID_REQUEST.
  *
  * @example
- * for await (const job of queueConsumer) {
+ * for await (const job of shareConsumer) {
  *   if (job.record.value === null) await job.reject({ reason: 'the record has no value' });
  *   else await job.accept();
  * }
  */
-export class Job<K, V> {
+export class ShareRecord<K, V> {
   readonly record: ConsumerRecord<K, V>;
   /** 1 for the first attempt. After `share.delivery.count.limit` attempts, the group archives the record. */
   readonly deliveryCount: number;

@@ -1,7 +1,7 @@
 // Replicas that can become leader, in the controller's order of preference, and the offsets that their election would lose. In-sync and
 // eligible replicas have all committed records, so records acknowledged with acks=all are safe. Any other replica loses the records
 // between its end and the high watermark. Records above the high watermark may have been acknowledged with acks=1. Pure.
-import type { PartitionSituation } from '../admin/partition-situation.ts';
+import type { PartitionSituation } from '@tidemark/client/admin';
 import type { ExplainedReplica, KnownHighWatermark } from './explained-replica.ts';
 
 /** Offsets `from` (inclusive) to `to` (exclusive). */

@@ -1,11 +1,11 @@
-// QueueConsumer: a member of a share group (KIP-932). Any number of consumers can share a partition. Each record is locked for one of them, which
+// ShareConsumer: a member of a share group (KIP-932). Any number of consumers can share a partition. Each record is locked for one of them, which
 // acknowledges it.
 import process from 'node:process';
 import { settledUntil, settledWithin } from '@tidemark/async';
 import { DeadlineTimer, TidemarkError } from '@tidemark/core';
 import type { BoundTopicsOutput } from '@tidemark/messages';
 import { deserializersOf } from '../consumer/consumer-record.ts';
-import type { QueueConsumerConfigOptions } from '../generated/client-config.ts';
+import type { ShareConsumerConfigOptions } from '../generated/client-config.ts';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
 import { LeaderCalls } from '../metadata/leader-calls.ts';
@@ -18,30 +18,30 @@ import { requireNonEmptyList } from '../settings/option-checks.ts';
 import { queueSettings, type QueueSettings } from '../settings/queue-settings.ts';
 import { Acknowledger } from './acknowledger.ts';
 import { JobPrefetchWindow } from './job-prefetch-window.ts';
-import { Job, type JobContext } from './job.ts';
-import { runJobs, type JobHandler, type QueueRunOptions } from './queue-run.ts';
+import { ShareRecord, type JobContext } from './share-record.ts';
+import { runJobs, type ShareRecordHandler, type ShareRunOptions } from './queue-run.ts';
 import { ShareCalls } from './share-calls.ts';
 import { ShareFetcher } from './share-fetcher.ts';
 import { ShareMembership } from './share-membership.ts';
 
-export interface QueueConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientOptions {
+export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientOptions {
   /** The share group. All its consumers together get each record once, unless an attempt fails. */
   readonly groupId: string;
   readonly topics: readonly string[];
   /** Settings by their Kafka names, e.g. `{ 'max.poll.records': 10 }`. */
-  readonly config?: QueueConsumerConfigOptions | undefined;
+  readonly config?: ShareConsumerConfigOptions | undefined;
   /** Default: raw bytes. */
   readonly keyDeserializer?: Deserializer<K> | undefined;
   readonly valueDeserializer?: Deserializer<V> | undefined;
   /** How long a job may take, in ms. Until then, the client renews its lock. Afterwards, others get the record. Default: 1 hour. */
   readonly maxProcessingMs?: number | undefined;
   /** Called when an acknowledgement had no effect, so that the record is delivered again. Default: emits a process warning. */
-  readonly onLate?: ((job: Job<K, V>, error: TidemarkError) => void) | undefined;
+  readonly onLate?: ((job: ShareRecord<K, V>, error: TidemarkError) => void) | undefined;
   /**
    * Receives errors of single topics, partitions and records, which do not stop the consumer, and the errors of the handler in `run`, with the
    * job. Default: emits a process warning.
    */
-  readonly onError?: ((error: unknown, job?: Job<K, V>) => void) | undefined;
+  readonly onError?: ((error: unknown, job?: ShareRecord<K, V>) => void) | undefined;
   /**
    * Set this if the application passes jobs on to a buffer or another process, so that taking a job does not mean starting it. After a crash, it
    * gets the suspects one at a time. Default: false.
@@ -58,7 +58,7 @@ export interface QueueConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
   readonly onBoundTopic?: (topic: string) => void;
 }
 
-export interface QueueCloseOptions {
+export interface ShareCloseOptions {
   /** How long to wait for running jobs, for acknowledgements and for the coordinator. Default: 30 s. */
   readonly timeoutMs?: number | undefined;
 }
@@ -70,20 +70,20 @@ const MAX_PROCESSING_MS = 60 * 60_000;
  * A member of a share group (KIP-932). Any number of members can share a partition; each record is locked for one of them at a time.
  *
  * @example
- * await using queueConsumer = new QueueConsumer({ brokers: ['localhost:9290'], groupId: 'mailers', topics: ['emails'] });
- * await queueConsumer.run((job) => console.log(job.record.value), { concurrency: 10 });
+ * await using shareConsumer = new ShareConsumer({ brokers: ['localhost:9290'], groupId: 'mailers', topics: ['emails'] });
+ * await shareConsumer.run((job) => console.log(job.record.value), { concurrency: 10 });
  */
-export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
-  readonly #options: QueueConsumerOptions<K, V>;
+export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
+  readonly #options: ShareConsumerOptions<K, V>;
   readonly #settings: QueueSettings;
   readonly #wiring: Wiring;
   readonly #acknowledger: Acknowledger;
   readonly #fetcher: ShareFetcher<K, V>;
   readonly #jobContext: JobContext<K, V>;
   readonly #unknown: UnknownTopics;
-  readonly #onError: (error: unknown, job?: Job<K, V>) => void;
+  readonly #onError: (error: unknown, job?: ShareRecord<K, V>) => void;
   /** Jobs that the application has not acknowledged yet. */
-  readonly #open = new Set<Job<K, V>>();
+  readonly #open = new Set<ShareRecord<K, V>>();
   /** Most jobs end before their first renewal, and so never need a timer of their own. */
   readonly #renewals: DeadlineTimer;
   readonly #replies: ReplySender;
@@ -99,7 +99,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   #closing: Promise<void> | undefined;
 
   /** Does not connect yet. Throws INVALID_CONFIG. */
-  constructor(options: QueueConsumerOptions<K, V>) {
+  constructor(options: ShareConsumerOptions<K, V>) {
     requireNonEmptyList('topics', options.topics, 'topic');
     this.#options = options;
     this.#settings = queueSettings(options.config, options.groupId);
@@ -145,7 +145,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   /** Same as `jobs()`. */
-  [Symbol.asyncIterator](): AsyncIterableIterator<Job<K, V>> {
+  [Symbol.asyncIterator](): AsyncIterableIterator<ShareRecord<K, V>> {
     return this.jobs();
   }
 
@@ -154,7 +154,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
    * that concern the whole consumer, such as GROUP_AUTHORIZATION_FAILED; the next iteration tries again.
    */
   async *jobs({ signal }: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<
-    Job<K, V>,
+    ShareRecord<K, V>,
     void,
     undefined
   > {
@@ -177,7 +177,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
    * `job.signal` was aborted, it may have stopped early, so the job is not accepted. Resolves after an abort or `close()`, once running handlers
    * have finished. Rejects with INVALID_REQUEST for invalid options, and with the errors of `jobs`.
    */
-  async run(handler: JobHandler<K, V>, options: QueueRunOptions = {}): Promise<void> {
+  async run(handler: ShareRecordHandler<K, V>, options: ShareRunOptions = {}): Promise<void> {
     const run = runJobs({
       handler,
       options,
@@ -192,12 +192,12 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   /** See `Consumer.reply`. The job must still be accepted. */
-  reply({ record }: Job<K, V>, value: Bytes | null, options: ReplyOptions = {}): Promise<boolean> {
+  reply({ record }: ShareRecord<K, V>, value: Bytes | null, options: ReplyOptions = {}): Promise<boolean> {
     return this.#replies.send(record, value, options);
   }
 
   /** See `Consumer.isAwaited`. */
-  isAwaited({ record }: Job<K, V>): Promise<boolean> {
+  isAwaited({ record }: ShareRecord<K, V>): Promise<boolean> {
     return this.#replies.areAwaited(record);
   }
 
@@ -207,7 +207,7 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
    *
    * In a handler of `run`, call it without `await`. Otherwise, it waits for that handler until `timeoutMs` has passed.
    */
-  close({ timeoutMs = CLOSE_TIMEOUT_MS }: QueueCloseOptions = {}): Promise<void> {
+  close({ timeoutMs = CLOSE_TIMEOUT_MS }: ShareCloseOptions = {}): Promise<void> {
     const { clock } = this.#wiring;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const leftMs = (): number => Math.max(0, deadlineMs - clock.monotonicMs());
@@ -308,12 +308,12 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
     if (failure !== undefined) throw failure;
   }
 
-  #next(): Job<K, V> | undefined {
+  #next(): ShareRecord<K, V> | undefined {
     this.#join();
     this.#throwFailure();
     const delivered = this.#fetcher.take();
     if (delivered === undefined) return undefined;
-    const job = new Job<K, V>(delivered, this.#jobContext);
+    const job = new ShareRecord<K, V>(delivered, this.#jobContext);
     this.#open.add(job);
     this.#renewals.setAt(job.renewalAtMs);
     return job;
@@ -329,11 +329,11 @@ export class QueueConsumer<K = Uint8Array, V = Uint8Array> {
   }
 }
 
-function warnOfError(error: unknown, job?: Job<unknown, unknown>): void {
+function warnOfError(error: unknown, job?: ShareRecord<unknown, unknown>): void {
   const text = errorMessageOf(error);
   const { topic, partition, offset } = job?.record ?? {};
   const location = job === undefined ? '' : `the handler failed for ${topic}:${partition}:${offset}: `;
-  process.emitWarning(location + text, 'QueueConsumerWarning');
+  process.emitWarning(location + text, 'ShareConsumerWarning');
 }
 
 function warnOfLateness(_job: unknown, { message }: TidemarkError): void {

@@ -1,11 +1,6 @@
 // Partition explanations for operators. Each test has one situation with replicas on brokers 1, 2 and 3 and min.insync.replicas=2.
-import {
-  explainPartition,
-  type PartitionSituation,
-  type ReplicaAnswer,
-  type ReplicaInfo,
-  type ReplicaStanding,
-} from '@tidemark/client';
+import type { PartitionSituation, ReplicaAnswer, ReplicaInfo, ReplicaStanding } from '@tidemark/client/admin';
+import { explainPartition } from '@tidemark/operations';
 import { expect } from 'chai';
 
 const described = (

@@ -1,5 +1,5 @@
 // The state of a partition, and why it rejects writes. Pure.
-import type { PartitionSituation } from '../admin/partition-situation.ts';
+import type { PartitionSituation } from '@tidemark/client/admin';
 import { leaderOf } from './explained-replica.ts';
 
 /** The most severe state that applies. */

@@ -1,6 +1,7 @@
-// Queue consumers of the client library with a real broker. `tools/simulation/test/clients/job-signal.test.ts` tests the renewal of locks.
+// Share consumers of the client library with a real broker. `tools/simulation/test/clients/job-signal.test.ts` tests the renewal of locks.
 import { expect } from 'chai';
-import { Admin, Consumer, Producer, QueueConsumer, stringDeserializer, type Job } from '@tidemark/client';
+import { Consumer, Producer, ShareConsumer, stringDeserializer, type ShareRecord } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 import { groupService } from '@tidemark/grpc';
 import { freePorts } from '@tidemark/launcher';
 import { TestBroker } from '../../../packages/server/broker/test/harness.ts';
@@ -12,13 +13,13 @@ const SETTINGS = {
   'group.share.record.lock.duration.ms': '600000',
 };
 
-type Queue = QueueConsumer<Uint8Array, string>;
-type Options = Partial<ConstructorParameters<typeof QueueConsumer<Uint8Array, string>>[0]>;
+type Queue = ShareConsumer<Uint8Array, string>;
+type Options = Partial<ConstructorParameters<typeof ShareConsumer<Uint8Array, string>>[0]>;
 
-const shown = ({ record, deliveryCount }: Job<Uint8Array, string>): string =>
+const shown = ({ record, deliveryCount }: ShareRecord<Uint8Array, string>): string =>
   `${record.value} #${deliveryCount}`;
 
-describe('queue consumers with a real broker', () => {
+describe('share consumers with a real broker', () => {
   let broker: TestBroker;
   let listeners: string;
   let admin: Admin;
@@ -35,7 +36,9 @@ describe('queue consumers with a real broker', () => {
     admin = new Admin({ brokers });
     producer = new Producer<string, string>({ brokers });
     const changes = { 'share.auto.offset.reset': 'earliest' };
-    const [altered] = await admin.alterConfigs([{ resource: { type: 'group', name: 'workers' }, changes }]);
+    const [altered] = await admin.configs.alterMany([
+      { resource: { type: 'group', name: 'workers' }, changes },
+    ]);
     expect(altered?.error).to.equal(undefined);
   });
   after(async () => {
@@ -45,7 +48,7 @@ describe('queue consumers with a real broker', () => {
   });
   beforeEach(async () => {
     topic = `jobs-${count++}`;
-    await admin.createTopic({ name: topic, partitions: 1 });
+    await admin.topics.create({ name: topic, partitions: 1 });
   });
   afterEach(async () => {
     await Promise.all(open.splice(0).map((queue) => queue.close()));
@@ -53,7 +56,7 @@ describe('queue consumers with a real broker', () => {
   });
 
   const consumer = (options: Options = {}): Queue => {
-    const queue = new QueueConsumer<Uint8Array, string>({
+    const queue = new ShareConsumer<Uint8Array, string>({
       brokers: [`127.0.0.1:${broker.port}`],
       groupId: 'workers',
       topics: [topic],
@@ -69,8 +72,8 @@ describe('queue consumers with a real broker', () => {
     await Promise.all(values.map((value) => producer.send({ topic, value })));
   };
   /** Takes jobs without acknowledging them. */
-  const take = async (queue: Queue, wanted: number): Promise<Job<Uint8Array, string>[]> => {
-    const jobs: Job<Uint8Array, string>[] = [];
+  const take = async (queue: Queue, wanted: number): Promise<ShareRecord<Uint8Array, string>[]> => {
+    const jobs: ShareRecord<Uint8Array, string>[] = [];
     for await (const job of queue) if (jobs.push(job) === wanted) break;
     return jobs;
   };
@@ -99,7 +102,7 @@ describe('queue consumers with a real broker', () => {
     await Promise.all(runs);
     expect(done.toSorted()).to.deep.equal(values.toSorted());
     expect(workers.size).to.equal(2);
-    const [offset] = (await admin.shareGroupOffsets('workers')).filter((each) => each.topic === topic);
+    const [offset] = (await admin.groups.listShareOffsets('workers')).filter((each) => each.topic === topic);
     expect(offset).to.include({ startOffset: 200, lag: 0 });
   });
 
@@ -142,7 +145,7 @@ describe('queue consumers with a real broker', () => {
     await write('slow');
     const late: string[] = [];
     const changes = { 'share.auto.offset.reset': 'earliest', 'share.record.lock.duration.ms': '1000' };
-    await admin.alterConfigs([{ resource: { type: 'group', name: 'hasty' }, changes }]);
+    await admin.configs.alterMany([{ resource: { type: 'group', name: 'hasty' }, changes }]);
     const queue = consumer({
       groupId: 'hasty',
       maxProcessingMs: 0,
@@ -204,8 +207,8 @@ describe('queue consumers with a real broker', () => {
     const late: string[] = [];
     const queue = consumer({ onLate: ({ record }) => late.push(String(record.value)) });
     const [old] = await take(queue, 1);
-    await admin.deleteTopic(topic);
-    await admin.createTopic({ name: topic, partitions: 1 });
+    await admin.topics.delete(topic);
+    await admin.topics.create({ name: topic, partitions: 1 });
     await write('new');
     const [job] = await take(queue, 1);
     expect([old!.record.offset, job!.record.offset, job!.record.value]).to.deep.equal([0, 0, 'new']);
@@ -234,7 +237,7 @@ describe('queue consumers with a real broker', () => {
     const reader = new Consumer({ brokers, groupId: 'readers', config });
     reader.subscribe([topic]);
     while (reader.assignment.length === 0) await reader.poll({ timeoutMs: 20 });
-    const queue = new QueueConsumer({
+    const queue = new ShareConsumer({
       brokers,
       groupId: 'readers',
       topics: [topic],

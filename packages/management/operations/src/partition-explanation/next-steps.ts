@@ -1,5 +1,5 @@
 // Suggests fixes for a partition, safest first. Each step has a sentence and an optional command. Pure.
-import type { PartitionSituation } from '../admin/partition-situation.ts';
+import type { PartitionSituation } from '@tidemark/client/admin';
 import type { ExplainedReplica } from './explained-replica.ts';
 import type { LeaderCandidate } from './leader-candidates.ts';
 import type { PartitionState } from './partition-state.ts';

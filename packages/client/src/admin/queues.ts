@@ -1,0 +1,123 @@
+// Implements `admin.queues`.
+import type { TopicPartition } from '../metadata/cluster-info.ts';
+import type { AdminContext } from './admin-context.ts';
+import type { DeadLetterPartition } from './dead-letters.ts';
+import { JobIds, type CancelJobOutcome, type LocatedJob } from './job-ids.ts';
+import type { JobState, StoredJob } from './job-types.ts';
+import {
+  Jobs,
+  type JobAdmin,
+  type JobReference,
+  type ListJobsOptions,
+  type PartitionJobCounts,
+  type QueueStatus,
+} from './jobs.ts';
+import { drainQueue, type DrainOptions } from './queue-drain.ts';
+
+/**
+ * Queues and their jobs. Calls that take the ID of a job reject with INVALID_REQUEST unless it is a string of 1 to 256 bytes, and with
+ * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist.
+ *
+ * @example
+ * const { counts } = await admin.queues.status('emails');
+ * if (counts.dead > 0) await admin.queues.closeDeadJobs('emails', 'resend');
+ */
+export class QueueCalls {
+  readonly #context: AdminContext;
+  readonly #admin: JobAdmin;
+  readonly #jobs: Jobs;
+  readonly #jobIds: JobIds;
+
+  /** @internal */
+  constructor(context: AdminContext, admin: JobAdmin) {
+    this.#context = context;
+    this.#admin = admin;
+    const { leaders, wiring, settings } = context;
+    this.#jobs = new Jobs(admin, leaders, wiring, settings.apiTimeoutMs);
+    this.#jobIds = new JobIds(admin, this.#jobs, leaders, wiring.clock, settings.apiTimeoutMs);
+  }
+
+  /** Counts the jobs in each state. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist. */
+  status(queue: string): Promise<QueueStatus> {
+    return this.#jobs.status(queue);
+  }
+
+  /**
+   * Lists jobs by partition and offset. The list also ends after about 32 MiB, so only an empty one shows that there are no more. Rejects with
+   * UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist, and with INVALID_REQUEST for an invalid `state` or `after`.
+   */
+  listJobs(queue: string, state: JobState, options: ListJobsOptions = {}): Promise<StoredJob[]> {
+    return this.#jobs.list(queue, state, options);
+  }
+
+  /**
+   * Like `listJobs`, for any share group and only in these partitions. The list ends at most about 1 MiB after `maxBytes`. Rejects with
+   * INVALID_REQUEST if `after` is in another partition.
+   */
+  listJobsIn(
+    queue: string,
+    state: JobState,
+    partitions: readonly (DeadLetterPartition | TopicPartition)[],
+    options: ListJobsOptions & { readonly maxBytes?: number } = {},
+  ): Promise<StoredJob[]> {
+    return this.#jobs.listIn(queue, state, partitions, options);
+  }
+
+  /** Counts the jobs of any share group in one partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does not exist. */
+  countJobsIn(groupId: string, partition: TopicPartition): Promise<PartitionJobCounts> {
+    return this.#jobs.countIn(groupId, partition);
+  }
+
+  /**
+   * The job at an offset of the queue, of a bound topic or of the dead-letter topic. Undefined if it is finished, resent or discarded, and
+   * for a delayed job. Rejects with INVALID_REQUEST if `job.record` lacks the topic, partition or offset.
+   */
+  getJob(queue: string, job: JobReference): Promise<StoredJob | undefined> {
+    return this.#jobs.get(queue, job);
+  }
+
+  /** The unfinished job with this ID, or else the latest dead one. Needs the permissions of `listJobs`. */
+  findJob(queue: string, id: string): Promise<StoredJob | undefined> {
+    return this.#jobIds.find(queue, id);
+  }
+
+  /** The job that holds the ID, which may be finished. Waits while it is in an open transaction. Undefined if the ID is free. */
+  locateJob(queue: string, id: string): Promise<LocatedJob | undefined> {
+    return this.#jobIds.locate(queue, id);
+  }
+
+  /** Cancels a delayed, waiting or retrying job. The caller must have added the job, or have permission to delete the records of the topic. */
+  cancelJob(queue: string, id: string): Promise<CancelJobOutcome> {
+    return this.#jobIds.cancel(queue, id);
+  }
+
+  /**
+   * Resends or discards a dead job. Resolves with false if it is not open, for example because another process was first. Rejects with
+   * INVALID_REQUEST if the job is not in the dead-letter topic. A resent job goes to the queue's own topic, also if it has come from a
+   * bound topic. Rejects with that topic's error if it does not accept the job.
+   */
+  closeDeadJob(queue: string, action: 'discard' | 'resend', job: JobReference): Promise<boolean> {
+    return this.#jobs.close(queue, action, job);
+  }
+
+  /**
+   * Resends or discards the jobs that are dead when it is called, and resolves with the number that this call has closed. If the queue does not accept
+   * some of them, it resends the others and then rejects.
+   */
+  closeDeadJobs(queue: string, action: 'discard' | 'resend'): Promise<number> {
+    return this.#jobs.closeAll(queue, action);
+  }
+
+  /**
+   * Removes the waiting and retrying jobs of a queue, also if it never had a worker. Active and dead jobs stay. Rejects with the first
+   * error of a partition; others may have been drained.
+   */
+  drain(queue: string, options: DrainOptions = {}): Promise<void> {
+    return drainQueue(this.#context, this.#admin, queue, options);
+  }
+
+  /** @internal */
+  deadLetterPartitions(queue: string): Promise<readonly DeadLetterPartition[]> {
+    return this.#jobs.deadLetterPartitions(queue);
+  }
+}
