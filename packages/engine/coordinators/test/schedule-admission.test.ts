@@ -64,9 +64,9 @@ class ForwardingNode extends ReplicaNode {
       },
     });
     this.replicas.followLeaderships(this.forwarder);
-    this.replicas.useSchedules(this.forwarder);
+    this.features.schedules.count = (...all) => this.forwarder.count(...all);
+    this.features.schedules.check = (...all) => this.forwarder.check(...all);
     this.replicas.floors.add(this.forwarder);
-    this.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
   }
 }
 
@@ -110,7 +110,12 @@ describe('a scheduled record', () => {
     node.change({ type: 'featureLevel', feature: 'metadata.version', level: 2 });
     const sendAs = async (principal: string): Promise<string | undefined> => {
       const partitions = [{ address: at('t'), currentLeaderEpoch: undefined, bytes: records('S') }];
-      const { outcomes } = node.replicas.produce({ acks: 'all', timeoutMs: 30_000, partitions, principal });
+      const { outcomes } = node.producePath.produce({
+        acks: 'all',
+        timeoutMs: 30_000,
+        partitions,
+        principal,
+      });
       const [outcome] = await node.clock.settle(Promise.resolve(outcomes));
       await node.clock.advance(100);
       return outcome!.failure?.message;

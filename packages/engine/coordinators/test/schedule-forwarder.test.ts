@@ -42,7 +42,11 @@ describe('sending scheduled records to __schedules', () => {
       },
     });
     // Without admission and retention floor.
-    node.replicas.useSchedules({ admit: () => undefined, appended: (...all) => forwarder.appended(...all) });
+    node.replicas.followLeaderships({
+      began: () => undefined,
+      ended: () => undefined,
+      scheduled: (...all) => forwarder.scheduled(...all),
+    });
     await node.createTopic('t');
   });
   afterEach(async () => {

@@ -101,9 +101,13 @@ describe('dead letters of share groups', () => {
     const builder = new BatchBuilder({ capacityBytes: 64 });
     const pairs = Object.entries(headers).map(([name, each]) => ({ key: name, value: encodeUtf8(each) }));
     builder.append(node.clock.wallMs(), key === null ? null : encodeUtf8(key), encodeUtf8(value), pairs);
-    const { receipt } = await node.produce('t', builder.build(options).slice());
+    const offset = node.replicas.partition('t', at('t').partition)!.log.nextOffset;
+    // Produce would apply the headers of schedules.
+    await node.clock.settle(
+      node.replicas.appendAccepted(at('t'), builder.build(options).slice(), 1_000, () => undefined),
+    );
     await node.took('x');
-    expect(await node.say('x', 'reject', receipt!.baseOffset)).equal('ok');
+    expect(await node.say('x', 'reject', offset)).equal('ok');
     await node.clock.advance(100);
   }
 

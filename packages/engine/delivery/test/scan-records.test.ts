@@ -12,7 +12,6 @@ describe('a scan of a partition', () => {
   beforeEach(async () => {
     node = await ReplicaNode.start();
     await node.createTopic('t');
-    node.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
     partition = node.replicas.findPartition(at('t')) as Partition;
   });
   afterEach(() => node.close());

@@ -102,7 +102,7 @@ export class ShareNode extends ReplicaNode {
       readBarrier: () => Promise.resolve(),
     });
     producer.usePolicy(this.policy);
-    const deadLetters = new DeadLetterWriter({ ...shared, requests, codecs, replicas, producer });
+    const deadLetters = new DeadLetterWriter({ ...shared, requests, codecs, producer });
     this.#states = new ShareStateClient({
       ...shared,
       requests,

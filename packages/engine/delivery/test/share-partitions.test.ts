@@ -277,7 +277,6 @@ describe('the leader of a partition with a share group', () => {
   });
 
   it('delivers records of aborted and open transactions only to groups that want them', async () => {
-    node.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
     const partition = { topic: 't' as TopicName, topicId: node.topicId, partition: 0 as PartitionIndex };
     const marker = {
       producerId: 7 as ProducerId,

@@ -3,8 +3,9 @@
 import { TidemarkError, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import type { LogManager } from '@tidemark/log';
 import { BrokerLifecycle, ProducerIdManager, type MetadataNode, peerChannels } from '@tidemark/quorum';
-import { InternalProducer, ReplicaManager } from '@tidemark/replica';
+import { InternalProducer, ReplicaManager, type ProducePath } from '@tidemark/replica';
 import { FullDiskHandler } from './disk/full-disk-handler.ts';
+import type { FeatureServices } from './features/broker-features.ts';
 import type { FeatureContext } from './features/feature.ts';
 import type { MetaProperties } from './meta-properties.ts';
 import type { NodePorts } from './node-ports.ts';
@@ -165,4 +166,19 @@ export function createFeatureContext(
     fatalIn: (subject) => (cause) =>
       failure.raise(cause, `${subject} failed because of a bug; the process exits`),
   };
+}
+
+/** The features use the partitions, and the write path uses both. So it is created last. */
+export function createProducePath(
+  { replicas, internalProducer }: FeatureContext,
+  services: FeatureServices,
+): ProducePath {
+  return replicas.createProducePath({
+    storage: services.namespaces.limiter,
+    jobIds: services.jobIds,
+    checkForwarding: (intent) => internalProducer.check(intent),
+    schedules: services.scheduleForwarder,
+    transactions: services.addPartitionsToTxnManager,
+    backlog: services.backlogLimits,
+  });
 }

@@ -17,7 +17,7 @@ import type { BatchWorker } from '@tidemark/log';
 import type { MetadataNode, PeerDirectory } from '@tidemark/quorum';
 import type { RaftObserver } from '@tidemark/raft';
 import type { Codecs } from '@tidemark/record';
-import type { ReplicaManager, ReplicaObserver } from '@tidemark/replica';
+import type { ProducePath, ReplicaManager, ReplicaObserver } from '@tidemark/replica';
 
 export interface NodePorts {
   readonly clock: Clock;
@@ -90,7 +90,7 @@ export interface NodeObserver {
   /** Called when the metadata replica has joined the quorum, before the broker registers. */
   readonly onMetadata?: ((metadata: MetadataNode) => void) | undefined;
   /** Called before the broker opens its partitions. */
-  readonly onBroker?: ((replicas: ReplicaManager, groups: GroupCoordinator) => void) | undefined;
+  readonly onBroker?: ((broker: StartingBroker) => void) | undefined;
 }
 
 /** The part of a process that serves clients, as far as a shutdown needs it. */
@@ -99,4 +99,10 @@ export interface ClientFacingServer {
   stop(): void;
   /** Resolves when pending calls have ended, or after the grace period. */
   drained(): Promise<void>;
+}
+
+interface StartingBroker {
+  readonly replicas: ReplicaManager;
+  readonly producePath: ProducePath;
+  readonly groups: GroupCoordinator;
 }

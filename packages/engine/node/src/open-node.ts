@@ -12,11 +12,17 @@ import type { BrokerEpoch, BrokerId, KeyValueStore, Network } from '@tidemark/co
 import type { LogManager } from '@tidemark/log';
 import type { BrokerLifecycle, MetadataNode, ProducerIdManager } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
-import { type InternalProducer, RecordSearch, type ReplicaManager } from '@tidemark/replica';
+import {
+  type InternalProducer,
+  type ProducePath,
+  RecordSearch,
+  type ReplicaManager,
+} from '@tidemark/replica';
 import {
   createBrokerLifecycle,
   createFeatureContext,
   createFullDiskHandler,
+  createProducePath,
   waitForRegistration,
   createReplicaManager,
 } from './broker-components.ts';
@@ -34,6 +40,7 @@ import { openMetadata } from './open-metadata.ts';
 /** The parts of a broker that serve requests. */
 export interface BrokerServices extends FeatureServices {
   readonly replicas: ReplicaManager;
+  readonly producePath: ProducePath;
   readonly producerIds: ProducerIdManager;
   readonly internalProducer: InternalProducer;
   readonly recordSearch: RecordSearch;
@@ -134,7 +141,8 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   replicas.floors.connect(context.calls);
   parts.features = openFeatures(context, settings);
   const { services } = parts.features;
-  observer.onBroker?.(replicas, services.groups);
+  const producePath = createProducePath(context, services);
+  observer.onBroker?.({ replicas, producePath, groups: services.groups });
   observer.onStage?.('opening the partitions');
   await replicas.start();
   // The broker is unfenced only now, so that it can become leader only of partitions whose logs are open.
@@ -146,7 +154,16 @@ async function start(ports: NodePorts, settings: NodeSettings, parts: NodeParts)
   const recordSearch = new RecordSearch({ clock: ports.clock, codecs, replicas });
   return {
     ...node,
-    broker: { ...services, replicas, producerIds, internalProducer, recordSearch, lifecycle, epoch },
+    broker: {
+      ...services,
+      replicas,
+      producePath,
+      producerIds,
+      internalProducer,
+      recordSearch,
+      lifecycle,
+      epoch,
+    },
     close: (clients) => shutDown(ports, settings, parts, clients, epoch),
   };
 }

@@ -39,10 +39,10 @@ export {
   JOB_ID_CLAIM_LOST,
   type JobIdClaim,
   type JobIdClaimRequest,
+  type JobIdClaimant,
   type JobIdClaims,
-  JobAdmission,
 } from './produce/job-admission.ts';
-export type { BacklogAdmission, BacklogRejection } from './produce/backlog-admission.ts';
+export type { BacklogAdmission, BacklogRejection } from './produce/checks/backlog-limit.ts';
 export { recordIndexes } from './produce/unroutable-records.ts';
 export {
   type JobTransaction,
@@ -50,7 +50,10 @@ export {
   type StoredJob,
   readJobsInBatch,
 } from './produce/job-batches.ts';
-export { waitForCommit, type ScheduledRecordSink } from './produce/produce.ts';
+export { waitForCommit } from './produce/acknowledgement.ts';
+export type { ScheduleLimit } from './produce/preparations/count-schedules.ts';
+export type { ProducePath } from './produce/produce.ts';
+export type { ProduceFeatures } from './produce/stages.ts';
 export { LeadingReplica } from './replication/leading-replica.ts';
 export { CpuThrottle } from './search/cpu-throttle.ts';
 export { checkAccessMode, checkReadable } from './access-mode.ts';

@@ -30,6 +30,7 @@ import { buildEndTxnBatch, readBatchHeader, type Codecs, type ValidatedBatch } f
 import type { LeaderSettings } from '@tidemark/replication';
 import type { PartitionWatcher, WatchablePartition } from './fetch/fetch-purgatory.ts';
 import { StableBytesCounter } from './fetch/stable-bytes-counter.ts';
+import type { AppendedRange } from './produce/append-times.ts';
 import { CommitWaiters } from './produce/commit-waiters.ts';
 import type { TransactionMarker } from './produce/transactions.ts';
 import { FollowingReplica } from './replication/following-replica.ts';
@@ -47,6 +48,8 @@ export interface LeadershipListener {
   began(partition: Partition, leading: LeadingReplica): void;
   /** Nothing can be appended in this leadership anymore. */
   ended(partition: Partition, leading: LeadingReplica): void;
+  /** Called right after `count` scheduled or forwarded records were appended. Not for a repeated batch. The write may still fail. */
+  scheduled?(partition: Partition, range: AppendedRange, count: number): void;
 }
 
 export interface PartitionOptions {
@@ -67,6 +70,13 @@ export type AppendListener = (
   batches: readonly ValidatedBatch[],
   appended: SuccessfulAppend,
 ) => void;
+
+interface LeaderAppendOptions {
+  /** Accept batches above `segment.bytes`, for records that cannot be rejected any more. */
+  readonly mayExceedSegment?: boolean;
+  /** Number of staged records in the batches. */
+  readonly scheduledCount?: number | undefined;
+}
 
 export class Partition implements WatchablePartition {
   readonly topic: TopicName;
@@ -240,14 +250,11 @@ export class Partition implements WatchablePartition {
     return error === undefined ? undefined : this.#withName(error);
   }
 
-  /**
-   * Appends as the leader. The caller must have checked leadership in the same turn, and must not change `bytes` afterwards. `mayExceedSegment`: accept batches above `segment.bytes`,
-   * for records that cannot be rejected any more.
-   */
+  /** Appends as the leader. The caller must have checked leadership in the same turn, and must not change `bytes` afterwards. */
   append(
     bytes: Uint8Array,
     batches: readonly ValidatedBatch[],
-    { mayExceedSegment }: { readonly mayExceedSegment?: boolean } = {},
+    { mayExceedSegment, scheduledCount = 0 }: LeaderAppendOptions = {},
   ): SuccessfulAppend | Failure {
     invariant(this.isLeader, 'only the leader appends', { topic: this.topic, partition: this.index });
     const appended = this.localLog.append(bytes, batches, {
@@ -257,8 +264,11 @@ export class Partition implements WatchablePartition {
       mayExceedSegment,
     });
     if (appended.ok && !appended.duplicate) {
-      this.#waiters.appended(offsetAfter(appended.lastOffset), bytes.length, appended.written);
+      const endOffset = offsetAfter(appended.lastOffset);
+      this.#waiters.appended(endOffset, bytes.length, appended.written);
       for (const listener of this.appendListeners) listener(bytes, batches, appended);
+      if (scheduledCount > 0)
+        this.#leaderships.scheduled?.(this, { baseOffset: appended.baseOffset, endOffset }, scheduledCount);
     }
     return appended;
   }

@@ -1,4 +1,4 @@
-// Entry point for the partitions on this node: produce, fetch, offsets, DeleteRecords and descriptions. Follows the metadata image and
+// Entry point for the partitions on this node: the write path, fetch, offsets, DeleteRecords and descriptions. Follows the metadata image and
 // schedules retention, cleaning and checkpoints on the Clock port. The request paths are in their own files; this one connects them and
 // sets their limits.
 
@@ -17,6 +17,7 @@ import {
 } from '@tidemark/core';
 import { isCausedByFullDisk } from '@tidemark/log';
 import { METADATA_TOPIC } from '@tidemark/quorum';
+import { validateBatches } from '@tidemark/record';
 import { BatchTrimmer } from './fetch/batch-trimmer.ts';
 import { FetchPurgatory } from './fetch/fetch-purgatory.ts';
 import { FetchSession } from './fetch/fetch-session.ts';
@@ -29,26 +30,21 @@ import { applyLocalRetention } from './local-retention.ts';
 import { OfflineReplicas, REPORT_OFFLINE_MS } from './offline-replicas.ts';
 import { deleteRecords, endOfEpoch, listOffset } from './partition-queries.ts';
 import type { Partition, LeadershipListener } from './partition.ts';
-import type { BacklogAdmission } from './produce/backlog-admission.ts';
+import { waitForCommit } from './produce/acknowledgement.ts';
 import { FirstSequenceValidator } from './produce/first-sequence-validator.ts';
 import { appendInternal } from './produce/internal-append.ts';
-import type { JobAdmission } from './produce/job-admission.ts';
-import {
-  waitForCommit,
-  ProducePath,
-  type ScheduledRecordSink,
-  type PendingProduce,
-} from './produce/produce.ts';
-import type { StorageLimit } from './produce/storage-limit.ts';
+import { ProducePath } from './produce/produce.ts';
+import type { ProduceFeatures } from './produce/stages.ts';
 import { TransactionVerifications } from './produce/transaction-verifications.ts';
 import type {
-  TransactionVerifier,
   TransactionMarker,
   TransactionPartition,
   TransactionPartitions,
 } from './produce/transactions.ts';
 import { UnroutableRecords } from './produce/unroutable-records.ts';
 import { ValidationQueue } from './produce/validation-queue.ts';
+import { validationRules } from './produce/validation-rules.ts';
+import type { WriteCheck } from './produce/write-intent.ts';
 import type { RemoteTier } from './remote-tier.ts';
 import type { ReplicaManagerOptions } from './replica-manager-options.ts';
 import { IsrProposals } from './replication/isr-proposals.ts';
@@ -66,7 +62,6 @@ import type {
   ListOffsetsOutcome,
   ListOffsetsPartition,
   PartitionAddress,
-  ProduceRequest,
   ReplicaDescription,
 } from './requests.ts';
 import { RetentionFloors } from './retention-floors.ts';
@@ -94,7 +89,6 @@ export class ReplicaManager implements TransactionPartitions {
   readonly #offline: OfflineReplicas;
   readonly #joins = new TransactionVerifications();
   readonly #firstSequences: FirstSequenceValidator;
-  readonly #produce: ProducePath;
   readonly #fetch: FetchPath;
   readonly #reader: RackAwareReader;
   readonly #tasks: PeriodicTask[] = [];
@@ -198,18 +192,7 @@ export class ReplicaManager implements TransactionPartitions {
       began: ({ log }) => log.producers.boundForgotten(this.image.nextProducerId),
       ended: () => undefined,
     });
-    this.#produce = new ProducePath(
-      find,
-      clock,
-      options.codecs,
-      () => this.image,
-      limits,
-      this.#joins,
-      this.#firstSequences,
-      options.observer,
-      options.batchWorker && new ValidationQueue(clock, options.batchWorker),
-    );
-    this.unroutable = this.#produce.unroutable = this.#newUnroutableRecords();
+    this.unroutable = this.#newUnroutableRecords();
     this.trimmer = new BatchTrimmer(clock, options.codecs, options.batchWorker);
     this.#reader = new RackAwareReader(context, new FilteredReader(this.groupSelectors, this.trimmer));
     this.#fetch = new FetchPath(
@@ -272,41 +255,39 @@ export class ReplicaManager implements TransactionPartitions {
     return this.#hosted.image;
   }
 
-  produce(request: ProduceRequest): PendingProduce {
-    return this.#produce.produce(request);
+  /** The features are built on the partitions, so the write path comes last. A broker has one, because it keeps the order of the requests. */
+  createProducePath(features: ProduceFeatures): ProducePath {
+    const { batchWorker, clock, codecs, limits, observer } = this.#options;
+    return new ProducePath({
+      ...features,
+      clock,
+      codecs,
+      limits,
+      observer,
+      image: () => this.image,
+      find: (address) => this.#hosted.find(address),
+      validations: batchWorker && new ValidationQueue(clock, batchWorker),
+      unroutable: this.unroutable,
+      joins: this.#joins,
+      firstSequences: this.#firstSequences,
+    });
   }
 
-  /** The error with which `produce` would reject the batches, also for a topic without a replica here. See `ProducePath.validate`. */
+  /** The error with which Produce would reject the batches, also for a topic without a replica here. `addedBytes` do not count against `max.message.bytes`. */
   validate(topic: TopicName, bytes: Uint8Array, addedBytes: number): Failure | undefined {
-    const { clock, metadata, settings } = this.#options;
-    const valid = this.#produce.validate(settings(metadata.image, topic), bytes, clock.wallMs(), addedBytes);
+    const { clock, codecs, limits, metadata } = this.#options;
+    const settings = this.#options.settings(metadata.image, topic);
+    const request = { settings, sizeBytes: bytes.length, addedBytes, nowMs: clock.wallMs() };
+    const valid = validateBatches(
+      bytes,
+      validationRules({ codecs, limits, image: () => this.image }, request),
+    );
     return valid.ok ? undefined : valid;
-  }
-
-  useTransactionVerifier(verifier: TransactionVerifier): void {
-    this.#joins.verifier = verifier;
-  }
-
-  /** From now on, records with a schedule are staged. */
-  useSchedules(schedules: ScheduledRecordSink): void {
-    this.#produce.schedules = schedules;
-  }
-
-  useBacklogAdmission(admission: BacklogAdmission): void {
-    this.#produce.backlogAdmission = admission;
-  }
-
-  useJobAdmission(admission: JobAdmission): void {
-    this.#produce.jobAdmission = admission;
   }
 
   /** Call this before a tiered partition is opened. */
   useRemoteTier(tier: RemoteTier): void {
     this.#remoteTier = tier;
-  }
-
-  useStorageLimit(limit: StorageLimit): void {
-    this.#produce.storageLimit = limit;
   }
 
   appendMarker(
@@ -329,13 +310,20 @@ export class ReplicaManager implements TransactionPartitions {
     address: PartitionAddress,
     bytes: Uint8Array,
     timeoutMs: number,
+    checkForwarding: WriteCheck,
   ): Promise<Failure | undefined> {
     const partition = this.#hosted.find(address);
     if (isFailure(partition)) return Promise.resolve(partition);
     const error = partition.checkLeader(undefined) ?? partition.checkAppend('all');
     if (error !== undefined) return Promise.resolve(error);
     const { clock, codecs } = this.#options;
-    const appended = appendInternal(this.#produce, partition, bytes, clock.wallMs(), codecs);
+    const { unroutable } = this;
+    const appended = appendInternal(partition, bytes, {
+      codecs,
+      nowMs: clock.wallMs(),
+      unroutable,
+      checkForwarding,
+    });
     if (!appended.ok) return Promise.resolve(appended);
     return waitForCommit(partition, appended, { clock, timeoutMs });
   }

@@ -95,7 +95,7 @@ describe('a long poll of several partitions', () => {
     const topicId = await node.createTopic('t', { partitions: 2, replicas: [1, 2], isr: [1] });
     const { localLog: log } = node.replicas.partition('t', 1 as PartitionIndex)!;
     await node.clock.settle(
-      node.replicas.produce({
+      node.producePath.produce({
         acks: 'leader',
         timeoutMs: 1_000,
         partitions: [{ address: at('t', 1), currentLeaderEpoch: undefined, bytes: batch('a') }],

@@ -138,8 +138,8 @@ class Cluster {
   async write(): Promise<string | undefined> {
     const address = { topic: TOPIC, topicId: undefined, partition };
     const partitions = [{ address, currentLeaderEpoch: undefined, bytes: batch('00') }];
-    const { replicas } = this.#nodes.get(this.image.leader)!.broker!;
-    const { outcomes } = replicas.produce({ acks: 'all', timeoutMs: 1_000, partitions });
+    const { producePath } = this.#nodes.get(this.image.leader)!.broker!;
+    const { outcomes } = producePath.produce({ acks: 'all', timeoutMs: 1_000, partitions });
     return (await this.clock.settle(outcomes))[0]!.failure?.error;
   }
 

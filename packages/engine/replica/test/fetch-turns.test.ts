@@ -14,7 +14,9 @@ async function fill(node: ReplicaNode, partition: number, count: number, valueBy
   for (let left = count; left > 0; left--) {
     const bytes = batch('x'.repeat(valueBytes));
     const partitions = [{ address: at('t', partition), currentLeaderEpoch: undefined, bytes }];
-    await node.clock.settle(node.replicas.produce({ acks: 'all', timeoutMs: 30_000, partitions }).outcomes);
+    await node.clock.settle(
+      node.producePath.produce({ acks: 'all', timeoutMs: 30_000, partitions }).outcomes,
+    );
   }
 }
 

@@ -81,7 +81,7 @@ describe('the acknowledgement of a write', () => {
     const large = (): Uint8Array => batch('x'.repeat(1_100_000));
     expect((await node.produce('t', large())).failure).to.not.equal(undefined);
     const address = { topic: 't' as TopicName, topicId: undefined, partition: 0 as PartitionIndex };
-    const accepted = node.replicas.appendAccepted(address, large(), 1_000);
+    const accepted = node.replicas.appendAccepted(address, large(), 1_000, () => undefined);
     expect(await node.clock.settle(accepted)).to.equal(undefined);
   });
 
@@ -113,7 +113,11 @@ describe('the acknowledgement of a write', () => {
     await node.createTopic('t');
     const withEpoch = async (epoch: number): Promise<string | undefined> => {
       const partition = { address: at('t'), currentLeaderEpoch: epoch as LeaderEpoch, bytes: batch('x') };
-      const { outcomes } = node.replicas.produce({ acks: 'all', timeoutMs: 1_000, partitions: [partition] });
+      const { outcomes } = node.producePath.produce({
+        acks: 'all',
+        timeoutMs: 1_000,
+        partitions: [partition],
+      });
       return (await node.clock.settle(outcomes))[0]?.failure?.error;
     };
     expect(await withEpoch(3)).to.equal('FENCED_LEADER_EPOCH');
@@ -434,7 +438,9 @@ describe('a push stream', () => {
       currentLeaderEpoch: undefined,
       bytes: one.slice(),
     }));
-    await node.clock.settle(node.replicas.produce({ acks: 'all', timeoutMs: 30_000, partitions }).outcomes);
+    await node.clock.settle(
+      node.producePath.produce({ acks: 'all', timeoutMs: 30_000, partitions }).outcomes,
+    );
     const session = node.replicas.openFetchSession();
     session.limit({ maxBytes: one.length, minBytes: 1, maxWaitMs: 200 });
     session.grant(1_000_000);

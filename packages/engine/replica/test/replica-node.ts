@@ -34,7 +34,9 @@ import {
   type ReplicaFetchResult,
   type FetchPartition,
   type PartitionAddress,
+  type ProduceFeatures,
   type ProduceOutcome,
+  type ProducePath,
   type ReplicaLimits,
   type ReplicaManagerOptions,
   type ReplicationSettings,
@@ -112,6 +114,22 @@ export class ReplicaNode {
   readonly #listeners = new Set<(image: MetadataImage, previous: MetadataImage) => void>();
   #logManager: LogManager | undefined;
   #replicas: ReplicaManager | undefined;
+  #producePath: ProducePath | undefined;
+  /** They accept everything. A test can replace their methods at any time. */
+  readonly features: ProduceFeatures = {
+    storage: { checkStorage: () => undefined },
+    jobIds: {
+      checkIds: () => undefined,
+      claimant: () => ({
+        acquire: () => Promise.resolve({ duplicates: [], check: () => undefined }),
+        release: () => undefined,
+      }),
+    },
+    checkForwarding: () => undefined,
+    schedules: { count: () => undefined, check: () => undefined },
+    transactions: { join: () => Promise.resolve(undefined) },
+    backlog: { check: () => undefined },
+  };
 
   constructor(place?: NodePlace) {
     this.#place = place;
@@ -133,6 +151,10 @@ export class ReplicaNode {
 
   get replicas(): ReplicaManager {
     return this.#replicas!;
+  }
+
+  get producePath(): ProducePath {
+    return this.#producePath!;
   }
 
   /** Opens the log folder and the partitions assigned to this node. */
@@ -181,6 +203,7 @@ export class ReplicaNode {
         ...this.#place?.overrides(),
       });
       this.beforeStart();
+      this.#producePath = this.#replicas.createProducePath(this.features);
       await this.#replicas.start();
     };
     await clock.settle(opening());
@@ -247,7 +270,7 @@ export class ReplicaNode {
     timeoutMs = 30_000,
   ): Promise<ProduceOutcome> {
     const partitions = [{ address: at(topic), currentLeaderEpoch: undefined, bytes }];
-    const { outcomes } = this.replicas.produce({ acks, timeoutMs, partitions });
+    const { outcomes } = this.producePath.produce({ acks, timeoutMs, partitions });
     return (await outcomes)[0]!;
   }
 
@@ -262,7 +285,12 @@ export class ReplicaNode {
   ): Promise<ProduceOutcome> {
     const partitions = [{ address: at(topic), currentLeaderEpoch: undefined, bytes }];
     const transaction = { transactionalId, supportsJoin };
-    const production = this.replicas.produce({ acks: 'all', timeoutMs: 30_000, partitions, ...transaction });
+    const production = this.producePath.produce({
+      acks: 'all',
+      timeoutMs: 30_000,
+      partitions,
+      ...transaction,
+    });
     return (await production.outcomes)[0]!;
   }
 

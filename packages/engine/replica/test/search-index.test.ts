@@ -48,7 +48,6 @@ describe('a search with indexes', () => {
       isr: [1],
       configs: { 'segment.bytes': String(MIB) },
     });
-    node.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
     const partition = node.replicas.findPartition(at('t'));
     if (isFailure(partition)) throw new Error(partition.message);
     ({ localLog: log } = partition);

@@ -52,7 +52,7 @@ describe('a partition in a transaction (KIP-890)', () => {
     node = await ReplicaNode.start();
     topicId = await node.createTopic('t');
     coordinator = new Coordinator();
-    node.replicas.useTransactionVerifier(coordinator);
+    node.features.transactions.join = (request) => coordinator.join(request);
   });
   afterEach(() => node.close());
 

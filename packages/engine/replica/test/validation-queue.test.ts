@@ -28,7 +28,7 @@ const many = (count: number, valueBytes: number) =>
 
 function start(node: ReplicaNode, topic: string, bytes: Uint8Array, more: Partial<ProduceRequest> = {}) {
   const partitions = [{ address: at(topic), currentLeaderEpoch: undefined, bytes }];
-  return node.replicas.produce({ acks: 'all', timeoutMs: 30_000, partitions, ...more });
+  return node.producePath.produce({ acks: 'all', timeoutMs: 30_000, partitions, ...more });
 }
 
 describe('the validation of compressed batches', () => {

@@ -96,7 +96,7 @@ describe('other features on a tiered topic', () => {
     const partitions = [
       { address: addressOf(), currentLeaderEpoch: undefined, bytes: builder.build().slice() },
     ];
-    const { outcomes } = cluster.leader.replicas.produce({ acks: 'all', timeoutMs: 2_000, partitions });
+    const { outcomes } = cluster.leader.producePath.produce({ acks: 'all', timeoutMs: 2_000, partitions });
     const { failure, receipt } = (await cluster.clock.settle(outcomes))[0]!;
     return receipt?.duplicateJobs === undefined ? failure?.error : 'duplicate';
   }

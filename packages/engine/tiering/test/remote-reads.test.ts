@@ -35,7 +35,7 @@ describe('reading a tiered log', () => {
   it('uploads no open transaction, and skips an aborted one whose marker is in a later object', async () => {
     const cluster = await withRemoteRecords(2);
     const { replicas } = cluster.leader;
-    replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
+    cluster.leader.addPartitionsToTxnManager.join = () => Promise.resolve(undefined);
     const producer = { producerId: 7 as ProducerId, producerEpoch: 0 as ProducerEpoch };
     await cluster.produce([-1, -2], { build: { ...producer, baseSequence: 0, isTransactional: true } });
     await cluster.produce(range(2, 80));

@@ -189,7 +189,7 @@ describe('a restore', () => {
   it('hides an aborted transaction whose marker is lost, but not a new one with its producer ID', async () => {
     const producerOf = (id: number) => ({ producerId: id as ProducerId, producerEpoch: 0 as ProducerEpoch });
     const begin = (cluster: TieredCluster, id: number, values: number[]) => {
-      cluster.leader.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
+      cluster.leader.addPartitionsToTxnManager.join = () => Promise.resolve(undefined);
       return cluster.produce(values, {
         build: { ...producerOf(id), baseSequence: 0, isTransactional: true },
       });

@@ -280,7 +280,7 @@ export class TieredCluster {
         builder.append(timestampOf(value), null, Buffer.from(String(value).padStart(20)));
       const partitions = [{ address, currentLeaderEpoch: undefined, bytes: builder.build(build).slice() }];
       const { leader } = this.controller.image.topicByName(address.topic!)!.partitions[address.partition]!;
-      const { outcomes } = this.nodes.get(leader)!.broker!.replicas.produce({
+      const { outcomes } = this.nodes.get(leader)!.broker!.producePath.produce({
         acks: 'all',
         timeoutMs: TIMEOUT_MS,
         partitions,

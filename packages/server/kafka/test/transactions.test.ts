@@ -367,9 +367,11 @@ describe('transactions over the Kafka protocol', () => {
       const topic = await newTopic();
       const unknown = new TransactionalProducer(client, 'unknown-to-coordinators');
       Object.assign(unknown, { producerId: 2 ** 40, producerEpoch: 3 });
-      context.replicas.useTransactionVerifier({ join: () => Promise.resolve(undefined) });
+      const { addPartitionsToTxnManager: verifier } = context;
+      const join = verifier.join.bind(verifier);
+      verifier.join = () => Promise.resolve(undefined);
       expect(await unknown.send(topic, ['hanging'])).to.equal('ok');
-      context.replicas.useTransactionVerifier(context.addPartitionsToTxnManager);
+      verifier.join = join;
       const next = new TransactionalProducer(client, 'after-hanging');
       await next.init();
       await next.send(topic, ['kept']);

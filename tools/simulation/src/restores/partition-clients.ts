@@ -28,7 +28,7 @@ export async function produce(
     { address: addressOf(partition), currentLeaderEpoch: undefined, bytes: builder.build().slice() },
   ];
   const request = { acks: 'all', timeoutMs: TIMEOUT_MS, partitions } as const;
-  const receipt = (await leaderOf(partition)?.broker.replicas.produce(request).outcomes)?.[0]?.receipt;
+  const receipt = (await leaderOf(partition)?.broker.producePath.produce(request).outcomes)?.[0]?.receipt;
   if (receipt === undefined) return [];
   return values.map((value, at) => ({
     value,

@@ -51,7 +51,11 @@ export class TieredPartition {
     if (leader === undefined) return;
     const batch = this.#batch();
     const partitions = [{ address: this.address, currentLeaderEpoch: undefined, bytes: batch.slice() }];
-    const { outcomes } = leader.replicas.produce({ acks: 'all', timeoutMs: TIMEOUT_MS, partitions });
+    const { outcomes } = leader.host.node!.producePath!.produce({
+      acks: 'all',
+      timeoutMs: TIMEOUT_MS,
+      partitions,
+    });
     this.#onResponse(leader, outcomes, ([outcome]) => {
       if (outcome?.receipt === undefined) return;
       this.#world.work.batches++;

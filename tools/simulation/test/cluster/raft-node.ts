@@ -158,6 +158,7 @@ class RaftNode implements SimulatedNode {
   readonly upgrade = () => Promise.resolve({ ok: true } as const);
   readonly holdsRecords = false;
   readonly replicas = undefined;
+  readonly producePath = undefined;
   readonly #env: NodeEnv;
   readonly #faults: RaftNodeFaults;
   #raft!: Raft;

@@ -69,23 +69,11 @@ export class ScheduleAdmission {
     this.#forwarded = this.#appended;
   }
 
-  /** See `ScheduledRecordSink.admit`. */
-  admit(
-    first: ValidatedBatch,
-    count: number,
-    mayWait: boolean,
-    owner: string | undefined,
-  ): Failure | Promise<void> | undefined {
+  /** See `ScheduleLimit.count`. */
+  count(first: ValidatedBatch, count: number, owner: string | undefined): Promise<void> | undefined {
     // Keeps the order of a producer's requests, also of those without scheduled records.
-    if (mayWait && this.#delayed.has(first.producerId)) return this.#counting;
-    // The log responds to a repeated batch with its offset. An error would tell the producer that the records are not delivered.
-    if (count === 0 || this.#partition.log.producers.isDuplicate(first)) return undefined;
-    const counted = this.#counted;
-    const usage = this.#tightestUsage(owner);
-    // All records since the count may belong to this owner.
-    const bound = counted === undefined ? Infinity : usage.waiting + this.#appended - counted.forwarded;
-    if (bound + count <= usage.limit) return undefined;
-    if (!mayWait) return this.#rejection(count, usage);
+    if (this.#delayed.has(first.producerId)) return this.#counting;
+    if (count === 0 || this.#fits(first, count, owner)) return undefined;
     this.#delayed.add(first.producerId);
     if (this.#counting === undefined) {
       this.#counting = this.#count();
@@ -97,6 +85,20 @@ export class ScheduleAdmission {
       this.#counting.then(done, done);
     }
     return this.#counting;
+  }
+
+  /** See `ScheduleLimit.check`. */
+  check(first: ValidatedBatch, count: number, owner: string | undefined): Failure | undefined {
+    return this.#fits(first, count, owner) ? undefined : this.#rejection(count, this.#tightestUsage(owner));
+  }
+
+  #fits(first: ValidatedBatch, count: number, owner: string | undefined): boolean {
+    // The log responds to a repeated batch with its offset. An error would tell the producer that the records are not delivered.
+    if (this.#partition.log.producers.isDuplicate(first)) return true;
+    if (this.#counted === undefined) return false;
+    const { waiting, limit } = this.#tightestUsage(owner);
+    // All records since the count may belong to this owner.
+    return waiting + this.#appended - this.#counted.forwarded + count <= limit;
   }
 
   /** Clients without authentication share one principal, so only the limit of the partition applies to them. */

@@ -8,14 +8,14 @@ import type { ValidatedBatch } from '@tidemark/record';
 import type {
   LeadershipListener,
   Partition,
-  ScheduledRecordSink,
+  ScheduleLimit,
   RetentionHolder,
   AppendedRange,
 } from '@tidemark/replica';
 import { PartitionScheduleForwarder } from './partition-schedule-forwarder.ts';
 import type { ScheduleForwarderOptions } from './schedule-admission.ts';
 
-export class ScheduleForwarder implements LeadershipListener, ScheduledRecordSink, RetentionHolder {
+export class ScheduleForwarder implements LeadershipListener, ScheduleLimit, RetentionHolder {
   readonly name = 'scheduled records that are not in __schedules yet';
   readonly #options: ScheduleForwarderOptions;
   readonly #led = new Map<Partition, PartitionScheduleForwarder>();
@@ -42,18 +42,26 @@ export class ScheduleForwarder implements LeadershipListener, ScheduledRecordSin
     return partition.log.producers.scheduledFrom(Math.max(from, acceptedEnd) as Offset) ?? Infinity;
   }
 
-  admit(
+  count(
     partition: Partition,
     first: ValidatedBatch,
     count: number,
-    mayWait: boolean,
     owner: string | undefined,
-  ): Failure | Promise<void> | undefined {
+  ): Promise<void> | undefined {
     const forwarded = count === 0 ? this.#led.get(partition) : this.#open(partition);
-    return forwarded?.admission.admit(first, count, mayWait, owner);
+    return forwarded?.admission.count(first, count, owner);
   }
 
-  appended(partition: Partition, range: AppendedRange, count: number): void {
+  check(
+    partition: Partition,
+    first: ValidatedBatch,
+    count: number,
+    owner: string | undefined,
+  ): Failure | undefined {
+    return count === 0 ? undefined : this.#open(partition)?.admission.check(first, count, owner);
+  }
+
+  scheduled(partition: Partition, range: AppendedRange, count: number): void {
     const forwarded = this.#open(partition);
     forwarded?.admission.appended(count);
     forwarded?.wake(range, this.#options.clock.monotonicMs());

@@ -2,7 +2,6 @@
 //
 // Contract: a dead letter contains the whole record or is not written. Nothing is retried here. After a timeout or a crash, some can be written twice.
 
-import { byteString, integer, struct, topicName } from '@tidemark/codec';
 import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
 import {
   failure,
@@ -13,15 +12,12 @@ import {
   type TopicName,
 } from '@tidemark/core';
 import type { DeadLetter } from '@tidemark/queue';
-import { requestKinds } from '@tidemark/quorum';
 import { readBatchHeader, RecordCursor, type Codecs, type CompressionType } from '@tidemark/record';
 import {
-  batchedCalls,
   type CallContext,
   type InternalProducer,
   type InternalWrite,
   type WriteOutcome,
-  type ReplicaManager,
 } from '@tidemark/replica';
 import { ALL_RECORDS } from '../scan/job-selection.ts';
 import { scanRecords } from '../scan/scan-records.ts';
@@ -36,7 +32,6 @@ import {
 export interface DeadLetterWriterOptions extends CallContext {
   readonly codecs: Codecs;
   readonly producer: Pick<InternalProducer, 'check' | 'write'>;
-  readonly replicas: Pick<ReplicaManager, 'produce'>;
 }
 
 /** What became of the dead letters after those of the previous result, up to `lastOffset`. */
@@ -70,7 +65,6 @@ export class DeadLetterWriter {
 
   constructor(options: DeadLetterWriterOptions) {
     this.#options = options;
-    serveLevel1(options);
   }
 
   /**
@@ -165,22 +159,3 @@ export class DeadLetterWriter {
 
 const isRecordError = (outcome: WriteOutcome): boolean =>
   outcome.type === 'rejected' && outcome.scope === 'batch';
-
-/** Brokers of the first supported version send their dead letters with a request of their own. */
-function serveLevel1(options: DeadLetterWriterOptions): void {
-  batchedCalls(options, {
-    kind: requestKinds.deadLetters,
-    timeoutMs: 0,
-    request: struct({ topic: topicName, partition: integer<PartitionIndex>(2 ** 31 - 1), bytes: byteString }),
-    handle: async (requests, timeoutMs) => {
-      const partitions = requests.map(({ topic, partition, bytes }) => ({
-        address: { topic, topicId: undefined, partition },
-        currentLeaderEpoch: undefined,
-        // The log modifies the bytes.
-        bytes: bytes.slice(),
-      }));
-      const outcomes = await options.replicas.produce({ acks: 'all', timeoutMs, partitions }).outcomes;
-      return outcomes.map((outcome) => outcome.failure);
-    },
-  });
-}

@@ -27,6 +27,7 @@ import { JOB_ID_HEADER, validateJobId } from '@tidemark/record';
 import {
   JOB_ID_CLAIM_LOST,
   type JobIdClaim,
+  type JobIdClaimant,
   type JobIdClaimRequest,
   type JobIdClaims,
   brokerCalls,
@@ -134,40 +135,39 @@ export class JobIds implements JobIdClaims, LeadershipListener {
     return isFailure(led) ? led : led.state.cancelled();
   }
 
-  /**
-   * Calls `append` with a claim, and again if it returns `JOB_ID_CLAIM_LOST`. Waits while other jobs with these IDs are undecided. Errors: those of the
-   * leadership, REQUEST_TIMED_OUT, and TRANSACTION_ABORTABLE if a transaction has to give way to another one.
-   */
-  async claim<T>(
-    partition: Partition,
-    request: JobIdClaimRequest,
-    append: (claim: JobIdClaim) => Promise<T | Failure>,
-  ): Promise<T | Failure> {
+  claimant(partition: Partition, request: JobIdClaimRequest): JobIdClaimant | Failure {
     const { clock } = this.#options;
     const startedMs = clock.monotonicMs();
     const led = this.#leadership(partition);
     if (isFailure(led)) return led;
     const backoff = new Backoff(RETRY);
-    for (;;) {
-      const claimed = new Set(request.ids.values());
-      let error: Failure;
-      led.claims.add(claimed);
-      try {
+    let claimed: Set<string> | undefined;
+    const release = (): void => {
+      if (claimed !== undefined) led.claims.delete(claimed);
+    };
+    const acquire = async (): Promise<JobIdClaim | Failure> => {
+      for (let error = claimed && JOB_ID_CLAIM_LOST; ;) {
+        if (error !== undefined) {
+          release();
+          if (error.error === 'TRANSACTION_ABORTABLE') return error;
+          if (clock.monotonicMs() >= request.deadlineMs) {
+            const name = partitionName(partition.topic, partition.index);
+            return failure(
+              'REQUEST_TIMED_OUT',
+              `the job IDs for ${name} could not be checked: ${error.message}`,
+            );
+          }
+          await led.sleeper.sleep(backoff.next());
+          if (led.sleeper.isClosed) return movedError(partition);
+        }
+        claimed = new Set(request.ids.values());
+        led.claims.add(claimed);
         const claim = await this.#tryClaim(partition, led, claimed, request, startedMs);
-        const result = isFailure(claim) ? JOB_ID_CLAIM_LOST : await append(claim);
-        if (result !== JOB_ID_CLAIM_LOST) return result;
-        error = isFailure(claim) ? claim : JOB_ID_CLAIM_LOST;
-      } finally {
-        led.claims.delete(claimed);
+        if (!isFailure(claim)) return claim;
+        error = claim;
       }
-      if (error.error === 'TRANSACTION_ABORTABLE') return error;
-      if (clock.monotonicMs() >= request.deadlineMs) {
-        const name = partitionName(partition.topic, partition.index);
-        return failure('REQUEST_TIMED_OUT', `the job IDs for ${name} could not be checked: ${error.message}`);
-      }
-      await led.sleeper.sleep(backoff.next());
-      if (led.sleeper.isClosed) return movedError(partition);
-    }
+    };
+    return { acquire, release };
   }
 
   /** The job that holds an ID, in any partition of the topic. Errors other than those of `checkIds` are retriable. */

@@ -9,7 +9,6 @@ import {
   JobQueries,
   WaitingJobs,
 } from '@tidemark/delivery';
-import { JobAdmission } from '@tidemark/replica';
 import type { Feature, FeatureContext } from './feature.ts';
 import type { ScheduleServices } from './schedules.ts';
 import type { ShareFeatureSettings, ShareServices } from './share-groups.ts';
@@ -55,7 +54,6 @@ export function openJobs(
   sharePartitions.cancelledJobs = (partition) => jobIds.cancelled(partition);
   replicas.followLeaderships(jobIds);
   replicas.floors.add(new JobIdRetention({ clock, states: shareStates, jobIds }));
-  replicas.useJobAdmission(new JobAdmission({ clock, codecs, jobIds }));
 
   const options = { ...sources, jobIds, onError, onFatal: context.fatalIn('counting or resending jobs') };
   const queries = new JobQueries(options);

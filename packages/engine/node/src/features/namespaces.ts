@@ -20,7 +20,6 @@ export function openNamespaces(
   const startIfUsed = (): void => {
     if (metadata.image.access.namespaces.size === 0) return;
     limiter.start();
-    replicas.useStorageLimit(limiter);
     groups.useAdmission((groupId, isNew) => limiter.admit('groups', groupId, isNew));
     transactions.useAdmission((id, isNew) => limiter.admit('transactionalIds', id, isNew));
   };

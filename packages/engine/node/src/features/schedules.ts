@@ -79,8 +79,6 @@ export function openSchedules(
     onFatal,
   });
   replicas.followLeaderships(scheduleForwarder);
-  replicas.useSchedules(scheduleForwarder);
-  replicas.unroutable.useForwardingCheck((intent) => internalProducer.check(intent));
   replicas.floors.add(scheduleForwarder);
   return {
     services: { schedules, scheduleCoordinator, scheduleForwarder },

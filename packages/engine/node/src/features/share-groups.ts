@@ -93,7 +93,7 @@ export function openShareGroups(
     coordinator: shareStateCoordinator,
     ensureTopic: (timeoutMs) => topic.ensure(timeoutMs),
   });
-  const deadLetters = new DeadLetterWriter({ ...calls, codecs, replicas, producer: internalProducer });
+  const deadLetters = new DeadLetterWriter({ ...calls, codecs, producer: internalProducer });
   const sharePartitions = new SharePartitions({
     ...shares,
     clock,
@@ -129,7 +129,6 @@ export function openShareGroups(
     onError,
     onFatal,
   });
-  replicas.useBacklogAdmission(backlogLimits);
   metadata.onImage(() => {
     backlogLimits.imageChanged();
     sharePartitions.settingsChanged();

@@ -74,7 +74,6 @@ export function openTransactions(
   });
   transactions.follow(replicas);
   const addPartitionsToTxnManager = new AddPartitionsToTxnManager({ ...calls, coordinator: transactions });
-  replicas.useTransactionVerifier(addPartitionsToTxnManager);
   const hangingTransactions = new HangingTransactions({
     ...calls,
     coordinator: transactions,

@@ -3,34 +3,38 @@
 import { isFailure, type Failure, type TimestampMs } from '@tidemark/core';
 import { readBatchHeader, type Codecs } from '@tidemark/record';
 import { checkWritable } from '../access-mode.ts';
-import { offsetAfter, type Partition, type SuccessfulAppend } from '../partition.ts';
-import type { ProducePath } from './produce.ts';
+import type { Partition, SuccessfulAppend } from '../partition.ts';
 import { stageScheduledBatches, type ProducedBatches } from './scheduled-batches.ts';
+import type { UnroutableRecords } from './unroutable-records.ts';
+import type { WriteCheck } from './write-intent.ts';
+
+interface InternalAppendOptions {
+  readonly codecs: Codecs;
+  readonly nowMs: TimestampMs;
+  readonly unroutable: UnroutableRecords;
+  readonly checkForwarding: WriteCheck;
+}
 
 /** `bytes` is one valid batch. The caller must have checked leadership in the same turn. */
 export function appendInternal(
-  { schedules, unroutable }: Pick<ProducePath, 'schedules' | 'unroutable'>,
   partition: Partition,
   bytes: Uint8Array,
-  nowMs: TimestampMs,
-  codecs: Codecs,
+  { codecs, nowMs, unroutable, checkForwarding }: InternalAppendOptions,
 ): SuccessfulAppend | Failure {
   const batch = { at: 0, ...readBatchHeader(bytes) };
   const sent: ProducedBatches = { ok: true, bytes, batches: [batch] };
   // Deliveries from `__schedules` have a sequence, so all later ones would wait for a rejected record. A dead letter can wait alone.
   const isAccepted = batch.producerId >= 0;
   const forwarding =
-    checkWritable(partition, sent.batches) ?? unroutable?.decide(partition, sent, isAccepted);
+    checkWritable(partition, sent.batches) ?? unroutable.decide(partition, sent, checkForwarding, isAccepted);
   if (isFailure(forwarding)) return forwarding;
   const staged =
     forwarding === undefined
       ? sent
       : stageScheduledBatches(bytes, sent.batches, nowMs, codecs, undefined, forwarding);
   if (!staged.ok) return staged;
-  const appended = partition.append(staged.bytes, staged.batches, { mayExceedSegment: true });
-  if (appended.ok && staged.scheduledCount !== undefined) {
-    const range = { baseOffset: appended.baseOffset, endOffset: offsetAfter(appended.lastOffset) };
-    schedules?.appended(partition, range, staged.scheduledCount);
-  }
-  return appended;
+  return partition.append(staged.bytes, staged.batches, {
+    mayExceedSegment: true,
+    scheduledCount: staged.scheduledCount,
+  });
 }

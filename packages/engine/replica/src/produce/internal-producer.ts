@@ -18,8 +18,8 @@ import type { RecordHeader } from '@tidemark/record';
 import { checkAccessMode } from '../access-mode.ts';
 import { batchedCalls, leaderOf, type BrokerCalls, type CallContext } from '../calls/index.ts';
 import type { ReplicaManager } from '../replica-manager.ts';
-import { checkProducible } from './produce.ts';
-import type { StorageLimit } from './storage-limit.ts';
+import { checkProducible } from './checks/leader.ts';
+import type { StorageLimit } from './checks/storage-limit.ts';
 import type { FailedWrite, WriteIntent } from './write-intent.ts';
 
 export interface InternalProducerOptions extends CallContext {
@@ -178,7 +178,9 @@ export class InternalProducer {
   #append({ topicId, partition, bytes }: AppendRequest, timeoutMs: number): Promise<Failure | undefined> {
     const address = { topic: undefined, topicId, partition };
     // The log modifies the bytes, and the caller may send them again.
-    return this.#options.replicas.appendAccepted(address, bytes.slice(), timeoutMs);
+    return this.#options.replicas.appendAccepted(address, bytes.slice(), timeoutMs, (intent) =>
+      this.check(intent),
+    );
   }
 }
 

@@ -1,20 +1,10 @@
-// The part of the write path for requests with job IDs: it drops the records whose ID is taken, and reports which ones these were.
-//
-// Contract: the requests of a producer for a partition are appended in the order of their arrival, also those without IDs.
+// The job IDs of one pending append: its claim, and which of its records are dropped because their ID is taken.
 
-import { ANONYMOUS } from '@tidemark/config';
-import { failure, isFailure, type Clock, type Failure, type Offset } from '@tidemark/core';
+import { failure, isFailure, type Failure, type Offset } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import { fetchedBatches, readPartition } from '../fetch/partition-read.ts';
 import type { SuccessfulAppend, Partition } from '../partition.ts';
-import type { ProduceRequest } from '../requests.ts';
-import {
-  readJobsInBatch,
-  requestedJobIds,
-  withJobOwnerHeader,
-  type PartitionBatches,
-  type JobTransaction,
-} from './job-batches.ts';
+import { readJobsInBatch, type JobTransaction } from './job-batches.ts';
 
 export interface JobIdClaimRequest {
   /** By the index of their record in the request. */
@@ -35,116 +25,60 @@ export interface JobIdClaim {
 /** The IDs have to be claimed again. */
 export const JOB_ID_CLAIM_LOST = failure('REQUEST_TIMED_OUT', 'another producer adds a job with the same ID');
 
-/** Decides which job IDs are taken. `JobIds` in `coordinators` implements it, and documents the errors. */
+/** Claims the IDs of one request. */
+export interface JobIdClaimant {
+  /**
+   * Waits while other jobs with these IDs are undecided. Call it again if the claim was lost. Errors: those of the leadership, REQUEST_TIMED_OUT
+   * after the deadline, and TRANSACTION_ABORTABLE if a transaction has to give way to another one.
+   */
+  acquire(): Promise<JobIdClaim | Failure>;
+  /** Call it when the request was appended or rejected. */
+  release(): void;
+}
+
+/** Decides which job IDs are taken. `JobIds` in `delivery` implements it. */
 export interface JobIdClaims {
   checkIds(partition: Partition, ids: Iterable<string>): Failure | undefined;
-  claim<T>(
-    partition: Partition,
-    request: JobIdClaimRequest,
-    append: (claim: JobIdClaim) => Promise<T | Failure>,
-  ): Promise<T | Failure>;
+  claimant(partition: Partition, request: JobIdClaimRequest): JobIdClaimant | Failure;
 }
 
-export interface JobAdmissionOptions {
-  readonly clock: Clock;
-  readonly codecs: Codecs;
-  readonly jobIds: JobIdClaims;
-}
-
-/** A request whose turn it is. */
-export interface AdmittedJobs extends JobIdClaim {
-  /** Its batches with the owners of the jobs. */
-  readonly bytes: Uint8Array;
-  /** Resolves with the indexes of the records that were dropped. Call it when the append is acknowledged. */
-  readonly dropped: (appended: SuccessfulAppend) => Promise<readonly number[] | Failure>;
-}
-
-/** The IDs of a request are sent to other brokers in one message. */
-const MAX_IDS = 20_000;
-/** How long a request waits for other jobs with its IDs. Shorter than the timeouts of transactions, so that these can be repeated. */
-const MAX_WAIT_MS = 5_000;
-
+/** `preparations/claim-job-ids.ts` fills it in. */
 export class JobAdmission {
-  readonly #options: JobAdmissionOptions;
-  /** The last request of each producer that is not appended yet. All producers without an ID share -1. */
-  readonly #last = new Map<Partition, Map<number, Promise<unknown>>>();
+  /** See `JobIdClaimRequest`. */
+  readonly deadlineMs: number;
+  /** Resolves when the request was appended or rejected. */
+  readonly ended: Promise<undefined>;
+  /** By the index of their record in the request. */
+  ids: ReadonlyMap<number, string> = new Map();
+  /** Undefined while there is nothing to claim. */
+  claimant: JobIdClaimant | undefined;
+  claim: JobIdClaim | undefined;
+  #resolveEnded!: (value: undefined) => void;
 
-  constructor(options: JobAdmissionOptions) {
-    this.#options = options;
+  constructor(deadlineMs: number) {
+    this.deadlineMs = deadlineMs;
+    this.ended = new Promise((resolve) => (this.#resolveEnded = resolve));
   }
 
-  /** Whether the batches have to go through `admit`. */
-  isNeeded(partition: Partition, batches: PartitionBatches['batches']): boolean {
-    if (this.#last.get(partition)?.has(batches[0]!.producerId) === true) return true;
-    return batches.some(({ hasJobId }) => hasJobId);
+  /** The indexes of the records that will not be appended. */
+  get duplicates(): readonly number[] {
+    return this.claim?.duplicates ?? [];
   }
 
-  /** Calls `append` when it is the turn of the request. See `JobIds.claim`. */
-  admit<T>(
+  end(): void {
+    this.claimant?.release();
+    this.#resolveEnded(undefined);
+  }
+
+  /** Resolves with the indexes of the records that were dropped. Call it when the append is acknowledged. */
+  async dropped(
     partition: Partition,
-    request: PartitionBatches,
-    production: ProduceRequest,
-    append: (jobs: AdmittedJobs) => Promise<T | Failure>,
-  ): Promise<T | Failure> {
-    const { producerId } = request.batches[0]!;
-    const deadlineMs = this.#options.clock.monotonicMs() + Math.min(production.timeoutMs, MAX_WAIT_MS);
-    const producers = this.#last.get(partition) ?? new Map<number, Promise<unknown>>();
-    const result = Promise.resolve(producers.get(producerId))
-      .then(() => this.#admit(partition, request, production.principal, deadlineMs, append))
-      .finally(() => {
-        if (producers.get(producerId) === result) producers.delete(producerId);
-        if (producers.size === 0) this.#last.delete(partition);
-      });
-    this.#last.set(partition, producers.set(producerId, result));
-    return result;
-  }
-
-  async #admit<T>(
-    partition: Partition,
-    request: PartitionBatches,
-    owner: string | undefined,
-    deadlineMs: number,
-    append: (jobs: AdmittedJobs) => Promise<T | Failure>,
-  ): Promise<T | Failure> {
-    const { codecs, jobIds } = this.#options;
-    const first = request.batches[0]!;
-    const { ids, hasOwner } = requestedJobIds(request, codecs, MAX_IDS);
-    const admitted = ({ duplicates, check }: JobIdClaim, bytes: Uint8Array): Promise<T | Failure> =>
-      append({
-        bytes,
-        duplicates,
-        check,
-        dropped: async (appended) =>
-          appended.duplicate ? this.#droppedEarlier(partition, ids, appended) : duplicates,
-      });
-    if (ids.size === 0) return admitted({ duplicates: [], check: () => undefined }, request.bytes);
-    // The log responds to a repeated batch with its offset, unless the write of the first one fails in the meantime.
-    const check = (): Failure | undefined =>
-      partition.log.producers.isDuplicate(first) ? undefined : JOB_ID_CLAIM_LOST;
-    if (check() === undefined) return admitted({ duplicates: [], check }, request.bytes);
-    if (ids.size > MAX_IDS) {
-      return failure(
-        'RECORD_LIST_TOO_LARGE',
-        `the request has more than ${MAX_IDS} job IDs for one partition: send smaller batches`,
-      );
-    }
-    const invalid = jobIds.checkIds(partition, ids.values());
-    if (invalid !== undefined) return invalid;
-    const user = owner ?? ANONYMOUS;
-    const bytes = user === ANONYMOUS && !hasOwner ? request.bytes : withJobOwnerHeader(request, user, codecs);
-    const transaction = first.isTransactional ? first : undefined;
-    return jobIds.claim(partition, { ids, owner, transaction, deadlineMs }, (claim) =>
-      admitted(claim, bytes),
-    );
-  }
-
-  /** The response to the first attempt was lost. The log shows which records that attempt has stored. */
-  async #droppedEarlier(
-    partition: Partition,
-    ids: ReadonlyMap<number, string>,
-    { baseOffset, lastOffset }: SuccessfulAppend,
+    { baseOffset, lastOffset, duplicate }: SuccessfulAppend,
+    codecs: Codecs,
   ): Promise<readonly number[] | Failure> {
-    // Retention has removed the evidence.
+    if (!duplicate) return this.duplicates;
+    // The response to the first attempt was lost. The log shows which records that attempt has stored, unless retention has removed them.
+    const { ids } = this;
     if (ids.size === 0 || baseOffset < partition.log.logStartOffset) return [];
     const absent = new Set(ids.keys());
     // Delayed jobs can be in the batch before.
@@ -163,7 +97,7 @@ export class JobAdmission {
         );
       }
       for (const batch of fetchedBatches(read)) {
-        const jobs = readJobsInBatch(batch, this.#options.codecs);
+        const jobs = readJobsInBatch(batch, codecs);
         if (isFailure(jobs)) return jobs;
         for (const job of jobs) absent.delete(job.offset - baseOffset);
       }

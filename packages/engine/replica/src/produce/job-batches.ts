@@ -3,6 +3,7 @@
 import { ANONYMOUS, NO_LIMIT } from '@tidemark/config';
 import { encodeUtf8, isFailure, joinBytes, totalByteLength, type Failure, type Offset } from '@tidemark/core';
 import {
+  batchBaseOffset,
   BatchBuilder,
   compactBatch,
   toEmptyBatch,
@@ -18,6 +19,7 @@ import {
   type ValidatedBatch,
 } from '@tidemark/record';
 import { decodePayload, readStagedRecords, type SourcePosition } from '@tidemark/schedule';
+import type { ProducedBatches } from './scheduled-batches.ts';
 
 /** The fields with which a producer's open transaction is recognized. */
 export interface JobTransaction {
@@ -129,14 +131,15 @@ export function withoutRecords(
   { bytes, batches }: PartitionBatches,
   indexes: readonly number[],
   codecs: Codecs,
-): PartitionBatches | Failure {
+): ProducedBatches | Failure {
   const dropped = new Set(indexes);
   const parts: Uint8Array[] = [];
   const changed: ValidatedBatch[] = [];
   let [first, at] = [0, 0];
   for (const batch of batches) {
     const sent = bytes.subarray(batch.at, batch.at + batch.sizeBytes);
-    const shift = first - batch.baseOffset;
+    // The base offset in the bytes may have been reset since the validation.
+    const shift = first - batchBaseOffset(sent);
     const rest = compactBatch(sent, {
       codecs,
       isKept: ({ offset }) => !dropped.has(offset + shift),
@@ -150,7 +153,7 @@ export function withoutRecords(
     first += batch.recordCount;
     at += part.length;
   }
-  return { bytes: joinBytes(parts, totalByteLength(parts)), batches: changed };
+  return { ok: true, bytes: joinBytes(parts, totalByteLength(parts)), batches: changed };
 }
 
 /** The batch has been validated. */

@@ -29,13 +29,13 @@ interface Join {
 
 export class TransactionVerifications {
   readonly #joining = new Map<string, { readonly join: Join; readonly joined: Promise<VerificationGuard> }>();
-  verifier: TransactionVerifier | undefined;
 
   /** Returns undefined if the batches can be appended now. Otherwise the outcome of the join, after which the caller checks leadership again. */
   admit(
     partition: Partition,
     batches: readonly ValidatedBatch[],
     producing: ProducingTransaction,
+    verifier: TransactionVerifier,
   ): Failure | Promise<VerificationGuard> | undefined {
     const first = batches[0]!;
     const { producerId, producerEpoch } = first;
@@ -44,21 +44,28 @@ export class TransactionVerifications {
         batch.isTransactional && batch.producerId === producerId && batch.producerEpoch === producerEpoch,
     );
     if (!isOne) return failure('INVALID_RECORD', 'the batches of a request belong to several transactions');
-    if (this.verifier === undefined)
-      return failure('INVALID_RECORD', 'this broker has no transaction coordinator');
     const { transactionalId } = producing;
     if (transactionalId === undefined) {
       const message = 'a transactional batch needs the transactional ID of its producer';
       return failure('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message);
     }
-    const key = `${partition.topicId}-${partition.index} ${producerId} ${producerEpoch}`;
+    // A join holds for one leadership, because `ending` does not see the markers of other leaders.
+    const key = `${partition.topicId}-${partition.index} ${partition.leaderEpoch} ${producerId} ${producerEpoch}`;
     const joining = this.#joining.get(key);
     if (joining !== undefined) return joining.joined;
     if (!partition.log.producers.beginsTransaction(first)) return undefined;
     const gap = producing.supportsJoin ? this.#gap(partition, first) : undefined;
     if (gap !== undefined) return gap;
     const join = { partition, producerId, producerEpoch, isEnded: false };
-    const joined = this.#join(join, { ...producing, transactionalId }).then(
+    const { topic, topicId, index } = partition;
+    const request = {
+      ...producing,
+      transactionalId,
+      producerId,
+      producerEpoch,
+      partition: { topic, topicId, partition: index },
+    };
+    const joined = verifier.join(request).then(
       (failed): VerificationGuard =>
         () =>
           failed ?? (join.isEnded ? OVERTAKEN : undefined),
@@ -89,13 +96,5 @@ export class TransactionVerifications {
     const name = partitionName(partition.topic, partition.index);
     const message = `Producer ${producerId} begins its transaction in ${name} with sequence ${baseSequence} instead of 0: earlier records of the transaction are missing. They were rejected, or the topic was deleted and created again. Abort the transaction and repeat it.`;
     return failure('OUT_OF_ORDER_SEQUENCE_NUMBER', message);
-  }
-
-  #join(
-    { partition: { topic, topicId, index }, producerId, producerEpoch }: Join,
-    producing: ProducingTransaction & { readonly transactionalId: string },
-  ): Promise<Failure | undefined> {
-    const partition = { topic, topicId, partition: index };
-    return this.verifier!.join({ ...producing, producerId, producerEpoch, partition });
   }
 }

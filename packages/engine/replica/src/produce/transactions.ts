@@ -49,9 +49,6 @@ export interface TransactionVerifier {
 
 /** What the coordinator uses of the partitions on this broker. Implemented by `ReplicaManager`. */
 export interface TransactionPartitions {
-  /** Called once, before the first produce request. Without a gate, transactional batches are rejected. */
-  useTransactionVerifier(verifier: TransactionVerifier): void;
-
   /**
    * Appends a marker as the leader of the partition and waits like a producer with acks=all. Resolves with undefined when it is committed.
    * Can be repeated after every error and after a success: a repeated marker changes nothing for readers.

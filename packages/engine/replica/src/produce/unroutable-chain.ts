@@ -6,14 +6,14 @@ import { failure, isFailure, type Failure, type TopicId, type TopicName } from '
 import type { RecordCursor } from '@tidemark/record';
 import { MAX_SCHEDULED_BYTES } from '@tidemark/schedule';
 import type { TopicSettings } from '../topic-settings.ts';
-import type { FailedWrite, WriteIntent } from './write-intent.ts';
+import type { WriteCheck } from './write-intent.ts';
 
 export interface ChainContext {
   readonly image: MetadataImage;
   readonly settings: (topic: TopicName) => TopicSettings;
   /** All bindings of the topic. Undefined if it has none. */
   readonly route: (topicId: TopicId) => { matches(cursor: RecordCursor): boolean } | undefined;
-  readonly checkWrite: (intent: WriteIntent) => FailedWrite | undefined;
+  readonly checkWrite: WriteCheck;
 }
 
 /** Leaves space for the lengths of the fields, and for the header that names the origin. */

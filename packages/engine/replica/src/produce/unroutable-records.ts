@@ -29,6 +29,7 @@ import type { Partition } from '../partition.ts';
 import type { TopicSettings } from '../topic-settings.ts';
 import type { PartitionBatches } from './job-batches.ts';
 import { ChainLink, type ChainContext } from './unroutable-chain.ts';
+import type { WriteCheck } from './write-intent.ts';
 
 export interface UnroutableRecordsOptions extends Pick<ChainContext, 'route'> {
   readonly codecs: Codecs;
@@ -48,18 +49,9 @@ export class UnroutableRecords {
   /** Of targets, which may have no replica on this broker. */
   readonly #settings = new WeakMap<MetadataImage, Map<TopicName, TopicSettings>>();
   readonly #counts = new Map<TopicId, Counts>();
-  #checkWrite: ChainContext['checkWrite'] = () => ({
-    type: 'retriable',
-    error: failure('BROKER_NOT_AVAILABLE', 'this broker is still starting'),
-  });
 
   constructor(options: UnroutableRecordsOptions) {
     this.#options = options;
-  }
-
-  /** Until then, nothing is forwarded. See `InternalProducer.check`. */
-  useForwardingCheck(check: ChainContext['checkWrite']): void {
-    this.#checkWrite = check;
   }
 
   /** Numbers of records since the start of this broker. May contain deleted topics. */
@@ -83,6 +75,7 @@ export class UnroutableRecords {
   decide(
     partition: Partition,
     request: PartitionBatches,
+    checkWrite: WriteCheck,
     isAccepted = false,
   ): Forwarding | RejectedBatches | undefined {
     const { settings, topicId, log } = partition;
@@ -92,15 +85,18 @@ export class UnroutableRecords {
     if (request.batches.every((batch) => log.producers.isDuplicate(batch))) return undefined;
     if (hasLongKey && this.#options.route(topicId) !== undefined)
       return this.#rejectLongKeys(partition, request);
-    return settings.unroutable === 'keep' ? undefined : this.#route(partition, request, isAccepted);
+    return settings.unroutable === 'keep'
+      ? undefined
+      : this.#route(partition, request, checkWrite, isAccepted);
   }
 
   #route(
     partition: Partition,
     request: PartitionBatches,
+    checkWrite: WriteCheck,
     isAccepted: boolean,
   ): Forwarding | RejectedBatches | undefined {
-    const chain = this.#chain(partition, isAccepted);
+    const chain = this.#chain(partition, (intent) => checkWrite({ ...intent, isAccepted }));
     if (isFailure(chain)) return chain;
     const indexes = new Set<number>();
     const rejected: number[] = [];
@@ -166,7 +162,7 @@ export class UnroutableRecords {
     );
   }
 
-  #chain(partition: Partition, isAccepted: boolean): ChainLink | Failure {
+  #chain(partition: Partition, checkWrite: WriteCheck): ChainLink | Failure {
     const image = this.#options.image();
     const topic = image.topicById(partition.topicId);
     if (topic === undefined) return failure('UNKNOWN_TOPIC_OR_PARTITION');
@@ -174,7 +170,7 @@ export class UnroutableRecords {
       image,
       route: this.#options.route,
       settings: (name) => this.#settingsOf(image, name),
-      checkWrite: (intent) => this.#checkWrite({ ...intent, isAccepted }),
+      checkWrite,
     };
     return new ChainLink(context, topic, partition.settings);
   }

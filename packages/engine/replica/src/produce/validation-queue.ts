@@ -50,34 +50,21 @@ export class ValidationQueue {
     return this.#last.has(partition);
   }
 
-  /** Calls `proceed` with the result, during this call if possible. The next request does not wait for a promise that `proceed` returns. */
-  validate<T>(
-    request: ValidationRequest,
-    proceed: (result: ValidationResult) => T | Promise<T>,
-  ): T | Promise<T> {
+  /** Returns the result during this call if possible. A caller that awaits the promise at once resumes before any later request of the partition. */
+  validate(request: ValidationRequest): ValidationResult | Promise<ValidationResult> {
     const { partition } = request;
     const validation = new BatchValidation(request.bytes, request.rules);
     const previous = this.#last.get(partition);
     const large = previous === undefined ? this.#checkInline(request, validation) : undefined;
-    if (previous === undefined && validation.result !== undefined) return proceed(validation.result);
+    if (previous === undefined && validation.result !== undefined) return validation.result;
 
-    let release: () => void;
-    const done = new Promise<void>((resolve) => (release = resolve));
-    this.#last.set(partition, done);
-    const finish = async (): Promise<T> => {
-      let outcome: T | Promise<T>;
-      try {
-        await previous;
-        const result = await this.#checkRest(request, validation, large);
-        // The topic may have been replaced by one with other rules.
-        outcome = proceed(partition.checkLeader(undefined) ?? result);
-      } finally {
-        if (this.#last.get(partition) === done) this.#last.delete(partition);
-        release();
-      }
-      return outcome;
+    const result = Promise.resolve(previous).then(() => this.#checkRest(request, validation, large));
+    const release = (): void => {
+      if (this.#last.get(partition) === done) this.#last.delete(partition);
     };
-    return finish();
+    const done = result.then(release, release);
+    this.#last.set(partition, done);
+    return result;
   }
 
   /** Checks batches while the budget lasts. Stops at a batch that the worker must check, and returns it. */

@@ -23,3 +23,6 @@ export type FailedWrite =
    * topic was deleted. This attempt has appended nothing.
    */
   | { readonly type: 'rejected'; readonly scope: 'batch' | 'destination'; readonly error: Failure };
+
+/** Why a write would not be attempted now. `InternalProducer.check` implements it. */
+export type WriteCheck = (intent: WriteIntent) => FailedWrite | undefined;

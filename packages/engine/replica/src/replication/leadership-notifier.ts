@@ -2,6 +2,7 @@
 // leadership ends exactly once, before the next one of the same partition begins. Both calls happen synchronously during the role change.
 
 import type { LeadershipListener, Partition } from '../partition.ts';
+import type { AppendedRange } from '../produce/append-times.ts';
 import type { LeadingReplica } from './leading-replica.ts';
 
 export class LeadershipNotifier implements LeadershipListener {
@@ -19,5 +20,9 @@ export class LeadershipNotifier implements LeadershipListener {
 
   ended(partition: Partition, leading: LeadingReplica): void {
     for (const listener of this.#listeners) listener.ended(partition, leading);
+  }
+
+  scheduled(partition: Partition, range: AppendedRange, count: number): void {
+    for (const listener of this.#listeners) listener.scheduled?.(partition, range, count);
   }
 }

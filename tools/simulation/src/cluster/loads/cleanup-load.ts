@@ -136,7 +136,8 @@ export class CleanupLoad {
       return;
     }
     const partitions = [{ address, currentLeaderEpoch, bytes: this.#batch(topic) }];
-    void replicas.produce({ acks: 'leader', timeoutMs: TIMEOUT_MS, partitions }).outcomes;
+    void found.host.node!.producePath!.produce({ acks: 'leader', timeoutMs: TIMEOUT_MS, partitions })
+      .outcomes;
   }
 
   #batch(topic: string): Uint8Array {

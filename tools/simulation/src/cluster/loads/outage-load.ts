@@ -16,7 +16,7 @@ import {
 import { type Generation, type GroupId, NO_MEMBER_ID } from '@tidemark/group';
 import type { LogConfig } from '@tidemark/log';
 import { BatchBuilder, type BuildOptions, readBatchHeader } from '@tidemark/record';
-import type { ReplicaManager, TransactionPartition } from '@tidemark/replica';
+import type { ProducePath, ReplicaManager, TransactionPartition } from '@tidemark/replica';
 import type { TransactionalId } from '@tidemark/transaction';
 import type { SimPrng } from '../../ports/sim-prng.ts';
 import { partitionStatesOf, RECORD_TOPIC } from '../checkers/replica-checks.ts';
@@ -59,6 +59,7 @@ const FIRST_PRODUCER_ID = 1_000_000;
 
 interface Leader {
   readonly replicas: ReplicaManager;
+  readonly producePath: ProducePath;
   readonly address: TransactionPartition;
 }
 
@@ -137,15 +138,17 @@ export class OutageLoad {
   }
 
   #produce(
-    { replicas, address }: Leader,
+    { producePath, address }: Leader,
     key: string,
     value: string | null,
     onAcknowledged: () => void,
   ): void {
     const partitions = [{ address, currentLeaderEpoch: undefined, bytes: this.#batch(key, value) }];
-    void replicas.produce({ acks: 'all', timeoutMs: TIMEOUT_MS, partitions }).outcomes.then(([outcome]) => {
-      if (outcome!.failure === undefined) onAcknowledged();
-    });
+    void producePath
+      .produce({ acks: 'all', timeoutMs: TIMEOUT_MS, partitions })
+      .outcomes.then(([outcome]) => {
+        if (outcome!.failure === undefined) onAcknowledged();
+      });
   }
 
   /** One transaction after another. This takes the part of the coordinator, so that the outcome is known when the record is written. */
@@ -221,7 +224,11 @@ export class OutageLoad {
     const replicas = found?.host.node?.replicas;
     if (found === undefined || replicas === undefined || found.host.isPaused) return undefined;
     const topicId = found.place.topicId as TopicId;
-    return { replicas, address: { topic: topic as TopicName, topicId, partition: 0 as PartitionIndex } };
+    return {
+      replicas,
+      producePath: found.host.node!.producePath!,
+      address: { topic: topic as TopicName, topicId, partition: 0 as PartitionIndex },
+    };
   }
 
   /** Without a timestamp, so that jumps of wall clocks do not get it rejected. */

@@ -212,8 +212,8 @@ export class RecordProducer {
     respond: (outcome: ProduceOutcome) => void,
   ): void {
     const { node, isPaused } = host;
-    const replicas = node?.replicas;
-    if (replicas === undefined || isPaused) return;
+    const producePath = node?.producePath;
+    if (producePath === undefined || isPaused) return;
     const address = {
       topic: partitionState.topic as TopicName,
       topicId: partitionState.topicId as TopicId,
@@ -222,7 +222,11 @@ export class RecordProducer {
     const partitions = [
       { address, currentLeaderEpoch: partitionState.leaderEpoch as LeaderEpoch, bytes: this.#build(batch) },
     ];
-    const { outcomes } = replicas.produce({ acks: this.#acks, timeoutMs: this.#link.timeoutMs, partitions });
+    const { outcomes } = producePath.produce({
+      acks: this.#acks,
+      timeoutMs: this.#link.timeoutMs,
+      partitions,
+    });
     void outcomes.then(([outcome]) => {
       // Responses from a node that has ended are lost.
       if (host.node === node && outcome !== undefined) respond(outcome);

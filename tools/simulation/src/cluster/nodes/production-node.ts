@@ -17,7 +17,7 @@ import {
 import { DEFAULT_INLINE_BYTES } from '@tidemark/log';
 import { type FatalErrorHandler, type NodeLogger, openNode, StartupError } from '@tidemark/node';
 import { type MetadataNode, upgradeMetadata } from '@tidemark/quorum';
-import type { ReplicaManager } from '@tidemark/replica';
+import type { ProducePath, ReplicaManager } from '@tidemark/replica';
 import { SimBatchWorker } from '../../ports/sim-batch-worker.ts';
 import { simCodecs as codecs } from '../../ports/sim-codecs.ts';
 import type { Workloads } from '../loads/workloads.ts';
@@ -82,7 +82,8 @@ function open(env: NodeEnv, variant: ClusterVariant): Promise<SimulatedNode> {
           node = new ProductionNode(metadata, clock, variant.digester);
           join(node);
         },
-        onBroker: (replicas, groups) => {
+        onBroker: ({ replicas, producePath, groups }) => {
+          node!.producePath = producePath;
           node!.replicas = replicas;
           node!.groups = groups;
           observeCommits(env, replicas);
@@ -181,6 +182,7 @@ class ProductionNode implements SimulatedNode {
   readonly #clock: Clock;
   readonly #digester: ImageDigester;
   replicas: ReplicaManager | undefined;
+  producePath: ProducePath | undefined;
   groups: GroupCoordinator | undefined;
   serving: ServingBroker | undefined;
 

@@ -15,7 +15,7 @@ import type {
 } from '@tidemark/core';
 import type { ClientFacingServer, OpenNode } from '@tidemark/node';
 import type { RaftObserver, ReplicaKey, Role, Voter, VoterSet } from '@tidemark/raft';
-import type { ReplicaManager } from '@tidemark/replica';
+import type { ProducePath, ReplicaManager } from '@tidemark/replica';
 import type { NodeSimClock } from '../../ports/node-sim-clock.ts';
 import type { SimDisk } from '../../ports/sim-disk.ts';
 import type { SimKeyValueStore } from '../../ports/sim-key-value.ts';
@@ -130,6 +130,8 @@ export interface SimulatedNode {
   readonly holdsRecords: boolean;
   /** The node's partitions. Undefined until its broker has registered and opened them. */
   readonly replicas: ReplicaManager | undefined;
+  /** Set together with `replicas`. */
+  readonly producePath: ProducePath | undefined;
   /** The groups that the node coordinates. Undefined while `replicas` is, and for nodes without groups. */
   readonly groups?: GroupCoordinator | undefined;
   /** The topic's partitions according to this node's metadata. */

@@ -157,7 +157,7 @@ export function startProduce(
     request.partitions,
     (wire, address) => error ?? permission.topic(wire) ?? checkPartition(wire, address, nowMs),
     (partitions) => {
-      const production = context.replicas.produce({
+      const production = context.producePath.produce({
         acks: isFailure(acks) ? 'all' : acks,
         timeoutMs: request.timeoutMs === 0 ? DEFAULT_TIMEOUT_MS : request.timeoutMs,
         partitions,

@@ -1,8 +1,9 @@
-// The part of the write path for share groups with a backlog limit.
+// A share group with a backlog limit can reject the records that it has no space for.
 
 import type { Failure } from '@tidemark/core';
-import type { Partition } from '../partition.ts';
-import type { PartitionBatches } from './job-batches.ts';
+import type { Partition } from '../../partition.ts';
+import type { PartitionBatches } from '../job-batches.ts';
+import type { AppendCheck } from '../pending-append.ts';
 
 export interface BacklogRejection extends Failure {
   /** There is space for this many of the first records. */
@@ -21,4 +22,9 @@ export interface BacklogAdmission {
     canSplit: boolean,
     dropped?: readonly number[],
   ): BacklogRejection | undefined;
+}
+
+export function backlogLimitCheck({ backlog }: { readonly backlog: BacklogAdmission }): AppendCheck {
+  return ({ entry, partition, sent, jobs }) =>
+    backlog.check(partition, sent, entry.canSplit === true, jobs?.duplicates);
 }

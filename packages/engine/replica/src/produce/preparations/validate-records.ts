@@ -1,0 +1,63 @@
+// Validates the batches once, with the settings that the topic has when they arrive. Large compressed batches wait for the `ValidationQueue`,
+// and all later requests of the partition wait behind them.
+
+import type { Failure } from '@tidemark/core';
+import { correctTimestamps, validateBatches, type ValidationRules } from '@tidemark/record';
+import type { AppendPreparation, PendingAppend } from '../pending-append.ts';
+import type { ValidationQueue, ValidationResult } from '../validation-queue.ts';
+import { validationRules, type RulesOptions } from '../validation-rules.ts';
+
+export function validateRecords(
+  options: RulesOptions & { readonly validations: ValidationQueue | undefined },
+): AppendPreparation<ValidationResult> {
+  const { validations } = options;
+  return {
+    prepare: (append) => {
+      const { partition, request } = append;
+      const { bytes } = append.entry;
+      const rules = rulesFor(options, append, bytes);
+      const result =
+        validations?.isNeeded(partition, bytes) === true
+          ? validations.validate({ partition, bytes, rules, chargeTime: request.chargeTime })
+          : validateBatches(bytes, rules);
+      return result instanceof Promise ? result : accept(append, bytes, result);
+    },
+    recheck: (append, result) => result && accept(append, append.entry.bytes, result),
+  };
+}
+
+/** Replaces `sent` with batches to which the broker has added headers. */
+export function replaceRecords(
+  options: RulesOptions,
+  append: PendingAppend,
+  bytes: Uint8Array,
+): Failure | undefined {
+  return accept(append, bytes, validateBatches(bytes, rulesFor(options, append, bytes)));
+}
+
+function rulesFor(
+  options: RulesOptions,
+  { request, entry, partition, nowMs }: PendingAppend,
+  bytes: Uint8Array,
+): ValidationRules {
+  return validationRules(options, {
+    settings: partition.settings,
+    sizeBytes: bytes.length,
+    addedBytes: Math.max(0, bytes.length - entry.bytes.length),
+    nowMs,
+    headerRule: request.headerRule,
+  });
+}
+
+function accept(append: PendingAppend, bytes: Uint8Array, result: ValidationResult): Failure | undefined {
+  if (!result.ok) return result;
+  correctTimestamps(bytes, result.batches, append.nowMs);
+  append.sent = { ok: true, bytes, batches: result.batches };
+  const { contains } = append;
+  for (const batch of result.batches) {
+    contains.jobIds ||= batch.hasJobId === true;
+    contains.schedules ||= batch.hasMarkedHeader === true;
+    contains.transaction ||= batch.isTransactional;
+  }
+  return undefined;
+}

@@ -1,0 +1,52 @@
+// The rules for the batches of a topic, from its settings and the limits of the broker.
+
+import type { MetadataImage } from '@tidemark/controller';
+import { SCHEDULE_HEADER_PREFIX, type Codecs, type HeaderRule, type ValidationRules } from '@tidemark/record';
+import type { TopicSettings } from '../topic-settings.ts';
+
+interface ProduceLimits {
+  /** Maximum decompressed size of a batch, in bytes. Limits the cost of validating a compressed batch. */
+  readonly maxInflatedBatchBytes: number;
+  /** Maximum number of batches per partition in one request. */
+  readonly maxBatchesPerPartition: number;
+}
+
+export interface RulesOptions {
+  readonly codecs: Codecs;
+  readonly limits: ProduceLimits;
+  readonly image: () => MetadataImage;
+}
+
+interface RulesRequest {
+  readonly settings: TopicSettings;
+  /** Of all batches together. */
+  readonly sizeBytes: number;
+  /** Bytes that the broker has added. They do not count against `max.message.bytes`. */
+  readonly addedBytes: number;
+  readonly nowMs: number;
+  readonly headerRule?: HeaderRule | undefined;
+}
+
+export function validationRules(
+  { codecs, limits, image }: RulesOptions,
+  { settings, sizeBytes, addedBytes, nowMs, headerRule }: RulesRequest,
+): ValidationRules {
+  const createTime = settings.timestampType === 'CreateTime';
+  const { maxBatchBytes } = settings;
+  // Followers of the previous version reject timestamps outside of their range, also those that were replaced.
+  const acceptNegativeTimestamps = image().allows('negativeTimestamps');
+  return {
+    // An error names the limit of the topic.
+    maxBatchBytes: sizeBytes <= maxBatchBytes + addedBytes ? maxBatchBytes + addedBytes : maxBatchBytes,
+    maxInflatedBytes: limits.maxInflatedBatchBytes,
+    maxBatches: limits.maxBatchesPerPartition,
+    codecs,
+    requireKeys: settings.requiresKeys,
+    acceptNegativeTimestamps,
+    replacesTimestamps: !createTime && acceptNegativeTimestamps,
+    earliestTimestampMs: createTime ? nowMs - settings.timestampBeforeMaxMs : undefined,
+    latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
+    markedHeader: SCHEDULE_HEADER_PREFIX,
+    headerRule,
+  };
+}
