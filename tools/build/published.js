@@ -23,9 +23,9 @@ export const published = {
     keywords: ['log', 'streaming', 'queue', 'kafka', 'raft', 'broker', 'cli'],
     entries: {
       main: 'src/main.ts',
-      'batch-thread-main': '../broker/src/process/batch-thread-main.ts',
-      'md5-thread-main': '../object-store/src/s3/md5-thread-main.ts',
-      'proto-thread-main': '../console/src/payloads/proto-thread-main.ts',
+      'batch-thread-main': '../server/broker/src/process/batch-thread-main.ts',
+      'md5-thread-main': '../server/object-store/src/s3/md5-thread-main.ts',
+      'proto-thread-main': '../management/console/src/payloads/proto-thread-main.ts',
     },
     kind: 'command',
     imports: {
