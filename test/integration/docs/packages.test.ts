@@ -29,6 +29,8 @@ const COMPILER_OPTIONS = {
 
 /** Writes and reads one record. The argument is the topic. */
 const ROUND_TRIP = `
+import { Consumer, Producer, stringDeserializer, type Receipt } from '@tidemark/client';
+import { Admin } from '@tidemark/client/admin';
 async function roundTrip(): Promise<void> {
   const brokers = [process.env['BROKER'] ?? ''];
   const topic = process.argv[2] ?? '';
@@ -47,7 +49,6 @@ async function roundTrip(): Promise<void> {
 }
 void roundTrip();
 `;
-const NAMES = 'Admin, Consumer, Producer, stringDeserializer, type Receipt';
 
 async function readmes(): Promise<readonly Example[]> {
   const links = join(ROOT, 'node_modules/@tidemark');
@@ -91,8 +92,8 @@ describe('published packages @extended', () => {
   });
 
   it('compile in strict TypeScript as ES modules and CommonJS, with all README examples', async () => {
-    await project.write('module.mts', `import { ${NAMES} } from '@tidemark/client';${ROUND_TRIP}`);
-    await project.write('common.cts', `import { ${NAMES} } from '@tidemark/client';${ROUND_TRIP}`);
+    await project.write('module.mts', ROUND_TRIP);
+    await project.write('common.cts', ROUND_TRIP);
     await project.write(
       'testing.cts',
       `import { startCluster, type TestCluster } from '@tidemark/testing';
