@@ -9,9 +9,9 @@ const OTHER_FIELDS = new Set(
   ConfigChange.name ConfigEntry.name ConfigSynonym.name ErrorDetail.name FeatureLevel.name GroupProtocol.name
   ListRecurringRecordsRequest.name ListSchedulesRequest.filter NamespaceDefault.name NamespaceDefault.value NewRecurringRecord.name NodeEndpoint.name
   QuotaValue.name RecurringRecord.name RecurringRecordId.name aclsReason addUsers anonymousListeners clientHost clientId clusterId
-  command cron damage detail directoryId documentation exchangeId expectedAbsent expression goneReaderIds groupInstanceId host hostId id ip
+  command cron damage detail directoryId documentation exchangeId expression goneReaderIds groupInstanceId host hostId id ip
   key keys lastError leader leaderDirectoryId listenerName lockedUsers mechanism member memberId memberIds message metadata namespace operation
-  owner path patternType pauseReason permission principal protocol protocolName protocolType rack rackId readerId readerIds reason remedy
+  overflow owner path queueId patternType pauseReason permission principal protocol protocolName protocolType rack rackId readerId readerIds reason remedy
   removeUsers requestId resourceName resourceType result selectors serverAssignor softwareName softwareVersion state states subscribedPattern timeZone token
   RestoreTopicRequest.configs RestoreTopicResponse.prefix generation sourceCluster storedTopic storedTopics warnings awaitedTopics acceptedLosses
   DoubtfulFolder.prefix deleteIds refusal

@@ -27,7 +27,7 @@ export const grpcCoverage: Coverage = {
     OffsetForLeaderEpoch PrepareTxn Produce ProduceRecords ProduceStream PutRecurringRecords ReassignPartitions RefreshOffsets
     RemoveVoter RescheduleRecords SearchRecords SeekGroup ShareSeek ShareAcknowledge ShareDescribeRecords ShareFetch ShareGroupHeartbeat
     ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
-    ListStoredTopics ResolveDoubtfulObjects RestoreTopic WatchMetadata`),
+    AlterQueue DeclareQueue DeleteQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreTopic WatchMetadata`),
   neverDenied: {
     // The topic only selects from the bindings that the user may see.
     DescribeBindings: 'topic',

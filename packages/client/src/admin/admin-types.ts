@@ -135,8 +135,6 @@ export interface ConfigAlteration {
   readonly changes: Readonly<Record<string, string | null>>;
   /** Adds items to settings that are lists, without losing the items that other clients add at the same time. */
   readonly append?: Readonly<Record<string, string>>;
-  /** If one of these configs has an override, nothing changes, and the error is INVALID_UPDATE_VERSION. @internal */
-  readonly expectedAbsent?: readonly string[];
 }
 
 export interface ConfigAltered {

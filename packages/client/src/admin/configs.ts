@@ -103,9 +103,8 @@ export class ConfigCalls {
     { validateOnly = false }: ChangeOptions = {},
   ): Promise<readonly ConfigAltered[]> {
     const response = await this.#any.change(adminService.AlterConfigs, {
-      resources: alterations.map(({ resource, changes, append = {}, expectedAbsent = [] }) => ({
+      resources: alterations.map(({ resource, changes, append = {} }) => ({
         resource: wireResource(resource),
-        expectedAbsent: [...expectedAbsent],
         changes: [
           ...Object.entries(changes).map(([name, value]) => (value === null ? { name } : { name, value })),
           ...Object.entries(append).map(([name, value]) => ({

@@ -51,6 +51,7 @@ export type {
   QuorumReplicaInfo,
   VoterReference,
 } from './quorum-types.ts';
+export type { NewQueueOptions, QueueChanges, QueueDescription } from './queue-options.ts';
 export type { RecordCount, RecordsToCount } from './record-counts.ts';
 export type { FoundRecord } from './record-search.ts';
 export type { DoubtfulFolder, RestoredPartition, RestoredTopic, RestoreOptions } from './restores.ts';

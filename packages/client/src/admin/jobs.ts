@@ -1,7 +1,7 @@
 // Reads the jobs of a queue, which is a topic and the share group with the same name. The matching records of the
 // topics to which the group is bound are jobs, too.
 import { inspect } from 'node:util';
-import { TidemarkError } from '@tidemark/core';
+import { deadLetterTopicName, TidemarkError } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import type { ListJobsRequest } from '@tidemark/messages';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
@@ -302,8 +302,7 @@ export class Jobs {
   }
 
   async deadLetterPartitions(queue: string): Promise<readonly DeadLetterPartition[]> {
-    const [topic] = await this.#admin.groups.deadLetterTopics([queue]);
-    if (topic === undefined || topic === queue) return [];
+    const topic = deadLetterTopicName(queue);
     const [described] = await this.#admin.topics.describeMany([topic], { skipTopicCreation: true });
     const { error, partitions } = described!;
     if (error !== undefined && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;

@@ -1,5 +1,9 @@
 // Implements `admin.queues`.
+import { TidemarkError } from '@tidemark/core';
+import { adminService, errorFromDetail, throwFromDetail } from '@tidemark/grpc';
+import { requireQueueName } from '../connect/argument-checks.ts';
 import type { TopicPartition } from '../metadata/cluster-info.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import type { AdminContext } from './admin-context.ts';
 import type { DeadLetterPartition } from './dead-letters.ts';
 import { JobIds, type CancelJobOutcome, type LocatedJob } from './job-ids.ts';
@@ -13,6 +17,19 @@ import {
   type QueueStatus,
 } from './jobs.ts';
 import { drainQueue, type DrainOptions } from './queue-drain.ts';
+import {
+  newQueueOptionNames,
+  queueChangeNames,
+  toQueueDescription,
+  toWireDeclaration,
+  toWireOptions,
+  type NewQueueOptions,
+  type QueueChanges,
+  type QueueDescription,
+} from './queue-options.ts';
+
+const newQueueOptions = createPropertyCheck<NewQueueOptions>(newQueueOptionNames);
+const queueChanges = createPropertyCheck<QueueChanges>(queueChangeNames);
 
 /**
  * Queues and their jobs. Calls that take the ID of a job reject with INVALID_REQUEST unless it is a string of 1 to 256 bytes, and with
@@ -27,14 +44,86 @@ export class QueueCalls {
   readonly #admin: JobAdmin;
   readonly #jobs: Jobs;
   readonly #jobIds: JobIds;
+  readonly #startedAtMs: number;
 
   /** @internal */
   constructor(context: AdminContext, admin: JobAdmin) {
     this.#context = context;
     this.#admin = admin;
     const { leaders, wiring, settings } = context;
+    this.#startedAtMs = wiring.clock.monotonicMs();
     this.#jobs = new Jobs(admin, leaders, wiring, settings.apiTimeoutMs);
     this.#jobIds = new JobIds(admin, this.#jobs, leaders, wiring.clock, settings.apiTimeoutMs);
+  }
+
+  /**
+   * Creates a queue with its topics. An existing topic with one of their names becomes part of it. Rejects with DUPLICATE_RESOURCE if the queue exists,
+   * with INVALID_REQUEST or INVALID_CONFIG for an invalid option, and with the errors of `topics.create`.
+   */
+  async create(queue: string, options: NewQueueOptions = {}, { validateOnly = false } = {}): Promise<void> {
+    requireQueueName(queue);
+    requireKnownProperties('queues.create', newQueueOptions, options);
+    const request = { queue, ...toWireDeclaration(options), createOnly: true, validateOnly };
+    const { error, isCreated } = await this.#context.any.change(adminService.DeclareQueue, request);
+    throwFromDetail(error);
+    if (!isCreated) throw new TidemarkError('DUPLICATE_RESOURCE', `the queue ${queue} already exists`);
+  }
+
+  /** Implements the first use of a `Queue`. `sinceMs`: the monotonic time from which the options are. @internal */
+  async declare(
+    queue: string,
+    options: NewQueueOptions,
+    sinceMs = this.#startedAtMs,
+  ): Promise<{ readonly optionsError: TidemarkError | undefined }> {
+    const { any, wiring } = this.#context;
+    const { error, optionsError } = await any.read(adminService.DeclareQueue, {
+      queue,
+      ...toWireDeclaration(options),
+      // Each retry reads it again.
+      get processAgeMs() {
+        return Math.floor(wiring.clock.monotonicMs() - sinceMs);
+      },
+    });
+    throwFromDetail(error);
+    const denied = errorFromDetail(optionsError);
+    const text = `the queue ${queue} keeps its stored options, because ${denied?.detail}: allow alter-configs, or let an operator run "tidemark queue alter"`;
+    return { optionsError: denied && new TidemarkError(denied.error, text) };
+  }
+
+  /**
+   * Changes options, and resolves when all brokers apply them. They stay until code with other values is deployed. Rejects with RESOURCE_NOT_FOUND,
+   * and with INVALID_REQUEST or INVALID_CONFIG for an invalid option.
+   */
+  async alter(queue: string, changes: QueueChanges, { validateOnly = false } = {}): Promise<void> {
+    requireKnownProperties('queues.alter', queueChanges, changes);
+    const request = { queue, options: toWireOptions(changes), validateOnly };
+    throwFromDetail((await this.#context.any.change(adminService.AlterQueue, request)).error);
+  }
+
+  /**
+   * Deletes a queue with all its jobs, also the dead ones, and its bindings. With `id`, a newer queue with the same name stays. The next job that an
+   * application adds creates the queue again. Rejects with RESOURCE_NOT_FOUND.
+   */
+  async delete(queue: string, { id = '' } = {}): Promise<void> {
+    throwFromDetail((await this.#context.any.change(adminService.DeleteQueue, { queue, queueId: id })).error);
+  }
+
+  /** Undefined if no queue has this name. With `allowStale`, the options can be outdated, but no controller is needed for an existing queue. */
+  async find(queue: string, { allowStale = false } = {}): Promise<QueueDescription | undefined> {
+    return queue === '' ? undefined : (await this.#describe(queue, allowStale))[0];
+  }
+
+  /** Like `find`, but rejects with RESOURCE_NOT_FOUND. */
+  async describe(queue: string, options: { readonly allowStale?: boolean } = {}): Promise<QueueDescription> {
+    const found = await this.find(queue, options);
+    if (found === undefined)
+      throw new TidemarkError('RESOURCE_NOT_FOUND', `the queue ${queue} does not exist`);
+    return found;
+  }
+
+  /** All queues that the user may describe, sorted by name. With `allowStale`, no controller is needed. */
+  list({ allowStale = false } = {}): Promise<readonly QueueDescription[]> {
+    return this.#describe('', allowStale);
   }
 
   /** Counts the jobs in each state. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the queue does not exist. */
@@ -119,5 +208,14 @@ export class QueueCalls {
   /** @internal */
   deadLetterPartitions(queue: string): Promise<readonly DeadLetterPartition[]> {
     return this.#jobs.deadLetterPartitions(queue);
+  }
+
+  async #describe(queue: string, allowStale: boolean): Promise<readonly QueueDescription[]> {
+    const { error, results } = await this.#context.any.read(adminService.DescribeQueues, {
+      queue,
+      allowStale,
+    });
+    throwFromDetail(error);
+    return results.map(toQueueDescription);
   }
 }

@@ -39,7 +39,6 @@ import {
   type RestoreOptions,
   type StoredTopics,
 } from './restores.ts';
-import { listTopicNamesOf } from './topic-names.ts';
 
 /** Backoff before another broker is queried for more recent metadata. */
 const LAGGING_PAUSE_MS = 20;
@@ -68,12 +67,9 @@ export class TopicCalls {
     return this.#topics({ allTopics: true }, options);
   }
 
-  /**
-   * The sorted names of all topics that the user may describe, including internal topics. Much cheaper than `list`. `queuesOnly` selects
-   * the topics that have their own name in `share.retention.groups`.
-   */
-  listNames({ queuesOnly = false }: { readonly queuesOnly?: boolean } = {}): Promise<readonly string[]> {
-    return listTopicNamesOf(this.#context.any, queuesOnly);
+  /** The sorted names of all topics that the user may describe, including internal topics. Much cheaper than `list`. */
+  async listNames(): Promise<readonly string[]> {
+    return (await this.#context.any.read(adminService.ListTopicNames, {})).topics;
   }
 
   /** Describes the partitions of a topic, with their leaders and replicas. Rejects with UNKNOWN_TOPIC_OR_PARTITION if it does not exist. */

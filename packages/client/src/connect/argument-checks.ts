@@ -1,6 +1,6 @@
 // Checks of the arguments of `connect()` and its queues and topics. JavaScript callers may pass anything.
 import { inspect } from 'node:util';
-import { isTopicName, TidemarkError } from '@tidemark/core';
+import { isTopicName, queueNameProblem, TidemarkError } from '@tidemark/core';
 
 const MAX_TOPIC_NAME_LENGTH = 249;
 
@@ -39,6 +39,13 @@ export function requireName(what: string, name: string, suffix = ''): void {
   if (typeof name === 'string' && isTopicName(name) && name.length <= maxLength) return;
   const text = `the name of the ${what} is ${inspect(name)}; use 1 to ${maxLength} letters, digits, '.', '_' and '-'`;
   throw new TidemarkError('INVALID_TOPIC_EXCEPTION', text);
+}
+
+/** Throws INVALID_TOPIC_EXCEPTION. */
+export function requireQueueName(name: string): void {
+  const problem = queueNameProblem(typeof name === 'string' ? name : '');
+  if (problem !== undefined)
+    throw new TidemarkError('INVALID_TOPIC_EXCEPTION', `the queue name ${inspect(name)} ${problem}`);
 }
 
 /** Dead letters in the topic of their origin would be processed again, without end. */

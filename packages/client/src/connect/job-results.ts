@@ -1,6 +1,6 @@
 // The replies to `Queue.request`. The value is the handler's result as JSON. If the handler has thrown, the value is the message as JSON, and a header
 // has the name of the error.
-import { decodeUtf8 } from '@tidemark/core';
+import { decodeUtf8, replyTopicName } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
 import { errorMessageWithCauses, errorMessageOf } from '../handler-outcome.ts';
 import { jsonSerializer } from '../serializers.ts';
@@ -36,12 +36,10 @@ export interface JobReply {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-export const replyTopicOf = (queue: string): string => `${queue}-replies`;
-
 /** Throws INVALID_RECORD if the result cannot be serialized. */
 export function resultReply(queue: string, result: unknown): JobReply {
   // The work is done, so a Map inside the result must not turn it into an error.
-  return { value: new DataFormat(replyTopicOf(queue), { serializer: jsonSerializer }).encode(result) };
+  return { value: new DataFormat(replyTopicName(queue), { serializer: jsonSerializer }).encode(result) };
 }
 
 export function errorReply(queue: string, error: unknown): JobReply {

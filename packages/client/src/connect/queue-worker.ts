@@ -1,4 +1,5 @@
 // Implements `Queue.process` with a ShareConsumer.
+import { qualifiedName, replyTopicName } from '@tidemark/core';
 import { jobHeaders } from '@tidemark/record';
 import { jobTopic, type JobQueue } from '../admin/job-topic.ts';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
@@ -10,7 +11,6 @@ import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { errorReply, resultReply, type JobReply } from './job-results.ts';
-import { keepJobs } from './queue-retention.ts';
 import { UnrecoverableError } from './retries.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';
 import { TimeLimit, TimeLimitExceeded } from './time-limit.ts';
@@ -67,12 +67,9 @@ export interface QueueWorkerOptions<T> {
   readonly concurrency: number;
   readonly maxProcessingMs: number;
   readonly setUp: () => Promise<void>;
-  /** See `restoreQueueGroup`. */
-  readonly restore: () => Promise<void>;
+  /** Called with the ID of the queue's topic whenever the worker gets its partitions. Must not reject. */
+  readonly onTopic: (topicId: string) => unknown;
 }
-
-/** While jobs fail, the worker checks at this interval that the dead-letter topic still exists, in ms. */
-const RESTORE_MS = 10_000;
 
 export class QueueWorker<T> implements WorkerLoop {
   readonly #clients: SharedClients;
@@ -80,8 +77,6 @@ export class QueueWorker<T> implements WorkerLoop {
   readonly #consumer: ShareConsumer<string>;
   readonly #queue: JobQueue;
   readonly #limit: TimeLimit;
-  #restoredAtMs = -Infinity;
-  #isClosed = false;
 
   constructor(clients: SharedClients, options: QueueWorkerOptions<T>) {
     const { queue, concurrency, maxProcessingMs } = options;
@@ -102,14 +97,11 @@ export class QueueWorker<T> implements WorkerLoop {
       prefetchesShortJobs: true,
       keyDeserializer: stringDeserializer,
       maxProcessingMs,
-      onError: (error, job) => {
-        clients.onError(error, job?.record);
-        if (job !== undefined && clients.clock.monotonicMs() >= this.#restoredAtMs + RESTORE_MS)
-          void this.#restore();
+      onError: (error, job) => clients.onError(error, job?.record),
+      followsBindings: true,
+      onTopic: (topic, topicId) => {
+        if (topic === queue) options.onTopic(topicId);
       },
-      beforeRejoin: () => this.#restore(),
-      // The binding may be from a client that knows nothing of queues.
-      onBoundTopic: (topic) => void this.#reportingErrors(keepJobs(clients.provisioner, queue, topic)),
       onLate: (job, error) => clients.onError(error, job.record),
     });
   }
@@ -117,26 +109,14 @@ export class QueueWorker<T> implements WorkerLoop {
   async run(): Promise<void> {
     const { setUp, concurrency } = this.#options;
     await setUp();
-    await this.#consumer.run((job) => (isRequest(job) ? this.#respond(job) : this.#process(job)), {
+    await this.#consumer.run((job) => (this.#isRequest(job) ? this.#respond(job) : this.#process(job)), {
       concurrency,
     });
   }
 
   async close(timeout: AbortSignal): Promise<void> {
-    this.#isClosed = true;
     await this.#consumer.closeAfter(timeout, CLEANUP_TIMEOUT_MS);
     this.#limit.close();
-  }
-
-  async #restore(): Promise<void> {
-    this.#restoredAtMs = this.#clients.clock.monotonicMs();
-    await this.#reportingErrors(this.#options.restore());
-  }
-
-  async #reportingErrors(work: Promise<unknown>): Promise<void> {
-    await work.catch((error: unknown) => {
-      if (!this.#isClosed) this.#clients.onError(error);
-    });
   }
 
   #callHandler(job: LockedJob): unknown {
@@ -172,10 +152,14 @@ export class QueueWorker<T> implements WorkerLoop {
   #reply(job: LockedJob, { value, headers }: JobReply): Promise<boolean> {
     return this.#consumer.reply(job, value, { headers, evenIfLate: true });
   }
-}
 
-/** A request of this client has a time of expiry unless it was resent. No caller waits for that copy, so an error in a reply would be lost. */
-function isRequest({ record }: LockedJob): boolean {
-  const address = replyAddress(record.headers);
-  return address !== undefined && (address.requesterId === undefined || address.expiresAtMs !== undefined);
+  #isRequest({ record }: LockedJob): boolean {
+    const address = replyAddress(record.headers);
+    if (address === undefined) return false;
+    // The caller of another queue, to whose topic this one is bound, waits for the result of that queue.
+    const otherReplies = qualifiedName(this.#queue.namespace, replyTopicName(record.topic));
+    if (record.topic !== this.#options.queue && address.topic === otherReplies) return false;
+    // A request of this client has a time of expiry unless it was resent. No caller waits for that copy, so an error in a reply would be lost.
+    return address.requesterId === undefined || address.expiresAtMs !== undefined;
+  }
 }

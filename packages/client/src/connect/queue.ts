@@ -1,53 +1,51 @@
-// A job queue: a topic and a share group with the same name, which are created and configured on first use. Kafka clients can use both.
-import { settledWithin } from '@tidemark/async';
-import { encodeUtf8, TidemarkError } from '@tidemark/core';
+// A job queue for applications. The broker creates it and enforces its guarantees, so Kafka and gRPC clients can share it.
+import { settledWithin, sleep } from '@tidemark/async';
+import { encodeUtf8, replyTopicName, TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER, type RecordHeader } from '@tidemark/record';
 import type { Admin } from '../admin/admin.ts';
 import type { DrainOptions } from '../admin/queue-drain.ts';
 import { requireJobId, type CancelJobOutcome } from '../admin/job-ids.ts';
 import type { JobCounts, JobState } from '../admin/job-types.ts';
 import { requireJobState, type JobReference, type ListJobsOptions } from '../admin/jobs.ts';
+import {
+  newQueueOptionNames,
+  toWireDeclaration,
+  type MaxBacklog,
+  type NewQueueOptions,
+  type QueueChanges,
+  type RateLimit,
+} from '../admin/queue-options.ts';
 import type { Binding } from '../binding.ts';
 import type { Receipt } from '../producer/receipt.ts';
+import { MAX_PREFETCH_WAIT_MS } from '../queue/job-prefetch-window.ts';
 import {
   createPropertyCheck,
   requireKnownProperties,
   type PropertyCheck,
 } from '../settings/option-checks.ts';
 import {
-  requireDeadLetterTopic,
   requireHandler,
   requireName,
+  requireQueueName,
   requireString,
   requireInteger,
 } from './argument-checks.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { jobInfo, type JobInfo } from './job-info.ts';
-import { replyTopicOf, decodeJobResult } from './job-results.ts';
-import { once } from './provisioner.ts';
-import { maxBacklogSettings, type MaxBacklog } from './queue-backlog.ts';
-import { bindQueue } from './queue-bindings.ts';
-import { isPaused, rateLimitSettings, setPaused, type RateLimit } from './queue-controls.ts';
-import {
-  configureQueueGroup,
-  isUnusedQueue,
-  restoreQueueGroup,
-  setMaxBacklog,
-  type GroupOptions,
-} from './queue-group.ts';
+import { decodeJobResult } from './job-results.ts';
+import type { Declare, QueueDeclaration } from './queue-declaration.ts';
 import { QueueWorker, type QueueJob } from './queue-worker.ts';
 import { toProducerRecord, type SendOptions } from './record-options.ts';
-import { MAX_ATTEMPTS, retryPolicy } from './retries.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
 import type { BufferedWrite } from './transaction-buffer.ts';
 
-/** `attempts`, `backoff`, `deadLetterTopic`, `rateLimit`, `maxBacklog` and `deduplicationWindow` are stored in the cluster, and apply to all jobs and workers of the queue. */
-export interface QueueOptions<T> extends GroupOptions, FormatOptions<T> {
-  /** Applies when the topic is created. Any number of workers can share a partition. Default: `num.partitions` of the cluster. */
-  readonly partitions?: number | undefined;
-}
+/**
+ * All options except the serializers are stored in the cluster when the process first adds or processes jobs. The latest change of an option wins:
+ * a restart with the same value keeps the change of an operator, and an older process keeps that of a newer one.
+ */
+export interface QueueOptions<T> extends NewQueueOptions, FormatOptions<T> {}
 
 export interface AddOptions extends SendOptions {
   /** From 0 to 9. Higher priorities run first, among the partitions of each broker. Default: 4. */
@@ -86,20 +84,12 @@ const PER_QUEUE = 'set it for the whole queue, in tidemark.queue(name, options)'
 const NO_REMOVAL = 'leave it out: retention deletes completed jobs, and dead ones stay until discard()';
 const NO_NAMES = 'jobs have no names; call add(data, options)';
 const queueOptions = createPropertyCheck<QueueOptions<never>>(
-  {
-    attempts: true,
-    backoff: true,
-    deadLetterTopic: true,
-    deduplicationWindow: true,
-    maxBacklog: true,
-    partitions: true,
-    rateLimit: true,
-    serializer: true,
-    deserializer: true,
-  },
+  { ...newQueueOptionNames, serializer: true, deserializer: true },
   {
     limiter: 'use rateLimit',
     maxLength: 'use maxBacklog',
+    deadLetterTopic:
+      'the dead jobs of a queue are always in NAME-dead; bind another queue to that topic to collect them',
     connection: 'pass the addresses of the brokers to connect()',
     defaultJobOptions: 'set attempts and backoff directly in the options of the queue',
     concurrency: 'set it in process(handler, options)',
@@ -161,6 +151,12 @@ const withQuartzDays = (expression: string): string =>
     .replace(/^(\s*(?:[^\s?]+\s+){5})\*\s*$/, '$1?')
     .replace(/^(\s*(?:\S+\s+){3})\*(\s+\S+\s+[a-z]{3}(?:[,-][a-z]{3})*\s*)$/i, '$1?$2');
 
+/** JavaScript callers may leave out the argument, which would change nothing. */
+function given<Limit>(option: string, limit: Limit | undefined): Limit {
+  if (limit !== undefined) return limit;
+  throw new TidemarkError('INVALID_REQUEST', `${option} is undefined; pass a limit, or null for no limit`);
+}
+
 const addResult = (receipt?: Receipt): AddResult =>
   receipt === undefined ? {} : { isDuplicate: receipt.isDuplicateJob === true };
 
@@ -179,45 +175,24 @@ export class Queue<T = unknown, R = unknown> {
   readonly name: string;
   readonly #clients: SharedClients;
   readonly #format: DataFormat<T>;
-  readonly #setUpToAdd: () => Promise<void>;
-  readonly #setUpToProcess: () => Promise<void>;
-  readonly #restore: () => Promise<void>;
-  readonly #onStored: NonNullable<BufferedWrite['onStored']>;
-  #groupOptions: GroupOptions;
-  #isInUse = false;
+  readonly #declare: Declare;
 
   /** @internal */
   constructor(clients: SharedClients, name: string, options: QueueOptions<T>) {
-    requireName('queue', name, replyTopicOf(''));
+    requireQueueName(name);
     requireKnownProperties('queue', queueOptions, options);
-    const { attempts, backoff, deadLetterTopic, partitions, rateLimit, maxBacklog, deduplicationWindow } =
-      options;
-    requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
-    requireInteger('partitions', partitions, 1);
-    retryPolicy(backoff);
-    if (rateLimit !== undefined) rateLimitSettings(rateLimit);
-    if (maxBacklog !== undefined) maxBacklogSettings(maxBacklog);
-    if (deduplicationWindow !== undefined) durationMs('deduplicationWindow', deduplicationWindow);
-    if (deadLetterTopic !== undefined) requireDeadLetterTopic(deadLetterTopic, name);
+    const { serializer, deserializer, ...stored } = options;
+    toWireDeclaration(stored);
     this.name = name;
     this.#clients = clients;
-    this.#format = new DataFormat(name, options);
-    this.#groupOptions = { attempts, backoff, deadLetterTopic, rateLimit, maxBacklog, deduplicationWindow };
-    this.#onStored = (topicId) => clients.retention.stored(name, topicId);
-    const createTopic = once(() => {
-      this.#isInUse = true;
-      return clients.retention.ensureTopic({ name, partitions });
-    });
-    this.#setUpToProcess = once(async () => {
-      await createTopic();
-      await configureQueueGroup(clients.provisioner, name, this.#groupOptions, 'worker');
-    });
-    this.#restore = () => restoreQueueGroup(clients.provisioner, name, this.#groupOptions);
-    this.#setUpToAdd = once(async () => {
-      await createTopic();
-      if (Object.values(this.#groupOptions).every((value) => value === undefined)) return;
-      await configureQueueGroup(clients.provisioner, name, this.#groupOptions, 'producer');
-    });
+    this.#format = new DataFormat(name, { serializer, deserializer });
+    let declare: Declare | undefined;
+    this.#declare = () => (declare ??= this.#declaration.with(stored))();
+  }
+
+  /** An object that is only used to look for jobs leaves nothing in the client. */
+  get #declaration(): QueueDeclaration {
+    return this.#clients.provisioner.queue(this.name);
   }
 
   /**
@@ -234,7 +209,7 @@ export class Queue<T = unknown, R = unknown> {
         if (third !== undefined)
           throw new TidemarkError('INVALID_REQUEST', `add has three arguments: ${NO_NAMES}`);
         requireKnownProperties('add', typeof data === 'string' ? addOptionsAfterText : addOptions, options);
-        return { record: this.#record(data, options), setUp: this.#setUpToAdd, onStored: this.#onStored };
+        return { record: this.#record(data, options), setUp: this.#declare, onStored: this.#onTopic };
       },
       options.transaction,
       addResult,
@@ -244,14 +219,14 @@ export class Queue<T = unknown, R = unknown> {
   /** The delayed, waiting, active, retrying or dead job with this ID. Undefined if there is none, for example because it was completed. */
   async find(id: string): Promise<JobInfo<T> | undefined> {
     requireJobId(id);
-    const job = await this.#ifUsed(({ queues }) => queues.findJob(this.name, id), undefined);
+    const job = await this.#ifExists(({ queues }) => queues.findJob(this.name, id), undefined);
     return job && jobInfo(job, this.#format);
   }
 
   /** Removes a delayed, waiting or retrying job. Only after `'cancelled'` it is certain that the job does not start. */
   async cancel(id: string): Promise<CancelJobOutcome> {
     requireJobId(id);
-    return this.#ifUsed(({ queues }) => queues.cancelJob(this.name, id), 'not-found');
+    return this.#ifExists(({ queues }) => queues.cancelJob(this.name, id), 'not-found');
   }
 
   /**
@@ -265,8 +240,7 @@ export class Queue<T = unknown, R = unknown> {
       requireKnownProperties('cron', cronOptions, options);
       const { topic, value = null, headers } = this.#record(data, options);
       const { timeZone = 'UTC' } = options;
-      await this.#setUpToAdd();
-      await this.#clients.provisioner.restoreTopic(this.name);
+      await this.#ensureExists();
       const record = {
         topic,
         partition: 0,
@@ -276,14 +250,14 @@ export class Queue<T = unknown, R = unknown> {
         value,
         headers,
       };
-      return new Date(await this.#retaining(this.#clients.provisioner.admin.schedules.putRecurring(record)));
+      return new Date(await this.#clients.provisioner.admin.schedules.putRecurring(record));
     });
   }
 
   /** Removes a schedule that `cron` has created. Resolves with false if the queue has no schedule with this name. */
   removeCron(name: string): Promise<boolean> {
     const partition = { topic: this.name, partition: 0 };
-    return this.#ifUsed(
+    return this.#ifExists(
       async ({ schedules }) => (await schedules.cancelRecurring(partition, name)) === 'CANCELLED',
       false,
     );
@@ -297,10 +271,10 @@ export class Queue<T = unknown, R = unknown> {
     requireKnownProperties('request', requestOptions, options);
     const timeoutMs = durationMs('timeout', options.timeout ?? '30s');
     const record = this.#record(data, options);
-    const requester = this.#clients.requester(replyTopicOf(this.name));
+    const requester = this.#clients.requester(replyTopicName(this.name));
     const { clock } = this.#clients;
     const endMs = clock.monotonicMs() + timeoutMs;
-    const setUp = this.#setUpToAdd();
+    const setUp = this.#declare();
     await settledWithin(clock, [setUp], timeoutMs);
     if (clock.monotonicMs() >= endMs) {
       throw new TidemarkError(
@@ -310,7 +284,6 @@ export class Queue<T = unknown, R = unknown> {
     }
     await setUp;
     const leftMs = Math.max(0, Math.ceil(endMs - clock.monotonicMs()));
-    this.#clients.retention.used(this.name);
     const reply = requester.request(record, { timeoutMs: leftMs });
     reply.catch(() => this.#clients.provisioner.restoreTopic(this.name));
     return decodeJobResult(await reply) as R;
@@ -333,8 +306,12 @@ export class Queue<T = unknown, R = unknown> {
       handler,
       concurrency,
       maxProcessingMs,
-      setUp: () => this.#retaining(this.#setUpToProcess()),
-      restore: () => this.#retaining(this.#restore()),
+      setUp: async () => {
+        // A process that only adds jobs can share its options with the workers, so only they report this.
+        const denied = await this.#declare();
+        if (denied !== undefined) this.#clients.onError(denied);
+      },
+      onTopic: this.#onTopic,
     };
     return this.#clients.startWorker(() => new QueueWorker(this.#clients, worker));
   }
@@ -343,13 +320,16 @@ export class Queue<T = unknown, R = unknown> {
    * Makes the matching records of another topic jobs of this queue, from now on and for all its workers. A string is a pattern for the routing key,
    * in which `*` is one word and `#` any number of words. Creates the topic if it does not exist, and makes it keep unfinished jobs. Resolves with
    * false if the queue already had these bindings. Rejects with INVALID_REQUEST for an invalid binding, and for the queue's own topic or its
-   * dead-letter topic. Rejects with POLICY_VIOLATION above a limit, such as 1,000 queues per topic.
+   * dead-letter topic. Rejects with POLICY_VIOLATION above a limit, such as 1,000 queues per topic. The first binding needs
+   * `alter-configs` on the topic.
    */
   bind(topic: string, binding: Binding | readonly Binding[]): Promise<boolean> {
     return this.#clients.call(async () => {
       requireName('topic', topic);
-      await this.#setUpToAdd();
-      return bindQueue(this.#clients.provisioner, this.name, topic, binding);
+      const { provisioner } = this.#clients;
+      await this.#ensureExists();
+      await provisioner.ensureTopicNamed(topic);
+      return provisioner.admin.groups.bind(this.name, topic, binding);
     });
   }
 
@@ -378,50 +358,46 @@ export class Queue<T = unknown, R = unknown> {
    * can still be added.
    */
   pause(): Promise<void> {
-    return this.#clients.call(() => setPaused(this.#clients, this.name, true));
+    return this.#clients.call(async () => {
+      await this.#alter({ paused: true });
+      // Workers start or release the jobs that they have fetched ahead, or that are on their way.
+      await sleep(this.#clients.clock, 2 * MAX_PREFETCH_WAIT_MS);
+    });
   }
 
   /** Resumes the delivery of jobs to all workers after `pause`. */
   resume(): Promise<void> {
-    return this.#clients.call(() => setPaused(this.#clients, this.name, false));
+    return this.#clients.call(() => this.#alter({ paused: false }));
   }
 
   /** Removes all waiting and retrying jobs, while workers keep running. Their IDs stay taken for `deduplicationWindow`. Active and dead jobs stay. */
   drain(options: DrainOptions = {}): Promise<void> {
-    return this.#ifUsed(({ queues }) => queues.drain(this.name, options), undefined);
+    return this.#ifExists(({ queues }) => queues.drain(this.name, options), undefined);
   }
 
   /** Whether the queue is paused, by this process or any other. */
   isPaused(): Promise<boolean> {
-    return this.#clients.call(() => isPaused(this.#clients.provisioner, this.name));
+    const { queues } = this.#clients.provisioner.admin;
+    return this.#clients.call(async () => (await queues.find(this.name))?.options.paused ?? false);
   }
 
-  /** Changes the rate limit for all workers, or removes it with null. A process that starts with the option `rateLimit` replaces it again. */
+  /** Changes the rate limit for all workers, or removes it with null. It stays until code with another `rateLimit` is deployed. */
   setRateLimit(rateLimit: RateLimit | null): Promise<void> {
-    return this.#clients.call(async () => {
-      const settings = rateLimitSettings(rateLimit);
-      this.#groupOptions = { ...this.#groupOptions, rateLimit: undefined };
-      await this.#clients.provisioner.alter({ type: 'group', name: this.name }, settings);
-    });
+    return this.#clients.call(() => this.#alter({ rateLimit: given('rateLimit', rateLimit) }));
   }
 
   /**
-   * Replaces the backlog limit, or removes it with null. With `overflow: 'dead-letter'`, the oldest jobs above a lower limit become dead. A process
-   * that starts with the option `maxBacklog` replaces it again. Rejects with INVALID_CONFIG if the cluster cannot enforce the limit.
+   * Replaces the backlog limit, or removes it with null. It stays until code with another `maxBacklog` is deployed. With `overflow: 'dead-letter'`,
+   * the oldest jobs above a lower limit become dead. Rejects with INVALID_CONFIG if the cluster cannot enforce the limit.
    */
   setMaxBacklog(maxBacklog: MaxBacklog | null): Promise<void> {
-    return this.#clients.call(async () => {
-      maxBacklogSettings(maxBacklog);
-      this.#groupOptions = { ...this.#groupOptions, maxBacklog: undefined };
-      await this.#setUpToAdd();
-      await setMaxBacklog(this.#clients.provisioner, this.name, maxBacklog);
-    });
+    return this.#clients.call(() => this.#alter({ maxBacklog: given('maxBacklog', maxBacklog) }));
   }
 
   /** The number of jobs in each state. */
   counts(): Promise<JobCounts> {
     const none = { waiting: 0, delayed: 0, active: 0, retrying: 0, dead: 0 };
-    return this.#ifUsed(async ({ queues }) => (await queues.status(this.name)).counts, none);
+    return this.#ifExists(async ({ queues }) => (await queues.status(this.name)).counts, none);
   }
 
   /** Lists jobs by topic and partition, the oldest first. A list also ends after about 32 MiB: continue with `after` until it is empty. */
@@ -429,7 +405,7 @@ export class Queue<T = unknown, R = unknown> {
     requireJobState(state);
     requireKnownProperties('list', listOptions, options);
     requireInteger('limit', options.limit, 1);
-    const listed = await this.#ifUsed(({ queues }) => queues.listJobs(this.name, state, options), []);
+    const listed = await this.#ifExists(({ queues }) => queues.listJobs(this.name, state, options), []);
     return listed.map((job) => jobInfo(job, this.#format));
   }
 
@@ -438,10 +414,7 @@ export class Queue<T = unknown, R = unknown> {
    * INVALID_REQUEST if the job is not dead.
    */
   resend(job: JobReference): Promise<boolean> {
-    return this.#ifUsed(
-      ({ queues }) => this.#retaining(queues.closeDeadJob(this.name, 'resend', job)),
-      false,
-    );
+    return this.#ifExists(({ queues }) => queues.closeDeadJob(this.name, 'resend', job), false);
   }
 
   /**
@@ -449,7 +422,7 @@ export class Queue<T = unknown, R = unknown> {
    * rejects with the topic's error.
    */
   resendAll(): Promise<number> {
-    return this.#ifUsed(({ queues }) => this.#retaining(queues.closeDeadJobs(this.name, 'resend')), 0);
+    return this.#ifExists(({ queues }) => queues.closeDeadJobs(this.name, 'resend'), 0);
   }
 
   /**
@@ -457,30 +430,44 @@ export class Queue<T = unknown, R = unknown> {
    * dead.
    */
   discard(job: JobReference): Promise<boolean> {
-    return this.#ifUsed(({ queues }) => queues.closeDeadJob(this.name, 'discard', job), false);
+    return this.#ifExists(({ queues }) => queues.closeDeadJob(this.name, 'discard', job), false);
   }
 
   /** Discards the jobs that are dead now, and resolves with their number. */
   discardAll(): Promise<number> {
-    return this.#ifUsed(({ queues }) => queues.closeDeadJobs(this.name, 'discard'), 0);
+    return this.#ifExists(({ queues }) => queues.closeDeadJobs(this.name, 'discard'), 0);
   }
 
-  /** Does not create the queue: its name may be misspelled, or this process may not have the option `partitions`. */
-  #ifUsed<Result>(work: (admin: Admin) => Promise<Result>, otherwise: Result): Promise<Result> {
+  /** Neither creates the queue nor stores its options: the name may be misspelled, and the process may only be meant to look. */
+  #ifExists<Result>(work: (admin: Admin) => Promise<Result>, otherwise: Result): Promise<Result> {
+    const { admin } = this.#clients.provisioner;
+    return this.#clients.call(async () =>
+      (await admin.queues.find(this.name, { allowStale: true })) === undefined ? otherwise : work(admin),
+    );
+  }
+
+  /** For calls that are rare enough to ask the broker each time. */
+  async #ensureExists(): Promise<void> {
+    const wasDeclared = this.#declaration.isDeclared;
+    await this.#declare();
+    if (wasDeclared) await this.#declaration.renew();
+  }
+
+  /** A queue can be paused or limited before its first job. An existing one does not get the options of this object. */
+  async #alter(changes: QueueChanges): Promise<void> {
     const { provisioner } = this.#clients;
-    return this.#clients.call(async () => {
-      if (!this.#isInUse && (await isUnusedQueue(provisioner, this.name))) return otherwise;
-      await this.#setUpToAdd();
-      // The call waits for a deleted topic, as a write does.
-      provisioner.writes.began(this.name);
-      return work(provisioner.admin).finally(() => provisioner.writes.ended(this.name));
-    });
+    const alter = () => provisioner.retried(() => provisioner.admin.queues.alter(this.name, changes));
+    try {
+      await alter();
+    } catch (error) {
+      if (!(error instanceof TidemarkError) || error.error !== 'RESOURCE_NOT_FOUND') throw error;
+      await this.#ensureExists();
+      await alter();
+    }
   }
 
-  /** For calls after which the queue can have unfinished jobs, even if they fail. */
-  #retaining<Result>(call: Promise<Result>): Promise<Result> {
-    return call.finally(() => this.#clients.retention.used(this.name));
-  }
+  readonly #onTopic = (topicId: string): Promise<void> | undefined =>
+    this.#declaration.usesTopic(topicId)?.catch((error: unknown) => this.#clients.onError(error));
 
   #record(data: T, options: AddOptions): BufferedWrite['record'] {
     const { priority, id } = options;

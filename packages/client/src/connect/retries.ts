@@ -11,8 +11,6 @@ export interface RetryOptions {
    * is at most 7 days. Default: `'10s'`.
    */
   readonly backoff?: Duration | readonly Duration[] | undefined;
-  /** The topic for dead letters. It is created if it does not exist. Default: the name of the queue or group, followed by `-dead`. */
-  readonly deadLetterTopic?: string | undefined;
 }
 
 /**
@@ -30,8 +28,6 @@ export class UnrecoverableError extends Error {
 export const MAX_ATTEMPTS = 100;
 const HOUR_MS = 3_600_000;
 const MAX_DELAY_MS = 7 * 24 * HOUR_MS;
-
-export const defaultDeadLetterTopic = (group: string): string => `${group}-dead`;
 
 /** Throws INVALID_REQUEST. */
 export function retryPolicy(backoff: RetryOptions['backoff'] = '10s'): RetryPolicy {

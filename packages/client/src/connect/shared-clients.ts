@@ -1,6 +1,6 @@
 // The clients that all queues and topics of one `connect()` share, and the order in which they are closed: workers first, because their handlers
 // still write.
-import { Backoff, settledUntil, settledWithin, sleep } from '@tidemark/async';
+import { Backoff, settledUntil, sleep } from '@tidemark/async';
 import { clientConfigs } from '@tidemark/config';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
@@ -13,7 +13,6 @@ import { createPropertyCheck, requireKnownProperties } from '../settings/option-
 import { durationMs, type Duration } from './duration.ts';
 import { CLEANUP_TIMEOUT_MS, GracefulClose } from './graceful-close.ts';
 import { MAX_RECORD_BYTES, Provisioner } from './provisioner.ts';
-import { QueueRetention } from './queue-retention.ts';
 import { TransactionBuffer, type BufferedWrite } from './transaction-buffer.ts';
 import { TransactionWriter } from './transaction-writer.ts';
 
@@ -47,7 +46,6 @@ export class SharedClients {
   readonly clock: Clock;
   readonly onError: ErrorListener;
   readonly provisioner: Provisioner;
-  readonly retention: QueueRetention;
   readonly #transactions: TransactionWriter;
   readonly #requesters = new Map<string, Requester>();
   readonly #workers = new Set<GracefulClose>();
@@ -66,7 +64,6 @@ export class SharedClients {
     this.clock = clockOf(options);
     this.onError = onError;
     this.provisioner = new Provisioner(options);
-    this.retention = new QueueRetention(this.provisioner, this.clock, onError);
     this.#transactions = new TransactionWriter(options, 'tidemark', this.provisioner.writes);
     this.#closing = new GracefulClose(this.clock, (timeout) => this.#close(timeout));
   }
@@ -179,9 +176,7 @@ export class SharedClients {
     await settledUntil(this.#calls, timeout);
     this.#areClientsClosed = true;
     await Promise.all([
-      settledWithin(this.clock, [this.retention.close()], CLEANUP_TIMEOUT_MS).then(() =>
-        this.provisioner.close(),
-      ),
+      this.provisioner.close(),
       this.#producer?.close({ timeoutMs: CLEANUP_TIMEOUT_MS }),
       this.#transactions.close(CLEANUP_TIMEOUT_MS),
       ...[...this.#requesters.values()].map((requester) => requester.close()),

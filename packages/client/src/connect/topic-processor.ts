@@ -12,7 +12,7 @@ import { stringDeserializer } from '../serializers.ts';
 import type { DataFormat } from './data-format.ts';
 import { buildDeadLetter } from './dead-letter.ts';
 import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
-import { once } from './provisioner.ts';
+import { once } from './once.ts';
 import { UnrecoverableError } from './retries.ts';
 import { withRetryMetadata, parseRetryMetadata, type RetryMetadata } from './retry-metadata.ts';
 import type { SharedClients, WorkerLoop } from './shared-clients.ts';

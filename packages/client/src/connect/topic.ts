@@ -1,10 +1,11 @@
 // A topic whose records are processed in order and exactly once. It is created on first use.
+import { deadLetterTopicName } from '@tidemark/core';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { requireDeadLetterTopic, requireHandler, requireName, requireInteger } from './argument-checks.ts';
 import { DataFormat, type FormatOptions } from './data-format.ts';
-import { once } from './provisioner.ts';
+import { once } from './once.ts';
 import { toProducerRecord, type SendOptions } from './record-options.ts';
-import { defaultDeadLetterTopic, MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
+import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from './retries.ts';
 import type { SharedClients, Worker } from './shared-clients.ts';
 import { timeLimitMs, type TimeLimitOptions } from './time-limit.ts';
 import type { TopicEvent } from './topic-event.ts';
@@ -15,7 +16,10 @@ export interface TopicOptions<T> extends FormatOptions<T> {
   readonly partitions?: number | undefined;
 }
 
-export interface TopicProcessOptions extends RetryOptions, TimeLimitOptions {}
+export interface TopicProcessOptions extends RetryOptions, TimeLimitOptions {
+  /** The topic for dead letters. It is created if it does not exist. Default: the name of the group, followed by `-dead`. */
+  readonly deadLetterTopic?: string | undefined;
+}
 
 const topicOptions = createPropertyCheck<TopicOptions<never>>({
   partitions: true,
@@ -100,9 +104,9 @@ export class Topic<T = unknown> {
     options: TopicProcessOptions = {},
   ): Worker {
     requireHandler(handler, 'process(group, handler, options)');
-    requireName('group', group, defaultDeadLetterTopic(''));
+    requireName('group', group, deadLetterTopicName(''));
     requireKnownProperties('process', processOptions, options);
-    const { attempts = 5, backoff, deadLetterTopic = defaultDeadLetterTopic(group) } = options;
+    const { attempts = 5, backoff, deadLetterTopic = deadLetterTopicName(group) } = options;
     requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
     requireDeadLetterTopic(deadLetterTopic, this.name);
     const processor = {

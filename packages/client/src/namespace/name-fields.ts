@@ -53,6 +53,7 @@ const renamers: Readonly<Record<string, FieldRenamer>> = {
   topics: plain,
   sourceTopic: plain,
   subscribedTopics: plain,
+  queue: plain,
   group: plain,
   groupId: plain,
   groupIds: plain,

@@ -52,10 +52,10 @@ export interface ShareConsumerOptions<K = Uint8Array, V = Uint8Array> extends Cl
    * beyond that limit. Records that have not started after 50 ms are released. Default: false.
    */
   readonly prefetchesShortJobs?: boolean | undefined;
+  /** The consumer also reads the topics to which its group is bound. @internal */
+  readonly followsBindings?: boolean;
   /** See `ShareMembershipOptions`. @internal */
-  readonly beforeRejoin?: () => Promise<void>;
-  /** If set, the consumer also reads the topics to which its group is bound. Called for each new one. @internal */
-  readonly onBoundTopic?: (topic: string) => void;
+  readonly onTopic?: (topic: string, topicId: string) => void;
 }
 
 export interface ShareCloseOptions {
@@ -259,8 +259,9 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
       clock,
       random,
       calls: new CoordinatorCalls({ ...settings, clock, random, transport: transportOf(this.#wiring) }),
-      beforeRejoin: this.#options.beforeRejoin,
-      onBoundTopics: this.#options.onBoundTopic && ((bound) => this.#followBoundTopics(bound)),
+      onTopic: this.#options.onTopic,
+      onBoundTopics:
+        this.#options.followsBindings === true ? (bound) => this.#followBoundTopics(bound) : undefined,
       onAssigned: (memberId, partitions) => {
         this.#acknowledger.memberId = memberId;
         for (const job of this.#open) {
@@ -290,13 +291,9 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
   }
 
   #followBoundTopics({ topics, unauthorizedCount }: BoundTopicsOutput): void {
-    const { groupId, onBoundTopic } = this.#options;
-    const known = new Set(this.#boundTopics.map(({ topicId }) => topicId));
+    const { groupId } = this.#options;
     this.#boundTopics = topics;
-    for (const { topic } of topics.filter(({ topicId }) => !known.has(topicId))) {
-      this.#wiring.metadata.use(topic);
-      onBoundTopic?.(topic);
-    }
+    for (const { topic } of topics) this.#wiring.metadata.use(topic);
     if (unauthorizedCount === 0) return;
     const text = `this worker may not read ${unauthorizedCount} of the topics to which ${groupId} is bound: allow read on the topics in \`tidemark group bindings ${groupId}\``;
     this.#onError(new TidemarkError('TOPIC_AUTHORIZATION_FAILED', text));

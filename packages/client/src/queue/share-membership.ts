@@ -1,7 +1,7 @@
 // A member of a share group (KIP-932): sends heartbeats and reports the partitions that the coordinator has assigned.
 //
 // Contract: a member that the coordinator has removed joins again with a new ID. Its records may already belong to others.
-import { Backoff, settledUntil, sleep } from '@tidemark/async';
+import { Backoff, sleep } from '@tidemark/async';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import { errorFromDetail, groupService } from '@tidemark/grpc';
 import type {
@@ -24,8 +24,8 @@ export interface ShareMembershipOptions {
   readonly onAssigned: (memberId: string, partitions: readonly AssignedPartition[]) => void;
   /** If set, the member also subscribes to the topics to which its group is bound. Called when they have changed. */
   readonly onBoundTopics?: ((bound: BoundTopicsOutput) => void) | undefined;
-  /** A removed member waits for this before it joins again. Its group may have been deleted, and joining would create it with the defaults. */
-  readonly beforeRejoin?: (() => Promise<void>) | undefined;
+  /** Called for each assigned partition when the assignment changes. A recreated topic has another ID. */
+  readonly onTopic?: ((topic: string, topicId: string) => void) | undefined;
   /** The membership has ended with an error that cannot be retried. */
   readonly onFailed: (error: TidemarkError) => void;
 }
@@ -75,7 +75,7 @@ export class ShareMembership {
   }
 
   async #run(): Promise<void> {
-    const { clock, random, settings, onAssigned, onFailed, beforeRejoin } = this.#options;
+    const { clock, random, settings, onAssigned, onFailed } = this.#options;
     const { signal } = this.#closing;
     const backoff = new Backoff(settings.retryBackoff, random);
     while (!this.#isClosing()) {
@@ -97,7 +97,6 @@ export class ShareMembership {
         this.#bound = UNBOUND;
         this.#assigned = [];
         onAssigned(this.#memberId, []);
-        if (beforeRejoin !== undefined) await settledUntil([beforeRejoin()], signal);
         await sleep(clock, backoff.next(), signal).catch(() => undefined);
       }
     }
@@ -136,7 +135,7 @@ export class ShareMembership {
   }
 
   #received({ memberEpoch, assignment, boundTopics }: ShareGroupHeartbeatResponseOutput): void {
-    const { topics, onAssigned, onBoundTopics } = this.#options;
+    const { topics, onAssigned, onBoundTopics, onTopic } = this.#options;
     this.#epoch = memberEpoch;
     this.#hasNewTopics = boundTopics !== null;
     if (assignment === null && boundTopics === null) return;
@@ -150,5 +149,6 @@ export class ShareMembership {
       return boundIds.has(topicId) ? [{ topic, topicId, partition }] : [];
     });
     onAssigned(this.#memberId, partitions);
+    for (const { topic, topicId } of this.#assigned) onTopic?.(topic, topicId);
   }
 }

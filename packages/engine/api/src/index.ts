@@ -1,6 +1,7 @@
 export { type Authorizer, AclAuthorizer, aclAuthorizerOf, allowAllAuthorizer } from './access/authorizer.ts';
 export { ANONYMOUS_CALLER, type Caller } from './access/caller.ts';
 export { NamespaceAuthorizer, namespaceOfCaller } from './access/namespace-authorizer.ts';
+export { QueueAuthorizer } from './access/queue-authorizer.ts';
 export { ownerPolicy } from './access/owner-policy.ts';
 export type { ClientConnection } from './connections/client-connection.ts';
 export { ClientConnections } from './connections/client-connections.ts';

@@ -2,7 +2,7 @@ export { BacklogLimits } from './backlog/backlog-limits.ts';
 export { JobMetrics, type GroupJobCounts } from './backlog/job-metrics.ts';
 export type { ListedJob } from './backlog/job-page.ts';
 export { JobQueries, type JobQueriesOptions, type PartitionJobCounts } from './backlog/job-queries.ts';
-export { shareSubscriptions } from './backlog/share-subscriptions.ts';
+export { shareSubscriptions, type Subscribe } from './backlog/share-subscriptions.ts';
 export { WaitingJobs } from './backlog/waiting-jobs.ts';
 export type { ClosedDeadLetters, DeadLetterIndex } from './dead-letters/dead-letter-index.ts';
 export { DeadLetterIndexes, type DeadLetterIndexesOptions } from './dead-letters/dead-letter-indexes.ts';

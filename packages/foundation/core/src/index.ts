@@ -16,6 +16,7 @@ export * from './metadata-version.ts';
 export * from './isolation-level.ts';
 export * from './join-bytes.ts';
 export * from './namespace-names.ts';
+export * from './queue-names.ts';
 export * from './shared-capacity.ts';
 export * from './suggested-commands.ts';
 export * from './ports/clock.ts';

@@ -163,8 +163,7 @@ describe('the owner of a dead-letter topic', () => {
   });
 
   it('reports the jobs of a queue before its first worker', async () => {
-    const topics = [{ name: 'idle', partitionCount: 1, configs: { 'share.retention.groups': 'idle' } }];
-    await secured.admin.call(adminService.CreateTopics, { topics });
+    await secured.admin.call(adminService.DeclareQueue, { queue: 'idle', partitionCount: 1 });
     const partitions = [{ topic: 'idle', partition: 0, batches: batchOf(['a', 'b']) }];
     await until(
       async () => (await secured.admin.call(logService.Produce, { partitions })).results[0]!.error === null,

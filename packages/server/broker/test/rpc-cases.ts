@@ -222,6 +222,14 @@ export const cases: Readonly<Record<string, Case>> = {
   'AdminService/UpgradeMetadataVersion': ofCluster(adminService.UpgradeMetadataVersion, 'alter', {
     validateOnly: true,
   }),
+  'AdminService/DescribeQueues': on(
+    adminService.DescribeQueues,
+    { queue: 'orders' },
+    topic('describe'),
+    TOPIC,
+  ),
+  'AdminService/AlterQueue': on(adminService.AlterQueue, { queue: 'payers' }, group('alter-configs'), GROUP),
+  'AdminService/DeleteQueue': on(adminService.DeleteQueue, { queue: 'orders' }, topic('delete'), TOPIC),
   'AdminService/DeleteTopics': on(
     adminService.DeleteTopics,
     { topics: [{ name: 'orders' }] },

@@ -24,6 +24,11 @@ export function deadLetterOwnerRecords(
       `${DEAD_LETTER_TOPIC_CONFIG}: topic ${topic} does not exist. Create it first.`,
     );
   }
+  const queue = image.queueOwning(topic);
+  if (queue !== undefined && queue.role !== 'jobs') {
+    const message = `${DEAD_LETTER_TOPIC_CONFIG}: topic ${topic} belongs to the queue ${queue.queue.name}. Use another topic.`;
+    return failure('INVALID_CONFIG', message);
+  }
   const fields = ['principal', 'host', 'clientId'] as const;
   const isSame = known?.topicId === topicId && fields.every((field) => known.owner[field] === owner[field]);
   return isSame ? [] : [{ type: 'deadLetterOwner', groupId, owner, topicId }];

@@ -111,22 +111,6 @@ describe('altering configs', () => {
     expect(Object.fromEntries(cluster.image.topicConfigs('a'))).to.deep.equal({ 'retention.ms': '2' });
   });
 
-  it('changes nothing if a config that is expected to be absent has an override', () => {
-    const cluster = TestCluster.withBrokers(1);
-    cluster.create({ name: 'a' });
-    const resource = topic('a');
-    const setOnce = (value: string) =>
-      cluster.must({
-        type: 'alterConfigs',
-        validateOnly: false,
-        resources: [{ resource, changes: [{ name: 'retention.ms', value }] }],
-        expectedAbsent: [{ resource, names: ['segment.ms', 'retention.ms'] }],
-      }).resources[0];
-    expect(setOnce('1')).to.include({ ok: true });
-    expect(setOnce('2')).to.include({ error: 'INVALID_UPDATE_VERSION' });
-    expect(Object.fromEntries(cluster.image.topicConfigs('a'))).to.deep.equal({ 'retention.ms': '1' });
-  });
-
   it('stores durations and sizes as plain numbers, which every version can read', () => {
     const cluster = TestCluster.withBrokers(1);
     cluster.create({ name: 'a', configs: new Map([['retention.ms', '1d']]) });

@@ -87,6 +87,7 @@ export class TestCluster {
       image,
       nextOffset: base,
       prng: this.#prng,
+      wallMs: nowMs,
       nowMs,
       sessions,
     });

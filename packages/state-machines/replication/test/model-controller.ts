@@ -86,6 +86,7 @@ export class ModelController {
     const handled = this.#controller.handle(command, {
       image,
       nextOffset,
+      wallMs: 0,
       prng,
       nowMs: 0,
       sessions: NO_SESSIONS,

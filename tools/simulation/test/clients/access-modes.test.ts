@@ -42,7 +42,6 @@ describe('a read-only topic @extended', () => {
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<number>('jobs');
       await queue.add(1);
-      await fixture.admin.topics.create({ name: 'jobs-dead' });
       await tidemark.topic('orders').send(2, { delay: '1s' });
       for (const topic of ['orders', 'jobs-dead']) await setMode(fixture, topic, 'read-only');
       queue.process(() => Promise.reject(new UnrecoverableError('no address')));

@@ -141,9 +141,9 @@ describe('a backlog limit', () => {
       expect(await alter('other', 'share.backlog.max.records', '1')).to.contain(
         '--set share.retention.groups=other',
       );
-      expect(await alter('jobs', 'share.backlog.overflow', 'dead-letter')).to.contain('would lose records');
+      expect(await alter('other', 'share.backlog.overflow', 'dead-letter')).to.contain('would lose records');
       await q.queue.setMaxBacklog({ jobs: 2, overflow: 'dead-letter' });
-      expect(await alter('jobs', 'errors.deadletterqueue.topic.name', '')).to.contain('would lose records');
+      expect(await alter('jobs', 'errors.deadletterqueue.topic.name', '')).to.contain('is always jobs-dead');
       expect(await failureOf(q.queue.setMaxBacklog({}))).to.contain('use for example');
       expect(await alter('jobs', 'share.backlog.max.records', '-1')).to.equal('no error');
     }),
@@ -287,7 +287,8 @@ describe('a queue that rejects jobs', () => {
       await q.queue.add(1, { delay: '1s' });
       await q.queue.add(2);
       expect(await failureOf(q.queue.add(3, { delay: '1s' }))).to.match(FULL);
-      const source = q.tidemark.queue('source', { deadLetterTopic: 'jobs' });
+      const source = q.tidemark.queue('source');
+      await q.queue.bind('source-dead', { type: 'fanout' });
       source.process(() => Promise.reject(new UnrecoverableError('no')));
       await source.add(4);
       await fixture.until(async () => (await q.jobs('waiting')).length === 3);
@@ -358,14 +359,15 @@ describe('a queue that rejects jobs', () => {
   );
 
   it(
-    'is empty after its topic was recreated, and unlimited after its group was deleted @extended',
+    'is empty after it was recreated, and leaves no group after it was deleted @extended',
     scenario({ jobs: 1 }, 1, async (q, fixture) => {
       await q.send([1]);
-      await fixture.admin.topics.deleteMany(['jobs']);
-      await fixture.admin.topics.create({ name: 'jobs', configs: { 'share.retention.groups': 'jobs' } });
+      await fixture.admin.queues.delete('jobs');
+      await fixture.admin.queues.create('jobs', { maxBacklog: { jobs: 1 } });
       await fixture.pause(500);
       expect(await q.send([2, 3])).to.deep.equal([2]);
-      await fixture.admin.groups.deleteMany(['jobs']);
+      await fixture.admin.queues.delete('jobs');
+      await fixture.admin.topics.create({ name: 'jobs' });
       expect(await q.send([4, 5])).to.deep.equal([4, 5]);
       await fixture.pause(6_000);
       expect((await fixture.admin.groups.list()).groups).to.deep.equal([]);
@@ -426,11 +428,14 @@ describe('a queue that dead-letters its oldest jobs', () => {
   it(
     'does not pass them around a cycle of full queues @extended',
     scenario({ jobs: 1, overflow }, 1, async (q, fixture) => {
-      await q.tidemark.queue('jobs-dead', { deadLetterTopic: 'jobs' }).setMaxBacklog({ jobs: 1, overflow });
+      const other = q.tidemark.queue('other', { maxBacklog: { jobs: 1, overflow } });
+      await other.bind('jobs-dead', { type: 'fanout' });
+      await q.queue.bind('other-dead', { type: 'fanout' });
       await q.send([1, 2, 3]);
-      expect(await q.jobs('waiting')).to.deep.equal([1, 2, 3]);
-      await fixture.configureGroup('jobs-dead', { 'share.backlog.max.records': '-1' });
       expect(await q.jobs('waiting')).to.deep.equal([3]);
+      await fixture.pause(3_000);
+      expect(await fixture.values('jobs-dead')).to.deep.equal(['1', '2']);
+      expect(await fixture.values('other-dead')).to.deep.equal([]);
     }),
   );
 

@@ -205,27 +205,13 @@ describe('close() of connect() @extended', () => {
 
 describe('the setup of a queue @extended', () => {
   it(
-    'is repeated by a call that looks for jobs in a deleted topic',
-    scenario(async (fixture, tidemark) => {
-      const queue = tidemark.queue('jobs');
-      await queue.add(1);
-      await fixture.admin.topics.delete('jobs');
-      await fixture.pause(500);
-      expect(await queue.counts()).to.include({ waiting: 0 });
-      await fixture.admin.topics.delete('jobs');
-      await fixture.pause(500);
-      expect(await queue.cancel('x')).to.equal('not-found');
-    }),
-  );
-
-  it(
     'is repeated by a transaction if another client has recreated the topic',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue('jobs');
       const add = (): Promise<unknown> =>
         tidemark.transaction((transaction) => queue.add(1, { transaction }));
       await add();
-      await fixture.admin.topics.delete('jobs');
+      await fixture.admin.queues.delete('jobs');
       await fixture.admin.topics.create({ name: 'jobs' });
       await add();
       const [described] = await fixture.admin.configs.describeMany([{ type: 'topic', name: 'jobs' }]);
@@ -242,7 +228,7 @@ describe('the setup of a queue @extended', () => {
       const addAll = (): Promise<string[]> =>
         Promise.all([undefined, 'a', 'b', 'c'].map((key) => failureOf(queue.add(1, { key }))));
       await addAll();
-      await fixture.admin.topics.delete('jobs');
+      await fixture.admin.queues.delete('jobs');
       await fixture.admin.topics.create({ name: 'jobs', partitions: 1 });
       const startMs = fixture.nowMs;
       expect((await addAll()).join()).to.include('does not exist: topic "jobs" has 1 partition');
@@ -252,7 +238,7 @@ describe('the setup of a queue @extended', () => {
   );
 
   it(
-    'is repeated for topics that were deleted',
+    'is repeated with its options after it was deleted',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { attempts: 2, backoff: 0, partitions: 2 });
       const done: string[] = [];
@@ -265,12 +251,11 @@ describe('the setup of a queue @extended', () => {
         () => tidemark.transaction((transaction) => queue.add('in a transaction', { transaction })),
       ];
       for (const [at, add] of [...adds, ...adds].entries()) {
-        if (at >= adds.length) await fixture.admin.topics.delete('jobs');
+        if (at >= adds.length) await fixture.admin.queues.delete('jobs');
         await add();
         await fixture.until(() => done.length > at);
       }
       expect((await fixture.admin.topics.describe('jobs')).partitions).to.have.length(2);
-      await fixture.admin.topics.delete('jobs-dead');
       await queue.add('bad');
       await fixture.pause(1_000);
       expect(await deadLetters(fixture, 'jobs-dead')).to.deep.equal([
@@ -282,7 +267,6 @@ describe('the setup of a queue @extended', () => {
   it(
     'keeps the options of a producer that starts together with a worker',
     scenario(async (fixture, tidemark) => {
-      await fixture.admin.topics.create({ name: 'failed' });
       for (const [name, backoff] of [
         ['first', '1s'],
         ['second', ['1s']],
@@ -292,11 +276,10 @@ describe('the setup of a queue @extended', () => {
         connected(fixture.process(name))
           .queue(name)
           .process(() => (isDone = true));
-        await tidemark.queue(name, { backoff, deadLetterTopic: 'failed' }).add(1);
+        await tidemark.queue(name, { backoff }).add(1);
         await fixture.until(() => isDone);
         const [described] = await fixture.admin.configs.describeMany([{ type: 'group', name }]);
         expect(Object.fromEntries(described!.entries.map((each) => [each.name, each.value]))).to.include({
-          'errors.deadletterqueue.topic.name': 'failed',
           ...(backoff === '1s' ? { 'share.retry.backoff.ms': '1000' } : { 'share.retry.delays': '1000ms' }),
         });
       }

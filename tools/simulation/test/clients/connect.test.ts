@@ -82,7 +82,7 @@ describe('a queue', () => {
     'does not replace the options of another process or an operator with its defaults',
     scenario(async (fixture, tidemark) => {
       await fixture.configureGroup('jobs', { 'share.order': 'none', 'share.retry.backoff.ms': '5' });
-      await tidemark.queue('jobs', { attempts: 7, backoff: ['1s', '1m'], deadLetterTopic: 'failed' }).add(1);
+      await tidemark.queue('jobs', { attempts: 7, backoff: ['1s', '1m'] }).add(1);
       let isDone = false;
       tidemark.queue('jobs').process(() => (isDone = true));
       await fixture.until(() => isDone);
@@ -91,7 +91,6 @@ describe('a queue', () => {
         'share.order': 'none',
         'share.delivery.count.limit': '7',
         'share.retry.delays': '1000ms,60000ms',
-        'errors.deadletterqueue.topic.name': 'failed',
       });
     }),
   );
@@ -263,7 +262,7 @@ describe('a queue', () => {
       expect(() => tidemark.queue('jobs', { rateLimit: { max: 1, per: 0 } })).to.throw('from 1ms to 7d');
       expect(() => tidemark.queue('jobs', { backoff: '10 seconds' })).to.throw("such as '10s'");
       expect(() => tidemark.queue('jobs', { attempts: 0 })).to.throw('from 1 to 100');
-      expect(() => tidemark.queue('a:b')).to.throw('the name of the queue');
+      expect(() => tidemark.queue('a:b')).to.throw('the queue name');
       expect(() => queue.process(() => 1, { concurency: 2 } as never)).to.throw('did you mean concurrency?');
       expect(await failureOf(queue.add(1, { jobId: 'a' } as never))).to.contain('use id');
       expect(await failureOf(queue.add(1, { priority: 10 }))).to.contain('from 0 to 9');

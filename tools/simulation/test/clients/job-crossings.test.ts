@@ -43,7 +43,7 @@ describe('a resend @extended', () => {
 
 describe('job IDs with other features @extended', () => {
   it(
-    'are not given to a second unfinished job by a resend, also in a recreated topic',
+    'are not given to a second unfinished job by a resend',
     scenario(async (fixture, tidemark) => {
       const queue = tidemark.queue<string>('jobs', { deduplicationWindow: 0 });
       for (const count of [1, 2]) {
@@ -52,8 +52,7 @@ describe('job IDs with other features @extended', () => {
       }
       await queue.add('new', { id: 'x' });
       expect(await failureOf(queue.resendAll())).to.match(/0 dead jobs.*an unfinished job has its ID "x"/);
-      await fixture.admin.topics.delete('jobs');
-      await fixture.admin.topics.createMany([{ name: 'jobs' }]);
+      expect(await queue.cancel('x')).to.equal('cancelled');
       expect(await failureOf(queue.resendAll())).to.include('1 dead jobs of jobs were resent');
       expect(await queue.find('x')).to.include({ data: 'dead 1', state: 'waiting' });
       expect(await queue.cancel('x')).to.equal('cancelled');

@@ -46,7 +46,9 @@ describe('job IDs', () => {
         true,
         false,
       ]);
+      await fixture.configureGroup('jobs', { 'share.order': 'none' });
       await fixture.admin.topics.createPartitions({ name: 'jobs', totalCount: 4 });
+      await fixture.configureGroup('jobs', { 'share.order': 'key' });
       const producer = new Producer(fixture.main.options);
       const record = { topic: 'jobs', partition: 3, value: '"raw"', headers: { 'tidemark.job.id': 'x' } };
       expect(await producer.send(record)).to.include({ isDuplicateJob: true });
@@ -56,7 +58,7 @@ describe('job IDs', () => {
       await fixture.pause(2_000);
       expect(done.filter((each) => each !== 'once x')).to.deep.equal(['first -', '0 a', '1 -', '3 b', '5 -']);
       expect(done).to.have.length(6);
-      await fixture.admin.topics.delete('jobs');
+      await fixture.admin.queues.delete('jobs');
       await fixture.admin.topics.createMany([{ name: 'jobs' }]);
       expect(await isDuplicate(connected(fixture.process('later')).queue('jobs'), 'x')).to.equal(false);
       expect(await failureOf(queue.add('', { id: 'ä'.repeat(129) }))).to.include(

@@ -75,8 +75,8 @@ describe('the jobs of a queue', () => {
       expect((await fixture.admin.queues.status('jobs')).oldestWaitingAgeMs).to.be.above(1_000);
       await producer.commitTransaction();
       await fixture.until(async () => (await queue.counts()).waiting === 4);
-      await fixture.admin.topics.delete('jobs');
-      await fixture.admin.topics.create({ name: 'jobs' });
+      await fixture.admin.queues.delete('jobs');
+      await fixture.admin.queues.create('jobs');
       await fixture.pause(500);
       expect(await queue.counts()).to.deep.equal(counts({}));
     }),
@@ -152,15 +152,14 @@ describe('a dead job @extended', () => {
   );
 
   it(
-    'stays discarded after a restart, and belongs to one of the queues that share its topic',
+    'stays discarded after a restart, and cannot be closed by another queue',
     scenario(async (fixture, tidemark) => {
-      const [one, other] = ['one', 'other'].map((name) =>
-        tidemark.queue<number>(name, { deadLetterTopic: 'dead' }),
-      );
+      const [one, other] = ['one', 'other'].map((name) => tidemark.queue<number>(name));
       await kill(fixture, one!, [1, 2]);
       await kill(fixture, other!, [3]);
       const [first] = await one!.list('dead');
-      expect([await other!.discard(first!), await one!.discard(first!)]).to.deep.equal([false, true]);
+      expect(await failureOf(other!.discard(first!))).to.contain('INVALID_REQUEST');
+      expect(await one!.discard(first!)).to.equal(true);
       await fixture.restartBrokers();
       expect(dataOf(await one!.list('dead'))).to.deep.equal([3 - first!.data!]);
       expect(await one!.discardAll()).to.equal(1);

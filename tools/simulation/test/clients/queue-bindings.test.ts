@@ -176,7 +176,7 @@ describe('a bound queue', () => {
   );
 
   it(
-    'holds the retention of the topic until its group is deleted @extended',
+    'holds the retention of the topic until it is deleted @extended',
     scenario(async ({ fixture, tidemark, queue, work }) => {
       await queue.bind('events', '#');
       await Promise.all(['a', 'b', 'c'].map((name) => tidemark.queue(name).bind('events', '#')));
@@ -184,7 +184,7 @@ describe('a bound queue', () => {
         await failureOf(tidemark.queue('d').bind('events', { type: 'headers', selector: '=' })),
       ).to.include('INVALID_REQUEST');
       expect(await retentionGroups(fixture)).to.deep.equal(['a', 'b', 'c', 'mails']);
-      await fixture.admin.groups.deleteMany(['mails']);
+      await fixture.admin.queues.delete('mails');
       expect(await queue.bindings()).to.deep.equal([]);
       await fixture.admin.groups.bind('e', 'events', '#');
       work('e');
@@ -291,19 +291,17 @@ describe('a bound queue', () => {
       expect(await failureOf(queue.bind('events', undefined as never))).to.include(
         'undefined is not a binding',
       );
-      expect(await failureOf(fixture.admin.groups.bind('mails', 'mails', 'a'))).to.include('its own topic');
+      expect(await failureOf(fixture.admin.groups.bind('mails', 'mails', 'a'))).to.include(
+        'belongs to the queue',
+      );
     }),
   );
 
   it(
-    'rejects its own topics, and any binding at metadata.version 1',
-    scenario(
-      async ({ queue }) => {
-        expect(await failureOf(queue.bind('mails', '#'))).to.include('its own topic');
-        expect(await failureOf(queue.bind('mails-dead', '#'))).to.include('dead-letter topic');
-        expect(await failureOf(queue.bind('events', '#'))).to.include('tidemark cluster upgrade');
-      },
-      { isLevel1: true },
-    ),
+    'rejects its own topics',
+    scenario(async ({ queue }) => {
+      for (const topic of ['mails', 'mails-dead'])
+        expect(await failureOf(queue.bind(topic, '#'))).to.include('belongs to the queue mails');
+    }),
   );
 });

@@ -1,5 +1,4 @@
-// Pausing, rate limits, a single attempt, retention and the owner of dead letters, for the queues of `connect()`.
-import process from 'node:process';
+// Pausing, rate limits, a single attempt and retention, for the queues of `connect()`.
 import { expect } from 'chai';
 import {
   connect,
@@ -56,15 +55,6 @@ async function deny(fixture: ClientFixture, operation: string, resourceType = 't
   await fixture.pause(200);
 }
 
-/** The process warnings during `work`. */
-async function warningsOf(work: () => Promise<unknown>): Promise<string> {
-  const original = process.emitWarning.bind(process);
-  const warnings: unknown[] = [];
-  process.emitWarning = (warning) => void warnings.push(warning);
-  await work().finally(() => (process.emitWarning = original));
-  return warnings.join();
-}
-
 /** The shortest time in which more than `max` jobs have started. */
 const shortestMs = (startsMs: readonly number[], max: number): number =>
   Math.min(...startsMs.slice(max).map((ms, at) => ms - startsMs[at]!));
@@ -99,11 +89,13 @@ describe('a paused queue @extended', () => {
       expect([started.length, await queue.isPaused()]).to.deep.equal([4, false]);
     }));
 
-  it('names the command for an operator if the user may not alter the group', () =>
+  it('is not changed by a user who may not alter the group', () =>
     ClientFixture.run(async (fixture) => {
+      await queueIn(fixture, 'first').add(1);
       await deny(fixture, 'alter-configs', 'group');
-      const failure = await failureOf(queueIn(fixture, 'deployment').pause());
-      expect(failure).to.contain('tidemark group alter jobs --set share.paused=true');
+      expect(await failureOf(queueIn(fixture, 'second').pause())).to.contain(
+        'may not alter the configuration',
+      );
     }));
 
   it('is not confirmed while a broker can still hand out jobs', () =>
@@ -255,7 +247,7 @@ describe('retention of a queue @extended', () => {
       { hasCleanup: true },
     ));
 
-  it('covers an existing or recreated topic, and ends with DeleteRecords or the deletion of the group', () =>
+  it('covers an existing or recreated topic, and ends with DeleteRecords', () =>
     ClientFixture.run(
       async (fixture) => {
         await fixture.admin.topics.create({ name: 'jobs', configs: { 'retention.bytes': '0' } });
@@ -263,9 +255,7 @@ describe('retention of a queue @extended', () => {
         for (const data of [1, 2, 3]) await queue.add(data);
         await fixture.admin.topics.deleteRecords([{ topic: 'jobs', partition: 0, beforeOffset: 1 }]);
         expect(await startsOf(fixture)).to.deep.equal([1, 1, 1]);
-        expect((await fixture.admin.groups.deleteMany(['jobs']))[0]!.error).to.equal(undefined);
-        expect(await startsOf(fixture)).to.deep.equal([3, 3, 3]);
-        await fixture.admin.topics.delete('jobs');
+        await fixture.admin.queues.delete('jobs');
         await fixture.admin.topics.create({ name: 'jobs' });
         await queue.add(4);
         expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
@@ -273,123 +263,11 @@ describe('retention of a queue @extended', () => {
       { hasCleanup: true },
     ));
 
-  const uses: Record<string, (queue: Queue<number>, tidemark: Tidemark) => unknown> = {
-    add: (queue) => queue.add(2),
-    'add just before close': (queue, tidemark) => queue.add(2).then(() => tidemark.close()),
-    'a transaction': (queue, tidemark) =>
-      tidemark.transaction((transaction) => queue.add(2, { transaction })),
-    cron: (queue) => queue.cron('nightly', '0 3 * * *', 2),
-    process: (queue) => queue.process(() => undefined),
-    request: (queue) => failureOf(queue.request(2, { timeout: 500 })),
-  };
-  for (const [name, use] of Object.entries(uses)) {
-    it(`is set up again by ${name} after the group was deleted @extended`, () =>
-      ClientFixture.run(async (fixture) => {
-        const tidemark = connected(fixture.process('application'));
-        const queue = tidemark.queue<number>('jobs');
-        const worker = queue.process(() => undefined);
-        await queue.add(1);
-        await fixture.pause(1_500);
-        await worker.close();
-        expect((await fixture.admin.groups.deleteMany(['jobs']))[0]!.error).to.equal(undefined);
-        await use(queue, tidemark);
-        await fixture.pause(1_200);
-        expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
-      }));
-  }
-
-  it('is set up again by cron for a topic that another client has recreated @extended', () =>
-    ClientFixture.run(async (fixture) => {
-      const queue = queueIn(fixture, 'application');
-      await queue.cron('nightly', '0 3 * * *', 1);
-      await fixture.admin.topics.delete('jobs');
-      await fixture.admin.topics.create({ name: 'jobs' });
-      await queue.cron('nightly', '0 3 * * *', 1);
-      await fixture.pause(1_200);
-      expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': 'jobs' });
-    }));
-
-  it('cannot be held back by a user who may not alter the topic, who gets a warning', () =>
+  it('cannot be held back by a user who may not alter the topic', () =>
     ClientFixture.run(async (fixture) => {
       await fixture.admin.topics.create({ name: 'jobs' });
       await deny(fixture, 'alter-configs');
-      const warnings = await warningsOf(async () => {
-        await queueIn(fixture, 'producer').add(1);
-        await fixture.pause(200);
-      });
-      expect(warnings).to.contain('tidemark topic alter jobs --set share.retention.groups=jobs');
+      expect(await failureOf(queueIn(fixture, 'producer').add(1))).to.contain('tidemark queue create jobs');
       expect(await settingsOf(fixture, 'topic', 'jobs')).to.include({ 'share.retention.groups': '' });
     }));
-});
-
-describe('the dead letters of a queue @extended', () => {
-  it('stay in their topic after a change of deadLetterTopic, until the dead jobs are closed', () =>
-    ClientFixture.run(async (fixture) => {
-      const first = queueIn(fixture, 'first', { attempts: 1 });
-      first.process(() => Promise.reject(new Error('no luck')));
-      await first.add(1);
-      await fixture.until(async () => (await first.list('dead'))[0]?.record.topic === 'jobs-dead');
-      const options = { attempts: 3, deadLetterTopic: 'failed' };
-      const second = queueIn(fixture, 'second', options);
-      const warnings = await warningsOf(async () => expect(await second.counts()).to.include({ dead: 1 }));
-      expect(warnings).to.contain('keeps its dead-letter topic jobs-dead');
-      expect(await settingsOf(fixture, 'group', 'jobs')).to.include({ 'share.delivery.count.limit': '3' });
-      expect(await second.discardAll()).to.equal(1);
-      await queueIn(fixture, 'third', options).counts();
-      expect(await settingsOf(fixture, 'group', 'jobs')).to.include({
-        'errors.deadletterqueue.topic.name': 'failed',
-      });
-    }));
-
-  it('are not taken over by a producer that may not read the jobs', () =>
-    ClientFixture.run(async (fixture) => {
-      await queueIn(fixture, 'first').add(1);
-      await deny(fixture, 'read');
-      await queueIn(fixture, 'second', { attempts: 2, deadLetterTopic: 'failed' }).add(2);
-      expect(await settingsOf(fixture, 'group', 'jobs')).to.include({
-        'share.delivery.count.limit': '2',
-        'errors.deadletterqueue.topic.name': '',
-      });
-    }));
-
-  it('keep their owner when other processes share the declaration', () =>
-    ClientFixture.run(async (fixture) => {
-      const options = { attempts: 1, deadLetterTopic: 'failed' };
-      let writes = 0;
-      fixture.network.observers.push({
-        arrived: (_broker, path, request) => {
-          if (path.endsWith('/AlterConfigs') && JSON.stringify(request).includes('failed')) writes++;
-          return undefined;
-        },
-      });
-      const deploy = async (name: string): Promise<void> => {
-        queueIn(fixture, name, options).process(() => undefined);
-        await fixture.pause(500);
-      };
-      await deploy('first');
-      await deploy('second');
-      await fixture.admin.topics.delete('failed');
-      await queueIn(fixture, 'producer', options).add(1);
-      expect(writes).to.equal(1);
-      // Only a worker creates the topic again, and has to choose it then.
-      await deploy('third');
-      expect(writes).to.equal(2);
-    }));
-});
-
-describe('a queue at metadata.version 1 @extended', () => {
-  it('works with a warning about retention, and names the upgrade for the other features', () =>
-    ClientFixture.run(
-      async (fixture) => {
-        const queue = queueIn(fixture, 'application');
-        expect(await warningsOf(() => queue.add(1))).to.contain('tidemark cluster upgrade');
-        const calls = [
-          () => queue.pause(),
-          () => queue.setRateLimit({ max: 1, per: 1 }),
-          () => fixture.configureGroup('jobs', { 'share.delivery.count.limit': '1' }),
-        ];
-        for (const call of calls) expect(await failureOf(call())).to.contain('tidemark cluster upgrade');
-      },
-      { isLevel1: true },
-    ));
 });

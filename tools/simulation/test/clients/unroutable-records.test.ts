@@ -1,6 +1,6 @@
 // Records that no binding matches, together with failovers, transactions, schedules, dead letters and changes of the target.
 import { expect } from 'chai';
-import { connect, Producer, ShareConsumer, UnrecoverableError } from '@tidemark/client';
+import { connect, Producer, ShareConsumer } from '@tidemark/client';
 import { ClientFixture, failureOf } from './client-fixture.ts';
 
 const TARGET = 'unroutable.topic.name';
@@ -73,9 +73,17 @@ describe('a topic that rejects unroutable records', () => {
       expect(await failureOf(producer.send({ ...record('us.1'), delayMs: 1_000 }))).to.include('no binding');
       await producer.send({ ...record('eu.2'), delayMs: 1_000 });
       await fixture.admin.groups.unbind('billing', 'orders', 'eu.*');
-      const queue = connectTo(fixture).queue('jobs', { deadLetterTopic: 'orders' });
-      await queue.add(3, { routingKey: 'us.3' });
-      queue.process(() => Promise.reject(new UnrecoverableError('no address')));
+      await producer.send({ topic: 'other', routingKey: 'us.3', value: '3' });
+      await fixture.configureGroup('workers', {
+        'errors.deadletterqueue.topic.name': 'orders',
+        'share.auto.offset.reset': 'earliest',
+      });
+      const worker = new ShareConsumer({
+        ...fixture.process('worker').options,
+        groupId: 'workers',
+        topics: ['other'],
+      });
+      void worker.run((job) => job.reject());
       await fixture.pause(3_000);
       await expectValues(fixture, 'orders', ['eu.2']);
       await fixture.admin.groups.bind('billing', 'orders', 'us.*');

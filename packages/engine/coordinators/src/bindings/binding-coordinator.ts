@@ -18,7 +18,7 @@ import { bindingKey, exceededBindingLimit, type Binding } from '@tidemark/filter
 import type { GroupId } from '@tidemark/group';
 import { waitForBrokersToApply, type MetadataNode } from '@tidemark/quorum';
 import type { BindingPositions } from './binding-positions.ts';
-import { groupProgress, isQueue, type ProgressSource, readsOnlyIfBound } from './group-progress.ts';
+import { groupProgress, type ProgressSource, readsOnlyIfBound } from './group-progress.ts';
 
 export interface BindingCoordinatorOptions {
   readonly self: BrokerId;
@@ -113,11 +113,6 @@ export class BindingCoordinator {
     const stored = metadata.image.bindings(topicId)?.get(groupId);
     const missing = missingBindings(stored, bindings, requestId);
     if (missing.length === 0) return undefined;
-    if (topic.name === groupId && stored === undefined && isQueue(metadata.image, groupId))
-      return failure(
-        'INVALID_REQUEST',
-        `a binding to its own topic would make the queue ${groupId} skip added jobs: bind it to another topic`,
-      );
     // The controller checks one command at a time, and would accept a part.
     const excess = checkBindingLimits(metadata.image, topic, groupId, missing);
     if (excess !== undefined) return excess;

@@ -1,6 +1,5 @@
 // How far a group of any type has read a topic, according to its coordinator on this broker.
 
-import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { isFailure, type Failure } from '@tidemark/core';
 import { decodeSubscription, type DescribedMember, type GroupId } from '@tidemark/group';
@@ -15,16 +14,12 @@ export interface GroupProgress {
   readonly offsets: ReadonlyMap<number, number>;
 }
 
-/** A queue is a group whose jobs the topic with the same name keeps. */
-export const isQueue = (image: MetadataImage, groupId: string): boolean =>
-  hasRetentionGroup(image.topicConfigs(groupId).get(RETENTION_GROUPS_CONFIG), groupId);
-
 /**
  * A queue reads other topics than its own only through bindings. It can still have offsets in an unbound one: members subscribe by name, and may
  * be assigned a recreated topic before they learn that its bindings are gone.
  */
 export const readsOnlyIfBound = (image: MetadataImage, groupId: string, { name }: TopicImage): boolean =>
-  name !== groupId && isQueue(image, groupId);
+  name !== groupId && image.queue(groupId) !== undefined;
 
 export async function groupProgress(
   groups: ProgressSource,

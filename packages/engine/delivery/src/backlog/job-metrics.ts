@@ -3,7 +3,6 @@
 // Contract: a scrape waits for at most `WAIT_MS`, and otherwise gets the previous counts. A partition that cannot be counted is left out.
 
 import { withTimeout } from '@tidemark/async';
-import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
 import type { MetadataImage, TopicImage } from '@tidemark/controller';
 import { isFailure, type BrokerId, type Clock, type PartitionIndex } from '@tidemark/core';
 import type { PartitionAddress } from '@tidemark/replica';
@@ -105,24 +104,18 @@ export class JobMetrics {
     this.#latest = groups;
   }
 
-  /** A queue of `connect()` is known before its first worker, because its topic keeps records for the group with the same name. */
+  /** A queue is included before its first worker. */
   *queuePartitions(): Generator<GroupPartition> {
-    const { image, sharePartitions } = this.#options;
-    const queues = new Set<string>();
-    for (const topic of image().topics()) {
-      const groups = topic.configs.get(RETENTION_GROUPS_CONFIG);
-      if (!hasRetentionGroup(groups, topic.name)) continue;
-      queues.add(topic.name);
-      yield* this.#led(topic.name, topic);
-    }
-    for (const each of sharePartitions.served()) {
-      if (each.groupId !== each.address.topic || !queues.has(each.groupId)) yield each;
+    const image = this.#options.image();
+    for (const { name } of image.queues()) yield* this.#led(name, image.topicByName(name)!);
+    for (const each of this.#options.sharePartitions.served()) {
+      if (each.groupId !== each.address.topic || image.queue(each.groupId) === undefined) yield each;
     }
   }
 
   *#deadLetterPartitions(): Generator<GroupPartition> {
     const image = this.#options.image();
-    for (const groupId of image.configuredGroups()) {
+    for (const groupId of [...image.configuredGroups(), ...[...image.queues()].map(({ name }) => name)]) {
       const topic = image.topicByName(this.#options.deadLetters.topicOf(groupId));
       if (topic !== undefined) yield* this.#led(groupId, topic);
     }

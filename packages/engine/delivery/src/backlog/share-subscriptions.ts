@@ -43,7 +43,7 @@ async function subscribeHere(
 ): Promise<Failure | undefined> {
   const topic = image().topicById(topicId);
   if (topic === undefined) return failure('UNKNOWN_TOPIC_ID');
-  // The default, `latest`, would skip the jobs of a queue whose first worker has not stored its settings yet.
+  // The default, `latest`, would skip the backlog that the caller asks about.
   const hasStart = image().groupConfigs(groupId).has('share.auto.offset.reset');
   const response = await groups.send({
     type: 'changeShares',

@@ -2,7 +2,6 @@
 // queue when its leadership begins.
 
 import { DEAD_LETTER_TOPIC_CONFIG } from '@tidemark/config';
-import type { MetadataImage } from '@tidemark/controller';
 import { failure, isFailure, type Failure, type ProducerId } from '@tidemark/core';
 import type { LeadershipListener, Partition, ReplicaManager, PartitionAddress } from '@tidemark/replica';
 import { DeadLetterIndex, type DeadLetterIndexOptions } from './dead-letter-index.ts';
@@ -17,8 +16,6 @@ export class DeadLetterIndexes implements LeadershipListener {
   readonly #options: DeadLetterIndexesOptions & DeadLetterIndexOptions;
   /** By partition, and then by group. */
   readonly #indexes = new Map<Partition, Map<string, DeadLetterIndex>>();
-  /** By dead-letter topic. Many leaderships begin with the same metadata. */
-  readonly #queues = new WeakMap<MetadataImage, Map<string, string[]>>();
   #isClosed = false;
 
   constructor(options: DeadLetterIndexesOptions) {
@@ -28,8 +25,9 @@ export class DeadLetterIndexes implements LeadershipListener {
   began(partition: Partition): void {
     const { log, topic } = partition;
     if (this.#isClosed || log.nextOffset === log.logStartOffset) return;
-    for (const queue of this.#queuesOf(topic))
-      this.#indexOf(partition, queue).resume().catch(this.#options.onFatal);
+    const owner = this.#options.image().queueOwning(topic);
+    if (owner?.role === 'dead-letters')
+      this.#indexOf(partition, owner.queue.name).resume().catch(this.#options.onFatal);
   }
 
   ended(partition: Partition): void {
@@ -59,22 +57,6 @@ export class DeadLetterIndexes implements LeadershipListener {
   close(): void {
     this.#isClosed = true;
     for (const partition of this.#indexes.keys()) this.ended(partition);
-  }
-
-  /** The groups with this dead-letter topic that have the name of a topic. */
-  #queuesOf(topic: string): readonly string[] {
-    const image = this.#options.image();
-    if (!image.allows('jobStates')) return [];
-    let queues = this.#queues.get(image);
-    if (queues === undefined) {
-      this.#queues.set(image, (queues = new Map<string, string[]>()));
-      for (const groupId of image.configuredGroups()) {
-        if (image.topicByName(groupId) === undefined) continue;
-        const name = this.topicOf(groupId);
-        if (queues.get(name)?.push(groupId) === undefined) queues.set(name, [groupId]);
-      }
-    }
-    return queues.get(topic) ?? [];
   }
 
   #indexOf(partition: Partition, groupId: string): DeadLetterIndex {

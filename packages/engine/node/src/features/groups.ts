@@ -12,6 +12,8 @@ import {
   InternalTopic,
   memberOverrides,
   offsetsTopicSettings,
+  queueGroupRemovals,
+  type RemoveQueueGroup,
   shareOffsetResetPolicy,
   ShareStartOffsetResolver,
 } from '@tidemark/coordinators';
@@ -24,6 +26,7 @@ export interface GroupServices {
   readonly bindings: BindingCoordinator;
   readonly consumerLag: ConsumerLag;
   readonly offsetsTopic: InternalTopic;
+  readonly removeQueueGroup: RemoveQueueGroup;
 }
 
 export type GroupFeatureSettings = Pick<GroupCoordinatorOptions, 'limits' | 'retentionCheckMs' | 'settings'>;
@@ -95,7 +98,13 @@ export function openGroups(context: FeatureContext, settings: GroupFeatureSettin
   const offsetsTopic = new InternalTopic(metadata, offsetsTopicSettings(config));
   const bindings = new BindingCoordinator({ ...coordinatorContext(context), metadata, groups, positions });
   return {
-    services: { bindings, groups, offsetsTopic, consumerLag: consumerLag({ ...calls, groups, replicas }) },
+    services: {
+      bindings,
+      groups,
+      offsetsTopic,
+      removeQueueGroup: queueGroupRemovals({ ...calls, groups }),
+      consumerLag: consumerLag({ ...calls, groups, replicas }),
+    },
     close: async () => {
       await Promise.all([groups.close(), bindings.close()]);
     },

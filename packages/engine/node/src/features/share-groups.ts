@@ -20,6 +20,7 @@ import {
   SharePartitions,
   RateLimiterClient,
   shareSubscriptions,
+  type Subscribe,
   type ShareGroupSettings,
   type SharePartitionsOptions,
 } from '@tidemark/delivery';
@@ -35,6 +36,7 @@ export interface ShareServices {
   readonly shareMembers: ShareMemberVerifier;
   /** The stored states of all share partitions. */
   readonly shareStates: ShareStateClient;
+  readonly subscribeShareGroup: Subscribe;
   /** The states that this broker coordinates. */
   readonly shareStateCoordinator: ShareStateCoordinator;
 }
@@ -114,17 +116,18 @@ export function openShareGroups(
   });
   sharePartitions.follow();
   replicas.floors.add(sharePartitions.retention);
+  const subscribeShareGroup = shareSubscriptions({
+    ...calls,
+    groups,
+    ensureTopic: (timeoutMs) => offsetsTopic.ensure(timeoutMs),
+  });
   const backlogLimits = new BacklogLimits({
     ...calls,
     codecs,
     replicas,
     sharePartitions,
     states: shareStates,
-    subscribe: shareSubscriptions({
-      ...calls,
-      groups,
-      ensureTopic: (timeoutMs) => offsetsTopic.ensure(timeoutMs),
-    }),
+    subscribe: subscribeShareGroup,
     settings: (groupId) => shares.settings(metadata.image, groupId),
     onError,
     onFatal,
@@ -148,7 +151,14 @@ export function openShareGroups(
     onError,
   });
   return {
-    services: { backlogLimits, sharePartitions, shareMembers, shareStates, shareStateCoordinator },
+    services: {
+      subscribeShareGroup,
+      backlogLimits,
+      sharePartitions,
+      shareMembers,
+      shareStates,
+      shareStateCoordinator,
+    },
     close: async () => {
       backlogLimits.close();
       await shareActivator.close();

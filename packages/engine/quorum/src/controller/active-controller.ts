@@ -159,7 +159,7 @@ export class ActiveController {
     const image = this.pendingImage;
     const nextOffset = quorum.logEndOffset;
     const nowMs = clock.monotonicMs();
-    const input = { image, nextOffset, prng, nowMs, sessions: this.sessions };
+    const input = { image, nextOffset, prng, nowMs, wallMs: clock.wallMs(), sessions: this.sessions };
     const decided = controller.handle(command, input);
     // A rejection such as "the topic exists" can also depend on uncommitted records.
     if (!decided.ok) return this.#unchanged(command, nextOffset, decided);

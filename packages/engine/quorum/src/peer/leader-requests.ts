@@ -51,6 +51,7 @@ export const requestKinds = {
   boundStarts: 52,
   backlogReports: 62,
   shareSubscriptions: 63,
+  queueGroupRemovals: 64,
   brokerBarrier: 70,
   sharePermits: 71,
   sharePermitReports: 72,

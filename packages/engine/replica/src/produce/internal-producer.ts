@@ -106,16 +106,17 @@ export class InternalProducer {
     const closed =
       checkProducible(topic) ?? (isAccepted === true ? undefined : checkAccessMode(found, 'write'));
     if (closed !== undefined) return { type: 'rejected', scope: 'destination', error: closed };
-    if (owner === undefined) return undefined;
+    if (owner === undefined && source === undefined) return undefined;
     const policy = this.#policy;
     if (policy === undefined)
       return retriable(failure('BROKER_NOT_AVAILABLE', 'this broker is still starting'));
+    // The dead letters of a queue have no owner, but count towards the storage of its namespace.
     const denied =
-      policy.authorize(owner, 'write', topic) ??
-      (source === undefined ? undefined : policy.authorize(owner, 'read', source)) ??
+      (owner && policy.authorize(owner, 'write', topic)) ??
+      (owner && source && policy.authorize(owner, 'read', source)) ??
       policy.storage?.checkStorage(topic, { usesReserve: source !== undefined });
     if (denied !== undefined) return { type: 'rejected', scope: 'destination', error: denied };
-    const throttleMs = policy.throttleMs(owner);
+    const throttleMs = owner === undefined ? 0 : policy.throttleMs(owner);
     return throttleMs > 0 ? { type: 'throttled', throttleMs } : undefined;
   }
 

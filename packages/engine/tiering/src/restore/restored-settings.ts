@@ -57,6 +57,10 @@ export function restoredSettings(
       `The progress of ${groups.join(', ')} (${RETENTION_GROUPS_CONFIG}) is not restored, so finished jobs can run again, and retention waits for them. Set the offsets of these groups before you start workers.`,
     );
   }
+  if (queues.includes(topic))
+    warnings.push(
+      `If ${source.name} was a queue, its options are not restored. Run "tidemark queue create ${topic}" before you start workers.`,
+    );
   for (const [name, value] of Object.entries(request.configs)) configs.set(name, value);
   const problems = checkTopicOverrides(configs);
   if (problems.length > 0) return failure('INVALID_CONFIG', describeProblems(problems));

@@ -73,7 +73,7 @@ export const retentionGroupsOf = (value = ''): readonly string[] =>
     .map((group) => group.trim())
     .filter((group) => group !== '');
 
-/** Whether a value of `share.retention.groups` names the group. A topic that names its own group is a queue. */
+/** Whether a value of `share.retention.groups` names the group. */
 export const hasRetentionGroup = (value: string | undefined, groupId: string): boolean =>
   value !== undefined && retentionGroupsOf(value).includes(groupId);
 
@@ -108,7 +108,7 @@ const topicOnlySpecs = {
     scope: 'topic',
     dynamic: true,
     check: retentionGroupsProblem,
-    doc: 'Share groups whose unfinished records retention and compaction must keep. A partition keeps everything from the first record that one of them has not finished, and all records until the group has started. So it can exceed `retention.ms` and `retention.bytes` without limit. DeleteRecords still deletes them. Deleting a group removes it from this list.',
+    doc: 'Share groups whose unfinished records retention and compaction must keep. A partition keeps everything from the first record that one of them has not finished, and all records until the group has started. So it can exceed `retention.ms` and `retention.bytes` without limit. DeleteRecords still deletes them. A queue is in the list of its own topic and of its bound topics. Deleting a group or queue removes it.',
   }),
 };
 

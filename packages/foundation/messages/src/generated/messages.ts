@@ -223,14 +223,12 @@ export interface AlterConfigsResource {
   'resource'?: (ConfigResource | null);
   'changes'?: (ConfigChange)[];
   'replace'?: (boolean);
-  'expectedAbsent'?: (string)[];
 }
 
 export interface AlterConfigsResourceOutput {
   'resource': (ConfigResourceOutput | null);
   'changes': (ConfigChangeOutput)[];
   'replace': (boolean);
-  'expectedAbsent': (string)[];
 }
 
 export interface AlterConfigsResponse {
@@ -280,6 +278,26 @@ export interface AlterNamespaceResponse {
 }
 
 export interface AlterNamespaceResponseOutput {
+  'error': (ErrorDetailOutput | null);
+}
+
+export interface AlterQueueRequest {
+  'queue'?: (string);
+  'options'?: (QueueOptions | null);
+  'validateOnly'?: (boolean);
+}
+
+export interface AlterQueueRequestOutput {
+  'queue': (string);
+  'options': (QueueOptionsOutput | null);
+  'validateOnly': (boolean);
+}
+
+export interface AlterQueueResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface AlterQueueResponseOutput {
   'error': (ErrorDetailOutput | null);
 }
 
@@ -1112,6 +1130,38 @@ export interface CreateTopicsResponseOutput {
   'results': (CreateTopicResultOutput)[];
 }
 
+export interface DeclareQueueRequest {
+  'queue'?: (string);
+  'options'?: (QueueOptions | null);
+  'processAgeMs'?: (number);
+  'partitionCount'?: (number);
+  'replicationFactor'?: (number);
+  'createOnly'?: (boolean);
+  'validateOnly'?: (boolean);
+}
+
+export interface DeclareQueueRequestOutput {
+  'queue': (string);
+  'options': (QueueOptionsOutput | null);
+  'processAgeMs': (number);
+  'partitionCount': (number);
+  'replicationFactor': (number);
+  'createOnly': (boolean);
+  'validateOnly': (boolean);
+}
+
+export interface DeclareQueueResponse {
+  'error'?: (ErrorDetail | null);
+  'isCreated'?: (boolean);
+  'optionsError'?: (ErrorDetail | null);
+}
+
+export interface DeclareQueueResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'isCreated': (boolean);
+  'optionsError': (ErrorDetailOutput | null);
+}
+
 export interface DeleteAclsRequest {
   'filters'?: (Acl)[];
 }
@@ -1198,6 +1248,24 @@ export interface DeleteOffsetsResponse {
 export interface DeleteOffsetsResponseOutput {
   'error': (ErrorDetailOutput | null);
   'results': (GroupPartitionResultOutput)[];
+}
+
+export interface DeleteQueueRequest {
+  'queue'?: (string);
+  'queueId'?: (string);
+}
+
+export interface DeleteQueueRequestOutput {
+  'queue': (string);
+  'queueId': (string);
+}
+
+export interface DeleteQueueResponse {
+  'error'?: (ErrorDetail | null);
+}
+
+export interface DeleteQueueResponseOutput {
+  'error': (ErrorDetailOutput | null);
 }
 
 export interface DeleteRecordsPartition {
@@ -1576,6 +1644,26 @@ export interface DescribeProducersResultOutput {
   'producers': (ProducerDescriptionOutput)[];
 }
 
+export interface DescribeQueuesRequest {
+  'queue'?: (string);
+  'allowStale'?: (boolean);
+}
+
+export interface DescribeQueuesRequestOutput {
+  'queue': (string);
+  'allowStale': (boolean);
+}
+
+export interface DescribeQueuesResponse {
+  'error'?: (ErrorDetail | null);
+  'results'?: (DescribedQueue)[];
+}
+
+export interface DescribeQueuesResponseOutput {
+  'error': (ErrorDetailOutput | null);
+  'results': (DescribedQueueOutput)[];
+}
+
 export interface DescribeQuorumRequest {
   'allowStale'?: (boolean);
   'timeoutMs'?: (number);
@@ -1832,6 +1920,22 @@ export interface DescribedNamespaceOutput {
   'partitionCount': (number);
   'storageBytes': (number);
   'anonymousListeners': (string)[];
+}
+
+export interface DescribedQueue {
+  'queue'?: (string);
+  'queueId'?: (string);
+  'partitionCount'?: (number);
+  'replicationFactor'?: (number);
+  'options'?: (QueueOptions | null);
+}
+
+export interface DescribedQueueOutput {
+  'queue': (string);
+  'queueId': (string);
+  'partitionCount': (number);
+  'replicationFactor': (number);
+  'options': (QueueOptionsOutput | null);
 }
 
 export interface DescribedScramCredential {
@@ -3129,11 +3233,9 @@ export interface ListTopicGroupsResponseOutput {
 }
 
 export interface ListTopicNamesRequest {
-  'queuesOnly'?: (boolean);
 }
 
 export interface ListTopicNamesRequestOutput {
-  'queuesOnly': (boolean);
 }
 
 export interface ListTopicNamesResponse {
@@ -3814,6 +3916,62 @@ export interface PutRecurringRecordsResponse {
 
 export interface PutRecurringRecordsResponseOutput {
   'results': (RecurringChangeOutput)[];
+}
+
+export interface QueueBacklogLimit {
+  'jobs'?: (number);
+  'bytes'?: (number);
+  'overflow'?: (string);
+}
+
+export interface QueueBacklogLimitOutput {
+  'jobs': (number);
+  'bytes': (number);
+  'overflow': (string);
+}
+
+export interface QueueBackoff {
+  'initialMs'?: (number);
+  'delaysMs'?: (number)[];
+}
+
+export interface QueueBackoffOutput {
+  'initialMs': (number);
+  'delaysMs': (number)[];
+}
+
+export interface QueueOptions {
+  'attempts'?: (number);
+  'backoff'?: (QueueBackoff | null);
+  'rateLimit'?: (QueueRateLimit | null);
+  'maxBacklog'?: (QueueBacklogLimit | null);
+  'deduplicationWindowMs'?: (number);
+  'paused'?: (boolean);
+  '_attempts'?: "attempts";
+  '_deduplicationWindowMs'?: "deduplicationWindowMs";
+  '_paused'?: "paused";
+}
+
+export interface QueueOptionsOutput {
+  'attempts'?: (number);
+  'backoff': (QueueBackoffOutput | null);
+  'rateLimit': (QueueRateLimitOutput | null);
+  'maxBacklog': (QueueBacklogLimitOutput | null);
+  'deduplicationWindowMs'?: (number);
+  'paused'?: (boolean);
+  '_attempts'?: "attempts";
+  '_deduplicationWindowMs'?: "deduplicationWindowMs";
+  '_paused'?: "paused";
+}
+
+export interface QueueRateLimit {
+  'max'?: (number);
+  'perMs'?: (number);
+}
+
+export interface QueueRateLimitOutput {
+  'max': (number);
+  'perMs': (number);
 }
 
 export const QuorumMembership = {

@@ -41,7 +41,7 @@ export async function queueNames(
 ): Promise<readonly string[]> {
   const [{ groups, incomplete }, retaining] = await Promise.all([
     admin.groups.list([], options),
-    admin.topics.listNames({ queuesOnly: true }),
+    admin.queues.list({ allowStale: true }).then((queues) => queues.map(({ name }) => name)),
   ]);
   for (const broker of incomplete) onUnreachable(broker);
   const names = new Set(retaining);

@@ -7,6 +7,7 @@ import {
   type BrokerContext,
   type OnDenied,
   NamespaceAuthorizer,
+  QueueAuthorizer,
 } from '@tidemark/api';
 import { ANONYMOUS, isSasl, listenerProtocol, type Listener } from '@tidemark/config';
 import { acceptedScramCredentials, type ScramCredential } from '@tidemark/controller';
@@ -49,7 +50,10 @@ type Parts = Pick<ProcessContext, 'authorizer' | 'config' | 'clock' | 'log' | 'm
 export function authorizerOf({ config, metadata }: Pick<Parts, 'config' | 'metadata'>): Authorizer {
   const acls =
     config.get('authorizer.class.name') === '' ? allowAllAuthorizer : aclAuthorizerOf({ config, metadata });
-  return new NamespaceAuthorizer(acls, () => metadata.image.access);
+  return new QueueAuthorizer(
+    new NamespaceAuthorizer(acls, () => metadata.image.access),
+    () => metadata.image,
+  );
 }
 
 export class NodeSecurity {

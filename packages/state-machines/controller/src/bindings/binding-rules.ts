@@ -37,6 +37,12 @@ export function checkBindingTarget(
 ): Failure | undefined {
   if (isInternalTopic(name))
     return failure('INVALID_TOPIC_EXCEPTION', `${name} is an internal topic, which cannot have bindings.`);
+  if (image.queueOwning(name)?.queue.name === groupId) {
+    return failure(
+      'INVALID_REQUEST',
+      `Topic ${name} belongs to the queue ${groupId}, so the binding would hide added jobs or repeat them without end. Bind the queue to another topic.`,
+    );
+  }
   if (image.namespaceOf(name) === image.namespaceOf(groupId)) return undefined;
   return failure(
     'INVALID_REQUEST',

@@ -32,6 +32,20 @@ export const storedBindingCodec = struct({
 });
 export type StoredBinding = CodecValue<typeof storedBindingCodec>;
 
+const START: TopicPosition = { leaderEpochs: [], offsets: [] };
+
+/** Matches no record, but keeps its group from getting all of them. */
+export const PLACEHOLDER_BINDING: StoredBinding = {
+  type: 'fanout',
+  expression: '',
+  addedBy: '',
+  removedBy: '',
+  from: START,
+  until: START,
+};
+
+export const isPlaceholder = ({ until }: StoredBinding): boolean => until?.offsets.length === 0;
+
 /** The bindings of one group to one topic, by IDs that are never used again. Includes removed ones, and is never empty. */
 export type GroupBindings = PersistentMap<string, StoredBinding>;
 /** By group. */

@@ -1,16 +1,7 @@
 // AlterConfigs: sets and removes overrides of topics, brokers and groups, atomically for each resource (KIP-339). The resulting config is
 // validated with the same descriptors as a node's config file.
 
-import {
-  flag,
-  listOf,
-  optional,
-  ownerCodec,
-  struct,
-  text,
-  type Owner,
-  type CodecValue,
-} from '@tidemark/codec';
+import { flag, listOf, ownerCodec, struct, text, type Owner, type CodecValue } from '@tidemark/codec';
 import {
   brokerConfigs,
   checkBrokerOverrides,
@@ -41,6 +32,8 @@ import { checkDeleteDelay, checkReferences } from '../namespaces/namespace-rules
 import { changePartition } from '../partitions/partition-change.ts';
 import { topicsOf } from '../partitions/partition-reconciliation.ts';
 import { TopicRules } from '../partitions/topic-rules.ts';
+import { alteredQueue, configChange, type ConfigChange } from '../queues/queue-changes.ts';
+import { withQueueTopicSettings } from '../queues/queue-parts.ts';
 import { checkTiering, tieringRecords } from '../tiering/tiering-rules.ts';
 import { UnroutableTopicChanges } from '../unroutable-topics.ts';
 import { defineCommand, commandResult, type CommandContext } from './command.ts';
@@ -49,11 +42,6 @@ import { defineCommand, commandResult, type CommandContext } from './command.ts'
 const configResource = struct({ type: enumOf('topic', 'broker', 'group'), name: text });
 export type ConfigResource = CodecValue<typeof configResource>;
 const resourceResult = resultCodec({ resource: configResource }, { resource: configResource });
-
-/** An undefined `value` removes the override. Other configs stay unchanged. */
-const configChange = struct({ name: text, value: optional(text) });
-
-type ConfigChange = CodecValue<typeof configChange>;
 
 /** Adds items to a config of type list, or removes them (KIP-339). */
 const listChange = struct({
@@ -64,8 +52,6 @@ const listChange = struct({
 });
 type ListChange = CodecValue<typeof listChange>;
 
-const expectation = struct({ resource: configResource, names: listOf(text) });
-
 type Overrides = ReadonlyMap<string, string>;
 
 /** An existing resource: its current overrides, their validation, and the record for a change. */
@@ -73,6 +59,8 @@ interface Target {
   readonly table: ConfigKeys;
   readonly current: Overrides;
   readonly check: (overrides: Overrides) => readonly ConfigProblem[];
+  /** Adds the overrides that the resource must have, or rejects values that it must not have. */
+  readonly complete?: (overrides: Overrides) => Overrides | Failure;
   readonly record: (name: string, value: string | null) => MetadataRecord;
 }
 
@@ -85,27 +73,21 @@ export const alterConfigs = defineCommand({
   },
   /**
    * `replaced`: resources that also lose the overrides of Kafka's settings that the command does not name. `owner`: the client, for settings that name a topic.
-   * `expectedAbsent`: the resource is changed only if these configs have no override.
    */
   optional: {
     listChanges: listOf(listChange),
     replaced: listOf(configResource),
     owner: ownerCodec,
-    expectedAbsent: listOf(expectation),
   },
-  fieldFormats: { owner: 'deadLetterOwners', expectedAbsent: 'expectedAbsentConfigs' },
+  fieldFormats: { owner: 'deadLetterOwners' },
   response: { resources: listOf(resourceResult) },
-  handle: (
-    { resources, validateOnly, listChanges = [], replaced = [], owner, expectedAbsent = [] },
-    context,
-  ) => {
+  handle: ({ resources, validateOnly, listChanges = [], replaced = [], owner }, context) => {
     const { image } = context;
     const records: MetadataRecord[] = [];
     const keyOf = ({ type, name }: ConfigResource) => `${type}:${name}`;
     const times = new Map<string, number>();
     for (const { resource } of resources) times.set(keyOf(resource), (times.get(keyOf(resource)) ?? 0) + 1);
     const emptied = new Set(replaced.map(keyOf));
-    const absent = new Map(expectedAbsent.map(({ resource, names }) => [keyOf(resource), names]));
     const edits = new Map<string, ListChange[]>();
     for (const edit of listChanges) {
       const known = edits.get(keyOf(edit.resource));
@@ -121,11 +103,6 @@ export const alterConfigs = defineCommand({
       }
       const target = findTarget(resource, image);
       if ('error' in target) return { ...target, resource };
-      const present = absent.get(keyOf(resource))?.find((name) => target.current.has(name));
-      if (present !== undefined) {
-        const message = `${present} has been set in the meantime. Read the configs again.`;
-        return { ...failure('INVALID_UPDATE_VERSION', message), resource };
-      }
       const all = [...changes];
       for (const edit of edits.get(keyOf(resource)) ?? []) {
         const change = editedList(target, edit);
@@ -133,6 +110,13 @@ export const alterConfigs = defineCommand({
         all.push(change);
       }
       if (emptied.has(keyOf(resource))) all.push(...unnamed(target, all));
+      const queue = resource.type === 'group' ? image.queue(resource.name) : undefined;
+      if (queue !== undefined) {
+        const altered = alteredQueue(queue, all, context.wallMs);
+        if (isFailure(altered)) return { ...altered, resource };
+        if (altered !== queue) records.push({ type: 'queue', ...altered });
+        return { ok: true, resource };
+      }
       const values = new Map(all.map(({ name, value = '' }) => [name, value]));
       const altered =
         checkReferences(image, resource.name, values) ??
@@ -216,6 +200,7 @@ function findTarget({ type, name }: ConfigResource, image: MetadataImage): Targe
         ...checkTopicOverrides(overrides),
         ...checkInternalTopicOverrides(name, overrides),
       ],
+      complete: (overrides) => withQueueTopicSettings(image, name, overrides),
       record: (key, value) => ({ type: 'topicConfig', topicId: topic.id, name: key, value }),
     };
   }
@@ -298,14 +283,13 @@ function unnamed({ table, current }: Target, changes: readonly ConfigChange[]): 
 
 function alter(
   image: MetadataImage,
-  { table, current, check, record }: Target,
+  { table, current, check, complete, record }: Target,
   changes: readonly ConfigChange[],
 ):
   | { readonly ok: true; readonly records: readonly MetadataRecord[]; readonly overrides: Overrides }
   | Failure {
   const next = new Map(current);
   const names = new Set<string>();
-  const records: MetadataRecord[] = [];
   for (const { name, value } of changes) {
     if (names.has(name)) return failure('INVALID_REQUEST', `The request changes ${name} more than once.`);
     names.add(name);
@@ -315,11 +299,12 @@ function alter(
     if (tooNew !== undefined) return tooNew;
     if (text === undefined) next.delete(name);
     else next.set(name, text);
-    records.push(record(name, text ?? null));
   }
   // Ignore invalid values that an older version accepted and this request does not change.
   const problems = check(next).filter(({ name }) => names.has(name));
-  return problems.length > 0
-    ? failure('INVALID_CONFIG', describeProblems(problems))
-    : { ok: true, records, overrides: next };
+  if (problems.length > 0) return failure('INVALID_CONFIG', describeProblems(problems));
+  const overrides = complete?.(next) ?? next;
+  if (isFailure(overrides)) return overrides;
+  const changed = [...names].filter((name) => overrides.get(name) !== current.get(name));
+  return { ok: true, overrides, records: changed.map((name) => record(name, overrides.get(name) ?? null)) };
 }

@@ -21,6 +21,8 @@ export interface CommandInput {
   readonly prng: Prng;
   /** Monotonic time in milliseconds. */
   readonly nowMs: number;
+  /** In ms since the Unix epoch. Another controller may have had another clock. */
+  readonly wallMs: number;
   readonly sessions: SessionsView;
 }
 

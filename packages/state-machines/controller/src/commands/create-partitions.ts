@@ -1,5 +1,5 @@
 // CreatePartitions: adds partitions with the topic's replication factor. Removing partitions is not supported, since their records would
-// be lost. New records with a key may go to another partition than before, as in Kafka.
+// be lost. New records with a key may go to another partition than before, as in Kafka. So it is refused if a queue depends on the order of keys.
 
 import { flag, listOf, struct, text, type CodecValue } from '@tidemark/codec';
 import { failure, isInternalTopic, type Failure } from '@tidemark/core';
@@ -15,6 +15,7 @@ import {
   replicaAssignments,
   type ReplicaPlacementResult,
 } from '../partitions/replica-assignment.ts';
+import { checkAddedPartitions } from '../queues/queue-parts.ts';
 import { defineCommand, commandResult, type CommandContext } from './command.ts';
 
 const newPartitions = struct({
@@ -51,7 +52,7 @@ export const createPartitions = defineCommand({
         const message = `The number of partitions of ${name} cannot change, because it determines the coordinator of each key.`;
         return reject(failure('INVALID_TOPIC_EXCEPTION', message));
       }
-      const placed = place(topic, wanted, quota, context);
+      const placed = checkAddedPartitions(context.image, topic) ?? place(topic, wanted, quota, context);
       if (!placed.ok) return reject(placed);
       placed.replicas.forEach((ids, index) =>
         records.push(partitionRecord(context.image, topic.id, topic.partitions.length + index, ids)),

@@ -13,6 +13,7 @@ import {
 import {
   failure,
   hostCount,
+  isFailure,
   isTopicName,
   topicIdFromBytes,
   type Failure,
@@ -35,6 +36,7 @@ import {
   replicaAssignments,
   type ReplicaPlacementResult,
 } from '../partitions/replica-assignment.ts';
+import { withQueueTopicSettings } from '../queues/queue-parts.ts';
 import { checkTiering, newTopicTieringRecords } from '../tiering/tiering-rules.ts';
 import { unroutableRecreationRecords, UnroutableTopicChanges } from '../unroutable-topics.ts';
 import {
@@ -100,12 +102,17 @@ export const createTopics = defineCommand({
     for (const { name } of topics) named.set(name, (named.get(name) ?? 0) + 1);
 
     const results = topics.map((requested): TopicResult => {
-      const topic = withNamespaceDefaults(requested, context.image);
-      const { name } = topic;
+      const { name } = requested;
+      const configs = withQueueTopicSettings(context.image, name, requested.configs);
+      const topic = withNamespaceDefaults(
+        isFailure(configs) ? requested : { ...requested, configs },
+        context.image,
+      );
       const known = topic.topicId === undefined ? undefined : context.image.topicById(topic.topicId);
       if (known?.name === name && !validateOnly) return existing(known);
       const error =
         rejectName(name, named, newNames, context.image) ??
+        [configs].find(isFailure) ??
         checkReservedPrefix(context.image, name) ??
         checkReferences(context.image, name, topic.configs) ??
         checkDeleteDelay(context.image, name, topic.configs);

@@ -45,6 +45,14 @@ export const purgeNamespace = defineCommand({
   handle: ({ name }, context) => {
     const { image } = context;
     if (image.access.namespaces.get(name)?.isDeleting !== true) return commandResult({ isDone: true });
+    // The topics of a queue cannot be deleted while it exists.
+    const queues = [...image.queues()].filter((queue) => isInNamespace(name, queue.name));
+    if (queues.length > 0) {
+      const removals = queues
+        .slice(0, MAX_PER_STEP)
+        .map((queue) => ({ type: 'removeQueue', name: queue.name }) as const);
+      return commandResult({ isDone: false }, removals);
+    }
     const topics = topicsInNamespace(image, name)
       .slice(0, MAX_PER_STEP)
       .map(({ id }) => ({ topicId: id }));

@@ -7,6 +7,7 @@ import { resultCodec } from '../field-codecs.ts';
 import { deletedTopicTable, MAX_DELETED_TOPICS } from '../image/deleted-topics.ts';
 import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
+import { checkTopicDeletion } from '../queues/queue-parts.ts';
 import { retirementRecords } from '../tiering/tiering-rules.ts';
 import { defineCommand, commandResult } from './command.ts';
 
@@ -35,15 +36,19 @@ export const deleteTopics = defineCommand({
       }
       return { ok: true, name: topic.name, topicId: topic.id };
     });
-    const deleted = results.filter((result) => result.ok);
-    const names = new Set(deleted.map(({ name }) => name));
-    return commandResult({ topics: results }, [
-      ...deleted.flatMap(({ topicId }) => retirementRecords(image, topicId)),
-      ...deleted.map(({ topicId }) => ({ type: 'removeTopic', topicId }) as const),
-      ...rememberDeleted(names, image),
-    ]);
+    const deleted = results.flatMap((result) => (result.ok ? [image.topicById(result.topicId)!] : []));
+    return commandResult({ topics: results }, topicDeletionRecords(image, deleted));
   },
 });
+
+export const topicDeletionRecords = (
+  image: MetadataImage,
+  topics: readonly TopicImage[],
+): readonly MetadataRecord[] => [
+  ...topics.flatMap(({ id }) => retirementRecords(image, id)),
+  ...topics.map(({ id }) => ({ type: 'removeTopic', topicId: id }) as const),
+  ...rememberDeleted(new Set(topics.map(({ name }) => name)), image),
+];
 
 /** The records that remember these deletions, and forget the oldest ones beyond the limit. */
 function rememberDeleted(names: ReadonlySet<TopicName>, image: MetadataImage): readonly MetadataRecord[] {
@@ -78,5 +83,5 @@ function findTopic({ name, topicId }: DeleteTopic, image: MetadataImage): TopicI
     const message = `${topic.name} cannot be deleted, because it stores groups or transactions of the cluster.`;
     return failure('INVALID_TOPIC_EXCEPTION', message);
   }
-  return topic;
+  return checkTopicDeletion(image, topic.name) ?? topic;
 }

@@ -21,6 +21,9 @@ export { type CreateTopicsCommand, type CreateTopicsResponse } from './create-to
 export { deleteTopics, type DeleteTopic } from './delete-topics.ts';
 export { createPartitions } from './create-partitions.ts';
 export { alterConfigs, type ConfigResource } from './alter-configs.ts';
+export { declareQueue } from './declare-queue.ts';
+export { alterQueue } from './alter-queue.ts';
+export { deleteQueue } from './delete-queue.ts';
 export { allocateProducerIds } from './allocate-producer-ids.ts';
 export { alterScramCredentials, type ScramResult } from './alter-scram-credentials.ts';
 export { rotateScramCredentials, type ScramRotation } from './rotate-scram-credentials.ts';

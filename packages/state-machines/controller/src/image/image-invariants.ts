@@ -1,8 +1,11 @@
 // Invariants of an image and of its succession, checked by the simulator and tests after each change. Visits only the parts that the two
 // images do not share.
 
-import { partitionName, type BrokerId } from '@tidemark/core';
+import { hasRetentionGroup, RETENTION_GROUPS_CONFIG } from '@tidemark/config';
+import { deadLetterTopicName, parseQueueTopicName, partitionName, type BrokerId } from '@tidemark/core';
 import { NO_LEADER } from '../field-codecs.ts';
+import { queueTable } from '../queues/queue-table.ts';
+import { groupConfigTable } from './group-tables.ts';
 import { changedTopics, type TopicChange } from './image-changes.ts';
 import type { BrokerImage, MetadataImage } from './metadata-image.ts';
 import type { PartitionImage } from './partition-image.ts';
@@ -16,6 +19,7 @@ export function checkImageInvariants(image: MetadataImage, previous: MetadataIma
     ...clusterViolations(image, previous, changes),
     ...brokerViolations(image, previous),
     ...changes.flatMap((change) => topicViolations(change, image, previous)),
+    ...queueViolations(image, previous, changes),
   ];
 }
 
@@ -37,6 +41,26 @@ function clusterViolations(
       `the partition count is ${image.partitionCount}, expected ${previous.partitionCount + grown}`,
     ],
   ]);
+}
+
+function queueViolations(
+  image: MetadataImage,
+  previous: MetadataImage,
+  changes: readonly TopicChange[],
+): string[] {
+  const names = new Set([
+    ...queueTable.changes(image.parts, previous.parts).map(([{ name }]) => name),
+    ...changes.map(({ before, after }) => parseQueueTopicName((after ?? before)!.name).queue),
+  ]);
+  return [...names].flatMap((name) => {
+    if (image.queue(name) === undefined) return [];
+    const retained = image.topicConfigs(name).get(RETENTION_GROUPS_CONFIG);
+    return violations(`queue ${name}`, [
+      [!hasRetentionGroup(retained, name), 'its topic is missing, or does not keep unfinished jobs'],
+      [image.topicByName(deadLetterTopicName(name)) === undefined, 'its dead-letter topic is missing'],
+      [groupConfigTable.of(image.parts).get(name) !== undefined, 'its group has settings of its own'],
+    ]);
+  });
 }
 
 function brokerViolations(image: MetadataImage, previous: MetadataImage): string[] {

@@ -1,6 +1,7 @@
 // The cluster's metadata at one offset of the metadata log. Images are immutable and share structure, so readers can keep them, and a new
 // image costs only what has changed. Only replay (image-draft.ts) creates new images.
 
+import { QUEUE_DEFAULTS } from '@tidemark/config';
 import {
   METADATA_VERSION,
   type BrokerEpoch,
@@ -9,6 +10,8 @@ import {
   type TopicId,
   type TopicName,
   namespacePart,
+  parseQueueTopicName,
+  type QueueTopicRole,
 } from '@tidemark/core';
 import { EMPTY_ACCESS_IMAGE, type AccessImage } from '../access.ts';
 import { bindingTable, boundTopicsByGroup, type TopicBindings } from '../bindings/binding-table.ts';
@@ -16,6 +19,7 @@ import type { Endpoint } from '../field-codecs.ts';
 import { formatLevels, type VersionedFormat } from '../metadata-version.ts';
 import { withGroupDefaults } from '../namespaces/group-defaults.ts';
 import type { Namespace } from '../namespaces/namespace-tables.ts';
+import { queueTable, type QueueImage } from '../queues/queue-table.ts';
 import {
   remoteLogKey,
   type RemoteLogState,
@@ -222,17 +226,37 @@ export class MetadataImage {
     return namespaces.size === 0 ? undefined : namespaces.get(namespacePart(name));
   }
 
-  /** The overrides of a group, and the defaults of its namespace. The group need not exist. */
+  /** The only answer to whether a topic or group is a queue. */
+  queue(name: string): QueueImage | undefined {
+    return queueTable.of(this.parts).get(name);
+  }
+
+  /** The order is arbitrary. */
+  queues(): Iterable<QueueImage> {
+    return queueTable.of(this.parts).values();
+  }
+
+  /** The queue to which a topic with this name belongs. Bound topics belong to none. */
+  queueOwning(topic: string): { readonly queue: QueueImage; readonly role: QueueTopicRole } | undefined {
+    const { queue: name, role } = parseQueueTopicName(topic);
+    const queue = this.queue(name);
+    return queue && { queue, role };
+  }
+
+  /** The overrides of a group, with the defaults of its namespace, and then those of queues. The group need not exist. */
   groupConfigs(groupId: string): ReadonlyMap<string, string> {
-    return withGroupDefaults(
-      this.groupOverrides(groupId),
-      this.namespaceOf(groupId)?.groupDefaults ?? NO_CONFIGS,
-    );
+    const defaults = this.namespaceOf(groupId)?.groupDefaults ?? NO_CONFIGS;
+    const queue = this.queue(groupId);
+    return queue === undefined
+      ? withGroupDefaults(this.groupOverrides(groupId), defaults)
+      : withGroupDefaults(withGroupDefaults(queue.settings, defaults), QUEUE_DEFAULTS);
   }
 
   /** Only what was set for the group itself. */
   groupOverrides(groupId: string): ReadonlyMap<string, string> {
-    return groupConfigTable.of(this.parts).get(groupId)?.configs ?? NO_CONFIGS;
+    return (
+      groupConfigTable.of(this.parts).get(groupId)?.configs ?? this.queue(groupId)?.settings ?? NO_CONFIGS
+    );
   }
 
   /** Undefined if the group has no dead-letter topic, or got it before `metadata.version` 2. */
@@ -293,7 +317,7 @@ export class MetadataImage {
     return remoteTopicTable.of(this.parts).size + retiredPrefixTable.of(this.parts).size > 0;
   }
 
-  /** The IDs of groups with overrides. */
+  /** The IDs of groups with overrides, except those of queues. */
   configuredGroups(): readonly string[] {
     return [...groupConfigTable.of(this.parts).values()].map(({ groupId }) => groupId);
   }

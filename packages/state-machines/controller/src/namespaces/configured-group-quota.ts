@@ -1,4 +1,5 @@
-// Groups can have settings without existing, and every node keeps these in memory. So `maxGroups` of a namespace also limits its groups with settings.
+// Groups can have settings without existing, and every node keeps these in memory. So `maxGroups` of a namespace also limits its groups with settings,
+// which include its queues.
 import { failure, type Failure, isInNamespace } from '@tidemark/core';
 import type { MetadataImage } from '../image/metadata-image.ts';
 
@@ -20,14 +21,18 @@ export class ConfiguredGroupQuota {
     if (namespace === undefined || limit === undefined || image.groupOverrides(groupId).size > 0)
       return undefined;
     const { name } = namespace;
-    const count =
-      this.#counts.get(name) ?? image.configuredGroups().filter((each) => isInNamespace(name, each)).length;
+    const count = this.#counts.get(name) ?? countConfigured(image, name);
     const hasRoom = count < limit;
     this.#counts.set(name, hasRoom ? count + 1 : count);
     if (hasRoom) return undefined;
     return failure(
       'POLICY_VIOLATION',
-      `Namespace ${name} has ${count} groups with settings and a limit of ${limit}. Remove the settings of a group, or raise --max-groups of the namespace.`,
+      `Namespace ${name} has ${count} queues and groups with settings, and a limit of ${limit}. Delete a queue, remove the settings of a group, or raise --max-groups of the namespace.`,
     );
   }
 }
+
+const countConfigured = (image: MetadataImage, namespace: string): number =>
+  [...image.configuredGroups(), ...[...image.queues()].map(({ name }) => name)].filter((groupId) =>
+    isInNamespace(namespace, groupId),
+  ).length;

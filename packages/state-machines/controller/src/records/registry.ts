@@ -7,6 +7,7 @@ export { removeUnroutableTarget, unroutableTarget } from './topic.ts';
 export { deadLetterOwner, groupConfig, removeDeadLetterOwner } from './group.ts';
 export { missedDeletion, partition, partitionChange } from './partition.ts';
 export { namespace, namespaceUser, removeNamespace, removeNamespaceUser } from './namespace.ts';
+export { queue, removeQueue } from './queue.ts';
 export { producerIds } from './producer-ids.ts';
 export { previousScramCredential, removeScramCredential, scramCredential } from './access.ts';
 export { acl, removeAcl } from './access.ts';

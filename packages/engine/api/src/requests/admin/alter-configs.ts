@@ -101,7 +101,7 @@ export const alterConfigs = defineRequest({
     const barrier = request.resources.some(({ changes }) => setsBacklogLimit(changes))
       ? await context.metadata.readBarrier(context.config.get('controller.quorum.request.timeout.ms'))
       : undefined;
-    const wanted = request.resources.map(({ resource, changes, replace, expectedAbsent }) => {
+    const wanted = request.resources.map(({ resource, changes, replace }) => {
       const known = checked(resource);
       if (isFailure(known)) return known;
       const strange = changes.find(({ operation }) => !(operation in OPERATIONS));
@@ -116,7 +116,6 @@ export const alterConfigs = defineRequest({
       return {
         resource: known,
         replace,
-        expectedAbsent,
         changes: changes.flatMap(({ name, value, operation }) =>
           OPERATIONS[operation] === 'set' ? [{ name, value }] : [],
         ),
@@ -129,9 +128,6 @@ export const alterConfigs = defineRequest({
     const accepted = wanted.flatMap((each) => (isFailure(each) ? [] : [each]));
     const listChanges = accepted.flatMap((each) => each.listChanges);
     const replaced = accepted.flatMap(({ resource, replace }) => (replace ? [resource] : []));
-    const expectedAbsent = accepted.flatMap(({ resource, expectedAbsent: names }) =>
-      names.length > 0 && context.metadata.image.allows('expectedAbsentConfigs') ? [{ resource, names }] : [],
-    );
     const owner = accepted.some(
       ({ resource, changes }) => resource.type === 'group' || unroutableTopicIn(changes) !== undefined,
     )
@@ -145,7 +141,6 @@ export const alterConfigs = defineRequest({
       ...(listChanges.length > 0 && { listChanges }),
       ...(replaced.length > 0 && { replaced }),
       ...(owner && { owner }),
-      ...(expectedAbsent.length > 0 && { expectedAbsent }),
     } as const;
     const response = await submitToController(context, call, command, 0);
     const results = resultsInRequestOrder(

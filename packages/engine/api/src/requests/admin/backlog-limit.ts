@@ -34,7 +34,7 @@ function overflowPolicyOf({ config }: NodeContext, overrides: ConfigOverrides): 
     : group.get(BACKLOG_OVERFLOW_CONFIG);
 }
 
-/** Checks the changes of a group's configs. The image must be current, because a queue creates its topic just before. */
+/** Checks the changes of a group's configs. The image must be current. */
 export function checkBacklogLimit(
   context: NodeContext,
   groupId: string,

@@ -16,7 +16,8 @@ export function checkDeadLetterTopic(
   changes: readonly { readonly name: string; readonly value?: string | undefined }[],
 ): Failure | undefined {
   const topic = changes.find(({ name }) => name === SETTING)?.value ?? '';
-  if (topic === '') return undefined;
+  // The controller checks the setting of a queue, whose dead letters have no owner.
+  if (topic === '' || context.metadata.image.queue(groupId) !== undefined) return undefined;
   const denied = topicPermission(context, caller, 'write')({ topic, topicId: '' });
   if (denied !== undefined) return denied;
   if (isInternalTopic(topic)) {

@@ -12,6 +12,7 @@ import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import {
+  checkNotQueue,
   callGroupCoordinator,
   groupIdOf,
   instanceIdOf,
@@ -34,6 +35,8 @@ export const commitOffsets = defineRequest({
         error: errorDetail('UNSUPPORTED_VERSION', 'members with the new group protocol need OffsetCommit 9'),
       };
     }
+    const taken = checkNotQueue(context, request.groupId, 'INVALID_GROUP_ID');
+    if (taken !== undefined) return { error: failureDetail(taken) };
     const response = await callGroupCoordinator<'commitOffsets'>(context, call, {
       type: 'commitOffsets',
       groupId: groupIdOf(request.groupId),

@@ -12,7 +12,7 @@ import { visibleTopicId } from '../../access/permission-queries.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkFilterSupport } from './filter-support.ts';
-import { groupIdOf, instanceIdOf, memberIdOf, topicIdOf } from './group-requests.ts';
+import { checkNotQueue, groupIdOf, instanceIdOf, memberIdOf, topicIdOf } from './group-requests.ts';
 import { memberHeartbeat } from './member-heartbeat.ts';
 
 export const consumerGroupHeartbeat = defineRequest({
@@ -26,7 +26,11 @@ export const consumerGroupHeartbeat = defineRequest({
     call.caller.connection?.addGroup(request.groupId);
     const { memberEpoch, clientId, rackId, rebalanceTimeoutMs, maxWaitMs, ownedPartitions } = request;
     // A member can always leave.
-    const rejected = memberEpoch < 0 ? undefined : checkFilterSupport(context, request, 'INVALID_REQUEST');
+    const rejected =
+      memberEpoch < 0
+        ? undefined
+        : (checkNotQueue(context, request.groupId, 'INVALID_REQUEST') ??
+          checkFilterSupport(context, request, 'INVALID_REQUEST'));
     if (rejected !== undefined) return Promise.resolve({ error: failureDetail(rejected), memberEpoch: 0 });
     return memberHeartbeat(context, call, {
       groupId: groupIdOf(request.groupId),

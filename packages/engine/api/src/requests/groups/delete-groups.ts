@@ -59,6 +59,10 @@ export const deleteGroups = defineRequest({
       const { image } = context.metadata;
       const retaining = retainingTopics(image, groupId);
       const isMistake = retaining.length > 0 && isConsumerGroup(context, groupId);
+      if (image.queue(groupId) !== undefined && !isMistake) {
+        const message = `group ${groupId} belongs to a queue, whose finished jobs would run again. To delete it with all its jobs, run: tidemark queue delete ${groupId}`;
+        return { groupId, error: outcomeError(failure('POLICY_VIOLATION', message)) };
+      }
       const isRetained = retaining.length > 0 && !isMistake;
       const isBound = image.boundTopics(groupId).length > 0 && !isMistake;
       const outcome = await callGroupCoordinator<'deleteGroup'>(context, call, {

@@ -2,6 +2,7 @@
 
 import type { GroupResponseOf } from '@tidemark/coordinators';
 import {
+  type ErrorName,
   type Failure,
   failure,
   type PartitionIndex,
@@ -36,6 +37,18 @@ export function callGroupCoordinator<T extends GroupReply['type']>(
   const pending = groups.send<T>(request);
   call.onEnd(() => pending.cancel());
   return pending.response;
+}
+
+/** A consumer group with the name of a queue would keep its workers out. One that existed before the queue is left alone. */
+export function checkNotQueue(
+  { groups, metadata }: BrokerContext,
+  groupId: string,
+  error: ErrorName,
+): Failure | undefined {
+  if (metadata.image.queue(groupId) === undefined) return undefined;
+  const described = groups.describe(groupIdOf(groupId));
+  if (described.ok || described.error !== 'GROUP_ID_NOT_FOUND') return undefined;
+  return failure(error, `Group ${groupId} belongs to a queue. Use a share consumer, or another group ID.`);
 }
 
 export const groupIdOf = (text: string): GroupId => text as GroupId;

@@ -12,7 +12,13 @@ import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkEmbeddedTopics } from './embedded-topics.ts';
 import { checkFilterSupport } from './filter-support.ts';
-import { callGroupCoordinator, groupIdOf, instanceIdOf, memberIdOf } from './group-requests.ts';
+import {
+  checkNotQueue,
+  callGroupCoordinator,
+  groupIdOf,
+  instanceIdOf,
+  memberIdOf,
+} from './group-requests.ts';
 
 export const joinGroup = defineRequest({
   name: 'JoinGroup',
@@ -29,7 +35,9 @@ export const joinGroup = defineRequest({
         : undefined;
     if (denied !== undefined)
       return { error: failureDetail(denied), memberId: request.memberId, generationId: -1 };
-    const rejected = checkFilterSupport(context, request, 'INCONSISTENT_GROUP_PROTOCOL');
+    const rejected =
+      checkNotQueue(context, request.groupId, 'INCONSISTENT_GROUP_PROTOCOL') ??
+      checkFilterSupport(context, request, 'INCONSISTENT_GROUP_PROTOCOL');
     if (rejected !== undefined) {
       // Kafka's response has no field for the message.
       context.log.warn(

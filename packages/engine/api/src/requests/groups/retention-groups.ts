@@ -59,8 +59,8 @@ export function authorizeRetentionGroups(
 }
 
 /**
- * Whether a new binding adds its group to the list of the topic, because the group is a queue and the caller may do that. POLICY_VIOLATION if the
- * list is full: retention would delete the jobs of the queue, and no operator could prevent it.
+ * Whether a new binding adds its group to the list of the topic, because the group is a queue. An error if the caller may not do that, or if the list
+ * is full: retention would delete the jobs of the queue.
  */
 export function queueNeedsRetention(
   { authorizer, metadata: { image } }: NodeContext,
@@ -72,7 +72,12 @@ export function queueNeedsRetention(
   if (topic === undefined || !readsOnlyIfBound(image, groupId, topic)) return false;
   if (!lacksRetentionGroup(topic.configs.get(RETENTION_GROUPS_CONFIG), groupId)) return false;
   const problem = retentionGroupsProblem([...groupsOf(topic), groupId]);
-  if (problem === undefined) return authorizer.allows(caller, 'alter-configs', 'topic', topicName);
+  if (!authorizer.allows(caller, 'alter-configs', 'topic', topicName)) {
+    const denied = authorizationErrorMessage(caller, 'alter-configs', 'topic', topicName);
+    const message = `${denied}: the first binding of a queue makes the topic keep unfinished jobs; let a user with that permission add it`;
+    return failure('TOPIC_AUTHORIZATION_FAILED', withHint(message, authorizer, caller));
+  }
+  if (problem === undefined) return true;
   return failure(
     'POLICY_VIOLATION',
     `Topic ${topicName} cannot keep the jobs of another queue: with ${groupId}, its ${RETENTION_GROUPS_CONFIG} ${problem.cause}. Delete unused groups, or use another topic.`,

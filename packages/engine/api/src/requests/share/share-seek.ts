@@ -1,6 +1,6 @@
 // LogService.ShareSeek: an operator moves a share group that may have members, or skips some of its records.
 
-import type { Failure } from '@tidemark/core';
+import { errorTable, failure, type Failure } from '@tidemark/core';
 import { failureDetail, type ShareSeekRequestOutput, type ShareSeekResponse } from '@tidemark/messages';
 import type { ShareSeek } from '@tidemark/queue';
 import type { PartitionAddress } from '@tidemark/replica';
@@ -33,9 +33,28 @@ export const shareSeek = defineRequest({
         const { offset, skipFrom, deadLetter } = wire;
         return error ?? { address, offset, skipFrom, deadLetter, keepsLocked };
       },
-      (seeks) => Promise.all(seeks.map((seek) => context.sharePartitions.seek(groupId, seek.address, seek))),
+      (seeks) => Promise.all(seeks.map((seek) => move(context, groupId, seek))),
       (wire, failed) => toSharePartitionResponse(context, wire, failed),
     );
     return { results };
   },
 });
+
+/** A queue has jobs in its topics before any worker has subscribed to them. The retry finds the state that the subscription creates. */
+async function move(
+  { metadata, sharePartitions, subscribeShareGroup }: BrokerContext,
+  groupId: string,
+  seek: ShareSeek & { readonly address: PartitionAddress },
+): Promise<Failure | undefined> {
+  const failed = await sharePartitions.seek(groupId, seek.address, seek);
+  const { image } = metadata;
+  if (failed?.error !== 'RESOURCE_NOT_FOUND' || image.queue(groupId) === undefined) return failed;
+  const { topic: name, topicId } = seek.address;
+  const topic = [image.topicByName(groupId)!, ...image.boundTopics(groupId)].find(
+    (each) => each.id === topicId || each.name === name,
+  );
+  if (topic === undefined) return failed;
+  const rejected = await subscribeShareGroup({ groupId, topicId: topic.id });
+  if (rejected !== undefined && !errorTable[rejected.error].retriable) return rejected;
+  return failure('LEADER_NOT_AVAILABLE', `the state of the queue ${groupId} is being created`);
+}

@@ -11,6 +11,7 @@ import { onTopics, allOf, onGroup, onTransactionalId } from '../../access/access
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import {
+  checkNotQueue,
   callGroupCoordinator as requestedGroup,
   groupIdOf,
   instanceIdOf,
@@ -31,7 +32,9 @@ export const txnOffsetCommit = defineRequest({
     const groupId = groupIdOf(request.groupId);
     const { producerId, producerEpoch } = producerOf(request);
     // Only the coordinator of the group may add it to the transaction.
-    const error = await context.groups.joined(groupId, () => join(context, request), producerId);
+    const error =
+      checkNotQueue(context, groupId, 'INVALID_GROUP_ID') ??
+      (await context.groups.joined(groupId, () => join(context, request), producerId));
     if (error !== undefined) return { error: failureDetail(error) };
     const response = await requestedGroup<'commitOffsets'>(context, call, {
       type: 'commitOffsets',

@@ -38,7 +38,6 @@ export const alterConfigsHandler = defineHandler(alterConfigs, {
       resources: resources.map(({ configs, ...resource }) => ({
         resource: configResource(resource),
         replace: true,
-        expectedAbsent: [],
         changes: configs.map(({ name, value }) => ({
           name,
           operation: 'CONFIG_OPERATION_UNSPECIFIED' as const,

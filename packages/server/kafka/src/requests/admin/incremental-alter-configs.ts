@@ -60,7 +60,6 @@ export const incrementalAlterConfigsHandler = defineHandler(incrementalAlterConf
     const checked = checkItems(resources, ({ configs, ...resource }) => ({
       resource: configResource(resource),
       replace: false,
-      expectedAbsent: [],
       changes: configs.map(changeOf),
     }));
     const altered = await run(requests.alterConfigs, { validateOnly, resources: checked.valid });

@@ -4,12 +4,18 @@ import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
 import type { AlterConfigsRequest as _tidemark_v1_AlterConfigsRequest, AlterConfigsRequestOutput as _tidemark_v1_AlterConfigsRequestOutput } from '@tidemark/messages';
 import type { AlterConfigsResponse as _tidemark_v1_AlterConfigsResponse, AlterConfigsResponseOutput as _tidemark_v1_AlterConfigsResponseOutput } from '@tidemark/messages';
+import type { AlterQueueRequest as _tidemark_v1_AlterQueueRequest, AlterQueueRequestOutput as _tidemark_v1_AlterQueueRequestOutput } from '@tidemark/messages';
+import type { AlterQueueResponse as _tidemark_v1_AlterQueueResponse, AlterQueueResponseOutput as _tidemark_v1_AlterQueueResponseOutput } from '@tidemark/messages';
 import type { CloseConnectionRequest as _tidemark_v1_CloseConnectionRequest, CloseConnectionRequestOutput as _tidemark_v1_CloseConnectionRequestOutput } from '@tidemark/messages';
 import type { CloseConnectionResponse as _tidemark_v1_CloseConnectionResponse, CloseConnectionResponseOutput as _tidemark_v1_CloseConnectionResponseOutput } from '@tidemark/messages';
 import type { CreatePartitionsRequest as _tidemark_v1_CreatePartitionsRequest, CreatePartitionsRequestOutput as _tidemark_v1_CreatePartitionsRequestOutput } from '@tidemark/messages';
 import type { CreatePartitionsResponse as _tidemark_v1_CreatePartitionsResponse, CreatePartitionsResponseOutput as _tidemark_v1_CreatePartitionsResponseOutput } from '@tidemark/messages';
 import type { CreateTopicsRequest as _tidemark_v1_CreateTopicsRequest, CreateTopicsRequestOutput as _tidemark_v1_CreateTopicsRequestOutput } from '@tidemark/messages';
 import type { CreateTopicsResponse as _tidemark_v1_CreateTopicsResponse, CreateTopicsResponseOutput as _tidemark_v1_CreateTopicsResponseOutput } from '@tidemark/messages';
+import type { DeclareQueueRequest as _tidemark_v1_DeclareQueueRequest, DeclareQueueRequestOutput as _tidemark_v1_DeclareQueueRequestOutput } from '@tidemark/messages';
+import type { DeclareQueueResponse as _tidemark_v1_DeclareQueueResponse, DeclareQueueResponseOutput as _tidemark_v1_DeclareQueueResponseOutput } from '@tidemark/messages';
+import type { DeleteQueueRequest as _tidemark_v1_DeleteQueueRequest, DeleteQueueRequestOutput as _tidemark_v1_DeleteQueueRequestOutput } from '@tidemark/messages';
+import type { DeleteQueueResponse as _tidemark_v1_DeleteQueueResponse, DeleteQueueResponseOutput as _tidemark_v1_DeleteQueueResponseOutput } from '@tidemark/messages';
 import type { DeleteTopicsRequest as _tidemark_v1_DeleteTopicsRequest, DeleteTopicsRequestOutput as _tidemark_v1_DeleteTopicsRequestOutput } from '@tidemark/messages';
 import type { DeleteTopicsResponse as _tidemark_v1_DeleteTopicsResponse, DeleteTopicsResponseOutput as _tidemark_v1_DeleteTopicsResponseOutput } from '@tidemark/messages';
 import type { DescribeActivityRequest as _tidemark_v1_DescribeActivityRequest, DescribeActivityRequestOutput as _tidemark_v1_DescribeActivityRequestOutput } from '@tidemark/messages';
@@ -20,6 +26,8 @@ import type { DescribeLogDirsRequest as _tidemark_v1_DescribeLogDirsRequest, Des
 import type { DescribeLogDirsResponse as _tidemark_v1_DescribeLogDirsResponse, DescribeLogDirsResponseOutput as _tidemark_v1_DescribeLogDirsResponseOutput } from '@tidemark/messages';
 import type { DescribeProducersRequest as _tidemark_v1_DescribeProducersRequest, DescribeProducersRequestOutput as _tidemark_v1_DescribeProducersRequestOutput } from '@tidemark/messages';
 import type { DescribeProducersResponse as _tidemark_v1_DescribeProducersResponse, DescribeProducersResponseOutput as _tidemark_v1_DescribeProducersResponseOutput } from '@tidemark/messages';
+import type { DescribeQueuesRequest as _tidemark_v1_DescribeQueuesRequest, DescribeQueuesRequestOutput as _tidemark_v1_DescribeQueuesRequestOutput } from '@tidemark/messages';
+import type { DescribeQueuesResponse as _tidemark_v1_DescribeQueuesResponse, DescribeQueuesResponseOutput as _tidemark_v1_DescribeQueuesResponseOutput } from '@tidemark/messages';
 import type { DescribeReplicasRequest as _tidemark_v1_DescribeReplicasRequest, DescribeReplicasRequestOutput as _tidemark_v1_DescribeReplicasRequestOutput } from '@tidemark/messages';
 import type { DescribeReplicasResponse as _tidemark_v1_DescribeReplicasResponse, DescribeReplicasResponseOutput as _tidemark_v1_DescribeReplicasResponseOutput } from '@tidemark/messages';
 import type { DescribeTrafficRequest as _tidemark_v1_DescribeTrafficRequest, DescribeTrafficRequestOutput as _tidemark_v1_DescribeTrafficRequestOutput } from '@tidemark/messages';
@@ -50,11 +58,17 @@ import type { UpgradeMetadataVersionResponse as _tidemark_v1_UpgradeMetadataVers
 export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation {
   AlterConfigs: grpc.handleUnaryCall<_tidemark_v1_AlterConfigsRequestOutput, _tidemark_v1_AlterConfigsResponse>;
   
+  AlterQueue: grpc.handleUnaryCall<_tidemark_v1_AlterQueueRequestOutput, _tidemark_v1_AlterQueueResponse>;
+  
   CloseConnection: grpc.handleUnaryCall<_tidemark_v1_CloseConnectionRequestOutput, _tidemark_v1_CloseConnectionResponse>;
   
   CreatePartitions: grpc.handleUnaryCall<_tidemark_v1_CreatePartitionsRequestOutput, _tidemark_v1_CreatePartitionsResponse>;
   
   CreateTopics: grpc.handleUnaryCall<_tidemark_v1_CreateTopicsRequestOutput, _tidemark_v1_CreateTopicsResponse>;
+  
+  DeclareQueue: grpc.handleUnaryCall<_tidemark_v1_DeclareQueueRequestOutput, _tidemark_v1_DeclareQueueResponse>;
+  
+  DeleteQueue: grpc.handleUnaryCall<_tidemark_v1_DeleteQueueRequestOutput, _tidemark_v1_DeleteQueueResponse>;
   
   DeleteTopics: grpc.handleUnaryCall<_tidemark_v1_DeleteTopicsRequestOutput, _tidemark_v1_DeleteTopicsResponse>;
   
@@ -65,6 +79,8 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
   DescribeLogDirs: grpc.handleUnaryCall<_tidemark_v1_DescribeLogDirsRequestOutput, _tidemark_v1_DescribeLogDirsResponse>;
   
   DescribeProducers: grpc.handleUnaryCall<_tidemark_v1_DescribeProducersRequestOutput, _tidemark_v1_DescribeProducersResponse>;
+  
+  DescribeQueues: grpc.handleUnaryCall<_tidemark_v1_DescribeQueuesRequestOutput, _tidemark_v1_DescribeQueuesResponse>;
   
   DescribeReplicas: grpc.handleUnaryCall<_tidemark_v1_DescribeReplicasRequestOutput, _tidemark_v1_DescribeReplicasResponse>;
   
@@ -96,14 +112,18 @@ export interface AdminServiceHandlers extends grpc.UntypedServiceImplementation 
 
 export interface AdminServiceDefinition extends grpc.ServiceDefinition {
   AlterConfigs: MethodDefinition<_tidemark_v1_AlterConfigsRequest, _tidemark_v1_AlterConfigsResponse, _tidemark_v1_AlterConfigsRequestOutput, _tidemark_v1_AlterConfigsResponseOutput>
+  AlterQueue: MethodDefinition<_tidemark_v1_AlterQueueRequest, _tidemark_v1_AlterQueueResponse, _tidemark_v1_AlterQueueRequestOutput, _tidemark_v1_AlterQueueResponseOutput>
   CloseConnection: MethodDefinition<_tidemark_v1_CloseConnectionRequest, _tidemark_v1_CloseConnectionResponse, _tidemark_v1_CloseConnectionRequestOutput, _tidemark_v1_CloseConnectionResponseOutput>
   CreatePartitions: MethodDefinition<_tidemark_v1_CreatePartitionsRequest, _tidemark_v1_CreatePartitionsResponse, _tidemark_v1_CreatePartitionsRequestOutput, _tidemark_v1_CreatePartitionsResponseOutput>
   CreateTopics: MethodDefinition<_tidemark_v1_CreateTopicsRequest, _tidemark_v1_CreateTopicsResponse, _tidemark_v1_CreateTopicsRequestOutput, _tidemark_v1_CreateTopicsResponseOutput>
+  DeclareQueue: MethodDefinition<_tidemark_v1_DeclareQueueRequest, _tidemark_v1_DeclareQueueResponse, _tidemark_v1_DeclareQueueRequestOutput, _tidemark_v1_DeclareQueueResponseOutput>
+  DeleteQueue: MethodDefinition<_tidemark_v1_DeleteQueueRequest, _tidemark_v1_DeleteQueueResponse, _tidemark_v1_DeleteQueueRequestOutput, _tidemark_v1_DeleteQueueResponseOutput>
   DeleteTopics: MethodDefinition<_tidemark_v1_DeleteTopicsRequest, _tidemark_v1_DeleteTopicsResponse, _tidemark_v1_DeleteTopicsRequestOutput, _tidemark_v1_DeleteTopicsResponseOutput>
   DescribeActivity: MethodDefinition<_tidemark_v1_DescribeActivityRequest, _tidemark_v1_DescribeActivityResponse, _tidemark_v1_DescribeActivityRequestOutput, _tidemark_v1_DescribeActivityResponseOutput>
   DescribeConfigs: MethodDefinition<_tidemark_v1_DescribeConfigsRequest, _tidemark_v1_DescribeConfigsResponse, _tidemark_v1_DescribeConfigsRequestOutput, _tidemark_v1_DescribeConfigsResponseOutput>
   DescribeLogDirs: MethodDefinition<_tidemark_v1_DescribeLogDirsRequest, _tidemark_v1_DescribeLogDirsResponse, _tidemark_v1_DescribeLogDirsRequestOutput, _tidemark_v1_DescribeLogDirsResponseOutput>
   DescribeProducers: MethodDefinition<_tidemark_v1_DescribeProducersRequest, _tidemark_v1_DescribeProducersResponse, _tidemark_v1_DescribeProducersRequestOutput, _tidemark_v1_DescribeProducersResponseOutput>
+  DescribeQueues: MethodDefinition<_tidemark_v1_DescribeQueuesRequest, _tidemark_v1_DescribeQueuesResponse, _tidemark_v1_DescribeQueuesRequestOutput, _tidemark_v1_DescribeQueuesResponseOutput>
   DescribeReplicas: MethodDefinition<_tidemark_v1_DescribeReplicasRequest, _tidemark_v1_DescribeReplicasResponse, _tidemark_v1_DescribeReplicasRequestOutput, _tidemark_v1_DescribeReplicasResponseOutput>
   DescribeTraffic: MethodDefinition<_tidemark_v1_DescribeTrafficRequest, _tidemark_v1_DescribeTrafficResponse, _tidemark_v1_DescribeTrafficRequestOutput, _tidemark_v1_DescribeTrafficResponseOutput>
   ElectLeaders: MethodDefinition<_tidemark_v1_ElectLeadersRequest, _tidemark_v1_ElectLeadersResponse, _tidemark_v1_ElectLeadersRequestOutput, _tidemark_v1_ElectLeadersResponseOutput>

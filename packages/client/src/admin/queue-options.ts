@@ -1,0 +1,178 @@
+// The options of a queue that the cluster stores, and their form in requests and responses.
+import { inspect } from 'node:util';
+import { MAX_BACKLOG_RECORDS, MAX_RATE_WINDOW_MS, overflowPolicies } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
+import type { DescribedQueueOutput, QueueOptions as WireOptions } from '@tidemark/messages';
+import { requireInteger } from '../connect/argument-checks.ts';
+import { durationMs, type Duration } from '../connect/duration.ts';
+import { MAX_ATTEMPTS, retryPolicy, type RetryOptions } from '../connect/retries.ts';
+import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
+
+/** At most `max` attempts start within any period of `per`, over all workers and partitions. */
+export interface RateLimit {
+  /** From 1. */
+  readonly max: number;
+  /** From 1 ms to 7 days. */
+  readonly per: Duration;
+}
+
+/**
+ * Limits the waiting and retrying jobs of a queue, over all partitions. Give `jobs`, `bytes` or both. Transactions and delayed jobs can exceed
+ * the limit. See docs/reference/bounded-queues.md.
+ */
+export interface MaxBacklog {
+  /** From 1 to 5,000,000. */
+  readonly jobs?: number | undefined;
+  /** The size of the jobs' keys and serialized data, from 1. */
+  readonly bytes?: number | undefined;
+  /** `'reject'`, the default: `add` waits for space, and fails after the `sendTimeout` of `connect`. `'dead-letter'`: the oldest jobs become dead. */
+  readonly overflow?: 'reject' | 'dead-letter' | undefined;
+}
+
+/** They apply to all jobs and workers of the queue. An option that is left out keeps its value. */
+export interface StoredQueueOptions extends RetryOptions {
+  /** Limits how many attempts start, over all workers. Null removes the limit. */
+  readonly rateLimit?: RateLimit | null | undefined;
+  /** Limits how many jobs can wait. Null removes the limit. */
+  readonly maxBacklog?: MaxBacklog | null | undefined;
+  /** How long after `add` the ID of a finished job stays taken. Default: `'1h'`. */
+  readonly deduplicationWindow?: Duration | undefined;
+}
+
+export interface NewQueueOptions extends StoredQueueOptions {
+  /** Applies when the queue is created. Any number of workers can share a partition. Default: `num.partitions` of the cluster. */
+  readonly partitions?: number | undefined;
+  /** Applies when the queue is created. Default: `default.replication.factor` of the cluster. */
+  readonly replicationFactor?: number | undefined;
+}
+
+export interface QueueChanges extends StoredQueueOptions {
+  /** Workers get no jobs. Running jobs continue, and jobs can be added. */
+  readonly paused?: boolean | undefined;
+}
+
+export interface QueueDescription {
+  readonly name: string;
+  /** Differs from that of earlier queues with the same name. */
+  readonly id: string;
+  readonly partitions: number;
+  readonly replicationFactor: number;
+  /** The values that are in force. Durations are in ms. */
+  readonly options: {
+    readonly attempts: number;
+    readonly backoff: number | readonly number[];
+    readonly rateLimit: { readonly max: number; readonly per: number } | null;
+    readonly maxBacklog: MaxBacklog | null;
+    readonly deduplicationWindow: number;
+    readonly paused: boolean;
+  };
+}
+
+const storedOptions = {
+  attempts: true,
+  backoff: true,
+  rateLimit: true,
+  maxBacklog: true,
+  deduplicationWindow: true,
+} as const satisfies Record<keyof StoredQueueOptions, true>;
+
+/** For `createPropertyCheck`. */
+export const newQueueOptionNames = { ...storedOptions, partitions: true, replicationFactor: true } as const;
+export const queueChangeNames = { ...storedOptions, paused: true } as const;
+
+/** Has only the given options. Throws INVALID_REQUEST. */
+export function toWireOptions(options: QueueChanges): WireOptions {
+  const { attempts, backoff, rateLimit, maxBacklog, deduplicationWindow, paused } = options;
+  requireInteger('attempts', attempts, 1, MAX_ATTEMPTS);
+  if (paused !== undefined && typeof (paused as unknown) !== 'boolean')
+    throw new TidemarkError('INVALID_REQUEST', `paused is ${inspect(paused)}; use true or false`);
+  return {
+    ...(attempts !== undefined && { attempts }),
+    ...(backoff !== undefined && { backoff: toWireBackoff(backoff) }),
+    ...(rateLimit !== undefined && { rateLimit: toWireRateLimit(rateLimit) }),
+    ...(maxBacklog !== undefined && { maxBacklog: toWireMaxBacklog(maxBacklog) }),
+    ...(deduplicationWindow !== undefined && {
+      deduplicationWindowMs: durationMs('deduplicationWindow', deduplicationWindow),
+    }),
+    ...(paused !== undefined && { paused }),
+  };
+}
+
+/** The fields of `DeclareQueueRequest` for the options. Throws INVALID_REQUEST. */
+export function toWireDeclaration(options: NewQueueOptions) {
+  const { partitions, replicationFactor } = options;
+  requireInteger('partitions', partitions, 1, 2 ** 31 - 1);
+  requireInteger('replicationFactor', replicationFactor, 1, 2 ** 15 - 1);
+  return {
+    options: toWireOptions(options),
+    partitionCount: partitions ?? 0,
+    replicationFactor: replicationFactor ?? 0,
+  };
+}
+
+export function toQueueDescription(queue: DescribedQueueOutput): QueueDescription {
+  const { attempts, backoff, rateLimit, maxBacklog, deduplicationWindowMs, paused } = queue.options!;
+  const { jobs, bytes, overflow } = maxBacklog!;
+  const backlog = { ...(jobs > 0 && { jobs }), ...(bytes > 0 && { bytes }), overflow } as MaxBacklog;
+  return {
+    name: queue.queue,
+    id: queue.queueId,
+    partitions: queue.partitionCount,
+    replicationFactor: queue.replicationFactor,
+    options: {
+      attempts: attempts!,
+      backoff: backoff!.delaysMs.length > 0 ? backoff!.delaysMs : backoff!.initialMs,
+      rateLimit: rateLimit!.max > 0 ? { max: rateLimit!.max, per: rateLimit!.perMs } : null,
+      maxBacklog: jobs > 0 || bytes > 0 ? backlog : null,
+      deduplicationWindow: deduplicationWindowMs!,
+      paused: paused!,
+    },
+  };
+}
+
+function toWireBackoff(backoff: RetryOptions['backoff']) {
+  const policy = retryPolicy(backoff);
+  return policy.kind === 'list' ? { delaysMs: [...policy.delaysMs] } : { initialMs: policy.firstMs };
+}
+
+const rateLimitOptions = createPropertyCheck<RateLimit>({ max: true, per: true }, { duration: 'use per' });
+
+function toWireRateLimit(limit: RateLimit | null) {
+  if (limit === null) return {};
+  // JavaScript callers may pass anything.
+  const given: unknown = limit;
+  if (typeof given === 'object') requireKnownProperties('rateLimit', rateLimitOptions, limit);
+  const { max, per } = (given ?? {}) as Partial<RateLimit>;
+  if (max === undefined || per === undefined) {
+    const text = `rateLimit is ${inspect(limit)}; use for example { max: 100, per: '1s' }, or null for no limit`;
+    throw new TidemarkError('INVALID_REQUEST', text);
+  }
+  requireInteger('rateLimit.max', max, 1, 2 ** 31 - 1);
+  const perMs = durationMs('rateLimit.per', per);
+  if (perMs < 1 || perMs > MAX_RATE_WINDOW_MS)
+    throw new TidemarkError('INVALID_REQUEST', `rateLimit.per is ${inspect(per)}; it must be from 1ms to 7d`);
+  return { max, perMs };
+}
+
+const maxBacklogOptions = createPropertyCheck<MaxBacklog>(
+  { jobs: true, bytes: true, overflow: true },
+  { records: 'use jobs', max: 'use jobs' },
+);
+
+function toWireMaxBacklog(limit: MaxBacklog | null) {
+  if (limit === null) return {};
+  // JavaScript callers may pass anything.
+  if (typeof (limit as unknown) === 'object') requireKnownProperties('maxBacklog', maxBacklogOptions, limit);
+  const { jobs, bytes, overflow } = (limit as MaxBacklog | undefined) ?? {};
+  if (jobs === undefined && bytes === undefined) {
+    const text = `maxBacklog is ${inspect(limit)}; use for example { jobs: 10000 }, or null for no limit`;
+    throw new TidemarkError('INVALID_REQUEST', text);
+  }
+  requireInteger('maxBacklog.jobs', jobs, 1, MAX_BACKLOG_RECORDS);
+  requireInteger('maxBacklog.bytes', bytes, 1, Number.MAX_SAFE_INTEGER);
+  if (overflow !== undefined && !overflowPolicies.includes(overflow)) {
+    const text = `maxBacklog.overflow is ${inspect(overflow)}; use 'reject' or 'dead-letter'`;
+    throw new TidemarkError('INVALID_REQUEST', text);
+  }
+  return { jobs: jobs ?? 0, bytes: bytes ?? 0, overflow: overflow ?? '' };
+}

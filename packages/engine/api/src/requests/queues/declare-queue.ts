@@ -1,0 +1,124 @@
+// AdminService.DeclareQueue. Every process sends it for each queue that it uses, so a declaration that changes nothing does not reach the controller.
+
+import { queueOptionChanges } from '@tidemark/config';
+import { CLUSTER_RESOURCE, newlyDeclared, topicsToAdopt, type ConfigChange } from '@tidemark/controller';
+import { deadLetterTopicName, failure, isFailure, type Failure } from '@tidemark/core';
+import { failureDetail, type DeclareQueueRequestOutput, type DeclareQueueResponse } from '@tidemark/messages';
+import { waitForBrokersToApply } from '@tidemark/quorum';
+import { checkedByHandler } from '../../access/access-rule.ts';
+import { authorizationErrorMessage, withHint } from '../../access/authorization-messages.ts';
+import type { Caller } from '../../access/caller.ts';
+import type { NodeContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { checkBacklogLimit } from '../admin/backlog-limit.ts';
+import { submitToController, waitForLocalReplicas } from '../controller-submit.ts';
+import { authorizeOptions, catchUp, chargeMutations } from './queue-requests.ts';
+
+export const declareQueue = defineRequest({
+  name: 'DeclareQueue',
+  allow: checkedByHandler,
+  async handle(
+    context: NodeContext,
+    request: DeclareQueueRequestOutput,
+    call: ApiCall,
+  ): Promise<DeclareQueueResponse> {
+    const response = await declare(context, request, call);
+    return isFailure(response) ? { error: failureDetail(response) } : response;
+  },
+});
+
+async function declare(
+  context: NodeContext,
+  request: DeclareQueueRequestOutput,
+  call: ApiCall,
+): Promise<DeclareQueueResponse | Failure> {
+  const { authorizer, metadata } = context;
+  const { queue: name, processAgeMs, createOnly } = request;
+  const { caller } = call;
+  const cannotCreate = authorizeCreation(context, caller, name);
+  if (cannotCreate !== undefined && !authorizer.allows(caller, 'describe', 'topic', name))
+    return deniedTopic(context, caller, 'describe', name);
+  if (!Number.isSafeInteger(processAgeMs) || processAgeMs < 0 || processAgeMs === Number.MAX_SAFE_INTEGER)
+    return failure(
+      'INVALID_REQUEST',
+      `process_age_ms is ${processAgeMs}; use the age of the process, from 0`,
+    );
+  const behind = metadata.image.queue(name) === undefined ? await catchUp(context) : undefined;
+  if (behind !== undefined) return behind;
+
+  const changes = queueOptionChanges(request.options ?? {});
+  const queue = metadata.image.queue(name);
+  const submit = () => submitDeclaration(context, request, call, changes, cannotCreate === undefined);
+  if (queue === undefined) {
+    if (cannotCreate === undefined) return chargeCreation(context, request, caller) ?? submit();
+    const message = `the queue ${name.slice(0, 249)} does not exist, and ${cannotCreate.message}: let an operator run "tidemark queue create"`;
+    return failure(cannotCreate.error, message);
+  }
+  if (createOnly || newlyDeclared(queue, changes).length === 0) return {};
+  const denied = authorizeOptions(context, caller, name);
+  if (denied === undefined) return checkBacklogLimit(context, name, changes) ?? submit();
+  const differs = changes.some((change) => queue.settings.get(change.name) !== change.value);
+  return differs ? { optionsError: failureDetail(denied) } : {};
+}
+
+async function submitDeclaration(
+  context: NodeContext,
+  request: DeclareQueueRequestOutput,
+  call: ApiCall,
+  changes: readonly ConfigChange[],
+  mayCreate: boolean,
+): Promise<DeclareQueueResponse | Failure> {
+  const { authorizer, metadata } = context;
+  const {
+    queue: name,
+    partitionCount,
+    replicationFactor,
+    processAgeMs: ageMs,
+    createOnly,
+    validateOnly,
+  } = request;
+  const adopted = topicsToAdopt(metadata.image, name).map(({ topic }) => topic.name);
+  // A Kafka client may create one of these topics at this moment.
+  const alterableTopics = [...new Set([name, deadLetterTopicName(name), ...adopted])].filter((topic) =>
+    authorizer.allows(call.caller, 'alter-configs', 'topic', topic),
+  );
+  const fields = { name, partitionCount, replicationFactor, changes, ageMs, createOnly, validateOnly };
+  const command = { type: 'declareQueue', ...fields, mayCreate, alterableTopics } as const;
+  const response = await submitToController(context, call, command, 0);
+  if (isFailure(response) || validateOnly) return response;
+  // Other brokers already serve the topics, with the previous settings.
+  const unconfirmed = adopted.length > 0 ? await waitForBrokersToApply(context, call) : undefined;
+  const topic = metadata.image.topicByName(name);
+  if (topic !== undefined) await waitForLocalReplicas(context, [topic.id]);
+  return unconfirmed ?? response;
+}
+
+/** A share group with the name may exist, and its settings change with the creation. */
+function authorizeCreation(context: NodeContext, caller: Caller, name: string): Failure | undefined {
+  const { authorizer } = context;
+  const mayCreateTopic =
+    authorizer.allows(caller, 'create', 'cluster', CLUSTER_RESOURCE) ||
+    authorizer.allows(caller, 'create', 'topic', name);
+  return mayCreateTopic
+    ? authorizeOptions(context, caller, name)
+    : deniedTopic(context, caller, 'create', name);
+}
+
+function deniedTopic(
+  { authorizer }: NodeContext,
+  caller: Caller,
+  operation: 'create' | 'describe',
+  name: string,
+): Failure {
+  const message = authorizationErrorMessage(caller, operation, 'topic', name);
+  return failure('TOPIC_AUTHORIZATION_FAILED', withHint(message, authorizer, caller));
+}
+
+function chargeCreation(
+  context: NodeContext,
+  { partitionCount, validateOnly }: DeclareQueueRequestOutput,
+  caller: Caller,
+): Failure | undefined {
+  const jobPartitions = Math.max(0, partitionCount) || context.config.get('num.partitions');
+  return validateOnly ? undefined : chargeMutations(context, caller, jobPartitions + 1);
+}

@@ -1,0 +1,48 @@
+// AdminService.DeleteQueue. It waits for all brokers, which would otherwise tell the next declaration that the queue exists.
+
+import { queueNotFound, type QueueImage } from '@tidemark/controller';
+import { isFailure, type Failure } from '@tidemark/core';
+import { failureDetail, type DeleteQueueRequestOutput, type DeleteQueueResponse } from '@tidemark/messages';
+import { waitForBrokersToApply } from '@tidemark/quorum';
+import { isBrokerContext, type NodeContext } from '../../node-context.ts';
+import { defineRequest, type ApiCall } from '../../request.ts';
+import { submitToController } from '../controller-submit.ts';
+import { catchUp, chargeMutations, onQueue } from './queue-requests.ts';
+
+export const deleteQueue = defineRequest({
+  name: 'DeleteQueue',
+  allow: onQueue('delete'),
+  async handle(
+    context: NodeContext,
+    request: DeleteQueueRequestOutput,
+    call: ApiCall,
+  ): Promise<DeleteQueueResponse> {
+    const failed = (await catchUp(context)) ?? (await remove(context, request, call));
+    return failed === undefined ? {} : { error: failureDetail(failed) };
+  },
+});
+
+async function remove(
+  context: NodeContext,
+  { queue: name, queueId }: DeleteQueueRequestOutput,
+  call: ApiCall,
+): Promise<Failure | undefined> {
+  const { image } = context.metadata;
+  const queue = image.queue(name);
+  if (queue === undefined || ![queue.id, ''].includes(queueId)) return queueNotFound(name);
+  const response =
+    chargeMutations(context, call.caller, image.topicByName(name)!.partitions.length + 1) ??
+    (await submitToController(context, call, { type: 'deleteQueue', name, id: queue.id }, 0));
+  if (isFailure(response)) return response;
+  // The queue is deleted, whatever these steps return. A repeated request would not find it.
+  await waitForBrokersToApply(context, call);
+  await removeGroup(context, queue, call);
+  return undefined;
+}
+
+/** The group stays while workers run. It gets no records, and `DeleteGroups` or the next queue with its name takes care of it. */
+async function removeGroup(context: NodeContext, { name, id }: QueueImage, call: ApiCall): Promise<void> {
+  if (!isBrokerContext(context) || (await context.removeQueueGroup({ name, id })) !== undefined) return;
+  if (context.metadata.image.boundTopics(name).length > 0)
+    await submitToController(context, call, { type: 'deleteGroupBindings', groupId: name }, 0);
+}

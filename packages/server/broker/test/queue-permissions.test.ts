@@ -1,0 +1,94 @@
+// The permissions and the quota for declaring a queue, and those of its dead letters.
+
+import { expect } from 'chai';
+import { adminService, logService, securityService } from '@tidemark/grpc';
+import type { DeclareQueueRequest } from '@tidemark/messages';
+import { until } from '../../../../test/eventually.ts';
+import { batchOf } from './harness.ts';
+import { group, GROUP, topic, TOPIC } from './rpc-cases.ts';
+import { SecuredBroker, type TestCaller } from './security-harness.ts';
+
+describe('the permissions of a queue', () => {
+  let secured: SecuredBroker;
+  let ann: TestCaller;
+  before(async () => {
+    secured = await SecuredBroker.start();
+    ann = await secured.as('ann');
+  });
+  after(() => secured.stop());
+
+  const declare = async (request: DeclareQueueRequest): Promise<string> => {
+    const { error, optionsError, isCreated } = await ann.call(adminService.DeclareQueue, request);
+    return error?.name ?? (optionsError ? `kept: ${optionsError.name}` : isCreated ? 'created' : 'exists');
+  };
+
+  it('let a user create it with create on the topic and alter-configs on the group', async () => {
+    expect(await declare({ queue: 'new' })).to.equal(TOPIC);
+    await secured.allow(topic('write', 'new'));
+    expect(await declare({ queue: 'new' })).to.equal(TOPIC);
+    await secured.allow(topic('create', 'new'));
+    expect(await declare({ queue: 'new' })).to.equal(GROUP);
+    await secured.allow(group('alter-configs', 'new'));
+    expect(await declare({ queue: 'new' })).to.equal('created');
+  });
+
+  it('keep a user from taking the topic of another one', async () => {
+    await secured.broker.createTopic('taken-dead');
+    await secured.allow(topic('all', 'taken'), group('all', 'taken'));
+    expect(await declare({ queue: 'taken' })).to.equal(TOPIC);
+    await secured.allow(topic('alter-configs', 'taken-dead'));
+    expect(await declare({ queue: 'taken' })).to.equal('created');
+  });
+
+  it('let a producer share the declaration, but not change it', async () => {
+    await secured.admin.call(adminService.DeclareQueue, {
+      queue: 'shared',
+      options: { attempts: 3 },
+      createOnly: true,
+    });
+    await secured.allow(topic('write', 'shared'));
+    expect(await declare({ queue: 'shared', options: { attempts: 3 } })).to.equal('exists');
+    expect(await declare({ queue: 'shared', options: { attempts: 9 } })).to.equal(`kept: ${GROUP}`);
+    const { results } = await ann.call(adminService.DescribeQueues, { queue: 'shared' });
+    expect(results[0]!.options!.attempts).to.equal(3);
+  });
+
+  it('hide it from lists without describe', async () => {
+    await secured.admin.call(adminService.DeclareQueue, { queue: 'secret' });
+    const { results } = await ann.call(adminService.DescribeQueues, {});
+    expect(results.map(({ queue }) => queue)).not.to.include('secret');
+  });
+
+  it('apply to its dead letters, except for writing and unless an ACL denies that topic', async () => {
+    await secured.admin.call(adminService.DeclareQueue, { queue: 'mails' });
+    const dead = { topic: 'mails-dead', partition: 0 };
+    const read = async () =>
+      (await ann.call(logService.Fetch, { partitions: [dead] })).results[0]!.error?.name;
+    expect(await read()).to.equal(TOPIC);
+    await secured.allow(topic('read', 'mails'), topic('write', 'mails'));
+    await until(async () => (await read()) === undefined);
+    const partitions = [{ ...dead, batches: batchOf(['forged']) }];
+    expect((await ann.call(logService.Produce, { partitions })).results[0]!.error?.name).to.equal(TOPIC);
+    await secured.allow({ ...topic('read', 'mails-dead'), permission: 'deny' });
+    expect(await read()).to.equal(TOPIC);
+  });
+
+  it('count its partitions against the quota for mutations', async () => {
+    const bob = await secured.as('bob');
+    const all = [topic('all', 'big'), group('all', 'big')];
+    await secured.allow(
+      ...all.map((acl) => ({ ...acl, principal: 'User:bob', patternType: 'prefixed' as const })),
+    );
+    const values = [{ name: 'controller_mutation_rate', value: 0.01 }];
+    await secured.admin.call(securityService.AlterClientQuotas, {
+      alterations: [{ entity: { user: 'bob' }, changes: values }],
+    });
+    const create = async (queue: string) =>
+      (await bob.call(adminService.DeclareQueue, { queue })).error?.name;
+    expect([await create('big1'), await create('big2'), await create('big1')]).to.deep.equal([
+      undefined,
+      'THROTTLING_QUOTA_EXCEEDED',
+      undefined,
+    ]);
+  });
+});

@@ -1,0 +1,210 @@
+// DeclareQueue: creates a queue with everything that it needs, or merges the options in the code of a process into an existing one. It can be repeated.
+//
+// A topic that already has the name of one of its topics becomes part of the queue, because a Kafka client, a reader or a restore may have been first.
+
+import { flag, listOf, text } from '@tidemark/codec';
+import {
+  brokerConfigWith,
+  DEAD_LETTER_TOPIC_CONFIG,
+  lacksRetentionGroup,
+  RETENTION_GROUPS_CONFIG,
+  retentionGroupsOf,
+  topicConfigOf,
+} from '@tidemark/config';
+import {
+  deadLetterTopicName,
+  failure,
+  isFailure,
+  parseQueueTopicName,
+  queueNameProblem,
+  replyTopicName,
+  type Failure,
+  type QueueTopicRole,
+} from '@tidemark/core';
+import { isPlaceholder } from '../bindings/binding-table.ts';
+import { int64, signedVarint } from '../field-codecs.ts';
+import type { MetadataImage, TopicImage } from '../image/metadata-image.ts';
+import type { MetadataRecord } from '../metadata-record.ts';
+import { ConfiguredGroupQuota } from '../namespaces/configured-group-quota.ts';
+import { originalReplicas } from '../partitions/reassignment.ts';
+import { alteredQueue, configChange, declaredQueue } from '../queues/queue-changes.ts';
+import { fixedGroupSettings, queueTopicSettings } from '../queues/queue-parts.ts';
+import type { QueueImage } from '../queues/queue-table.ts';
+import { commandResult, defineCommand, type CommandContext } from './command.ts';
+import { createTopics, generateTopicId } from './create-topics.ts';
+
+/** Errors: INVALID_TOPIC_EXCEPTION, INVALID_CONFIG, TOPIC_AUTHORIZATION_FAILED, POLICY_VIOLATION, and those of `createTopics`. */
+export const declareQueue = defineCommand({
+  type: 'declareQueue',
+  code: 91,
+  fields: {
+    name: text,
+    /** The two counts apply to a new topic. 0 selects the default. */
+    partitionCount: signedVarint,
+    replicationFactor: signedVarint,
+    changes: listOf(configChange),
+    /** How long ago the declaring process has started. */
+    ageMs: int64<number>(),
+    /** Leaves an existing queue unchanged. The changes count as those of an operator. */
+    createOnly: flag,
+    /** Whether the client may create the queue, and the existing topics whose settings it may change. */
+    mayCreate: flag,
+    alterableTopics: listOf(text),
+    validateOnly: flag,
+  },
+  response: { isCreated: flag },
+  handle: (command, context) => {
+    const { name, changes, ageMs, createOnly, validateOnly } = command;
+    const { image, wallMs: nowMs } = context;
+    const existing = image.queue(name);
+    if (existing !== undefined && createOnly) return commandResult({ isCreated: false });
+    const parts = existing === undefined ? newParts(command, context) : [];
+    if (isFailure(parts)) return parts;
+    const before = existing ?? newQueue(name, context);
+    const queue = createOnly
+      ? alteredQueue(before, changes, nowMs)
+      : declaredQueue(before, changes, { nowMs, ageMs });
+    if (isFailure(queue)) return queue;
+    const records =
+      queue === existing || validateOnly ? [] : [...parts, { type: 'queue', ...queue } as const];
+    return commandResult({ isCreated: existing === undefined }, records);
+  },
+});
+
+interface Declaration {
+  readonly name: string;
+  readonly partitionCount: number;
+  readonly replicationFactor: number;
+  readonly mayCreate: boolean;
+  readonly alterableTopics: readonly string[];
+}
+
+/** Takes over the settings that its group already has. */
+const newQueue = (name: string, { image, prng }: CommandContext): QueueImage => ({
+  name,
+  id: generateTopicId(prng, image),
+  settings: new Map([...image.groupOverrides(name), ...fixedGroupSettings(name)]),
+  history: [],
+});
+
+function newParts(declaration: Declaration, context: CommandContext): readonly MetadataRecord[] | Failure {
+  const { name, mayCreate, alterableTopics } = declaration;
+  const { image } = context;
+  const problem = queueNameProblem(name);
+  if (problem !== undefined)
+    return failure('INVALID_TOPIC_EXCEPTION', `The queue name ${name.slice(0, 249)} ${problem}.`);
+  if (!mayCreate) return failure('TOPIC_AUTHORIZATION_FAILED', `The queue ${name} does not exist any more.`);
+  const adopted = topicsToAdopt(image, name);
+  const foreign = adopted.find(({ topic }) => !alterableTopics.includes(topic.name));
+  if (foreign !== undefined) {
+    const message = `Topic ${foreign.topic.name} already exists. To make it part of the queue ${name}, a user with alter-configs on that topic must run: tidemark queue create ${name}`;
+    return failure('TOPIC_AUTHORIZATION_FAILED', message);
+  }
+  const created =
+    checkDeadLetterTopic(image, name) ??
+    adopted.map((each) => checkNotCompacted(context, name, each)).find(isFailure) ??
+    new ConfiguredGroupQuota(image).admit(name) ??
+    missingTopics(declaration, context);
+  if (isFailure(created)) return created;
+  return [
+    ...created,
+    ...adopted.flatMap((each) => adoptionRecords(name, each)),
+    ...groupRemovals(image, name),
+  ];
+}
+
+interface Adoption {
+  readonly topic: TopicImage;
+  readonly role: QueueTopicRole | 'bound';
+}
+
+/** The existing topics whose settings change when the queue is created. */
+export function topicsToAdopt(image: MetadataImage, queue: string): readonly Adoption[] {
+  const names = { jobs: queue, 'dead-letters': deadLetterTopicName(queue), replies: replyTopicName(queue) };
+  const own = Object.entries(names).flatMap(([role, name]) => {
+    const topic = image.topicByName(name);
+    return topic === undefined ? [] : [{ topic, role: role as QueueTopicRole }];
+  });
+  const bound = image
+    .boundTopics(queue)
+    .filter((topic) => !Object.values(names).includes(topic.name) && !hasPlaceholder(image, topic, queue))
+    .filter(({ configs }) => lacksRetentionGroup(configs.get(RETENTION_GROUPS_CONFIG), queue));
+  return [...own, ...bound.map((topic) => ({ topic, role: 'bound' }) as const)];
+}
+
+const hasPlaceholder = (image: MetadataImage, { id }: TopicImage, queue: string): boolean =>
+  [...image.bindings(id)!.get(queue)!.values()].every(isPlaceholder);
+
+function adoptionRecords(queue: string, { topic, role }: Adoption): readonly MetadataRecord[] {
+  const settings = new Map(role === 'bound' ? [] : queueTopicSettings(queue, role));
+  if (role === 'bound' || role === 'jobs') {
+    const groups = retentionGroupsOf(topic.configs.get(RETENTION_GROUPS_CONFIG));
+    settings.set(RETENTION_GROUPS_CONFIG, [...new Set([...groups, queue])].join());
+  }
+  return [...settings].map(([name, value]) => ({ type: 'topicConfig', topicId: topic.id, name, value }));
+}
+
+function checkNotCompacted(
+  { config, image }: CommandContext,
+  queue: string,
+  { topic, role }: Adoption,
+): Failure | undefined {
+  const defaults = brokerConfigWith(config, image.brokerConfigs(''), new Map());
+  if (role === 'bound' || !topicConfigOf(defaults, topic.configs).get('cleanup.policy').includes('compact'))
+    return undefined;
+  const message = `Topic ${topic.name} is compacted, so it cannot be part of the queue ${queue}. Use another name, or set cleanup.policy=delete first.`;
+  return failure('INVALID_CONFIG', message);
+}
+
+/** Dead letters that are written elsewhere would no longer be listed, and those of another group would be deleted with the queue. */
+function checkDeadLetterTopic(image: MetadataImage, queue: string): Failure | undefined {
+  const own = deadLetterTopicName(queue);
+  // The setting can name only a topic that has existed.
+  const groups = image.topicByName(own) === undefined ? [queue] : image.configuredGroups();
+  for (const groupId of groups) {
+    const topic = image.groupOverrides(groupId).get(DEAD_LETTER_TOPIC_CONFIG) ?? '';
+    if (topic === '' || (groupId === queue) === (topic === own)) continue;
+    const message = `The queue ${queue} needs ${own} for its own dead letters, but group ${groupId.slice(0, 249)} has ${DEAD_LETTER_TOPIC_CONFIG}=${topic}. Use another name, or change that setting first.`;
+    return failure('INVALID_CONFIG', message);
+  }
+  return undefined;
+}
+
+function missingTopics(
+  { name, partitionCount, replicationFactor }: Declaration,
+  context: CommandContext,
+): readonly MetadataRecord[] | Failure {
+  const { image } = context;
+  const [first] = image.topicByName(name)?.partitions ?? [];
+  const topic = (topicName: string, role: QueueTopicRole, count: number) => ({
+    name: topicName,
+    partitionCount: count,
+    replicationFactor: first === undefined ? replicationFactor : originalReplicas(first).length,
+    assignments: [],
+    configs: queueTopicSettings(name, role),
+  });
+  const topics = [
+    topic(name, 'jobs', partitionCount),
+    topic(deadLetterTopicName(name), 'dead-letters', 1),
+  ].filter((each) => image.topicByName(each.name) === undefined);
+  const created = createTopics.handle({ topics, validateOnly: false }, context);
+  if (!created.ok) return created;
+  const failed = created.response.topics.find(isFailure);
+  return isFailure(failed) ? failure(failed.error, failed.message) : created.records;
+}
+
+/** The queue record replaces the settings of the group. Bindings to its own topics would hide jobs or repeat dead ones. */
+function groupRemovals(image: MetadataImage, groupId: string): readonly MetadataRecord[] {
+  const obsolete = image
+    .boundTopics(groupId)
+    .filter(
+      (topic) => parseQueueTopicName(topic.name).queue === groupId || hasPlaceholder(image, topic, groupId),
+    );
+  return [
+    ...[...image.groupOverrides(groupId).keys()].map(
+      (name) => ({ type: 'groupConfig', groupId, name, value: null }) as const,
+    ),
+    ...(image.deadLetterOwner(groupId) ? [{ type: 'removeDeadLetterOwner', groupId } as const] : []),
+    ...obsolete.map(({ id }) => ({ type: 'removeGroupBindings', topicId: id, groupId }) as const),
+  ];
+}

@@ -1,0 +1,34 @@
+// A queue in the metadata image. Contract: as long as it exists, so do its topic and its dead-letter topic, with the settings of `queue-parts.ts`.
+
+import { listOf, struct, text, uuid, type CodecValue } from '@tidemark/codec';
+import { int64, textMap } from '../field-codecs.ts';
+import { ImageTable } from '../image/image-table.ts';
+
+/** Who has changed an option and when, in ms since the Unix epoch by the clock of the controller; 0 for never. See `queue-changes.ts`. */
+const optionHistory = struct({
+  option: text,
+  /** The value in the newest code that has declared the option, in a form that is only compared. */
+  declared: text,
+  /** When the first process with that value has started. */
+  declaredAtMs: int64<number>(),
+  /** When an operator or a call has last changed the option. */
+  alteredAtMs: int64<number>(),
+});
+export type OptionHistory = CodecValue<typeof optionHistory>;
+
+export const queueFields = {
+  /** Differs from that of earlier queues with the same name. */
+  id: uuid<string>(),
+  /** The overrides of its share group, which hold its options. */
+  settings: textMap,
+  history: listOf(optionHistory),
+};
+
+export interface QueueImage {
+  readonly name: string;
+  readonly id: string;
+  readonly settings: ReadonlyMap<string, string>;
+  readonly history: readonly OptionHistory[];
+}
+
+export const queueTable = new ImageTable<QueueImage>('queues', ({ name }) => name);

@@ -1,0 +1,239 @@
+// A queue as an object of the broker: its guarantees do not depend on which client or call is first.
+import { expect } from 'chai';
+import {
+  connect,
+  Consumer,
+  Producer,
+  ShareConsumer,
+  stringDeserializer,
+  type Tidemark,
+} from '@tidemark/client';
+import { ClientFixture, failureOf } from './client-fixture.ts';
+
+/** `app` starts another process. */
+const scenario =
+  (body: (fixture: ClientFixture, app: () => Tidemark) => Promise<void>) => (): Promise<void> =>
+    ClientFixture.run((fixture) => {
+      let count = 0;
+      return body(fixture, () => {
+        const { brokers, clock, random, transport } = fixture.process(`app-${count++}`).options;
+        return connect(brokers, { clock, random, transport, onError: () => undefined });
+      });
+    });
+
+const plainWorker = (fixture: ClientFixture) =>
+  new ShareConsumer({
+    ...fixture.process('plain').options,
+    groupId: 'jobs',
+    topics: ['jobs'],
+    valueDeserializer: stringDeserializer,
+  });
+
+const rateOf = async ({ admin }: ClientFixture) =>
+  (await admin.queues.describe('jobs')).options.rateLimit?.max;
+const limited = (max: number) => ({ rateLimit: { max, per: '1s' } });
+
+describe('a queue whose only worker is a plain share consumer', () => {
+  it(
+    'delivers waiting jobs and no aborted ones, and keeps a job that has failed for good',
+    scenario(async (fixture, app) => {
+      const queue = app().queue<number>('jobs', { attempts: 2, backoff: 0 });
+      await queue.add(1);
+      const producer = new Producer({ ...fixture.main.options, config: { 'transactional.id': 'shop' } });
+      await failureOf(
+        producer.transaction(async (transaction) => {
+          await transaction.send({ topic: 'jobs', value: '2' });
+          throw new Error('roll back');
+        }),
+      );
+      await queue.add(3);
+      const seen: (string | null)[] = [];
+      void plainWorker(fixture).run((job) => {
+        seen.push(job.record.value);
+        return job.record.value === '3' ? job.fail() : undefined;
+      });
+      await fixture.until(async () => (await queue.counts()).dead === 1);
+      expect(seen).to.deep.equal(['1', '3', '3']);
+    }),
+  );
+});
+
+describe('calls that look for jobs', () => {
+  it(
+    'change neither a stream nor the options of a queue',
+    scenario(async (fixture, app) => {
+      await fixture.admin.topics.create({ name: 'clicks' });
+      await app().queue('jobs', limited(5)).add(1);
+      for (const name of ['clicks', 'jobs', 'misspelled']) {
+        const queue = app().queue(name, limited(100));
+        await Promise.all([
+          queue.counts(),
+          queue.list('dead'),
+          queue.find('a'),
+          queue.isPaused(),
+          queue.bindings(),
+        ]);
+      }
+      const { entries } = await fixture.admin.configs.describe({ type: 'topic', name: 'clicks' });
+      expect(entries.filter(({ source }) => source === 'dynamic-topic')).to.deep.equal([]);
+      expect((await fixture.admin.queues.list()).map(({ name }) => name)).to.deep.equal(['jobs']);
+      expect(await rateOf(fixture)).to.equal(5);
+    }),
+  );
+});
+
+describe('the options of a queue', () => {
+  it(
+    'are those of the newest deployment, whatever old processes do',
+    scenario(async (fixture, app) => {
+      const [busy, idle] = [app(), app()];
+      await busy.queue('jobs', limited(100)).add(1);
+      await fixture.pause(100);
+      await app().queue('jobs', limited(5)).add(1);
+      for (const old of [busy, idle]) {
+        await old.queue('jobs', limited(100)).add(1);
+        await old.queue('jobs', limited(100)).cron('nightly', '0 3 * * *', 1);
+      }
+      expect(await rateOf(fixture)).to.equal(5);
+    }),
+  );
+
+  it(
+    'keep the change of an operator through a restart, until the code changes',
+    scenario(async (fixture, app) => {
+      await app().queue('jobs', limited(100)).add(1);
+      await fixture.admin.queues.alter('jobs', limited(10));
+      await fixture.restartBrokers();
+      await app().queue('jobs', limited(100)).add(1);
+      expect(await rateOf(fixture)).to.equal(10);
+      const tidemark = app();
+      for (const max of [20, 30]) {
+        await tidemark.queue('jobs', limited(max)).add(1);
+        expect(await rateOf(fixture)).to.equal(max);
+      }
+    }),
+  );
+
+  it(
+    'are not needed from the controller by a process that starts',
+    scenario(async (fixture, app) => {
+      await app().queue('jobs', limited(100)).add(1);
+      await fixture.pause(500);
+      for (const host of fixture.hosts) fixture.isolateBroker(host);
+      const startMs = fixture.nowMs;
+      await fixture.admin.queues.declare('jobs', limited(100));
+      expect(fixture.nowMs - startMs).to.be.below(500);
+    }),
+  );
+});
+
+describe('the parts of a queue', () => {
+  it(
+    'get its settings if a reader was first',
+    scenario(async (fixture, app) => {
+      await app().queue('alerts').bind('jobs-dead', '#');
+      await app().queue('jobs').add(1);
+      const { entries } = await fixture.admin.configs.describe({ type: 'topic', name: 'jobs-dead' });
+      const settings = Object.fromEntries(entries.map(({ name, value }) => [name, value]));
+      expect(settings).to.include({ 'retention.ms': '-1', 'share.retention.groups': 'alerts' });
+    }),
+  );
+
+  it(
+    'cannot be deleted alone, or be taken by a consumer group',
+    scenario(async (fixture, app) => {
+      const queue = app().queue('jobs');
+      await queue.add(1);
+      await fixture.pause(200);
+      const consumer = new Consumer({ ...fixture.main.options, groupId: 'jobs' });
+      consumer.subscribe(['jobs']);
+      expect(await failureOf(consumer.poll({ timeoutMs: 10_000 }))).to.contain('belongs to a queue');
+      const offsets = [{ topic: 'jobs', partition: 0, offset: 0 }];
+      expect(await failureOf(fixture.admin.groups.alterOffsets('jobs', offsets))).to.contain(
+        'belongs to a queue',
+      );
+      await new Promise((resolve) => queue.process(resolve));
+      expect(await failureOf(fixture.admin.groups.delete('jobs'))).to.contain('tidemark queue delete jobs');
+    }),
+  );
+});
+
+describe('a bound queue', () => {
+  it(
+    'does not answer the requests of another queue',
+    scenario(async (fixture, app) => {
+      const tidemark = app();
+      const [prices, audit] = [tidemark.queue('prices'), tidemark.queue('audit')];
+      await audit.bind('prices', { type: 'fanout' });
+      let audited = 0;
+      prices.process(() => fixture.pause(500).then(() => 3));
+      audit.process(() => audited++);
+      await fixture.pause(2_000);
+      expect([await prices.request('tea'), audited]).to.deep.equal([3, 1]);
+    }),
+  );
+
+  it(
+    'can be drained before its worker has subscribed to the topic',
+    scenario(async (fixture, app) => {
+      const tidemark = app();
+      await tidemark.queue('jobs').pause();
+      void plainWorker(fixture).run(() => undefined);
+      await fixture.pause(1_000);
+      await tidemark.queue('jobs').bind('events', { type: 'fanout' });
+      await tidemark.topic('events').send(1);
+      await tidemark.queue('jobs').drain();
+      expect(await tidemark.queue('jobs').counts()).to.include({ waiting: 0 });
+    }),
+  );
+});
+
+describe('a deleted queue', () => {
+  it(
+    'leaves no group or binding behind',
+    scenario(async (fixture, app) => {
+      const queue = app().queue('jobs');
+      await queue.bind('events', '#');
+      const worker = queue.process(() => undefined);
+      await fixture.pause(1_000);
+      await worker.close();
+      await fixture.admin.queues.delete('jobs');
+      const { groups, queues } = fixture.admin;
+      const left = [(await groups.list()).groups, await groups.listBindings(), await queues.list()];
+      expect(left.flat()).to.deep.equal([]);
+      expect(await failureOf(queues.delete('jobs'))).to.contain('RESOURCE_NOT_FOUND');
+    }),
+  );
+
+  it(
+    'gives members that keep running no records of a topic that was bound',
+    scenario(async (fixture, app) => {
+      const tidemark = app();
+      await tidemark.queue('jobs').bind('events', 'paid');
+      const seen: unknown[] = [];
+      const worker = new ShareConsumer({ ...fixture.main.options, groupId: 'jobs', topics: ['events'] });
+      void worker.run(({ record }) => void seen.push(record.routingKey));
+      await tidemark.topic('events').send(1, { routingKey: 'paid' });
+      await fixture.until(() => seen.length > 0);
+      await fixture.admin.queues.delete('jobs');
+      for (const routingKey of ['paid', 'other']) await tidemark.topic('events').send(1, { routingKey });
+      await fixture.pause(2_000);
+      expect(seen).to.deep.equal(['paid']);
+    }),
+  );
+
+  it(
+    'becomes a queue again for its worker if a plain client creates the topic',
+    scenario(async (fixture, app) => {
+      app()
+        .queue('jobs', { attempts: 2 })
+        .process(() => undefined);
+      await fixture.pause(1_000);
+      await fixture.admin.queues.delete('jobs');
+      await fixture.pause(2_000);
+      expect(await fixture.admin.queues.list()).to.deep.equal([]);
+      await fixture.admin.topics.create({ name: 'jobs' });
+      await fixture.until(async () => (await fixture.admin.queues.find('jobs'))?.options.attempts === 2);
+    }),
+  );
+});
