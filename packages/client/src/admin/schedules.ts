@@ -248,7 +248,10 @@ export class ScheduleCalls {
    * next time, and a time that is due is never dropped. Resolves with the next time, in milliseconds since the Unix epoch.
    * Rejects with INVALID_REQUEST if the expression is invalid or never matches.
    */
-  async putRecurring(record: NewRecurringRecord): Promise<number> {
+  async putRecurring(
+    record: NewRecurringRecord,
+    { timeoutMs: totalMs = this.#settings.apiTimeoutMs }: { readonly timeoutMs?: number } = {},
+  ): Promise<number> {
     const { topic, partition, name, cron, timeZone = '', key, value, headers } = record;
     const content: ScheduleContent = {
       ...(key == null ? {} : { key: Buffer.from(key) }),
@@ -262,7 +265,7 @@ export class ScheduleCalls {
       [{ topic, partition }],
       (channel, _group, timeoutMs) =>
         channel.unary(scheduleService.PutRecurringRecords, { records }, { timeoutMs }),
-      this.#settings.apiTimeoutMs,
+      totalMs,
     );
     return response!.nextAtMs;
   }

@@ -21,7 +21,10 @@ export interface ConnectOptions extends Pick<
 > {
   /** Receives the errors of handlers, and errors of workers, which try again. If it fails itself, that becomes a process warning. Default: emits a process warning. */
   readonly onError?: ErrorListener | undefined;
-  /** How long `add` and `send` retry a record outside of a transaction, for example while a queue is full. From 100 ms. Default: `'2m'`. */
+  /**
+   * How long `add`, `send`, `cron` and the commit of `transaction` may take, for example while a queue is full. This includes the setup on first use.
+   * Nothing is sent after it. From 100 ms. Default: `'2m'`.
+   */
   readonly sendTimeout?: Duration | undefined;
 }
 
@@ -97,8 +100,9 @@ export class Tidemark {
 
   /**
    * Stores all jobs and records that `work` adds with the option `transaction`, or none of them. Resolves with its result after the commit. If it
-   * rejects with `TransactionOutcomeUnknown`, the transaction may have been committed. Commits run one after the other. Rejects with the error of
-   * `work` or of a record, and with RECORD_LIST_TOO_LARGE above 32 MiB.
+   * rejects with `TransactionOutcomeUnknown`, the transaction may have been committed. Transactions with the same queues and topics are committed
+   * one after the other. `sendTimeout` begins when `work` has returned. Rejects with the error of `work` or of a record, and with
+   * RECORD_LIST_TOO_LARGE above 32 MiB.
    */
   transaction<T>(work: (transaction: TransactionBuffer) => T): Promise<Awaited<T>> {
     return this.#clients.transaction(work);

@@ -240,7 +240,8 @@ export class Queue<T = unknown, R = unknown> {
       requireKnownProperties('cron', cronOptions, options);
       const { topic, value = null, headers } = this.#record(data, options);
       const { timeZone = 'UTC' } = options;
-      await this.#ensureExists();
+      const deadline = this.#clients.sendDeadline();
+      await deadline.waitForSetUp(this.name, this.#ensureExists());
       const record = {
         topic,
         partition: 0,
@@ -250,7 +251,9 @@ export class Queue<T = unknown, R = unknown> {
         value,
         headers,
       };
-      return new Date(await this.#clients.provisioner.admin.schedules.putRecurring(record));
+      return new Date(
+        await this.#clients.provisioner.admin.schedules.putRecurring(record, { timeoutMs: deadline.leftMs }),
+      );
     });
   }
 

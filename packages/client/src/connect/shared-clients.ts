@@ -1,18 +1,17 @@
 // The clients that all queues and topics of one `connect()` share, and the order in which they are closed: workers first, because their handlers
 // still write.
 import { Backoff, settledUntil, sleep } from '@tidemark/async';
-import { clientConfigs } from '@tidemark/config';
 import { TidemarkError, type Clock } from '@tidemark/core';
 import type { ConsumerRecord } from '../consumer/consumer-record.ts';
-import { Producer } from '../producer/producer.ts';
 import type { Receipt } from '../producer/receipt.ts';
 import { Requester } from '../request/requester.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
-import { resolveClientConfig } from '../settings/config-values.ts';
 import { createPropertyCheck, requireKnownProperties } from '../settings/option-checks.ts';
 import { durationMs, type Duration } from './duration.ts';
 import { CLEANUP_TIMEOUT_MS, GracefulClose } from './graceful-close.ts';
-import { MAX_RECORD_BYTES, Provisioner } from './provisioner.ts';
+import { Provisioner } from './provisioner.ts';
+import { RecordWriter } from './record-writer.ts';
+import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
 import { TransactionBuffer, type BufferedWrite } from './transaction-buffer.ts';
 import { TransactionWriter } from './transaction-writer.ts';
 
@@ -46,25 +45,25 @@ export class SharedClients {
   readonly clock: Clock;
   readonly onError: ErrorListener;
   readonly provisioner: Provisioner;
+  readonly #records: RecordWriter;
   readonly #transactions: TransactionWriter;
   readonly #requesters = new Map<string, Requester>();
   readonly #workers = new Set<GracefulClose>();
   /** Calls that `close` waits for. */
   readonly #calls = new Set<Promise<unknown>>();
   readonly #closing: GracefulClose;
-  readonly #sendTimeoutMs: number | undefined;
-  #producer: Producer | undefined;
+  readonly #sendTimeoutMs: number;
   /** The workers have ended. */
   #isClosed = false;
-  #areClientsClosed = false;
 
-  constructor(options: ClientOptions, onError: ErrorListener, sendTimeoutMs?: number) {
+  constructor(options: ClientOptions, onError: ErrorListener, sendTimeoutMs = DEFAULT_SEND_TIMEOUT_MS) {
     this.#sendTimeoutMs = sendTimeoutMs;
     this.options = options;
     this.clock = clockOf(options);
     this.onError = onError;
     this.provisioner = new Provisioner(options);
-    this.#transactions = new TransactionWriter(options, 'tidemark', this.provisioner.writes);
+    this.#records = new RecordWriter(options, this.provisioner.writes);
+    this.#transactions = new TransactionWriter(options, 'tidemark', this.provisioner.writes, sendTimeoutMs);
     this.#closing = new GracefulClose(this.clock, (timeout) => this.#close(timeout));
   }
 
@@ -81,21 +80,13 @@ export class SharedClients {
         const text = 'transaction must be that of tidemark.transaction() or of a handler of Topic.process()';
         throw new TidemarkError('INVALID_REQUEST', text);
       }
-      const { record, setUp, onStored } = create();
-      await setUp();
-      // The provisioner closes last, so the setup can end after the producer was closed.
-      if (this.#areClientsClosed) throw closedError();
-      const { writes } = this.provisioner;
-      writes.began(record.topic);
-      try {
-        const receipt = await (this.#producer ??= this.#createProducer()).send(record);
-        const checking = onStored?.(receipt.topicId);
-        if (checking !== undefined) await checking;
-        return resultOf(receipt);
-      } finally {
-        writes.ended(record.topic);
-      }
+      return resultOf(await this.#records.write(create(), this.sendDeadline()));
     });
+  }
+
+  /** For a call that writes, and begins now. */
+  sendDeadline(): SendDeadline {
+    return new SendDeadline(this.clock, this.#sendTimeoutMs);
   }
 
   transaction<T>(work: (transaction: TransactionBuffer) => T): Promise<Awaited<T>> {
@@ -145,15 +136,6 @@ export class SharedClients {
     await Promise.all([...this.#workers, this.#closing].map((each) => each.within(timeoutMs)));
   }
 
-  #createProducer(): Producer {
-    const config = {
-      ...withDeliveryTimeout(this.options.config, this.#sendTimeoutMs),
-      'linger.ms': 0,
-      'max.request.size': MAX_RECORD_BYTES,
-    };
-    return new Producer({ ...this.options, config, failsMissingPartitions: true });
-  }
-
   async #keepRunning(loop: WorkerLoop, closing: AbortSignal): Promise<void> {
     const isClosing = (): boolean => closing.aborted;
     const backoff = new Backoff(RESTART_BACKOFF, this.options.random ?? Math.random);
@@ -174,10 +156,9 @@ export class SharedClients {
     await Promise.all([...this.#workers].map((worker) => worker.within(Infinity)));
     this.#isClosed = true;
     await settledUntil(this.#calls, timeout);
-    this.#areClientsClosed = true;
     await Promise.all([
       this.provisioner.close(),
-      this.#producer?.close({ timeoutMs: CLEANUP_TIMEOUT_MS }),
+      this.#records.close(CLEANUP_TIMEOUT_MS),
       this.#transactions.close(CLEANUP_TIMEOUT_MS),
       ...[...this.#requesters.values()].map((requester) => requester.close()),
     ]);
@@ -190,14 +171,3 @@ function closeTimeoutMs(options: CloseOptions): number {
 }
 
 const closedError = (): TidemarkError => new TidemarkError('INVALID_REQUEST', 'the client is closed');
-
-/** A request must not take longer than the whole delivery. */
-function withDeliveryTimeout(config: ClientOptions['config'], timeoutMs: number | undefined) {
-  if (timeoutMs === undefined) return config;
-  const requestMs = Math.min(timeoutMs, resolveClientConfig(clientConfigs, config).get('request.timeout.ms'));
-  return {
-    ...config,
-    'request.timeout.ms': requestMs,
-    'delivery.timeout.ms': timeoutMs,
-  };
-}

@@ -18,6 +18,13 @@ export const MAX_TRANSACTION_BYTES = 32 * 1024 * 1024;
 /** Estimated size of the objects of a record. */
 const WRITE_BYTES = 128;
 
+/** The memory that a write holds. */
+export function writeBytes({ record: { key, value, headers } }: BufferedWrite): number {
+  let bytes = WRITE_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0);
+  return bytes;
+}
+
 /**
  * Collects the writes of a transaction, up to 32 MiB. Pass it as the option `transaction` of `Queue.add` and `Topic.send`, which reject with
  * INVALID_TXN_STATE once the transaction has ended.
@@ -72,9 +79,7 @@ export class TransactionBuffer {
   }
 
   #push(write: BufferedWrite): void {
-    const { key, value, headers } = write.record;
-    this.#sizeBytes += WRITE_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
-    for (const header of headers) this.#sizeBytes += header.key.length + (header.value?.length ?? 0);
+    this.#sizeBytes += writeBytes(write);
     if (this.#sizeBytes > MAX_TRANSACTION_BYTES) {
       const text = `the transaction has more than ${MAX_TRANSACTION_BYTES} bytes; divide it`;
       throw new TidemarkError('RECORD_LIST_TOO_LARGE', text);

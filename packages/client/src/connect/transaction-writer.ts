@@ -1,17 +1,25 @@
-// Commits buffered transactions, one after the other. Its transactional ID is random: the group's generation fences the offsets of a process that
-// has lost its partitions (KIP-447), and the open transaction of a crashed process ends with its timeout.
-import { Mutex, retryOnThrow } from '@tidemark/async';
+// Commits buffered transactions. Its transactional IDs are random: the group's generation fences the offsets of a process that has lost its
+// partitions (KIP-447), and the open transaction of a crashed process ends with its timeout.
+//
+// Transactions with the same topics are committed in order. Others run at the same time, each with a producer of its own. An open transaction
+// stops the readers of all its partitions, so one that a full queue refuses is aborted and repeated instead of waiting.
+import { retryOnThrow, Semaphore } from '@tidemark/async';
 import { TidemarkError } from '@tidemark/core';
 import { JOB_ID_HEADER } from '@tidemark/record';
 import { newMemberId } from '../group/member-identity.ts';
 import type { OffsetToCommit } from '../group/offset-commits.ts';
 import { Producer } from '../producer/producer.ts';
 import type { Receipt } from '../producer/receipt.ts';
+import type { Bytes } from '../serializers.ts';
 import { clockOf, type ClientOptions } from '../settings/client-settings.ts';
 import type { OffsetSource } from '../transaction/group-metadata.ts';
 import { ProducerFenced, TransactionOutcomeUnknown } from '../transaction/transaction-errors.ts';
+import type { Transaction } from '../transaction/transaction.ts';
+import { CallLanes } from './call-lanes.ts';
+import { CLEANUP_TIMEOUT_MS } from './graceful-close.ts';
 import { MAX_RECORD_BYTES } from './provisioner.ts';
-import type { BufferedWrite } from './transaction-buffer.ts';
+import { DEFAULT_SEND_TIMEOUT_MS, SendDeadline } from './send-deadline.ts';
+import { MAX_TRANSACTION_BYTES, writeBytes, type BufferedWrite } from './transaction-buffer.ts';
 import type { WriteStallDetector } from './write-stall-detector.ts';
 
 export interface ConsumedOffsets {
@@ -19,9 +27,28 @@ export interface ConsumedOffsets {
   readonly offsets: readonly OffsetToCommit[];
 }
 
+/** A transaction with the state of its attempts. */
+interface Commit {
+  readonly writes: readonly BufferedWrite[];
+  readonly consumed: ConsumedOffsets | undefined;
+  /** Aborted at the deadline, and when the client is closed. */
+  readonly stop: AbortSignal;
+  /** The topics that have refused a record. Further attempts write to them first, and to the others only if that succeeds. */
+  readonly refusals: Map<string, TidemarkError>;
+  /** The producer of the running attempt. */
+  producer: Producer | undefined;
+  /** The running attempt has stored all records, so it may be committed. */
+  isEnding: boolean;
+}
+
+type StoredChecks = ReadonlyMap<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>;
+
 /** After a crash during a commit, consumers of these partitions wait this long. Kafka Streams uses the same value. */
 const TRANSACTION_TIMEOUT_MS = 10_000;
-const REPEAT_FOR_MS = 60_000;
+const MAX_PRODUCERS = 16;
+const MAX_WAITING_BYTES = 8 * MAX_TRANSACTION_BYTES;
+/** Takes about 0.3 s, which outlasts a short overload of a broker. */
+const MAX_THROTTLED_ATTEMPTS = 3;
 const REPEAT_BACKOFF = { firstMs: 20, maxMs: 500 };
 
 const hasJobId = ({ record }: BufferedWrite): boolean =>
@@ -33,75 +60,127 @@ const hasExpired = (error: unknown): boolean =>
   error.error === 'INVALID_PRODUCER_ID_MAPPING' &&
   !(error instanceof TransactionOutcomeUnknown);
 
+/** The error is the cause of a REQUEST_TIMED_OUT if an earlier attempt of the record had no response. */
+const refusalIn = (error: unknown): TidemarkError | undefined =>
+  [error, (error as Error | undefined)?.cause].find(
+    (each): each is TidemarkError =>
+      each instanceof TidemarkError && each.error === 'THROTTLING_QUOTA_EXCEEDED',
+  );
+
 export class TransactionWriter {
   readonly #options: ClientOptions;
   readonly #idPrefix: string;
   readonly #stalled: WriteStallDetector;
-  #producer: Producer | undefined;
-  readonly #mutex = new Mutex();
+  readonly #timeoutMs: number;
+  readonly #lanes = new CallLanes(MAX_WAITING_BYTES);
+  readonly #attempts = new Semaphore(MAX_PRODUCERS);
+  readonly #producers = new Set<Producer>();
+  readonly #idle: Producer[] = [];
+  readonly #running = new Set<AbortController>();
   #isClosed = false;
 
-  constructor(options: ClientOptions, idPrefix: string, stalled: WriteStallDetector) {
+  constructor(
+    options: ClientOptions,
+    idPrefix: string,
+    stalled: WriteStallDetector,
+    timeoutMs = DEFAULT_SEND_TIMEOUT_MS,
+  ) {
     this.#options = options;
     this.#idPrefix = idPrefix;
     this.#stalled = stalled;
+    this.#timeoutMs = timeoutMs;
   }
 
-  /** Rejects like `Producer.transaction`. The next commit works after any error. */
-  commit(writes: readonly BufferedWrite[], consumed?: ConsumedOffsets): Promise<void> {
-    return this.#mutex.run(async () => {
-      try {
-        await this.#commitWithRetries(writes, consumed);
-      } catch (error) {
-        if (!hasExpired(error)) throw error;
-        await this.#commitWithRetries(writes, consumed);
-      }
+  /**
+   * Rejects like `Producer.transaction`, at the latest after the timeout. Unless the error is `TransactionOutcomeUnknown`, the transaction is not
+   * committed later. The next commit works after any error.
+   */
+  async commit(writes: readonly BufferedWrite[], consumed?: ConsumedOffsets): Promise<void> {
+    const deadline = new SendDeadline(clockOf(this.#options), this.#timeoutMs);
+    const lane = [...new Set(writes.map(({ record }) => record.topic))].sort().join(', ');
+    const bytes = writes.reduce((sum, write) => sum + writeBytes(write), 0);
+    // A transaction's turn comes by its deadline, because those before it have earlier ones.
+    const checks = await this.#lanes.run(lane, bytes, async () => {
+      await deadline.waitForSetUp(
+        lane,
+        Promise.all([...new Set(writes.map(({ setUp }) => setUp))].map((setUp) => setUp())),
+      );
+      return this.#commitUntil(deadline, writes, consumed);
     });
+    for (const [onStored, receipt] of checks) {
+      const checking = onStored((await receipt).topicId);
+      if (checking !== undefined) await deadline.isMetBy(checking);
+    }
   }
 
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
-    await this.#producer?.close({ timeoutMs });
+    for (const stop of this.#running) stop.abort(closedError());
+    await Promise.all([...this.#producers].map((producer) => producer.close({ timeoutMs })));
   }
 
-  /** Of two transactions that wait for each other's job IDs, a broker aborts one. The records are still here, so it is repeated. */
-  #commitWithRetries(writes: readonly BufferedWrite[], consumed: ConsumedOffsets | undefined): Promise<void> {
+  async #commitUntil(
+    deadline: SendDeadline,
+    writes: readonly BufferedWrite[],
+    consumed: ConsumedOffsets | undefined,
+  ): Promise<StoredChecks> {
+    const stop = new AbortController();
+    const commit: Commit = {
+      writes,
+      consumed,
+      stop: stop.signal,
+      refusals: new Map(),
+      producer: undefined,
+      isEnding: false,
+    };
     const { random = Math.random } = this.#options;
     const isRetriable = (error: unknown): boolean =>
-      error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE' && writes.some(hasJobId);
-    const policy = { ...REPEAT_BACKOFF, random, timeoutMs: REPEAT_FOR_MS, isRetriable };
-    return retryOnThrow(clockOf(this.#options), policy, () => this.#commit(writes, consumed));
+      !(error instanceof TransactionOutcomeUnknown) && canRepeat(commit, error);
+    const policy = { ...REPEAT_BACKOFF, random, isRetriable, signal: stop.signal };
+    this.#running.add(stop);
+    const committed = retryOnThrow(clockOf(this.#options), policy, () =>
+      this.#attempts.run(() => this.#attempt(commit)),
+    );
+    const isInTime = await deadline.isMetBy(committed);
+    this.#running.delete(stop);
+    if (isInTime) return committed;
+    const error = timeoutError(commit, deadline);
+    stop.abort(error);
+    // Closing it drops the records that are not sent, and aborts the transaction unless its commit has begun.
+    if (commit.producer !== undefined) void this.#discard(commit.producer, CLEANUP_TIMEOUT_MS);
+    throw error;
   }
 
-  async #commit(writes: readonly BufferedWrite[], consumed: ConsumedOffsets | undefined): Promise<void> {
-    await Promise.all(writes.map(({ setUp }) => setUp()));
-    if (this.#isClosed) throw new TidemarkError('INVALID_REQUEST', 'the client is closed');
-    const producer = (this.#producer ??= this.#newProducer());
-    const topics = new Set(writes.map(({ record }) => record.topic));
+  async #attempt(commit: Commit): Promise<StoredChecks> {
+    if (this.#isClosed) throw closedError();
+    commit.stop.throwIfAborted();
+    const producer = this.#idle.pop() ?? this.#newProducer();
+    this.#producers.add(producer);
+    commit.producer = producer;
+    const topics = new Set(commit.writes.map(({ record }) => record.topic));
     for (const topic of topics) this.#stalled.began(topic);
-    const stored = new Map<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>();
+    let isUsable = true;
     try {
-      await producer.transaction(async (transaction) => {
-        for (const { record, onStored } of writes) {
-          const receipt = transaction.send(record);
-          if (onStored !== undefined) stored.set(onStored, receipt);
-        }
-        if (consumed !== undefined) await transaction.sendOffsets(consumed.consumer, consumed.offsets);
-      });
+      return await producer.transaction((transaction) => storeAll(commit, producer, transaction));
     } catch (error) {
-      if (
+      isUsable = !(
         error instanceof ProducerFenced ||
         error instanceof TransactionOutcomeUnknown ||
         hasExpired(error)
-      ) {
-        this.#producer = undefined;
-        await producer.close({ timeoutMs: 0 });
-      }
+      );
+      if (!isUsable) await this.#discard(producer, 0);
+      commit.isEnding = false;
       throw error;
     } finally {
+      commit.producer = undefined;
+      if (isUsable && !commit.stop.aborted) this.#idle.push(producer);
       for (const topic of topics) this.#stalled.ended(topic);
     }
-    for (const [onStored, receipt] of stored) await onStored((await receipt).topicId);
+  }
+
+  async #discard(producer: Producer, timeoutMs: number): Promise<void> {
+    await producer.close({ timeoutMs });
+    this.#producers.delete(producer);
   }
 
   #newProducer(): Producer {
@@ -111,6 +190,68 @@ export class TransactionWriter {
       'transaction.timeout.ms': TRANSACTION_TIMEOUT_MS,
       'max.request.size': MAX_RECORD_BYTES,
     };
-    return new Producer({ ...this.#options, config, failsMissingPartitions: true });
+    return new Producer({
+      ...this.#options,
+      config,
+      failsMissingPartitions: true,
+      maxThrottledAttempts: MAX_THROTTLED_ATTEMPTS,
+    });
   }
 }
+
+/** Resolves when the transaction has all records and offsets, and may be committed. */
+async function storeAll(
+  commit: Commit,
+  producer: Producer,
+  transaction: Transaction<Bytes, Bytes>,
+): Promise<StoredChecks> {
+  const { writes, consumed, refusals, stop } = commit;
+  const checks = new Map<NonNullable<BufferedWrite['onStored']>, Promise<Receipt>>();
+  const store = (some: readonly BufferedWrite[]): Promise<unknown> => {
+    const receipts = some.map(({ record, onStored }) => {
+      const receipt = transaction.send(record);
+      if (onStored !== undefined) checks.set(onStored, receipt);
+      return receipt.catch((error: unknown) => {
+        // The other records fail with an error that has this one as its cause.
+        const refusal =
+          (error as TidemarkError).error === 'TRANSACTION_ABORTABLE' ? undefined : refusalIn(error);
+        if (refusal !== undefined) refusals.set(record.topic, refusal);
+        throw error;
+      });
+    });
+    void producer.flush();
+    return Promise.all(receipts);
+  };
+  const refused = new Set(refusals.keys());
+  stop.throwIfAborted();
+  if (refused.size > 0) await store(writes.filter(({ record }) => refused.has(record.topic)));
+  await Promise.all([
+    store(writes.filter(({ record }) => !refused.has(record.topic))),
+    consumed && transaction.sendOffsets(consumed.consumer, consumed.offsets),
+  ]);
+  stop.throwIfAborted();
+  commit.isEnding = true;
+  return checks;
+}
+
+/** Of two transactions that wait for each other's job IDs, a broker aborts one. The records are still here, so it is repeated, too. */
+function canRepeat({ writes }: Commit, error: unknown): boolean {
+  const isDeadlock =
+    error instanceof TidemarkError && error.error === 'TRANSACTION_ABORTABLE' && writes.some(hasJobId);
+  return isDeadlock || hasExpired(error) || refusalIn(error) !== undefined;
+}
+
+function timeoutError({ isEnding, refusals }: Commit, { timeoutMs }: SendDeadline): TidemarkError {
+  const within = `within ${timeoutMs} ms (sendTimeout)`;
+  if (isEnding) {
+    const text = `the coordinator did not confirm the commit ${within}. It is unknown whether the transaction was committed`;
+    return new TransactionOutcomeUnknown('REQUEST_TIMED_OUT', text);
+  }
+  const [cause] = refusals.values();
+  const text = `the transaction was not committed, because its records were not stored ${within}`;
+  return cause === undefined
+    ? new TidemarkError('REQUEST_TIMED_OUT', text)
+    : new TidemarkError(cause.error, `${text}: ${cause.detail}`, { cause });
+}
+
+const closedError = (): TidemarkError => new TidemarkError('INVALID_REQUEST', 'the client is closed');

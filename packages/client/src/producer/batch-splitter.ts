@@ -21,11 +21,18 @@ export function splitBatch(
   cursor.load(batch.bytes);
   for (const { index, callback } of batch.handOver()) callbacks.set(index, callback);
   const share = second === undefined ? 0.5 : second.size / batch.recordCount;
-  const { topic, partition, ordinal, span, createdAtMs } = batch;
+  const { topic, partition, ordinal, span, createdAtMs, deadlineMs } = batch;
   // Halving the span would exhaust the precision of ordinals when single records are split off repeatedly.
   const parts = [1 - share, share].map((fraction, at) =>
     newBatch(
-      { topic, partition, ordinal: ordinal + at * (1 - share) * span, span: fraction * span, createdAtMs },
+      {
+        topic,
+        partition,
+        ordinal: ordinal + at * (1 - share) * span,
+        span: fraction * span,
+        createdAtMs,
+        deadlineMs,
+      },
       Math.ceil(batch.builder.sizeBytes * fraction) + 1024,
     ),
   );

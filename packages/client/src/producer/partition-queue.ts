@@ -38,6 +38,8 @@ export class PartitionQueue {
   hasSequenceGap = false;
   /** Set while the leader refuses the first batch, because a queue is full or too few replicas are in sync. */
   refusedBy: TidemarkError | undefined;
+  /** The part of `buffer.memory` that the partition's batches occupy. */
+  heldBytes = 0;
   /** Delays the next attempt after an error. */
   readonly backoff = new LeaderBackoff();
   #closed: ProducerBatch[] = [];
@@ -79,7 +81,9 @@ export class PartitionQueue {
     if (this.#returned.length > 0) return undefined;
     const isOpening = this.#producerId >= 0 && !this.#isKnown;
     const isResetting = this.#resetFrom !== undefined;
-    if ((isResetting || this.#isElsewhere || isOpening) && this.#inFlight.length > 0) return undefined;
+    // Batches behind a refused one would be rejected too, and would use up the client's quota.
+    const goesAlone = isResetting || this.#isElsewhere || isOpening || this.refusedBy !== undefined;
+    if (goesAlone && this.#inFlight.length > 0) return undefined;
     return this.#closed[0] ?? (this.isDue ? this.open : undefined);
   }
 
@@ -233,17 +237,6 @@ export class PartitionQueue {
   /** Expired batches that are in flight. They stay until they get a response. */
   overdue(isOld: (batch: ProducerBatch) => boolean): ProducerBatch[] {
     return this.#inFlight.filter((batch) => !batch.settled && isOld(batch));
-  }
-
-  /** Creation time of the oldest incomplete batch; undefined if there is none. */
-  get oldestMs(): number | undefined {
-    let oldest: number | undefined;
-    // There can be thousands of closed batches, but they are in the order of their creation.
-    const firstClosed = this.#closed.find(({ settled }) => !settled);
-    for (const batch of [firstClosed, this.open, ...this.#inFlight, ...this.#returned]) {
-      if (batch?.settled === false) oldest = Math.min(oldest ?? Infinity, batch.createdAtMs);
-    }
-    return oldest;
   }
 
   #resetFromOrdinal(ordinal: number): boolean {

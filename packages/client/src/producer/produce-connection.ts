@@ -1,4 +1,4 @@
-// The produce stream to one broker, with a limited number of requests in flight. Responses are matched by correlation id. If the stream
+// A produce stream to one broker, with a limited number of requests in flight. Responses are matched by correlation id. If the stream
 // breaks or a response times out, the stream is closed and all in-flight requests fail, oldest first, with an unknown outcome. A closed
 // stream sends nothing more.
 import { TidemarkError, type BufferPool, type Clock, type Timer } from '@tidemark/core';
@@ -69,10 +69,15 @@ export class ProduceConnection<Request> {
     return [...this.#pending.values()].map(({ request }) => request);
   }
 
+  /** When the oldest request in flight was sent, in monotonic time. Infinity if there is none. */
+  get oldestSentMs(): number {
+    const [oldest] = this.#pending.values();
+    return oldest?.sentMs ?? Infinity;
+  }
+
   /** The oldest request has waited so long that the broker may be down. */
   get isSlow(): boolean {
-    const [oldest] = this.#pending.values();
-    return oldest !== undefined && this.#options.clock.monotonicMs() - oldest.sentMs >= SLOW_RESPONSE_MS;
+    return this.#options.clock.monotonicMs() - this.oldestSentMs >= SLOW_RESPONSE_MS;
   }
 
   get hasSpace(): boolean {

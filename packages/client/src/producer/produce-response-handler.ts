@@ -28,6 +28,8 @@ export interface ProduceResponseHandlerOptions {
   /** Undefined without idempotence. */
   readonly identity: ProducerIdSource | undefined;
   readonly metrics: ProducerMetrics;
+  /** See `ProducerOptions`. */
+  readonly maxThrottledAttempts: number;
   /** The batch is complete. Exactly one of receipt and error is given. */
   readonly onSettled: (
     batch: ProducerBatch,
@@ -275,7 +277,7 @@ export class ProduceResponseHandler {
   }
 
   #verdict({ queue, batch }: SentBatch, error: ErrorName, retriable: boolean): ProduceErrorAction {
-    const { settings, clock, identity } = this.#options;
+    const { settings, clock, identity, maxThrottledAttempts } = this.#options;
     const verdict = classifyProduceError(error, {
       idempotent: identity !== undefined,
       transactional: identity?.isTransactional === true,
@@ -284,12 +286,12 @@ export class ProduceResponseHandler {
       retriable,
     });
     if (verdict === 'stored' || verdict === 'fail') return verdict;
+    const nowMs = clock.monotonicMs();
     const lacksReplicas = error === 'NOT_ENOUGH_REPLICAS' && batch.rejections === batch.attempts;
-    const limitMs = Math.min(
-      settings.deliveryTimeoutMs,
-      lacksReplicas ? settings.notEnoughReplicasTimeoutMs : Infinity,
-    );
-    const spent = clock.monotonicMs() - batch.createdAtMs >= limitMs;
+    const spent =
+      nowMs >= batch.deadlineMs ||
+      (lacksReplicas && nowMs - batch.createdAtMs >= settings.notEnoughReplicasTimeoutMs) ||
+      (error === 'THROTTLING_QUOTA_EXCEEDED' && batch.rejections >= maxThrottledAttempts);
     const isPointless = batch.settled || spent || identity?.hasFailed === true;
     return isPointless || batch.attempts > settings.retries ? 'fail' : verdict;
   }

@@ -30,6 +30,8 @@ export interface BatchPosition {
   readonly span: number;
   /** Monotonic time. */
   readonly createdAtMs: number;
+  /** When the batch fails unless it is stored, in monotonic time. */
+  readonly deadlineMs: number;
 }
 
 export class ProducerBatch implements BatchPosition {
@@ -41,6 +43,7 @@ export class ProducerBatch implements BatchPosition {
   /** Share of `buffer.memory` that the batch occupies. */
   readonly reservedBytes: number;
   readonly createdAtMs: number;
+  readonly deadlineMs: number;
   /** Number of requests that still reference the batch's memory. */
   uncopied = 0;
   /** Number of times the batch was passed to a connection. */
@@ -63,6 +66,7 @@ export class ProducerBatch implements BatchPosition {
     this.builder = init.builder;
     this.reservedBytes = init.reservedBytes;
     this.createdAtMs = init.createdAtMs;
+    this.deadlineMs = init.deadlineMs;
   }
 
   get settled(): boolean {

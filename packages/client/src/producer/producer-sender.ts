@@ -1,4 +1,4 @@
-// Sends queued batches, using one stream per leader. `ProduceResponseHandler` handles the responses. Event-driven: new batches, responses, metadata
+// Sends queued batches, using the `ProduceStreams` of each leader. `ProduceResponseHandler` handles the responses. Event-driven: new batches, responses, metadata
 // changes and expired backoffs call `wake`, and a single pass then sends everything that may be sent. A new leader ends the backoff of its
 // partition and of the leading broker.
 import { BufferPool, DeadlineTimer, TidemarkError, type Timer, qualifiedName } from '@tidemark/core';
@@ -14,17 +14,29 @@ import {
   type ProduceResponseHandlerOptions,
   type SentBatches,
 } from './produce-response-handler.ts';
+import { ProduceStreams } from './produce-streams.ts';
 import type { ProducerBatch } from './producer-batch.ts';
 
 export interface SenderOptions extends Omit<ProduceResponseHandlerOptions, 'onGivenBack'> {
   readonly codecs: Codecs;
   readonly connections: Connections;
+  /** See `ProducerOptions`. */
+  readonly isolatesTopics: boolean;
+}
+
+type Stream = ProduceConnection<readonly SentBatches[]>;
+
+/** A request that is being put together. */
+interface NextRequest {
+  readonly sent: SentBatches[];
+  readonly entries: ProduceEntry[];
+  bytes: number;
 }
 
 interface Broker {
   readonly id: number;
   readonly address: string;
-  readonly connection: ProduceConnection<readonly SentBatches[]>;
+  readonly streams: ProduceStreams<readonly SentBatches[]>;
   /** The client exceeds its quota on this broker until this time. */
   throttledUntilMs: number;
   /** Delays the next attempt after the connection has failed. */
@@ -35,10 +47,10 @@ interface Broker {
   stuckAtMs: number;
   /** Maximum request size that the broker accepts: `max.request.size`, or less after it has rejected a request. */
   maxRequestBytes: number;
-  /** Runs while the broker has in-flight batches of partitions that it no longer leads. */
-  deposedTimer: Timer | undefined;
 }
 
+/** The streams to each broker with `isolatesTopics`. Further busy topics share them. */
+const MAX_STREAMS = 32;
 /** Limit for the unused request frames that a producer keeps, in bytes. */
 const MAX_IDLE_FRAME_BYTES = 4 * 1024 * 1024;
 /**
@@ -58,6 +70,8 @@ export class ProducerSender {
   readonly #build: BuildOptions;
   readonly #ready = new Set<PartitionQueue>();
   readonly #brokers = new Map<number, Broker>();
+  /** For the streams with in-flight batches of partitions that their broker no longer leads. */
+  readonly #deposedTimers = new Map<Stream, Timer>();
   readonly #frames = new BufferPool({ maxIdleBytes: MAX_IDLE_FRAME_BYTES });
   #nextCorrelationId = 1;
   #scheduled = false;
@@ -114,25 +128,28 @@ export class ProducerSender {
 
   /** Call this when partitions may have new leaders. */
   leadersChanged(): void {
-    for (const broker of this.#brokers.values()) this.#watchDeposed(broker);
+    for (const broker of this.#brokers.values())
+      for (const stream of broker.streams.all) this.#watchDeposed(broker, stream);
     this.wake();
   }
 
   /** With acks=0, resolves once all written requests have arrived or their connections have failed. */
   async finish(): Promise<void> {
     if (this.#options.settings.acks !== 0) return;
-    await Promise.all([...this.#brokers.values()].map(({ connection }) => connection.finish()));
+    await Promise.all(this.#streams().map((stream) => stream.finish()));
   }
 
   /** Closes all connections without reporting batches in flight. */
   close(): void {
     this.#closed = true;
     this.#timer.cancel();
-    for (const broker of this.#brokers.values()) {
-      broker.deposedTimer?.cancel();
-      broker.connection.close();
-    }
+    for (const timer of this.#deposedTimers.values()) timer.cancel();
+    for (const stream of this.#streams()) stream.close();
     this.#brokers.clear();
+  }
+
+  #streams(): readonly Stream[] {
+    return [...this.#brokers.values()].flatMap(({ streams }) => streams.all);
   }
 
   #drain(): void {
@@ -145,7 +162,7 @@ export class ProducerSender {
     let progress = true;
     while (progress) {
       progress = false;
-      const requests = new Map<Broker, { sent: SentBatches[]; entries: ProduceEntry[]; bytes: number }>();
+      const requests = new Map<Stream, NextRequest>();
       for (const queue of [...this.#ready]) {
         const topicId = metadata.topic(queue.topic)?.id;
         if (topicId !== undefined) queue.goesTo(topicId);
@@ -155,7 +172,10 @@ export class ProducerSender {
           continue;
         }
         const broker = this.#route(queue, now);
-        if (broker === undefined || queue.inFlight >= settings.maxInFlight) continue;
+        if (broker === undefined) continue;
+        const stream = broker.streams.choose(queue, requests);
+        if (stream === undefined) stuck(broker, now);
+        if (stream === undefined || queue.inFlight >= settings.maxInFlight) continue;
         if (id !== undefined && queue.rejects(id.producerId)) {
           identity?.replace(id);
           this.wake();
@@ -165,8 +185,8 @@ export class ProducerSender {
           progress = true;
           continue;
         }
-        let request = requests.get(broker);
-        if (request === undefined) requests.set(broker, (request = { sent: [], entries: [], bytes: 0 }));
+        let request = requests.get(stream);
+        if (request === undefined) requests.set(stream, (request = { sent: [], entries: [], bytes: 0 }));
         const size = batch.builder.sizeBytes + ENTRY_OVERHEAD_BYTES + queue.topic.length;
         if (request.bytes > 0 && request.bytes + size > broker.maxRequestBytes) {
           // Batches that did not fit go first in the next request.
@@ -182,9 +202,9 @@ export class ProducerSender {
         this.#ready.delete(queue);
         if (queue.waiting > 0) this.#ready.add(queue);
       }
-      for (const [broker, { sent, entries }] of requests) {
+      for (const [stream, { sent, entries }] of requests) {
         if (sent.length === 0) continue;
-        this.#send(broker, sent, entries);
+        this.#send(stream, sent, entries);
         progress = true;
       }
     }
@@ -223,8 +243,8 @@ export class ProducerSender {
     const broker = this.#broker(leader);
     broker.backoff.resetIfNewLeader(learnedAt);
     const notBeforeMs = Math.max(broker.backoff.endsAt(now, learnedAt) ?? 0, broker.throttledUntilMs);
-    if (notBeforeMs <= now && broker.connection.hasSpace) return broker;
-    if (notBeforeMs > now) this.#timer.setAt(notBeforeMs);
+    if (notBeforeMs <= now) return broker;
+    this.#timer.setAt(notBeforeMs);
     stuck(broker, now);
     return undefined;
   }
@@ -232,9 +252,9 @@ export class ProducerSender {
   #broker({ id, address }: Leader): Broker {
     const known = this.#brokers.get(id);
     if (known?.address === address) return known;
-    if (known !== undefined && known.connection.inFlight > 0) return known;
-    known?.connection.close();
-    const { settings, clock, connections } = this.#options;
+    if (known !== undefined && known.streams.all.some(({ inFlight }) => inFlight > 0)) return known;
+    for (const stream of known?.streams.all ?? []) stream.close();
+    const { settings, clock, connections, isolatesTopics } = this.#options;
     const broker: Broker = {
       id,
       address,
@@ -243,21 +263,24 @@ export class ProducerSender {
       stuckSinceMs: undefined,
       stuckAtMs: 0,
       maxRequestBytes: settings.maxRequestBytes,
-      deposedTimer: undefined,
-      connection: new ProduceConnection({
-        channel: connections.channel(address),
-        clock,
-        frames: this.#frames,
-        requestTimeoutMs: settings.requestTimeoutMs,
-        window: settings.maxInFlight,
-        onResponse: (sent, response) => this.#onResponse(broker, sent, response),
-        onBroken: (requests, error) => this.#broken(broker, requests, error),
-        onSlow: () => this.#options.metadata.doubt(id),
-        onThrottle: (throttleMs) => {
-          broker.throttledUntilMs = clock.monotonicMs() + throttleMs;
-          this.wake();
-        },
-      }),
+      streams: new ProduceStreams(
+        isolatesTopics ? MAX_STREAMS : 1,
+        () =>
+          new ProduceConnection({
+            channel: connections.channel(address),
+            clock,
+            frames: this.#frames,
+            requestTimeoutMs: settings.requestTimeoutMs,
+            window: settings.maxInFlight,
+            onResponse: (sent, response) => this.#onResponse(broker, sent, response),
+            onBroken: (requests, error) => this.#broken(broker, requests, error),
+            onSlow: () => this.#options.metadata.doubt(id),
+            onThrottle: (throttleMs) => {
+              broker.throttledUntilMs = clock.monotonicMs() + throttleMs;
+              this.wake();
+            },
+          }),
+      ),
     };
     this.#brokers.set(id, broker);
     return broker;
@@ -302,7 +325,7 @@ export class ProducerSender {
     };
   }
 
-  #send(broker: Broker, sent: readonly SentBatches[], entries: readonly ProduceEntry[]): void {
+  #send(stream: Stream, sent: readonly SentBatches[], entries: readonly ProduceEntry[]): void {
     const { settings, metrics } = this.#options;
     const correlationId = this.#nextCorrelationId++;
     for (const { batches } of sent) for (const batch of batches) batch.uncopied += 1;
@@ -320,7 +343,7 @@ export class ProducerSender {
     metrics.requestsSent += 1;
     metrics.requestsInFlight += 1;
     metrics.bytesSent += message.length;
-    broker.connection.send(correlationId, message, sent, settings.acks !== 0);
+    stream.send(correlationId, message, sent, settings.acks !== 0);
   }
 
   #onResponse(broker: Broker, sent: readonly SentBatches[], response: ProduceResponse | undefined): void {
@@ -340,23 +363,24 @@ export class ProducerSender {
    * appended, or truncates them, and knows their sequence numbers in both cases. Requests also contain the leader epoch, so that the old
    * leader rejects late ones.
    */
-  #watchDeposed(broker: Broker): void {
+  #watchDeposed(broker: Broker, stream: Stream): void {
     const { clock, identity } = this.#options;
-    if (identity === undefined || broker.deposedTimer !== undefined) return;
+    if (identity === undefined || this.#deposedTimers.has(stream)) return;
     const isForeign = (sent: readonly SentBatches[]): boolean =>
       sent.some(({ queue }) => this.#outcomes.leadsElsewhere(queue));
-    const foreign = [...broker.connection.requests].filter(isForeign);
+    const foreign = [...stream.requests].filter(isForeign);
     if (foreign.length === 0) return;
-    const graceMs = broker.connection.isSlow ? SLOW_DEPOSED_RESPONSE_MS : DEPOSED_RESPONSE_MS;
-    broker.deposedTimer = clock.setTimer(graceMs, () => {
-      broker.deposedTimer = undefined;
-      const left = new Set(broker.connection.requests);
+    const graceMs = stream.isSlow ? SLOW_DEPOSED_RESPONSE_MS : DEPOSED_RESPONSE_MS;
+    const timer = clock.setTimer(graceMs, () => {
+      this.#deposedTimers.delete(stream);
+      const left = new Set(stream.requests);
       if (foreign.some((sent) => left.has(sent))) {
         const text = `${broker.address} did not respond within ${graceMs} ms for a partition that it no longer leads`;
-        broker.connection.abandon(new TidemarkError('REQUEST_TIMED_OUT', text));
+        stream.abandon(new TidemarkError('REQUEST_TIMED_OUT', text));
       }
-      this.#watchDeposed(broker);
+      this.#watchDeposed(broker, stream);
     });
+    this.#deposedTimers.set(stream, timer);
   }
 
   #broken(broker: Broker, requests: readonly (readonly SentBatches[])[], error: TidemarkError): void {

@@ -16,7 +16,6 @@ import type { OffsetToCommit } from '../group/offset-commits.ts';
 import type { PartitionInfo } from '../metadata/cluster-info.ts';
 import { InterceptorChain } from './interceptors.ts';
 import type { ProducerInterceptor } from './interceptors.ts';
-import type { PartitionQueue } from './partition-queue.ts';
 import { PendingFlushes } from './pending-flushes.ts';
 import type { Partitioner } from './partitioner.ts';
 import type { ProducerBatch } from './producer-batch.ts';
@@ -59,6 +58,13 @@ export interface ProducerOptions<K = Bytes, V = Bytes> extends ClientOptions {
   readonly traceHeaders?: boolean | undefined;
   /** See `MissingPartitions`. @internal */
   readonly failsMissingPartitions?: boolean | undefined;
+  /**
+   * A topic or partition that accepts nothing does not delay the others, because it gets only a share of `buffer.memory` and streams of its own.
+   * Without it, records wait for memory in one line, as in Kafka. @internal
+   */
+  readonly isolatesTopics?: boolean | undefined;
+  /** A batch fails after the leader has refused it this often with THROTTLING_QUOTA_EXCEEDED. Default: no limit. @internal */
+  readonly maxThrottledAttempts?: number | undefined;
   /**
    * Decides about prepared transactions whose producer has failed: an earlier one with the same `transactional.id` or, with
    * `transactional.id.prefix`, any producer of the application. See `prepareTransaction`.
@@ -121,6 +127,7 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#keySerializer = options.keySerializer ?? (bytesSerializer as unknown as Serializer<K>);
     this.#valueSerializer = options.valueSerializer ?? (bytesSerializer as unknown as Serializer<V>);
     const metrics = this.#metrics;
+    const { isolatesTopics = false, maxThrottledAttempts = Infinity } = options;
     this.#accumulator = new RecordAccumulator({
       settings,
       clock,
@@ -129,7 +136,9 @@ export class Producer<K = Bytes, V = Bytes> {
       metrics,
       partitioner: options.partitioner,
       isUnavailable: (brokerId) => this.#sender.isUnavailable(brokerId),
-      onReady: (queue) => this.#ready(queue),
+      isolatesTopics,
+      onBatch: (batch) => this.#undelivered.watch(batch),
+      onReady: (queue) => this.#sender.markReady(queue),
       onNothingWaits: () => this.#checkSpace(),
       onRefused: (callback, error) => this.#onRejected(callback, error),
     });
@@ -169,6 +178,8 @@ export class Producer<K = Bytes, V = Bytes> {
       connections,
       identity: this.#identity,
       metrics,
+      isolatesTopics,
+      maxThrottledAttempts,
       onSettled: (batch, receipt, error) => this.#settled(batch, receipt, error),
       onReleased: (batch) => this.#released(batch),
       split: (batch, second) => this.#split(batch, second),
@@ -225,6 +236,17 @@ export class Producer<K = Bytes, V = Bytes> {
     // The commit reports the error, too, so the application need not await each record.
     if (this.#transactions !== undefined) receipt.catch(() => undefined);
     return receipt;
+  }
+
+  /** Like `send`, but the record fails at `deadlineMs` on the monotonic clock, wherever it waits, and is not sent afterwards. @internal */
+  sendUntil(record: ProducerRecord<K, V>, deadlineMs: number): Promise<Receipt> {
+    return new Promise((resolve, reject) => {
+      this.#take(
+        record,
+        (error, receipt) => (error === undefined ? resolve(receipt!) : reject(error)),
+        deadlineMs,
+      );
+    });
   }
 
   /**
@@ -360,7 +382,11 @@ export class Producer<K = Bytes, V = Bytes> {
     await this.close();
   }
 
-  #take(record: ProducerRecord<K, V>, callback: DeliveryCallback | undefined): boolean {
+  #take(
+    record: ProducerRecord<K, V>,
+    callback: DeliveryCallback | undefined,
+    deadlineMs = Infinity,
+  ): boolean {
     const error = this.#rejectionReason?.();
     if (error !== undefined) {
       if (callback === undefined) throw error;
@@ -409,7 +435,16 @@ export class Producer<K = Bytes, V = Bytes> {
     this.#metrics.recordsAccepted += 1;
     const timestampMs = present.timestampMs ?? this.#recordClock.wallMs();
     const headers = this.#traceHeaders ? withTraceContext(given) : given;
-    return this.#accumulator.add(topic, present.partition, key, value, headers, timestampMs, done);
+    return this.#accumulator.add(
+      topic,
+      present.partition,
+      key,
+      value,
+      headers,
+      timestampMs,
+      done,
+      deadlineMs,
+    );
   }
 
   /** An error in one callback must not prevent the callbacks of other records in the batch. */
@@ -423,11 +458,6 @@ export class Producer<K = Bytes, V = Bytes> {
     } catch (thrown) {
       this.#onError(thrown);
     }
-  }
-
-  #ready(queue: PartitionQueue): void {
-    this.#sender.markReady(queue);
-    this.#undelivered.watch(queue.oldestMs);
   }
 
   #requireTransactions(): Transactions {

@@ -2,6 +2,8 @@
 // only their callbacks are kept. Incomplete batches use up to buffer.memory. Further records, and records for unknown topics, wait for up
 // to max.block.ms. They can use another buffer.memory of bytes; beyond that, sends fail at once. The call order within a partition is
 // always preserved.
+//
+// With `isolatesTopics`, each partition waits in a line of its own, and if too many bytes wait, the newest records of the longest line fail.
 import { TidemarkError, invariant, type Clock, type Timer } from '@tidemark/core';
 import { BATCH_HEADER_BYTES, BatchBuilder, type RecordHeader } from '@tidemark/record';
 import { errorMessageOf } from '../handler-outcome.ts';
@@ -22,6 +24,7 @@ import { ProducerBatch, type BatchPosition } from './producer-batch.ts';
 import type { ProducerMetrics } from './producer-metrics.ts';
 import type { DeliveryCallback } from './receipt.ts';
 import { RecordsAwaitingMetadata } from './records-awaiting-metadata.ts';
+import { isWithinShare, RecordsAwaitingShare } from './records-awaiting-share.ts';
 import { WaitingRecordQueue, type WaitingRecord } from './waiting-record-queue.ts';
 
 export interface AccumulatorOptions {
@@ -31,8 +34,12 @@ export interface AccumulatorOptions {
   readonly metadata: ClusterMetadata;
   readonly partitioner: Partitioner | undefined;
   readonly metrics: ProducerMetrics;
+  /** See `ProducerOptions`. */
+  readonly isolatesTopics: boolean;
   /** Whether the broker has accepted nothing for partitioner.availability.timeout.ms. */
   readonly isUnavailable: (brokerId: number) => boolean;
+  /** A batch was opened or split off. */
+  readonly onBatch: (batch: ProducerBatch) => void;
   /** The queue has a batch to send. */
   readonly onReady: (queue: PartitionQueue) => void;
   /** No more records wait for memory or metadata. */
@@ -49,11 +56,16 @@ interface TopicState {
   stickyUsed: boolean;
   info: TopicInfo | undefined;
   available: readonly number[];
+  /** The part of `buffer.memory` that the topic's batches occupy. */
+  heldBytes: number;
 }
 
 const NO_HEADERS: readonly RecordHeader[] = [];
 /** Upper limit for the lengths, attributes, deltas and header count of a record. */
 const RECORD_OVERHEAD_BYTES = 36;
+/** The records of a batch fail together, so a record with a deadline of its own can fail this much earlier, in ms. */
+const DEADLINE_SLACK_MS = 20;
+const TIME_RAN_OUT = 'its timeout passed while it waited behind earlier records';
 
 export class RecordAccumulator {
   readonly #options: AccumulatorOptions;
@@ -68,6 +80,7 @@ export class RecordAccumulator {
   readonly #batches = new Set<ProducerBatch>();
   readonly #line: WaitingRecordQueue;
   readonly #unplaced: RecordsAwaitingMetadata;
+  readonly #heldBack: RecordsAwaitingShare;
   readonly #cohorts = new FlushGenerations();
   readonly #maxRecordBytes: number;
   #usedBytes = 0;
@@ -85,6 +98,14 @@ export class RecordAccumulator {
       compression === 'none' ? Math.min(maxRequestBytes, bufferMemoryBytes) : bufferMemoryBytes;
     this.#maxRecordBytes = mostBytes - BATCH_HEADER_BYTES;
     this.#line = new WaitingRecordQueue(options.clock, (records) => this.#blockedTooLong(records));
+    this.#heldBack = new RecordsAwaitingShare(
+      options.clock,
+      options.settings.maxBlockMs,
+      (queue, records) => {
+        const error = notSentError(queue, TIME_RAN_OUT);
+        for (const record of records) this.#abandon(record, error);
+      },
+    );
     this.#unplaced = new RecordsAwaitingMetadata({
       clock: options.clock,
       metadata: options.metadata,
@@ -115,7 +136,8 @@ export class RecordAccumulator {
   /** Topics with incomplete records. */
   *busyTopics(): Iterable<string> {
     for (const { name, queues } of this.#topics.values()) {
-      const isBusy = this.#unplaced.has(name) || queues.some((queue) => !queue.isIdle);
+      const isBusy =
+        this.#unplaced.has(name) || queues.some((queue) => !queue.isIdle || this.#heldBack.has(queue));
       if (isBusy) yield name;
     }
   }
@@ -124,7 +146,10 @@ export class RecordAccumulator {
     for (const topic of this.#topics.values()) yield* topic.queues;
   }
 
-  /** Adds a record. Returns true if it is in a batch. Returns false if it must wait or has failed; its callback reports the result. */
+  /**
+   * Adds a record. Returns true if it is in a batch. Returns false if it must wait or has failed; its callback reports the result. See
+   * `WaitingRecord` for `deadlineMs`.
+   */
   add(
     topicName: string,
     partition: number | undefined,
@@ -133,6 +158,7 @@ export class RecordAccumulator {
     headers: readonly RecordHeader[],
     timestampMs: number,
     callback: DeliveryCallback | undefined,
+    deadlineMs = Infinity,
   ): boolean {
     const bytes = recordBytes(key, value, headers);
     if (bytes > this.#maxRecordBytes) {
@@ -145,10 +171,11 @@ export class RecordAccumulator {
       return false;
     }
     const topic = this.#topics.get(topicName) ?? this.#addTopic(topicName);
+    let queue: PartitionQueue | undefined;
     if (topic.info !== undefined && this.#line.length === 0 && !isMissing(topic.info, partition)) {
       try {
-        const queue = this.#queueFor(topic, topic.info, partition, key, value, bytes);
-        if (queue !== undefined) {
+        queue = this.#queueFor(topic, topic.info, partition, key, value, bytes);
+        if (!this.#heldBack.has(queue) && this.#makeRoom(topic, queue, bytes, deadlineMs)) {
           queue.open!.append(timestampMs, key, value, headers, callback);
           this.#appended(queue);
           return true;
@@ -164,15 +191,25 @@ export class RecordAccumulator {
       this.#reject(callback, error);
       return false;
     }
-    this.#wait(topic, { topic: topicName, partition, key, value, headers, timestampMs, callback, bytes });
+    const record = {
+      topic: topicName,
+      partition,
+      key,
+      value,
+      headers,
+      timestampMs,
+      callback,
+      bytes,
+      deadlineMs,
+    };
+    this.#wait(topic, queue, record);
     return false;
   }
 
   /** Releases the memory of a batch that has left the window, so that waiting records can use it. */
   release(batch: ProducerBatch): void {
     this.#batches.delete(batch);
-    this.#usedBytes -= batch.reservedBytes;
-    this.#options.metrics.bufferedBytes = this.#usedBytes;
+    this.#hold(batch, -batch.reservedBytes);
     const { builder } = batch;
     const keep =
       // An unsent request on a closed connection may still reference the memory.
@@ -191,9 +228,8 @@ export class RecordAccumulator {
     topicPartition: BatchPosition & { readonly capacityBytes: number },
     recycled?: BatchBuilder,
   ): ProducerBatch {
-    const { topic, partition, ordinal, span, createdAtMs, capacityBytes } = topicPartition;
-    this.#usedBytes += capacityBytes;
-    this.#options.metrics.bufferedBytes = this.#usedBytes;
+    const { topic, partition, ordinal, span, createdAtMs, deadlineMs, capacityBytes } = topicPartition;
+    this.#hold(topicPartition, capacityBytes);
     const builder = recycled ?? new BatchBuilder({ capacityBytes });
     const batch = new ProducerBatch({
       topic,
@@ -201,10 +237,12 @@ export class RecordAccumulator {
       ordinal,
       span,
       createdAtMs,
+      deadlineMs,
       builder,
       reservedBytes: capacityBytes,
     });
     this.#batches.add(batch);
+    this.#options.onBatch(batch);
     return batch;
   }
 
@@ -237,7 +275,11 @@ export class RecordAccumulator {
   /** Fails the records that wait for memory or metadata, and returns their partitions. */
   failWaiting(error: TidemarkError): readonly { topic: string; partition: number; records: number }[] {
     const dropped: { topic: string; partition: number; records: number }[] = [];
-    for (const record of [...this.#line.takeAll(), ...this.#unplaced.takeAll()]) {
+    for (const record of [
+      ...this.#heldBack.take(() => true),
+      ...this.#line.takeAll(),
+      ...this.#unplaced.takeAll(),
+    ]) {
       dropped.push({ topic: record.topic, partition: record.partition ?? -1, records: 1 });
       this.#abandon(record, error);
     }
@@ -249,6 +291,14 @@ export class RecordAccumulator {
     if (queue.open !== undefined) return;
     this.#open.delete(queue);
     this.#due.delete(queue);
+  }
+
+  #hold({ topic: name, partition }: BatchPosition, bytes: number): void {
+    const topic = this.#topics.get(name)!;
+    topic.heldBytes += bytes;
+    topic.queues[partition]!.heldBytes += bytes;
+    this.#usedBytes += bytes;
+    this.#options.metrics.bufferedBytes = this.#usedBytes;
   }
 
   #addTopic(name: string): TopicState {
@@ -269,6 +319,7 @@ export class RecordAccumulator {
       stickyUsed: false,
       info: undefined,
       available: [],
+      heldBytes: 0,
     };
     this.#topics.set(name, topic);
     const info = metadata.topic(name);
@@ -282,7 +333,10 @@ export class RecordAccumulator {
     for (let partition = topic.queues.length; partition < info.partitions.length; partition++) {
       topic.queues.push(new PartitionQueue(topic.name, partition));
     }
-    const placed = this.#unplaced.take(info);
+    // The topic may have been recreated with fewer partitions.
+    const isGone = (queue: PartitionQueue): boolean =>
+      queue.topic === topic.name && isMissing(info, queue.partition);
+    const placed = [...this.#heldBack.take(isGone), ...this.#unplaced.take(info)];
     if (placed.length === 0) return;
     const { clock, settings } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -291,8 +345,7 @@ export class RecordAccumulator {
   }
 
   /**
-   * Returns the queue whose open batch takes the record, and opens a new batch if necessary. Undefined if there is not enough memory.
-   * `wanted` must be a partition of the topic. Throws INVALID_PARTITIONS if the partitioner chooses a partition that does not exist.
+   * Chooses the record's partition. `wanted` must be a partition of the topic. Throws INVALID_PARTITIONS if the partitioner chooses a partition that does not exist.
    */
   #queueFor(
     topic: TopicState,
@@ -301,7 +354,7 @@ export class RecordAccumulator {
     key: Uint8Array | null,
     value: Uint8Array | null,
     bytes: number,
-  ): PartitionQueue | undefined {
+  ): PartitionQueue {
     let partition = wanted ?? this.#choose(topic, info, key, value);
     if (partition < 0) {
       partition = topic.sticky.current(info);
@@ -310,8 +363,15 @@ export class RecordAccumulator {
         topic.stickyUsed = true;
       }
     }
-    const queue = topic.queues[partition]!;
-    return this.#fits(queue, bytes) || this.#openBatch(queue, bytes) ? queue : undefined;
+    return topic.queues[partition]!;
+  }
+
+  /** Opens a new batch unless the open one takes the record. Returns false without any change if there is not enough memory. */
+  #makeRoom(topic: TopicState, queue: PartitionQueue, bytes: number, deadlineMs: number): boolean {
+    return (
+      (this.#fits(queue, bytes) && expiresWith(queue.open!, deadlineMs)) ||
+      this.#openBatch(topic, queue, bytes, deadlineMs)
+    );
   }
 
   #appended(queue: PartitionQueue): void {
@@ -336,16 +396,23 @@ export class RecordAccumulator {
   }
 
   /** Closes the open batch and opens another. Returns false without any change if there is not enough memory. */
-  #openBatch(queue: PartitionQueue, bytes: number): boolean {
+  #openBatch(state: TopicState, queue: PartitionQueue, bytes: number, ownDeadlineMs: number): boolean {
+    const { settings, isolatesTopics } = this.#options;
     const capacityBytes = Math.max(this.#batchSize, BATCH_HEADER_BYTES + bytes);
-    if (this.#usedBytes + capacityBytes > this.#options.settings.bufferMemoryBytes) return false;
+    const freeBytes = settings.bufferMemoryBytes - this.#usedBytes;
+    if (capacityBytes > freeBytes || (isolatesTopics && !isWithinShare(state, queue, freeBytes)))
+      return false;
     if (queue.open !== undefined) this.#close(queue);
     const recycled = capacityBytes === this.#batchSize ? this.#free.pop() : undefined;
     const { topic, partition } = queue;
     this.#options.metadata.use(topic);
     const createdAtMs = this.#options.clock.monotonicMs();
     const ordinal = this.#nextOrdinal++;
-    queue.open = this.newBatch({ topic, partition, ordinal, span: 1, createdAtMs, capacityBytes }, recycled);
+    const deadlineMs = ownDeadlineMs === Infinity ? createdAtMs + settings.deliveryTimeoutMs : ownDeadlineMs;
+    queue.open = this.newBatch(
+      { topic, partition, ordinal, span: 1, createdAtMs, deadlineMs, capacityBytes },
+      recycled,
+    );
     this.#due.delete(queue);
     this.#open.add(queue);
     this.#watchLinger();
@@ -402,10 +469,11 @@ export class RecordAccumulator {
     });
   }
 
-  #wait(topic: TopicState, waiting: Omit<WaitingRecord, 'cohort'>): void {
-    const { settings, metrics } = this.#options;
+  /** `queue` is the record's partition, if that was chosen. */
+  #wait(topic: TopicState, queue: PartitionQueue | undefined, waiting: Omit<WaitingRecord, 'cohort'>): void {
+    const { settings, metrics, isolatesTopics } = this.#options;
     const { bufferMemoryBytes } = settings;
-    if (this.#waitingBytes + waiting.bytes > bufferMemoryBytes) {
+    if (!isolatesTopics && this.#waitingBytes + waiting.bytes > bufferMemoryBytes) {
       const text = `buffer.memory (${bufferMemoryBytes}) is full, and as many bytes are waiting for it; await ready() between sends`;
       this.#reject(waiting.callback, new TidemarkError('REQUEST_TIMED_OUT', text));
       return;
@@ -415,10 +483,25 @@ export class RecordAccumulator {
     metrics.recordsWaiting += 1;
     if (topic.info === undefined) this.#unplaced.add(record);
     else if (isMissing(topic.info, record.partition)) this.#unplaced.add(record, record.partition);
+    else if (isolatesTopics && queue !== undefined) this.#heldBack.add(queue, record);
     else {
       this.#line.push(record, this.#options.clock.monotonicMs(), settings.maxBlockMs);
       this.#freeUpSpace();
     }
+    while (this.#waitingBytes > bufferMemoryBytes) this.#shortenLongestLine();
+  }
+
+  #shortenLongestLine(): void {
+    const lines = [
+      ...this.#heldBack.lines,
+      ...this.#unplaced.lines.map((line) => [undefined, line] as const),
+    ];
+    const [queue, line] = lines.reduce((longest, each) =>
+      each[1].bytes > longest[1].bytes ? each : longest,
+    );
+    const record = line.pop();
+    const why = `the records that wait in this client exceed ${this.#options.settings.bufferMemoryBytes} bytes; await earlier calls before you make more`;
+    this.#abandon(record, notSentError(queue ?? record, why));
   }
 
   #tooLarge(topic: string, bytes: number): TidemarkError {
@@ -433,6 +516,7 @@ export class RecordAccumulator {
 
   /** Moves waiting records into batches as long as there is enough memory. */
   #advance(): void {
+    if (this.#heldBack.lines.size > 0) this.#heldBack.advance((queue, record) => this.#place(queue, record));
     for (let head = this.#line.peek(); head !== undefined; head = this.#line.peek()) {
       const topic = this.#topics.get(head.topic);
       invariant(topic?.info !== undefined, 'a record in line has a known topic');
@@ -444,18 +528,33 @@ export class RecordAccumulator {
       }
       try {
         const queue = this.#queueFor(topic, topic.info, head.partition, head.key, head.value, head.bytes);
-        if (queue === undefined) {
-          this.#freeUpSpace();
-          return;
+        if (this.#heldBack.has(queue) || !this.#place(queue, head)) {
+          if (!this.#options.isolatesTopics) {
+            this.#freeUpSpace();
+            return;
+          }
+          this.#heldBack.add(queue, head);
         }
-        queue.open!.append(head.timestampMs, head.key, head.value, head.headers, head.callback);
-        this.#appended(queue);
       } catch (error) {
         this.#reject(head.callback, error);
+        this.#left(head);
       }
       this.#line.shift();
-      this.#left(head);
     }
+  }
+
+  /** Adds a waiting record to a batch, or fails it if its deadline has passed. Returns false if it must wait for memory. */
+  #place(queue: PartitionQueue, record: WaitingRecord): boolean {
+    const { timestampMs, key, value, headers, callback, bytes, deadlineMs } = record;
+    if (deadlineMs !== Infinity && deadlineMs <= this.#options.clock.monotonicMs()) {
+      this.#abandon(record, notSentError(queue, TIME_RAN_OUT));
+      return true;
+    }
+    if (!this.#makeRoom(this.#topics.get(queue.topic)!, queue, bytes, deadlineMs)) return false;
+    queue.open!.append(timestampMs, key, value, headers, callback);
+    this.#appended(queue);
+    this.#left(record);
+    return true;
   }
 
   #blockedTooLong(records: readonly WaitingRecord[]): void {
@@ -480,6 +579,24 @@ export class RecordAccumulator {
     if (!(error instanceof TidemarkError)) throw error;
     this.#options.onRefused(callback, error);
   }
+}
+
+/** Whether a record with this deadline may join the batch. It must not be sent after its deadline, nor fail long before. */
+function expiresWith(batch: ProducerBatch, deadlineMs: number): boolean {
+  const earlierMs = deadlineMs - batch.deadlineMs;
+  return deadlineMs === Infinity || (earlierMs >= 0 && earlierMs <= DEADLINE_SLACK_MS);
+}
+
+/** Has the name of the error with which the leader refuses the partition's records, if it does. */
+function notSentError(
+  { topic, refusedBy }: { readonly topic: string; readonly refusedBy?: TidemarkError | undefined },
+  why: string,
+): TidemarkError {
+  const text = `a record for topic "${topic}" was not sent: ${why}`;
+  if (refusedBy === undefined) return new TidemarkError('REQUEST_TIMED_OUT', text);
+  return new TidemarkError(refusedBy.error, `${text}. The leader refuses them: ${refusedBy.detail}`, {
+    cause: refusedBy,
+  });
 }
 
 /** Whether the record names a partition that is not in the known metadata. */

@@ -34,6 +34,10 @@ export class RecordsAwaitingMetadata {
     this.#options = options;
   }
 
+  get lines(): readonly WaitingRecordQueue[] {
+    return [...this.#searches.values()].map(({ line }) => line);
+  }
+
   has(topic: string): boolean {
     return [...this.#searches.values()].some((search) => search.topic === topic && search.line.length > 0);
   }

@@ -28,14 +28,9 @@ export class UndeliveredBatches {
     this.#timer = new DeadlineTimer(options.clock, () => this.#expire());
   }
 
-  /**
-   * Uses one timer for the oldest batch, created at `oldestMs` in monotonic time. A batch that lingered is reported later than younger
-   * batches of other partitions.
-   */
-  watch(oldestMs: number | undefined): void {
-    if (oldestMs === undefined) return;
-    const now = this.#options.clock.monotonicMs();
-    this.#timer.setAt(Math.max(now, this.#deadlineMs(oldestMs)));
+  /** Call this for each new batch. One timer waits for the earliest deadline. */
+  watch({ deadlineMs }: ProducerBatch): void {
+    this.#timer.setAt(deadlineMs);
   }
 
   /** Fails all records that are not in flight, including records that wait for memory or metadata. */
@@ -66,26 +61,15 @@ export class UndeliveredBatches {
     this.#timer.cancel();
   }
 
-  /**
-   * The timer and `#expire` must compute the same value. With different rounding, the timer could fire forever for a batch that is due
-   * but not yet expired.
-   */
-  #deadlineMs(createdAtMs: number): number {
-    return createdAtMs + this.#options.deliveryTimeoutMs;
-  }
-
   #expire(): void {
     const { clock, accumulator, sender, onFailed } = this.#options;
     const now = clock.monotonicMs();
-    const isOld = ({ createdAtMs }: ProducerBatch): boolean => this.#deadlineMs(createdAtMs) <= now;
-    let oldestMs: number | undefined;
+    const isOld = ({ deadlineMs }: ProducerBatch): boolean => deadlineMs <= now;
     for (const queue of accumulator.queues()) {
       for (const batch of queue.overdue(isOld)) onFailed(batch, this.#tooLate(queue, batch));
       this.#abandon(queue, isOld, (batch) => this.#tooLate(queue, batch));
-      const oldest = queue.oldestMs;
-      if (oldest !== undefined && (oldestMs === undefined || oldest < oldestMs)) oldestMs = oldest;
     }
-    this.watch(oldestMs);
+    for (const batch of accumulator.batches) if (!batch.settled) this.watch(batch);
     sender.wake();
   }
 

@@ -14,6 +14,8 @@ export interface WaitingRecord {
   readonly callback: DeliveryCallback | undefined;
   /** Upper limit for the record's size in a batch. */
   readonly bytes: number;
+  /** When the record fails unless it is stored, in monotonic time. Infinity if only the producer's timeouts apply. */
+  readonly deadlineMs: number;
   /** The cohort that the record joined when it started waiting. */
   readonly cohort: FlushGeneration;
 }
@@ -29,6 +31,7 @@ export class WaitingRecordQueue {
   readonly #onExpired: (records: readonly WaitingRecord[]) => void;
   #entries: QueueEntry[] = [];
   #head = 0;
+  #bytes = 0;
   #timer: Timer | undefined;
 
   /** `onExpired` receives expired records in order, after they were removed. */
@@ -41,12 +44,17 @@ export class WaitingRecordQueue {
     return this.#entries.length - this.#head;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /**
    * The record waits from `sinceMs` (monotonic time) for up to `waitMs`. `waitMs` must be the same for all records; Infinity disables the
-   * limit.
+   * limit. A record whose own deadline is earlier than that of a record before it can expire late.
    */
   push(record: WaitingRecord, sinceMs: number, waitMs: number): void {
-    this.#entries.push({ record, sinceMs, deadlineMs: sinceMs + waitMs });
+    this.#entries.push({ record, sinceMs, deadlineMs: Math.min(sinceMs + waitMs, record.deadlineMs) });
+    this.#bytes += record.bytes;
     this.#watch();
   }
 
@@ -54,7 +62,15 @@ export class WaitingRecordQueue {
     return this.#entries[this.#head]?.record;
   }
 
+  /** Removes and returns the newest record. The queue must not be empty. */
+  pop(): WaitingRecord {
+    const { record } = this.#entries.pop()!;
+    this.#bytes -= record.bytes;
+    return record;
+  }
+
   shift(): void {
+    this.#bytes -= this.peek()?.bytes ?? 0;
     this.#head += 1;
     if (this.#head === this.#entries.length) {
       this.#entries = [];
@@ -74,6 +90,7 @@ export class WaitingRecordQueue {
     const records = this.#entries.slice(this.#head).map(({ record }) => record);
     this.#entries = [];
     this.#head = 0;
+    this.#bytes = 0;
     return records;
   }
 

@@ -8,6 +8,7 @@ import { Consumer, type Assignment } from '../consumer/consumer.ts';
 import { newMemberId } from '../group/member-identity.ts';
 import { recordHeaders, type ProducerRecord } from '../producer/producer-record.ts';
 import { Producer, type ProducerOptions } from '../producer/producer.ts';
+import { ISOLATING_BUFFER_BYTES } from '../producer/records-awaiting-share.ts';
 import type { Bytes, Deserializer } from '../serializers.ts';
 import { requireClientProperties } from '../settings/client-properties.ts';
 import { sharedOptions, clockOf, type ClientOptions } from '../settings/client-settings.ts';
@@ -71,14 +72,21 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
     this.#clock = clockOf(options);
     this.#topic = replyTopic;
     this.#id = newMemberId(options.random ?? Math.random);
-    const config = { ...shared.config, 'linger.ms': 0 };
-    this.#producer = new Producer<K, V>({ ...shared, config, keySerializer, valueSerializer });
+    const config = { ...shared.config, 'linger.ms': 0, 'buffer.memory': ISOLATING_BUFFER_BYTES };
+    this.#producer = new Producer<K, V>({
+      ...shared,
+      config,
+      keySerializer,
+      valueSerializer,
+      isolatesTopics: true,
+    });
     const reader = { valueDeserializer: replyDeserializer, readerId: this.#id };
     this.#consumer = new Consumer<Uint8Array, R>({ ...shared, ...reader });
   }
 
   /**
-   * Writes the record and resolves with the first reply. Rejects with REQUEST_TIMED_OUT if there is none in time. Workers of share groups with
+   * Writes the record and resolves with the first reply. Rejects with REQUEST_TIMED_OUT if there is none in time. A record that is not stored by then is
+   * not sent again. Workers of share groups with
    * `share.expiration.enable` do not get the request after that. Rejects with the cause if replies cannot be read, for example without permission
    * or because their topic was deleted. The next request tries again. Also rejects with the errors of `Producer.send`.
    */
@@ -91,6 +99,7 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
     if (this.#closing !== undefined) throw closed();
     const id = newMemberId(this.#options.random ?? Math.random);
     const expiresAtMs = Math.ceil(this.#clock.wallMs() + timeoutMs);
+    const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
     return new Promise((resolve, reject) => {
       const late = (): void => {
         const text = `${record.topic}: the request got no reply within ${timeoutMs} ms`;
@@ -98,7 +107,7 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
       };
       const timer = this.#clock.setTimer(Math.max(0, timeoutMs), late);
       this.#pending.set(id, { resolve, reject, timer });
-      this.#send(record, id, expiresAtMs).catch((error: unknown) =>
+      this.#send(record, id, expiresAtMs, deadlineMs).catch((error: unknown) =>
         this.#settle(id)?.reject(error as TidemarkError),
       );
     });
@@ -121,7 +130,12 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
     await Promise.all([this.#producer.close({ timeoutMs: 0 }), this.#consumer.close(), this.#admin?.close()]);
   }
 
-  async #send(record: ProducerRecord<K, V>, id: string, expiresAtMs: number): Promise<void> {
+  async #send(
+    record: ProducerRecord<K, V>,
+    id: string,
+    expiresAtMs: number,
+    deadlineMs: number,
+  ): Promise<void> {
     const partition = await (this.#partition ??= this.#listen());
     // The request has timed out in the meantime, or the requester was closed.
     if (!this.#pending.has(id)) return;
@@ -132,7 +146,10 @@ export class Requester<K = Bytes, V = Bytes, R = Uint8Array> {
       requesterId: this.#id,
       expiresAtMs,
     });
-    await this.#producer.send({ ...record, headers: [...recordHeaders(record.headers), ...headers] });
+    await this.#producer.sendUntil(
+      { ...record, headers: [...recordHeaders(record.headers), ...headers] },
+      deadlineMs,
+    );
   }
 
   #settle(id: string): Pending<R> | undefined {

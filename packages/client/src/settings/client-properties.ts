@@ -36,6 +36,8 @@ const properties = {
   onTopic: true,
   prefetchesShortJobs: true,
   failsMissingPartitions: true,
+  isolatesTopics: true,
+  maxThrottledAttempts: true,
   skipTopicCreation: true,
   channel: true,
   clock: true,

@@ -1,0 +1,84 @@
+// Stores the jobs and records that are not part of a transaction.
+//
+// Contract: the records of a topic are sent in the order of the calls. A call ends by its deadline, and its record is not sent afterwards. A topic or
+// partition that accepts nothing does not delay the others.
+import { clientConfigs } from '@tidemark/config';
+import { TidemarkError } from '@tidemark/core';
+import { Producer } from '../producer/producer.ts';
+import type { Receipt } from '../producer/receipt.ts';
+import { ISOLATING_BUFFER_BYTES } from '../producer/records-awaiting-share.ts';
+import type { ClientOptions } from '../settings/client-settings.ts';
+import { resolveClientConfig } from '../settings/config-values.ts';
+import { CallLanes } from './call-lanes.ts';
+import { MAX_RECORD_BYTES } from './provisioner.ts';
+import type { SendDeadline } from './send-deadline.ts';
+import { writeBytes, type BufferedWrite } from './transaction-buffer.ts';
+import type { WriteStallDetector } from './write-stall-detector.ts';
+
+export class RecordWriter {
+  readonly #options: ClientOptions;
+  readonly #stalled: WriteStallDetector;
+  /** The writes that wait for the setup of their topic. */
+  readonly #lanes = new CallLanes(ISOLATING_BUFFER_BYTES);
+  readonly #finishedSetUps = new WeakSet<Promise<unknown>>();
+  #producer: Producer | undefined;
+  #isClosed = false;
+
+  constructor(options: ClientOptions, stalled: WriteStallDetector) {
+    this.#options = options;
+    this.#stalled = stalled;
+  }
+
+  /** All deadlines must have the same timeout. */
+  async write(write: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
+    const { topic } = write.record;
+    const setUp = write.setUp();
+    if (this.#finishedSetUps.has(setUp) && this.#lanes.isIdle(topic)) return this.#send(write, deadline);
+    // The setup can fail before it is this write's turn.
+    setUp.catch(() => undefined);
+    const { receipt } = await this.#lanes.run(topic, writeBytes(write), async () => {
+      if (!this.#finishedSetUps.has(setUp) || deadline.leftMs === 0)
+        await deadline.waitForSetUp(topic, setUp);
+      this.#finishedSetUps.add(setUp);
+      return { receipt: this.#send(write, deadline) };
+    });
+    return receipt;
+  }
+
+  async close(timeoutMs: number): Promise<void> {
+    this.#isClosed = true;
+    await this.#producer?.close({ timeoutMs });
+  }
+
+  async #send({ record, onStored }: BufferedWrite, deadline: SendDeadline): Promise<Receipt> {
+    if (this.#isClosed) throw new TidemarkError('INVALID_REQUEST', 'the client is closed');
+    const producer = (this.#producer ??= this.#newProducer(deadline.timeoutMs));
+    this.#stalled.began(record.topic);
+    try {
+      const receipt = await producer.sendUntil(record, deadline.atMs);
+      const checking = onStored?.(receipt.topicId);
+      if (checking !== undefined) await deadline.isMetBy(checking);
+      return receipt;
+    } finally {
+      this.#stalled.ended(record.topic);
+    }
+  }
+
+  #newProducer(timeoutMs: number): Producer {
+    const shared = this.#options.config;
+    const config = {
+      ...shared,
+      'buffer.memory': ISOLATING_BUFFER_BYTES,
+      'delivery.timeout.ms': timeoutMs,
+      'linger.ms': 0,
+      'max.block.ms': timeoutMs,
+      'max.request.size': MAX_RECORD_BYTES,
+      // A request must not take longer than the whole delivery.
+      'request.timeout.ms': Math.min(
+        timeoutMs,
+        resolveClientConfig(clientConfigs, shared).get('request.timeout.ms'),
+      ),
+    };
+    return new Producer({ ...this.#options, config, failsMissingPartitions: true, isolatesTopics: true });
+  }
+}

@@ -1,0 +1,38 @@
+// The end of the time that `sendTimeout` gives one call, for all of its steps together.
+import { settledWithin } from '@tidemark/async';
+import { TidemarkError, type Clock } from '@tidemark/core';
+
+export const DEFAULT_SEND_TIMEOUT_MS = 120_000;
+
+export class SendDeadline {
+  /** In monotonic time. */
+  readonly atMs: number;
+  readonly timeoutMs: number;
+  readonly #clock: Clock;
+
+  constructor(clock: Clock, timeoutMs: number) {
+    this.#clock = clock;
+    this.timeoutMs = timeoutMs;
+    this.atMs = clock.monotonicMs() + timeoutMs;
+  }
+
+  get leftMs(): number {
+    return Math.max(0, Math.ceil(this.atMs - this.#clock.monotonicMs()));
+  }
+
+  /** Resolves with true when `step` has settled, or with false at the deadline. The step then continues, and its result is ignored. */
+  async isMetBy(step: Promise<unknown>): Promise<boolean> {
+    let isSettled = false;
+    await settledWithin(this.#clock, [step.finally(() => (isSettled = true))], this.leftMs);
+    return isSettled;
+  }
+
+  /** Settles like the setup of `topic`. Rejects with REQUEST_TIMED_OUT unless some time is left afterwards. */
+  async waitForSetUp(topic: string, setUp: Promise<unknown>): Promise<void> {
+    const isInTime = await this.isMetBy(setUp);
+    if (isInTime) await setUp;
+    if (isInTime && this.leftMs > 0) return;
+    const text = `nothing was sent to ${topic} within ${this.timeoutMs} ms (sendTimeout): the call waited for the setup or for earlier calls`;
+    throw new TidemarkError('REQUEST_TIMED_OUT', text);
+  }
+}
