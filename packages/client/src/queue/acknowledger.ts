@@ -9,6 +9,7 @@ import type { ShareAcknowledgement, ShareAcknowledgeTypeOutput } from '@tidemark
 import { SLOW_RESPONSE_MS } from '../connection/connections.ts';
 import type { Leader } from '../metadata/cluster-info.ts';
 import type { ClusterMetadata } from '../metadata/cluster-metadata.ts';
+import type { DeletedTopics } from '../metadata/deleted-topics.ts';
 import { isStaleMetadataError } from '../metadata/stale-metadata.ts';
 import type { QueueSettings } from '../settings/queue-settings.ts';
 import { formatLockedRecords, type LockedRecords } from './locked-records.ts';
@@ -27,6 +28,7 @@ export interface AcknowledgerOptions {
   readonly random: () => number;
   readonly calls: ShareCalls;
   readonly metadata: ClusterMetadata;
+  readonly deletedTopics: Pick<DeletedTopics, 'has'>;
 }
 
 interface Acknowledgement {
@@ -163,7 +165,9 @@ export class Acknowledger {
 
   /** Settles acknowledgements that can have no effect any more. */
   #isLate({ records, settle }: Acknowledgement): boolean {
-    const why = this.#lateness(records);
+    const why =
+      this.#lateness(records) ??
+      (this.#options.deletedTopics.has(records) ? 'the topic was deleted' : undefined);
     if (why === undefined) return false;
     const text = `${formatLockedRecords(records)}: the acknowledgement had no effect: ${why}`;
     settle(new TidemarkError('INVALID_RECORD_STATE', text));

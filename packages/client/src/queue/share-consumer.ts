@@ -8,6 +8,7 @@ import { deserializersOf } from '../consumer/consumer-record.ts';
 import type { ShareConsumerConfigOptions } from '../generated/client-config.ts';
 import { CoordinatorCalls, transportOf } from '../group/coordinator-calls.ts';
 import { errorMessageOf } from '../handler-outcome.ts';
+import { DeletedTopics } from '../metadata/deleted-topics.ts';
 import { LeaderCalls } from '../metadata/leader-calls.ts';
 import { UnauthorizedTopics } from '../metadata/unauthorized-topics.ts';
 import { UnknownTopics } from '../metadata/unknown-topics.ts';
@@ -111,7 +112,7 @@ export class ShareConsumer<K = Uint8Array, V = Uint8Array> {
     this.#calls = new ShareCalls(this.#wiring);
     this.#replies = new ReplySender(options, new LeaderCalls({ ...this.#wiring, ...this.#settings }));
     const parts = { settings: this.#settings, ...this.#wiring, calls: this.#calls };
-    this.#acknowledger = new Acknowledger(parts);
+    this.#acknowledger = new Acknowledger({ ...parts, deletedTopics: new DeletedTopics(this.#wiring) });
     const prefetch =
       options.prefetchesShortJobs === true ? new JobPrefetchWindow(this.#settings.maxRecords) : undefined;
     this.#fetcher = new ShareFetcher<K, V>({

@@ -30,6 +30,7 @@ class Fixture {
       settings: queueSettings(undefined, 'workers'),
       clock: this.clock,
       random: seededRandom(),
+      deletedTopics: { has: () => false },
       ...({ metadata, calls } as unknown as Pick<
         ConstructorParameters<typeof Acknowledger>[0],
         'metadata' | 'calls'
