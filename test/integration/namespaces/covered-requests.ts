@@ -29,6 +29,8 @@ export const grpcCoverage: Coverage = {
     ShareRedeliver ShareStream SyncGroup TransferLeadership TxnOffsetCommit UnlockUser UnregisterBroker UpgradeMetadataVersion
     AlterQueue DeclareQueue DeleteQueue DescribeQueues ListStoredTopics ResolveDoubtfulObjects RestoreTopic WatchMetadata`),
   neverDenied: {
+    // The name of the queue is checked as that of its group.
+    AlterQueue: 'topic',
     // The topic only selects from the bindings that the user may see.
     DescribeBindings: 'topic',
     // Known bound topics are only compared with visible topics.

@@ -246,7 +246,7 @@ describe('users of namespaces, without ACLs @extended', () => {
     }
     await cli('transaction list');
     await cli('schedule list jobs');
-    await cli('topic delete jobs -y');
+    await broker.operator.queues.delete('team.jobs');
   });
 
   it('get suggestions that stay in their namespace', async () => {

@@ -6,20 +6,14 @@ import { NamespaceBroker } from '../namespaces/namespace-broker.ts';
 
 describe('a bound queue with ACLs @extended', () => {
   let broker: NamespaceBroker;
-  const warnings: string[] = [];
-  const onWarning = ({ message }: Error): void => void warnings.push(message);
 
   before(async () => {
-    process.on('warning', onWarning);
     broker = await NamespaceBroker.start({
       'authorizer.class.name': 'StandardAuthorizer',
       'super.users': 'User:ANONYMOUS',
     });
   });
-  after(() => {
-    process.off('warning', onWarning);
-    return broker.stop();
-  });
+  after(() => broker.stop());
 
   it('keeps working, reports what is missing, and reads the topic once that is allowed', async () => {
     const { brokers, ...options } = await broker.create('shop');
@@ -43,11 +37,9 @@ describe('a bound queue with ACLs @extended', () => {
       connect(brokers, { ...options, onError: (error) => errors.push(String(error)) }),
     );
     const queue = tidemark.queue('mails');
-    expect(await queue.bind('events', '#')).to.equal(true);
+    expect(await queue.bind('events', '#').catch(String)).to.include('keep unfinished jobs');
+    await operator.groups.bind('shop.mails', 'shop.events', '#');
     await tidemark.topic('events').send('routed');
-    expect(warnings.join()).to.include(
-      'topic alter --namespace shop events --set share.retention.groups=audit,mails',
-    );
 
     await operator.security.createAcls([deny('all')]);
     const done: unknown[] = [];

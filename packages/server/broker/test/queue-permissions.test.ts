@@ -1,18 +1,23 @@
 // The permissions and the quota for declaring a queue, and those of its dead letters.
 
 import { expect } from 'chai';
+import { connect, UnrecoverableError } from '@tidemark/client';
 import { adminService, logService, securityService } from '@tidemark/grpc';
 import type { DeclareQueueRequest } from '@tidemark/messages';
 import { until } from '../../../../test/eventually.ts';
 import { batchOf } from './harness.ts';
 import { group, GROUP, topic, TOPIC } from './rpc-cases.ts';
-import { SecuredBroker, type TestCaller } from './security-harness.ts';
+import { SecuredBroker, type Binding, type TestCaller } from './security-harness.ts';
 
 describe('the permissions of a queue', () => {
   let secured: SecuredBroker;
   let ann: TestCaller;
   before(async () => {
-    secured = await SecuredBroker.start();
+    secured = await SecuredBroker.start({
+      'offsets.topic.num.partitions': '1',
+      'share.coordinator.state.topic.num.partitions': '1',
+      'schedules.topic.num.partitions': '1',
+    });
     ann = await secured.as('ann');
   });
   after(() => secured.stop());
@@ -71,6 +76,53 @@ describe('the permissions of a queue', () => {
     expect((await ann.call(logService.Produce, { partitions })).results[0]!.error?.name).to.equal(TOPIC);
     await secured.allow({ ...topic('read', 'mails-dead'), permission: 'deny' });
     expect(await read()).to.equal(TOPIC);
+  });
+
+  it('are enough as the reference lists them', async () => {
+    const errors: unknown[] = [];
+    const as = async (user: string, ...acls: readonly Binding[]) => {
+      await secured.createUser(user, 'password');
+      await secured.allow(
+        ...acls.map((acl) => ({ ...acl, resourceName: 'jobs', principal: `User:${user}` })),
+      );
+      const config = {
+        'security.protocol': 'SASL_PLAINTEXT',
+        'sasl.mechanism': 'SCRAM-SHA-256',
+        'sasl.username': user,
+        'sasl.password': 'password',
+      } as const;
+      const onError = (error: unknown) => error instanceof UnrecoverableError || errors.push(error);
+      return connect(`127.0.0.1:${secured.port('CLIENT_SASL')}`, { config, onError });
+    };
+    const clients = await Promise.all([
+      as('owner', topic('create'), group('alter-configs')),
+      as('producer', topic('write')),
+      as('worker', topic('read'), group('read')),
+      as('operator', topic('read'), topic('write'), topic('delete'), group('read')),
+    ]);
+    try {
+      const [owner, producer, worker, operator] = clients.map((each) => each.queue<string>('jobs'));
+      await owner!.pause();
+      await owner!.resume();
+      for (const id of ['own', 'other']) await producer!.add(id, { id, delay: '1h' });
+      for (const id of ['a', 'b']) await producer!.add(id, { id });
+      const running = worker!.process(() => Promise.reject(new UnrecoverableError('no')));
+      await until(async () => (await worker!.counts()).dead === 2);
+      await running.close();
+      expect(await worker!.list('delayed')).to.have.length(2);
+      const dead = [await worker!.find('a'), await worker!.find('b')];
+      expect([await producer!.cancel('own'), await operator!.cancel('other')]).to.deep.equal([
+        'cancelled',
+        'cancelled',
+      ]);
+      expect([await operator!.resend(dead[0]!), await operator!.discard(dead[1]!)]).to.deep.equal([
+        true,
+        true,
+      ]);
+      expect(errors).to.deep.equal([]);
+    } finally {
+      await Promise.all(clients.map((each) => each.close()));
+    }
   });
 
   it('count its partitions against the quota for mutations', async () => {
