@@ -1,18 +1,19 @@
-// `make suite NAME=upgrade`: upgrades a loaded cluster of three nodes from an earlier commit to this checkout, rolls it back, upgrades it
+// `make suite NAME=upgrade`: upgrades a loaded cluster of three nodes from an earlier release to this checkout, rolls it back, upgrades it
 // again and raises `metadata.version`. Clients of both versions run throughout. They must get no errors, and every acknowledged record.
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { pathToFileURL } from 'node:url';
 import { Admin } from '@tidemark/client/admin';
 import { METADATA_VERSION_LEVEL } from '@tidemark/core';
-import { defineScenario, option } from '@tidemark/harness';
+import { defineScenario, option, Skipped } from '@tidemark/harness';
 import { cliOf, LocalCluster } from '@tidemark/launcher';
 import { Load, readAll, requireKept } from '../deploy/compose/load.js';
 import { pause, REPOSITORY, run, step, until } from '../deploy/compose/steps.js';
 import { FeatureLoad } from './feature-load.js';
 import { previousBuild } from './previous-build.js';
 
-const FIRST_SUPPORTED_COMMIT = 'd11aecd6';
+const FIRST_RELEASE = 'v0.1.0';
 const TOPIC = 'orders';
 const PARTITIONS = 6;
 const RATE = 200;
@@ -25,12 +26,17 @@ export const scenario = defineScenario({
   options: {
     from: option
       .text('commit', 'the previous version, or the path of a built checkout')
-      .default(FIRST_SUPPORTED_COMMIT),
+      .default(FIRST_RELEASE),
   },
   run: testUpgrade,
 });
 
 async function testUpgrade({ from }, context) {
+  if (
+    from === FIRST_RELEASE &&
+    spawnSync('git', ['rev-parse', '--verify', from], { cwd: REPOSITORY }).status !== 0
+  )
+    throw new Skipped(`there is no release to upgrade from until the tag ${from} exists; use --from`);
   const check = (name, body, limitMs = STEP_MS) => step(name, limitMs, context.signal, body);
 
   const settings = {

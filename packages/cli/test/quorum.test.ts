@@ -128,12 +128,12 @@ describe('cluster info and cluster health', () => {
       node(4, { inControlledShutdown: true, roles: ['broker'], membership: 'observer' }),
       node(5, { roles: ['controller'], brokerEpoch: -1, rack: '', endpoints: [] }),
     ],
-    features: [{ name: 'metadata.version', level: 1 }],
+    features: [{ name: 'metadata.version', level: 3 }],
   };
 
   it('list every node with roles, state and address within 80 columns', () => {
     const [head, table] = clusterView(cluster, false);
-    expect(head).to.contain('UNDER-REPLICATED  3\n').and.to.contain('METADATA.VERSION  1\n');
+    expect(head).to.contain('UNDER-REPLICATED  3\n').and.to.contain('METADATA.VERSION  3\n');
     expect(table).to.equal(
       `NODE  ROLES              QUORUM    STATE     RACK        ADDRESS
 1     broker,controller  voter     up        eu-west-1a  node-1:9290

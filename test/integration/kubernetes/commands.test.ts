@@ -137,7 +137,6 @@ describe('tidemark kubernetes @extended', () => {
     before(async () => {
       cluster = await Cluster.start({
         nodes: [{ id: 1 }, { id: 2, roles: 'broker' }, { id: 3, roles: 'broker' }],
-        settings: { 'metadata.version.initial': '1' },
       });
       admin = cluster.admin([cluster.node(1).address]);
     });

@@ -5,7 +5,6 @@ import {
   clusterService,
   errorFromDetail,
   quorumService,
-  grpcStatusOf,
   throwFromDetail,
 } from '@tidemark/grpc';
 import type { QuorumReplicaOutput, QuorumRoleOutput } from '@tidemark/messages';
@@ -201,13 +200,7 @@ export class ClusterCalls {
   async upgradeMetadataVersion(options: MetadataUpgradeOptions = {}): Promise<MetadataUpgrade> {
     const { level = 0, validateOnly = false } = options;
     const request = { level, validateOnly, timeoutMs: quorumWaitMs(this.#context.settings) };
-    const { error, ...levels } = await this.#context.any
-      .change(adminService.UpgradeMetadataVersion, request)
-      .catch((cause: unknown) => {
-        if (grpcStatusOf(cause) !== 'UNIMPLEMENTED') throw cause;
-        const message = 'a node still runs a version that supports only level 1; upgrade all nodes first';
-        throw new TidemarkError('INVALID_UPDATE_VERSION', message, { cause });
-      });
+    const { error, ...levels } = await this.#context.any.change(adminService.UpgradeMetadataVersion, request);
     throwFromDetail(error);
     return levels;
   }

@@ -1,6 +1,6 @@
 // Implements `admin.configs`.
 import { TidemarkError } from '@tidemark/core';
-import { adminService, errorFromDetail, grpcStatusOf, throwFromDetail } from '@tidemark/grpc';
+import { adminService, errorFromDetail, throwFromDetail } from '@tidemark/grpc';
 import type {
   ChangeOptions,
   ConfigAlteration,
@@ -122,18 +122,9 @@ export class ConfigCalls {
     }));
   }
 
-  /** The IDs of the groups that have settings, including groups that no member has joined. Rejects with UNSUPPORTED_VERSION if the broker is too old. */
+  /** The IDs of the groups that have settings, including groups that no member has joined. */
   async listGroups(): Promise<readonly string[]> {
-    const { error, groupIds } = await this.#any
-      .read(adminService.ListConfiguredGroups, {})
-      .catch((cause: unknown) => {
-        if (grpcStatusOf(cause) !== 'UNIMPLEMENTED') throw cause;
-        throw new TidemarkError(
-          'UNSUPPORTED_VERSION',
-          'the broker is too old to list the groups that have settings: upgrade it',
-          { cause },
-        );
-      });
+    const { error, groupIds } = await this.#any.read(adminService.ListConfiguredGroups, {});
     throwFromDetail(error);
     return groupIds;
   }

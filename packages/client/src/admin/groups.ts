@@ -1,7 +1,7 @@
 // Implements `admin.groups`. Most requests go to the group's coordinator. Lists are collected from all brokers, and the leaders of the
 // partitions know the records of a share group. Reads and idempotent changes are retried on retriable errors.
 import { TidemarkError } from '@tidemark/core';
-import { errorFromDetail, groupService, grpcStatusOf, logService, throwFromDetail } from '@tidemark/grpc';
+import { errorFromDetail, groupService, logService, throwFromDetail } from '@tidemark/grpc';
 import type {
   AlterBindingsRequest,
   ListDeadLettersResponseOutput,
@@ -370,22 +370,16 @@ export class GroupCalls {
   }: { readonly groupId?: string | undefined; readonly topic?: string | undefined } = {}): Promise<
     readonly GroupBindings[]
   > {
-    try {
-      const { error, groups } = await this.#context.any.read(groupService.DescribeBindings, {
-        groupId,
-        topic,
-      });
-      throwFromDetail(error);
-      return groups.map((each) => ({
-        groupId: each.groupId,
-        topic: each.topic,
-        bindings: each.bindings.map(fromWireBinding),
-      }));
-    } catch (error) {
-      // A cluster with brokers of the previous version has no bindings.
-      if (grpcStatusOf(error) === 'UNIMPLEMENTED') return [];
-      throw error;
-    }
+    const { error, groups } = await this.#context.any.read(groupService.DescribeBindings, {
+      groupId,
+      topic,
+    });
+    throwFromDetail(error);
+    return groups.map((each) => ({
+      groupId: each.groupId,
+      topic: each.topic,
+      bindings: each.bindings.map(fromWireBinding),
+    }));
   }
 
   async #alterBindings(change: AlterBindingsRequest & { readonly groupId: string }): Promise<boolean> {

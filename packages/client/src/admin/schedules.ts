@@ -20,7 +20,6 @@ import type { AllBrokersCall } from './call-all-brokers.ts';
 
 /** A record that waits for its delivery. */
 export interface ScheduledRecord extends TopicPartition {
-  /** Empty if the broker is too old to report it. */
   readonly topicId: string;
   /** As in the receipt of the producer. */
   readonly offset: number;
@@ -28,7 +27,7 @@ export interface ScheduledRecord extends TopicPartition {
   readonly deliverAtMs: number;
   /** Size of key, value and headers. */
   readonly sizeBytes: number;
-  /** The principal of the producer, such as `User:ann`. Undefined if the record was stored below `metadata.version` 2. */
+  /** The principal of the producer, such as `User:ann`. */
   readonly owner: string | undefined;
   /** Only if it was requested. */
   readonly content?: ScheduledContent;
@@ -82,13 +81,13 @@ export interface RecurringRecord extends TopicPartition {
   readonly timeZone: string;
   /** In milliseconds since the Unix epoch. */
   readonly nextAtMs: number;
-  /** When it was last delivered, in milliseconds since the Unix epoch. Undefined before its first delivery at `metadata.version` 2. */
+  /** When it was last delivered, in milliseconds since the Unix epoch. Undefined before its first delivery. */
   readonly lastAtMs: number | undefined;
-  /** The principal that has put the record. Undefined if it was stored below `metadata.version` 2. */
+  /** The principal that has put the record. */
   readonly owner: string | undefined;
   /** Why the record is not delivered, as `ERROR_NAME: message`. Undefined unless it is paused. It continues when the reason is gone. */
   readonly pauseReason: string | undefined;
-  /** Only from `getRecurring`, unless the brokers are too old to report it. */
+  /** Only from `getRecurring`. */
   readonly content?: ScheduledContent;
 }
 
@@ -239,8 +238,12 @@ export class ScheduleCalls {
   }
 
   /** The recurring record with this name, including its content. Undefined if the partition has none. */
-  async getRecurring(partition: TopicPartition, name: string): Promise<RecurringRecord | undefined> {
-    return (await this.#recurring([partition], name)).find((record) => record.name === name);
+  async getRecurring(
+    partition: TopicPartition,
+    name: string,
+  ): Promise<(RecurringRecord & { readonly content: ScheduledContent }) | undefined> {
+    const record = (await this.#recurring([partition], name)).find((each) => each.name === name);
+    return record && { ...record, content: record.content! };
   }
 
   /**

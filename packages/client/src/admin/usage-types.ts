@@ -112,6 +112,6 @@ export interface ActivityOptions {
 
 export interface ActivityDescription {
   readonly brokers: readonly BrokerActivity[];
-  /** Brokers that did not respond. Those of an older version have UNSUPPORTED_VERSION. */
+  /** Brokers that did not respond. */
   readonly unreachable: readonly UnreachableBroker[];
 }

@@ -1,6 +1,5 @@
 // Collects traffic, activity and log directories from all brokers and merges the responses.
-import { TidemarkError } from '@tidemark/core';
-import { adminService, errorFromDetail, grpcStatusOf } from '@tidemark/grpc';
+import { adminService, errorFromDetail } from '@tidemark/grpc';
 import type { TrafficEntryOutput } from '@tidemark/messages';
 import type { Connections } from '../connection/connections.ts';
 import type { BrokerInfo } from '../metadata/cluster-info.ts';
@@ -104,13 +103,7 @@ export async function describeActivityOf(
 ): Promise<ActivityDescription> {
   const found: BrokerActivity[] = [];
   const unreachable = await callAllBrokers(connections, brokers, async (channel, brokerId) => {
-    const response = await channel
-      .unary(adminService.DescribeActivity, request, { timeoutMs })
-      .catch((cause: unknown) => {
-        if (grpcStatusOf(cause) !== 'UNIMPLEMENTED') throw cause;
-        const message = `broker ${brokerId} runs a version that does not record its activity; upgrade it`;
-        throw new TidemarkError('UNSUPPORTED_VERSION', message, { cause });
-      });
+    const response = await channel.unary(adminService.DescribeActivity, request, { timeoutMs });
     found.push({ brokerId, ...response });
   });
   return { brokers: found.sort((one, other) => one.brokerId - other.brokerId), unreachable };

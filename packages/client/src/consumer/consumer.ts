@@ -62,7 +62,7 @@ export interface ConsumerOptions<K = Uint8Array, V = Uint8Array> extends ClientO
   readonly groupId?: string | undefined;
   /**
    * For a consumer without a group: brokers send only the records that match one of these bindings, and none if the list is empty. Nothing is
-   * stored. Reading fails with INVALID_REQUEST for an invalid binding, and with UNSUPPORTED_VERSION if a broker is too old. Default: all records.
+   * stored. Reading fails with INVALID_REQUEST for an invalid binding. Default: all records.
    */
   readonly bindings?: readonly Binding[] | undefined;
   /**

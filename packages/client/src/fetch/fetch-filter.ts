@@ -1,6 +1,5 @@
 // Tells brokers which records a consumer gets: the ones for its group, or the ones that match its own bindings.
-import { failure, TidemarkError, type Failure } from '@tidemark/core';
-import type { FetchPartitionResultOutput } from '@tidemark/messages';
+import { TidemarkError } from '@tidemark/core';
 import { toWireBinding, type Binding } from '../binding.ts';
 import type { FetchFilter } from './fetch-connection.ts';
 
@@ -15,14 +14,4 @@ export function fetchFilterOf(
     throw new TidemarkError('INVALID_CONFIG', text);
   }
   return { inlineBindings: { bindings: [bindings].flat().map(toWireBinding) } };
-}
-
-/** An older broker ignores the bindings, and sends all records. */
-export function checkFiltered(
-  filter: FetchFilter | undefined,
-  { filtered, batches }: FetchPartitionResultOutput,
-  brokerId: number,
-): Failure | undefined {
-  if (filter?.inlineBindings === undefined || filtered || batches.length === 0) return undefined;
-  return failure('UNSUPPORTED_VERSION', `broker ${brokerId} does not support bindings: upgrade it`);
 }

@@ -28,7 +28,6 @@ import type { ConsumerMetrics } from './consumer-metrics.ts';
 import type { ConsumerPartition } from './consumer-partition.ts';
 import type { UnreadDeletion } from './deleted-records.ts';
 import { FetchConnection, type FetchFilter } from './fetch-connection.ts';
-import { checkFiltered } from './fetch-filter.ts';
 import type { ResumedTruncation } from './log-truncation.ts';
 import { PartitionErrors, isTopicLevelError } from './partition-errors.ts';
 import { PositionManager, type CommittedOffsetLookup } from './position-manager.ts';
@@ -477,8 +476,7 @@ export class Fetcher {
       connection.grantCredit(batches.length);
       return;
     }
-    const failed =
-      failureFromDetail(result.error) ?? checkFiltered(this.#options.filter, result, connection.brokerId);
+    const failed = failureFromDetail(result.error);
     if (failed !== undefined) {
       const hint = result.currentLeader;
       connection.grantCredit(batches.length);

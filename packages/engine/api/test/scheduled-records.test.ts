@@ -6,7 +6,6 @@ import { encodePayload } from '@tidemark/schedule';
 import { expect } from 'chai';
 import { allowAllAuthorizer, type BrokerContext, type ApiCall } from '@tidemark/api';
 import { cancelScheduledRecords } from '../src/requests/schedule/cancel-scheduled-records.ts';
-import { putRecurringRecords } from '../src/requests/schedule/put-recurring-records.ts';
 import { listScheduledRecords } from '../src/requests/schedule/list-scheduled-records.ts';
 
 /** A broker with a scheduled record of `sizeBytes` in each partition. With `isReplaced`, it does not know yet that there is another leader. */
@@ -70,16 +69,7 @@ describe('ListScheduledRecords', () => {
   });
 });
 
-describe('PutRecurringRecords', () => {
-  it('does not pass Unix cron to a coordinator at metadata.version 1', async () => {
-    const image = { metadataVersion: 1, allows: () => false };
-    const context = { ...brokerWith(10), metadata: { image } } as unknown as BrokerContext;
-    const record = { topic: 't', topicId: '', partition: 0, name: 'n', timeZone: '', content: null };
-    const records = ['0 3 * * *', ' @daily'].map((cron) => ({ ...record, cron }));
-    const { results } = await putRecurringRecords.handle(context, { records }, {} as ApiCall);
-    for (const { error } of results!) expect(error?.message).to.contain('needs metadata.version 2');
-  });
-});
+describe('PutRecurringRecords', () => {});
 
 describe('CancelScheduledRecords', () => {
   it('finds delivered records on a new leader that does not know its high watermark yet', async () => {

@@ -23,8 +23,8 @@ describe('a compacted partition with a replica that is behind', () => {
   let cluster: ReplicaCluster;
   afterEach(() => cluster.close());
 
-  async function start(purgeWaitMs: number, configs: Record<string, string> = {}, level = 2): Promise<void> {
-    cluster = await ReplicaCluster.start({ purgeWaitMs, level, configs: { ...COMPACTED, ...configs } });
+  async function start(purgeWaitMs: number, configs: Record<string, string> = {}): Promise<void> {
+    cluster = await ReplicaCluster.start({ purgeWaitMs, configs: { ...COMPACTED, ...configs } });
     await cluster.write('ann', '1');
     await cluster.write('bob', '2');
   }
@@ -110,15 +110,6 @@ describe('a compacted partition with a replica that is behind', () => {
       await expectCopy();
       expect(cluster.copies(4)).to.equal(0);
     });
-  });
-
-  it('notices the gaps itself at metadata.version 1, where the leader may not', async () => {
-    await start(0, {}, 1);
-    await missEnds();
-    cluster.replica(1).localLog.firstGap = () => Infinity;
-    await returns(3);
-    expect(await cluster.records(3)).to.deep.equal(['bob=2', 'cy=3']);
-    expect([cluster.copies(2), cluster.copies(3)]).to.deep.equal([0, 1]);
   });
 
   it('copies the partition again after its disk was restored from an old copy', async () => {

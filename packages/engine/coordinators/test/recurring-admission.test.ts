@@ -107,7 +107,7 @@ describe('the delivery of a recurring record', () => {
 
   async function reasons(): Promise<readonly (string | undefined)[] | undefined> {
     const listed = await node.coordinator.respond('listRecurring', { destination });
-    return isFailure(listed) ? undefined : listed.pauseReasons;
+    return isFailure(listed) ? undefined : listed.records.map(({ pauseReason }) => pauseReason);
   }
 
   it('pauses while its owner may not write, unlike a scheduled record and one without an owner', async () => {

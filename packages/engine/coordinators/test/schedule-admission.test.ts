@@ -107,7 +107,6 @@ describe('a scheduled record', () => {
   });
 
   it('is rejected at the limit of its user, which leaves capacity for others', async () => {
-    node.change({ type: 'featureLevel', feature: 'metadata.version', level: 2 });
     const sendAs = async (principal: string): Promise<string | undefined> => {
       const partitions = [{ address: at('t'), currentLeaderEpoch: undefined, bytes: records('S') }];
       const { outcomes } = node.producePath.produce({

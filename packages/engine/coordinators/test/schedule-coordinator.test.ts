@@ -120,9 +120,4 @@ describe('a coordinator of scheduled records', () => {
     expect([await put(1), log.logEndOffset]).to.deep.equal([first, logEndOffset]);
     expect(await put(2)).to.include({ error: 'COORDINATOR_LOAD_IN_PROGRESS' });
   });
-
-  it('keeps tombstones for a week, so that a broker that was down does not deliver records again', () => {
-    const { settings } = node.replicas.partition(SCHEDULES_TOPIC, 0 as PartitionIndex)!;
-    expect(settings.log.deleteRetentionMs).to.equal(7 * 86_400_000);
-  });
 });

@@ -292,7 +292,7 @@ describe('a share group', () => {
 function configure(node: ShareNode, overrides: Record<string, string>): void {
   const broker = resolveConfig(brokerConfigs, {});
   if (!broker.ok) throw new Error('invalid');
-  node.settings = shareGroupSettings(groupConfigOf(broker.config, new Map(Object.entries(overrides))), true);
+  node.settings = shareGroupSettings(groupConfigOf(broker.config, new Map(Object.entries(overrides))));
 }
 
 type Headers = Readonly<Record<string, string>>;

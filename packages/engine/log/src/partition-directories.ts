@@ -128,7 +128,7 @@ export class PartitionDirectories {
     const { topicIds, recoveryPoints } = this.#checkpoints;
     const [found, known] = [this.#found.get(name), topicIds.get(name)];
     if (known !== undefined) return found === undefined ? this.#hasOnlyLogFiles(name) : found === known;
-    // Created by a version without the list. Only logs that were open in this folder have a recovery point.
+    // The list was deleted. Only logs that were open in this folder have a recovery point.
     return found !== undefined && !topicIds.isDamaged && recoveryPoints.get(name) !== undefined;
   }
 

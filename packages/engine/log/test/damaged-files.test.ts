@@ -141,7 +141,7 @@ for (const [policy, config] of Object.entries(configs)) {
       it('has every kind of file', () => {
         const kinds = new Set(filesOf(intact).map((path) => path.replace(/^.*\/\d*/, '')));
         expect([...kinds]).to.have.members([
-          ...'.log .index .timeindex .txnindex .searchindex .snapshot leader-epoch-checkpoint partition.metadata manifest.tmp'.split(
+          ...'.log .index .timeindex .txnindex .searchindex .snapshot leader-epoch-checkpoint partition.metadata manifest'.split(
             ' ',
           ),
           ...'recovery-point-offset log-start-offset replication-offset topic-id'
@@ -189,7 +189,7 @@ for (const [policy, config] of Object.entries(configs)) {
 
       it('is not opened if both copies of its start offset are lost', async () => {
         const disk = copyOf(intact);
-        for (const path of ['data/log-start-offset-checkpoint', `${DIRECTORY}/manifest.tmp`])
+        for (const path of ['data/log-start-offset-checkpoint', `${DIRECTORY}/manifest`])
           disk.damage(path, 'zeroed');
         expect(await expectRejected(disk, config, 'zeroed')).to.contain('may contain deleted records');
       });
@@ -220,8 +220,7 @@ describe('a log of a version without manifests', () => {
   let expected: unknown;
   before(async () => {
     ({ disk: intact, expected } = await stopped(config, true));
-    for (const path of [`${DIRECTORY}/manifest.tmp`, 'data/topic-id-checkpoint'])
-      intact.damage(path, 'missing');
+    for (const path of [`${DIRECTORY}/manifest`, 'data/topic-id-checkpoint']) intact.damage(path, 'missing');
   });
 
   for (const damage of fileDamages) {

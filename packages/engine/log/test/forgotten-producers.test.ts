@@ -64,7 +64,7 @@ describe('the forgotten producers of a log', () => {
     });
   }
 
-  it('are all producers if an earlier version has written the snapshot', async () => {
+  it('are all producers if Kafka has written the snapshot', async () => {
     const world = await openLogManager();
     write(await openLog(world), 1);
     await world.logManager.close();

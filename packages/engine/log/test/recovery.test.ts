@@ -18,7 +18,7 @@ const numbers = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, index) => String(from + index));
 
 const FIRST = `data/${NAME}/00000000000000000000.log`;
-const MANIFEST = `data/${NAME}/manifest.tmp`;
+const MANIFEST = `data/${NAME}/manifest`;
 const SIZE = batchOf({ text: '0' }).length;
 
 /** A disk after a power failure with `total` records, the first `checked` of them below the recovery point. */

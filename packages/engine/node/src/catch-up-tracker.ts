@@ -65,11 +65,9 @@ export class CatchUpTracker {
     const { missingVote, image } = metadata;
     if (missingVote !== undefined) {
       const why =
-        missingVote.error === 'UNSUPPORTED_VERSION'
-          ? 'The active controller is too old to move it: run `tidemark quorum remove-voter` and `add-voter`.'
-          : missingVote.error === 'REPLICA_NOT_AVAILABLE'
-            ? 'It moves by itself when this node has caught up.'
-            : missingVote.message;
+        missingVote.error === 'REPLICA_NOT_AVAILABLE'
+          ? 'It moves by itself when this node has caught up.'
+          : missingVote.message;
       return { what: 'vote', message: `the vote of this node still belongs to its previous disk. ${why}` };
     }
     if (broker === undefined) return undefined;

@@ -5,6 +5,7 @@ import type { BrokerConfig } from '@tidemark/config';
 import {
   decodeUtf8,
   encodeUtf8,
+  FIRST_METADATA_VERSION_LEVEL,
   isTopicId,
   METADATA_VERSION,
   METADATA_VERSION_LEVEL,
@@ -44,15 +45,8 @@ function parse(text: string, folder: string): MetaProperties {
     }
     return value;
   };
-  // Checked first, because a newer version may have changed the rest. The metadata log restores a level that is missing here.
-  const level = values.get(METADATA_VERSION) ?? '';
-  const metadataVersion = /^\d+$/.test(level) ? Number(level) : 1;
-  if (metadataVersion > METADATA_VERSION_LEVEL) {
-    throw new StartupError(
-      `the directory ${folder} was written by a newer version: it has ${METADATA_VERSION} ${metadataVersion}, and this version supports up to ${METADATA_VERSION_LEVEL}`,
-      'start this node with the newer version; its data was not changed',
-    );
-  }
+  // Checked first, because another version may have changed the rest.
+  const metadataVersion = checkLevel(values.get(METADATA_VERSION), folder);
   const nodeId = Number(read('node.id'));
   if (!Number.isInteger(nodeId) || nodeId < 0) {
     throw new StartupError(
@@ -68,6 +62,29 @@ function parse(text: string, folder: string): MetaProperties {
     );
   }
   return { clusterId: read('cluster.id'), nodeId, directoryId, metadataVersion };
+}
+
+function checkLevel(text: string | undefined, folder: string): number {
+  if (text === undefined || !/^\d+$/.test(text)) {
+    throw new StartupError(
+      `${folder}/${META_PROPERTIES} has no valid ${METADATA_VERSION}, so it is damaged or was written by a development build`,
+      'restore the file from a backup, or set log.dirs to another directory; the data was not changed',
+    );
+  }
+  const level = Number(text);
+  if (level < FIRST_METADATA_VERSION_LEVEL) {
+    throw new StartupError(
+      `the directory ${folder} was written by a development build: it has ${METADATA_VERSION} ${level}, and this version needs at least ${FIRST_METADATA_VERSION_LEVEL}`,
+      'its data was not changed and cannot be upgraded; set log.dirs to an empty directory, or start the build that wrote it and copy the records to a new cluster',
+    );
+  }
+  if (level > METADATA_VERSION_LEVEL) {
+    throw new StartupError(
+      `the directory ${folder} was written by a newer version: it has ${METADATA_VERSION} ${level}, and this version supports up to ${METADATA_VERSION_LEVEL}`,
+      'start this node with the newer version; its data was not changed',
+    );
+  }
+  return level;
 }
 
 /** Returns undefined if the folder has no such file. Throws `StartupError` if it cannot be used. */
@@ -115,7 +132,7 @@ export async function createMetaProperties(
     clusterId: clusterId === '' ? randomId() : clusterId,
     nodeId,
     directoryId: newDirectoryId?.() ?? randomId(),
-    metadataVersion: 1,
+    metadataVersion: FIRST_METADATA_VERSION_LEVEL,
   };
   await writeMetaProperties(disk, made);
   return made;

@@ -2,10 +2,8 @@
 
 import { expect } from 'chai';
 import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
-import { decodeUtf8, encodeUtf8, TidemarkError, type NodeId } from '@tidemark/core';
-import { readWholeFile, replaceFile } from '@tidemark/log';
+import { TidemarkError, type NodeId } from '@tidemark/core';
 import { nodeSettings, openNode, StartupError, type FatalErrorHandler, type OpenNode } from '@tidemark/node';
-import { upgradeMetadata } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
 import { fileDamages, SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
 import { noClients, startCluster } from './node-cluster.ts';
@@ -63,14 +61,6 @@ class Machine {
     this.#store = this.#store.fork('all', new SimPrng(3), { clock: this.clock });
   }
 
-  async read(name: string): Promise<string> {
-    return decodeUtf8((await this.clock.settle(readWholeFile(this.#disk, name, 4096)))!);
-  }
-
-  write(name: string, text: string): Promise<void> {
-    return this.clock.settle(replaceFile(this.#disk, '.', name, encodeUtf8(text)));
-  }
-
   get disk(): SimDisk {
     return this.#disk;
   }
@@ -121,24 +111,6 @@ describe('a node', () => {
     machine.failure.raise(new TidemarkError('KAFKA_STORAGE_ERROR'), 'a disk failed');
     await machine.stop(node);
     expect(machine.events).to.deep.equal(['stop while active', 'drained']);
-  });
-
-  it('notes its metadata.version in the directory, and leaves a directory of a newer version unchanged', async () => {
-    const machine = new Machine();
-    await machine.stop(await machine.start('metadata.version.initial=1'));
-    expect(await machine.read('meta.properties')).to.contain('metadata.version=1\n');
-    const node = await machine.start();
-    expect(node.metadata.image.metadataVersion, 'a restart does not raise the level').to.equal(1);
-    const upgrade = { level: 2, validateOnly: false, timeoutMs: 5_000 };
-    await machine.clock.settle(upgradeMetadata(node.metadata, machine.clock, upgrade));
-    await machine.stop(node);
-    const raised = await machine.read('meta.properties');
-    expect(raised).to.contain('metadata.version=2\n');
-
-    await machine.write('meta.properties', raised.replace('metadata.version=2', 'metadata.version=99'));
-    const error = await machine.start().catch((cause: unknown) => cause);
-    expect((error as Error).message).to.contain('written by a newer version: it has metadata.version 99');
-    expect(await machine.names).to.include('.clean-shutdown');
   });
 
   it('does not start if another broker of its host has data but would not run', async () => {

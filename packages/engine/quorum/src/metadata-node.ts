@@ -48,7 +48,7 @@ import { Reachability } from './peer/reachability.ts';
 import { serveSupportedMetadataVersion } from './peer/supported-metadata-version.ts';
 import type { DiskSpaceGuard } from './raft/disk-space-guard.ts';
 import { MetadataState, type ImageListener } from './raft/metadata-state.ts';
-import { checkClusterId, openMetadataStorage, type MetadataStorage } from './raft/open-metadata-storage.ts';
+import { checkImage, openMetadataStorage, type MetadataStorage } from './raft/open-metadata-storage.ts';
 import type { OpenedReplica } from './raft/open-replica.ts';
 import { RaftQuorum } from './raft/raft-quorum.ts';
 import { SnapshotSender } from './raft/snapshot-sender.ts';
@@ -141,7 +141,7 @@ export class MetadataNode {
       this.#active.sessions,
     );
     this.reachability = this.#reachabilityBy(router.channel(peerChannels.roundTrip));
-    this.#state.onImage((image) => checkClusterId(options, image));
+    this.#state.onImage((image) => checkImage(options, image));
     this.#requests = new PeerRequests({
       requests: router.channel(peerChannels.request),
       responses: router.channel(peerChannels.response),
@@ -221,6 +221,11 @@ export class MetadataNode {
   /** Calls the listener after every change of the image, in order. Returns an unsubscribe function. */
   onImage(listener: ImageListener): () => void {
     return this.#state.onImage(listener);
+  }
+
+  /** The highest level of `metadata.version` that this node supports. */
+  get highestLevel(): number {
+    return this.#options.controller.highestLevel;
   }
 
   get isActive(): boolean {
@@ -409,7 +414,7 @@ export class MetadataNode {
   /** Registers the handlers for requests of other nodes. */
   #serveOthers(): void {
     const active = this.#active;
-    serveSupportedMetadataVersion(this.#requests);
+    serveSupportedMetadataVersion(this.#requests, this.highestLevel);
     serveLeaderRequests(this.#requests, this.#options.clock, {
       get term() {
         return active.term;

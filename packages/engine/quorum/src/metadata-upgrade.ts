@@ -10,7 +10,7 @@ import { fetchSupportedMetadataVersion } from './peer/supported-metadata-version
 
 export type UpgradingNode = Pick<
   MetadataNode,
-  'self' | 'image' | 'quorum' | 'peerRequests' | 'readBarrier' | 'submit'
+  'self' | 'highestLevel' | 'image' | 'quorum' | 'peerRequests' | 'readBarrier' | 'submit'
 >;
 
 export interface UpgradeRequest {
@@ -44,8 +44,6 @@ export async function upgradeMetadata(
   const barrier = await node.readBarrier(timeoutMs);
   if (isFailure(barrier)) return barrier;
   const { image, quorum } = node;
-  // The active controller may not know the command yet.
-  if (level === image.metadataVersion) return { previousLevel: level };
   const brokers = image.brokers().map(({ id, epoch }) => ({ brokerId: id, brokerEpoch: epoch }));
   const ids = new Set([
     ...quorum.voters.map(({ nodeId }) => nodeId),
@@ -56,7 +54,10 @@ export async function upgradeMetadata(
   const nodes = await Promise.all(
     checked.map(async (nodeId) => ({
       nodeId,
-      highestLevel: await fetchSupportedMetadataVersion(node, nodeId, reportMs),
+      highestLevel:
+        nodeId === node.self.nodeId
+          ? node.highestLevel
+          : await fetchSupportedMetadataVersion(node.peerRequests, nodeId, reportMs),
     })),
   );
   const command = { type: 'raiseMetadataVersion', level, brokers, validateOnly } as const;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { applyRecords, MetadataImage } from '@tidemark/controller';
+import { MetadataImage } from '@tidemark/controller';
 import { failure, TidemarkError, topicIdFromBytes, type BrokerEpoch, type BrokerId } from '@tidemark/core';
 import { BrokerLifecycle } from '@tidemark/quorum';
 import { SimClock, SimPrng } from '@tidemark/simulation';
@@ -183,24 +183,6 @@ describe('broker registration', () => {
       expect([controller.submitted.length, reported, clock.pending]).to.deep.equal([1, [], 0]);
     });
   }
-
-  it('with a host.id waits for the level of a new cluster, and fails if it is too low', async () => {
-    const register = (level: number): Promise<unknown> => {
-      const { clock, controller, broker } = world();
-      const formed = applyRecords(
-        controller.image,
-        [{ type: 'featureLevel', feature: 'metadata.version', level }],
-        1,
-      );
-      controller.show(MetadataImage.empty());
-      clock.after(300, () => controller.show(formed));
-      controller.register = (command) =>
-        controller.image.allows('hostIds') ? controller.accept(command) : failure('UNSUPPORTED_VERSION');
-      return clock.settle(broker(1, 'a').register());
-    };
-    expect(await register(2)).to.equal(1);
-    expect(await rejection(register(1))).to.equal('UNSUPPORTED_VERSION');
-  });
 
   it('succeeds if the cluster id is registered later', async () => {
     const { clock, controller, broker } = world();

@@ -1,16 +1,18 @@
 import { expect } from 'chai';
 import { brokerConfigs, resolveConfig } from '@tidemark/config';
-import { failure, isFailure } from '@tidemark/core';
+import { FIRST_METADATA_VERSION_LEVEL, isFailure, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { upgradeMetadata, type MetadataNode, type UpgradingNode } from '@tidemark/quorum';
 import { outcome, QuorumGroup, TIMEOUT_MS } from './quorum-group.ts';
 
 type Call = UpgradingNode['peerRequests']['call'];
 
-/** Three voters and broker 4, at level 1. */
+const OLD = METADATA_VERSION_LEVEL;
+/** A level that exists only in tests. */
+const NEW = OLD + 1;
+
+/** Three voters and broker 4, which support `NEW` and are at `OLD`. */
 async function cluster(): Promise<QuorumGroup> {
-  const resolved = resolveConfig(brokerConfigs, { file: 'metadata.version.initial=1' });
-  if (!resolved.ok) throw new RangeError('not a configuration');
-  const group = await QuorumGroup.withBroker({ voters: 3, controllerConfig: resolved.config });
+  const group = await QuorumGroup.withBroker({ voters: 3, highestLevel: NEW });
   await group.clock.settle(group.start(4));
   await group.register(4);
   await group.same();
@@ -20,6 +22,7 @@ async function cluster(): Promise<QuorumGroup> {
 /** The node with other responses from its peers. */
 const withCalls = (node: MetadataNode, call: Call): UpgradingNode => ({
   self: node.self,
+  highestLevel: node.highestLevel,
   get image() {
     return node.image;
   },
@@ -29,7 +32,7 @@ const withCalls = (node: MetadataNode, call: Call): UpgradingNode => ({
   peerRequests: { call, serve: () => undefined },
 });
 
-const raise = (group: QuorumGroup, node: UpgradingNode, level = 2, validateOnly = false) =>
+const raise = (group: QuorumGroup, node: UpgradingNode, level = NEW, validateOnly = false) =>
   group.clock.settle(upgradeMetadata(node, group.clock, { level, validateOnly, timeoutMs: TIMEOUT_MS }));
 
 async function levels(group: QuorumGroup): Promise<number[]> {
@@ -42,14 +45,14 @@ const messageOf = (result: object): string => (isFailure(result) ? result.messag
 describe('raising metadata.version', () => {
   it('works on any node, can be checked first and repeated, and cannot be undone', async () => {
     const group = await cluster();
-    expect(await raise(group, group.node(4), 2, true)).to.deep.equal({ previousLevel: 1 });
-    expect(await levels(group)).to.deep.equal([1, 1, 1, 1]);
-    expect(await raise(group, group.node(4))).to.deep.equal({ previousLevel: 1 });
-    expect(await levels(group)).to.deep.equal([2, 2, 2, 2]);
-    expect(await raise(group, group.node(1))).to.deep.equal({ previousLevel: 2 });
-    expect(messageOf(await raise(group, group.node(2), 1))).to.contain('cannot be lowered to 1');
-    expect(messageOf(await raise(group, group.node(2), 99))).to.contain('node 1 supports up to 2');
-    expect(await levels(group)).to.deep.equal([2, 2, 2, 2]);
+    expect(await raise(group, group.node(4), NEW, true)).to.deep.equal({ previousLevel: OLD });
+    expect(await levels(group)).to.deep.equal([OLD, OLD, OLD, OLD]);
+    expect(await raise(group, group.node(4))).to.deep.equal({ previousLevel: OLD });
+    expect(await levels(group)).to.deep.equal([NEW, NEW, NEW, NEW]);
+    expect(await raise(group, group.node(1))).to.deep.equal({ previousLevel: NEW });
+    expect(messageOf(await raise(group, group.node(2), OLD))).to.contain(`cannot be lowered to ${OLD}`);
+    expect(messageOf(await raise(group, group.node(2), 99))).to.contain(`node 1 supports up to ${NEW}`);
+    expect(await levels(group)).to.deep.equal([NEW, NEW, NEW, NEW]);
   });
 
   for (const id of [3, 4]) {
@@ -57,13 +60,13 @@ describe('raising metadata.version', () => {
 
     it(`fails while a ${role} runs the previous version`, async () => {
       const group = await cluster();
-      const node = group.node(1);
-      const call: Call = (to, ...rest) =>
-        to === id ? Promise.resolve(failure('UNSUPPORTED_VERSION')) : node.peerRequests.call(to, ...rest);
-      const result = await raise(group, withCalls(node, call));
+      group.kill(id);
+      await group.clock.settle(group.start(id, { highestLevel: OLD }));
+      await group.leader();
+      const result = await raise(group, group.node(1));
       expect(outcome(result)).to.equal('INVALID_UPDATE_VERSION');
-      expect(messageOf(result)).to.contain(`node ${id} supports up to 1`);
-      expect(await levels(group)).to.deep.equal([1, 1, 1, 1]);
+      expect(messageOf(result)).to.contain(`node ${id} supports up to ${OLD}`);
+      expect(await levels(group)).to.deep.equal([OLD, OLD, OLD, OLD]);
     });
 
     it(`fails while a ${role} is down, because it may return with any version`, async () => {
@@ -73,7 +76,7 @@ describe('raising metadata.version', () => {
       const result = await raise(group, group.node(1));
       expect(outcome(result)).to.equal('FEATURE_UPDATE_FAILED');
       expect(messageOf(result)).to.contain(`no response from node ${id}`);
-      expect(await levels(group)).to.deep.equal([1, 1, 1]);
+      expect(await levels(group)).to.deep.equal([OLD, OLD, OLD]);
     });
   }
 
@@ -100,6 +103,29 @@ describe('raising metadata.version', () => {
       return response;
     };
     expect(messageOf(await raise(group, withCalls(node, call)))).to.contain('Broker 4 has started');
-    expect(await levels(group)).to.deep.equal([1, 1, 1, 1]);
+    expect(await levels(group)).to.deep.equal([OLD, OLD, OLD, OLD]);
+  });
+
+  it('stops a node with an empty disk that does not support the level', async () => {
+    const group = await cluster();
+    await raise(group, group.node(1));
+    await group.clock.settle(group.start(5, { highestLevel: OLD }));
+    await group.until(() => group.fatal.length > 0);
+    expect(String(group.fatal[0])).to.contain(`has metadata.version ${NEW}`).and.to.contain('newer version');
+  });
+});
+
+describe('the metadata of a development build', () => {
+  it('stops a node that gets it', async () => {
+    const resolved = resolveConfig(brokerConfigs, {});
+    if (!resolved.ok) throw new RangeError('not a configuration');
+    const get = (name: 'node.id'): number =>
+      (name as string) === 'metadata.version.initial'
+        ? FIRST_METADATA_VERSION_LEVEL - 1
+        : resolved.config.get(name);
+    const group = new QuorumGroup({ voters: 1, controllerConfig: new Proxy(resolved.config, { get: () => get }) });
+    await group.clock.settle(group.start(1));
+    await group.until(() => group.fatal.length > 0);
+    expect(String(group.fatal[0])).to.contain('created by a development build');
   });
 });

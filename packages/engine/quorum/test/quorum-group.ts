@@ -35,6 +35,8 @@ export interface GroupOptions {
   readonly voters: number;
   readonly seed?: number;
   readonly controllerConfig?: typeof config;
+  /** The highest level of `metadata.version` that the nodes support. Default: that of this version. */
+  readonly highestLevel?: number;
   /** Bytes of log to keep below the image. Default: unlimited. */
   readonly keptLogBytes?: number;
   /** Default: 4096 if `keptLogBytes` is set. */
@@ -76,6 +78,8 @@ export interface StartOptions {
   readonly clusterId?: string;
   /** The advertised PEER port. Default: 9291. */
   readonly port?: number;
+  /** The highest level of `metadata.version` that the process supports. Default: that of the group. */
+  readonly highestLevel?: number;
 }
 
 export class QuorumGroup {
@@ -350,7 +354,10 @@ export class QuorumGroup {
       isController: as.isController ?? id <= voters,
       broker: id as BrokerId,
       configuredVoters,
-      controller: new Controller(this.#options.controllerConfig ?? config),
+      controller: new Controller(
+        this.#options.controllerConfig ?? config,
+        as.highestLevel ?? this.#options.highestLevel,
+      ),
       timing: { electionTimeoutMs: 1000, heartbeatIntervalMs: 200, checkQuorumMs: 2000, lingerMs: 25 },
       limits: {
         ...defaultRaftLimits,

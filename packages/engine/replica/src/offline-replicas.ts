@@ -74,7 +74,6 @@ export class OfflineReplicas {
   }
 
   #damaged(): readonly DamagedReplica[] {
-    if (!this.#options.image().allows('replicaRepair')) return [];
     const damaged: DamagedReplica[] = [];
     for (const { topicId, index, repair } of this.#options.open()) {
       const cause = repair.status?.slice(0, MAX_CAUSE_CHARACTERS);

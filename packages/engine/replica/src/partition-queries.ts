@@ -246,8 +246,7 @@ async function reportIfMissed(
   { image, submit, timeoutMs }: DeletionContext,
 ): Promise<Failure | undefined> {
   const replicas = image().topicById(topicId)?.partitions.at(partition)?.replicas ?? [];
-  if (!image().allows('followerReads') || replicas.every((id) => inSyncReplicas.includes(id)))
-    return undefined;
+  if (replicas.every((id) => inSyncReplicas.includes(id))) return undefined;
   const response = await submit(
     { type: 'reportMissedDeletion', topicId, partition, leaderEpoch, beforeOffset },
     timeoutMs,

@@ -154,7 +154,6 @@ export class ReplicaManager implements TransactionPartitions {
       verifier,
       quotas: this.#quotas,
       isIsolated: () => this.#isolation.sample(),
-      doLeadersCheckPurges: () => this.#hosted.image.allows('purgeCheck'),
       observer: options.observer,
       onError,
     };
@@ -216,7 +215,6 @@ export class ReplicaManager implements TransactionPartitions {
       const isSame = (broker: BrokerId | ''): boolean =>
         image.brokerConfigs(broker) === previous.brokerConfigs(broker);
       if (!isSame('') || !isSame(self)) this.#setQuotas(image);
-      this.#firstSequences.imageChanged(image, previous);
       this.#hosted.apply(image);
     });
     this.#setQuotas(metadata.image);
@@ -264,7 +262,6 @@ export class ReplicaManager implements TransactionPartitions {
       codecs,
       limits,
       observer,
-      image: () => this.image,
       find: (address) => this.#hosted.find(address),
       validations: batchWorker && new ValidationQueue(clock, batchWorker),
       unroutable: this.unroutable,
@@ -278,10 +275,7 @@ export class ReplicaManager implements TransactionPartitions {
     const { clock, codecs, limits, metadata } = this.#options;
     const settings = this.#options.settings(metadata.image, topic);
     const request = { settings, sizeBytes: bytes.length, addedBytes, nowMs: clock.wallMs() };
-    const valid = validateBatches(
-      bytes,
-      validationRules({ codecs, limits, image: () => this.image }, request),
-    );
+    const valid = validateBatches(bytes, validationRules({ codecs, limits }, request));
     return valid.ok ? undefined : valid;
   }
 

@@ -141,11 +141,8 @@ export class RetentionFloors {
 
   /**
    * Requests the floors of the followed partitions in which committed records are held. A failed request is not retried before the next call.
-   * At `metadata.version` 1, only the log start offset of the leader releases records.
    */
   async refresh(partitions: Iterable<Partition>): Promise<void> {
-    const image = this.#options.image();
-    if (!image.allows('retentionFloors')) return;
     const byLeader = new Map<BrokerId, Partition[]>();
     for (const partition of partitions) {
       if (partition.isToLead || this.removableEnd(partition, 'compaction') === partition.highWatermark)

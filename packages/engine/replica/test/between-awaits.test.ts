@@ -186,7 +186,6 @@ describe('a follower that cannot record its truncation because the disk is full'
       settings: { backoffMs: 100 },
       exchange: { followerSession: () => end },
       onError: (cause: unknown) => expect.fail(String(cause)),
-      doLeadersCheckPurges: () => true,
     } as unknown as ReplicaContext;
     const replica = new FollowingReplica({
       context,

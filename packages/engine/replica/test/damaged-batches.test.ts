@@ -5,7 +5,6 @@ import { expect } from 'chai';
 import { brokerConfigs, resolveConfig, type Listener } from '@tidemark/config';
 import type { NodeId, Offset, PartitionIndex, TopicName } from '@tidemark/core';
 import { nodeSettings, openNode, type OpenNode } from '@tidemark/node';
-import { upgradeMetadata } from '@tidemark/quorum';
 import type { Codecs } from '@tidemark/record';
 import { SimClock, SimDisk, SimKeyValueStore, SimNetwork, SimPrng } from '@tidemark/simulation';
 import { readPartition } from '../src/fetch/partition-read.ts';
@@ -347,18 +346,5 @@ describe('a replica with a damaged batch', () => {
     expect(groups().fetchOffsets(groupId, undefined)).to.nested.include({
       'offsets[0].committed.offset': 10,
     });
-  });
-
-  it('is only logged below metadata.version 2, and repaired after the upgrade', async () => {
-    const cluster = await Cluster.start([1, 2, 3], 'metadata.version.initial=1');
-    await cluster.flip(1, 5);
-    expect(await cluster.read(5)).to.equal('CORRUPT_MESSAGE');
-    await cluster.clock.advance(10_000);
-    expect(cluster.image.leaderEpoch).to.equal(0);
-    expect(cluster.replica(1).describe().damage).to.contain('tidemark cluster upgrade');
-    await cluster.clock.settle(
-      upgradeMetadata(cluster.metadata, cluster.clock, { level: 2, validateOnly: false, timeoutMs: 1_000 }),
-    );
-    await cluster.expectRepaired(1);
   });
 });

@@ -26,7 +26,7 @@ describe('reads from followers', () => {
   let clients = 0;
 
   async function start(plan: Partial<ClusterPlan> = {}): Promise<void> {
-    cluster = await ReplicaCluster.start({ purgeWaitMs: 0, level: 2, configs: {}, ...plan });
+    cluster = await ReplicaCluster.start({ purgeWaitMs: 0, configs: {}, ...plan });
     await cluster.write('a', '1');
     await cluster.write('b', '2');
   }
@@ -181,7 +181,6 @@ describe('reads from followers', () => {
   });
 
   for (const [name, plan, atLeader, atFollower] of [
-    ['metadata.version 1', { level: 1 }, 'read to 2', 'NOT_LEADER_OR_FOLLOWER'],
     ['LeaderSelector', { readsFromLeaderOnly: true }, 'read to 2', 'go to 1'],
     [
       'access.mode=write-only',

@@ -72,7 +72,6 @@ export class FollowingFixture {
       exchange: { followerSession: () => this.#end },
       quotas: { follower: this.quota },
       onError: (cause: unknown) => this.errors.push(String(cause)),
-      doLeadersCheckPurges: () => true,
     } as unknown as ReplicaContext;
     return new FollowingReplica({
       context,

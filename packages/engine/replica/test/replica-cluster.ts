@@ -10,7 +10,6 @@ import type {
 } from '@tidemark/controller';
 import {
   failure,
-  METADATA_VERSION,
   topicIdFromBytes,
   type BrokerEpoch,
   type BrokerId,
@@ -40,8 +39,6 @@ export interface ClusterPlan {
   /** `log.cleaner.replica.wait.ms` */
   readonly purgeWaitMs: number;
   readonly readsFromLeaderOnly?: boolean;
-  /** `metadata.version` */
-  readonly level: number;
   readonly configs: Readonly<Record<string, string>>;
 }
 
@@ -80,7 +77,6 @@ export class ReplicaCluster {
     const replicas = [1, 2, 3] as BrokerId[];
     const epochs = { leaderEpoch: 0 as LeaderEpoch, partitionEpoch: 0 as PartitionEpoch };
     cluster.#change(
-      { type: 'featureLevel', feature: METADATA_VERSION, level: plan.level },
       { type: 'topic', topicId, name: TOPIC },
       { type: 'partition', topicId, partition, replicas, leader: replicas[0]!, ...epochs },
       ...Object.entries(plan.configs).map(([name, value]): MetadataRecord => ({

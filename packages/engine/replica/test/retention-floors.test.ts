@@ -16,13 +16,12 @@ describe('the retention floor', () => {
   let cluster: ReplicaCluster;
   /** Only the leader knows it. */
   let needed: number;
-  let requestCount: number;
   afterEach(() => cluster.close());
 
   /** The log has three values of `ann`, each in its own segment. The holder needs the second one. */
-  async function start(configs: Record<string, string>, level = 2): Promise<void> {
-    cluster = await ReplicaCluster.start({ purgeWaitMs: 0, level, configs });
-    [needed, requestCount] = [1, 0];
+  async function start(configs: Record<string, string>): Promise<void> {
+    cluster = await ReplicaCluster.start({ purgeWaitMs: 0, configs });
+    needed = 1;
     const handlers = new Map<number, PeerRequestHandler>();
     for (const id of BROKERS) {
       const { floors } = cluster.node(id).replicas;
@@ -30,7 +29,6 @@ describe('the retention floor', () => {
       const requests: CallContext['requests'] = {
         serve: (_kind, handler) => void handlers.set(id, handler),
         call: async (to, _kind, body): Promise<PeerResponse> => {
-          requestCount += 1;
           return { ok: true, body: await handlers.get(to)!(id as NodeId, body, { deadlineMs: 0 }) };
         },
       };
@@ -76,12 +74,6 @@ describe('the retention floor', () => {
     needed = Infinity;
     await cluster.work(5);
     expect(await values()).to.deep.equal(['3', '3', '3']);
-  });
-
-  it('is not requested at metadata.version 1, where followers delete what their leader has deleted', async () => {
-    await start(BY_TIME, 1);
-    expect(await values()).to.deep.equal(['2,3', '2,3', '2,3']);
-    expect(requestCount).to.equal(0);
   });
 
   it('lets DeleteRecords wait briefly, and then fail with the offset and the holder', async () => {

@@ -259,9 +259,8 @@ describe('a restore', () => {
     expect(await errorOf(cluster)).to.include('has format 1');
   });
 
-  it('needs metadata.version 2, and observes the limits for new topics', async () => {
-    const old = await afterLoss(2, { 'metadata.version.initial': 1 });
-    expect(await errorOf(old)).to.include('metadata.version');
+  it('observes the limits for new topics', async () => {
+    const old = await afterLoss(2);
     const small = await startBeside(old, { 'max.cluster.partitions': 1 });
     await restore(small);
     expect(await errorOf(small, { topic: 'u' })).to.include('max.cluster.partitions');

@@ -186,10 +186,7 @@ describe('the settings of a tiered topic', () => {
     expect(cluster.partition.settings.log.cleanupPolicy).to.equal('delete');
   });
 
-  for (const [settings, text] of [
-    [{ 'remote.log.storage.url': '' }, 'needs an object store'],
-    [{ 'metadata.version.initial': 1 }, 'tidemark cluster upgrade'],
-  ] as const) {
+  for (const [settings, text] of [[{ 'remote.log.storage.url': '' }, 'needs an object store']] as const) {
     it(`are rejected with ${JSON.stringify(settings)}`, async () => {
       expect((await (await TieredCluster.start(1, settings)).create())?.message).to.contain(text);
     });

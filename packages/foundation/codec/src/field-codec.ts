@@ -266,7 +266,7 @@ export function optional<T>(codec: FieldCodec<T>): FieldCodec<T | undefined> {
 }
 
 /**
- * An optional field that a later version has appended to a message. Earlier versions do not write it, and do not read this far. Only other
+ * An optional field at the end of a message, which takes no space if it is undefined. Only other
  * trailing fields can follow, and these must be undefined if this one is.
  */
 export function trailingOptional<T>(codec: FieldCodec<T>): FieldCodec<T | undefined> {

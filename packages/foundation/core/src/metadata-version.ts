@@ -2,5 +2,8 @@
 
 export const METADATA_VERSION = 'metadata.version';
 
-/** The highest level that this version supports. It supports all lower ones, from 1. */
-export const METADATA_VERSION_LEVEL = 2;
+/** The level of the first release. Data with a lower level was written by a development build, and is refused. */
+export const FIRST_METADATA_VERSION_LEVEL: number = 3;
+
+/** The highest level that this version supports. */
+export const METADATA_VERSION_LEVEL: number = 3;

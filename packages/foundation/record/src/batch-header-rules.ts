@@ -101,27 +101,20 @@ function spaceFault(batch: BatchHeader): BatchValidationError | undefined {
 /** The timestamps of a client are checked with its records, because the broker replaces some of them. */
 function timestampsFault(batch: BatchHeader, rules: ValidationRules): BatchValidationError | undefined {
   if (rules.origin !== 'replica' && rules.inspectRecords !== false) return undefined;
-  return validateTimestamp(batch.baseTimestamp, rules) ?? validateTimestamp(batch.maxTimestamp, rules);
+  return validateTimestamp(batch.baseTimestamp) ?? validateTimestamp(batch.maxTimestamp);
 }
 
 /** Leaves a margin for the difference to the current time, relative to which compaction stores the timestamps of a batch. */
 const MIN_TIMESTAMP = -(2 ** 52);
 
 /** Checks that a timestamp can be stored. The limits of the topic apply to the records, not to the header. */
-export function validateTimestamp(
-  timestamp: number,
-  rules: ValidationRules,
-): BatchValidationError | undefined {
+export function validateTimestamp(timestamp: number): BatchValidationError | undefined {
   if (timestamp < MIN_TIMESTAMP || !Number.isSafeInteger(timestamp)) {
     return untimely(
       `has timestamp ${timestamp}. Timestamps are milliseconds from -2^52 to 2^53 - 1, or -1 for none.`,
     );
   }
-  if (timestamp >= -1 || rules.origin === 'replica' || rules.acceptNegativeTimestamps === true)
-    return undefined;
-  return untimely(
-    `has timestamp ${timestamp}. Timestamps before 1970 need metadata.version 2: upgrade all nodes, then run: tidemark cluster upgrade`,
-  );
+  return undefined;
 }
 
 /**

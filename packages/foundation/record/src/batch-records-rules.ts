@@ -123,9 +123,7 @@ function walkFault(
   if (recordCount === 0) return undefined;
   const [smallest, largest] = [baseTimestamp + minDelta, baseTimestamp + maxDelta];
   const unstorable =
-    validateTimestamp(baseTimestamp, rules) ??
-    validateTimestamp(smallest, rules) ??
-    validateTimestamp(largest, rules);
+    validateTimestamp(baseTimestamp) ?? validateTimestamp(smallest) ?? validateTimestamp(largest);
   if (rules.origin === 'replica') {
     // Readers ignore the timestamps in the records of a batch with LogAppendTime.
     return batch.timestampType === 'LogAppendTime' ? undefined : (unstorable ?? maximumFault(batch, largest));

@@ -9,7 +9,7 @@ export const DEAD_LETTER_HEADER_PREFIX = '__dlq.errors.';
 export interface DeadLetterHeaders {
   readonly groupId: string;
   readonly topic: string;
-  /** Empty in dead letters of earlier versions. */
+  /** Empty in dead letters that Kafka has written. */
   readonly topicId: string;
   readonly partition: number;
   readonly offset: number;
@@ -23,7 +23,7 @@ export interface DeadLetterHeaders {
 export function readDeadLetterHeaders(headers: readonly RecordHeader[]): DeadLetterHeaders {
   const text = (name: string): string => {
     const wanted = DEAD_LETTER_HEADER_PREFIX + name;
-    // With earlier versions, a record that has died twice has the headers of both times.
+    // If a header is repeated, the last one counts.
     const value = headers.findLast(({ key }) => key === wanted)?.value;
     return value == null ? '' : decodeUtf8(value);
   };

@@ -25,8 +25,6 @@ export interface ValidationRules {
   /** Limits for record timestamps (`message.timestamp.before.max.ms`, `.after.max.ms`). Others fail with INVALID_TIMESTAMP. */
   readonly earliestTimestampMs?: number | undefined;
   readonly latestTimestampMs?: number | undefined;
-  /** Accepts timestamps before 1970 from clients. Default: false. Replicas always accept them. */
-  readonly acceptNegativeTimestamps?: boolean | undefined;
   /** For topics with LogAppendTime: accepts any timestamps from clients. The caller must then call `correctTimestamps`. */
   readonly replacesTimestamps?: boolean | undefined;
   /** Sets `hasMarkedHeader` of batches with a record header whose key begins with these bytes. */

@@ -317,21 +317,18 @@ describe('Validating incoming batches', () => {
       rejected(huge, 'INVALID_TIMESTAMP', 'Timestamps are milliseconds');
     });
 
-    it('can be before 1970 if the cluster allows it, and then count as none in the header', () => {
+    it('can be before 1970, and then count as none in the header', () => {
       const old = patched(times(10, 5), { baseTimestamp: -20, maxTimestamp: -20 });
-      const allowed = { acceptNegativeTimestamps: true };
-      const valid = validateBatches(old, { ...rules, ...allowed });
+      const valid = validateBatches(old, rules);
       expect(valid.ok && valid.batches[0]!.maxTimestamp).to.equal(-1);
       accepted(old, { origin: 'replica' });
       rejected(old, 'INVALID_TIMESTAMP', 'a record with timestamp -25', {
-        ...allowed,
         earliestTimestampMs: -24,
       });
       rejected(
         patched(times(5), { baseTimestamp: -(2 ** 52) - 1 }),
         'INVALID_TIMESTAMP',
         'Timestamps are milliseconds',
-        allowed,
       );
     });
 
@@ -353,14 +350,6 @@ describe('Validating incoming batches', () => {
         'INVALID_TIMESTAMP',
         'largest timestamp of its records',
         { origin: 'replica' },
-      );
-    });
-
-    it('must not be below -1 in any record', () => {
-      rejected(
-        patched(times(10, 5), { baseTimestamp: 2, maxTimestamp: 2 }),
-        'INVALID_TIMESTAMP',
-        'timestamp -3. Timestamps before 1970 need metadata.version 2',
       );
     });
 

@@ -31,8 +31,8 @@ describe('the activity of a cluster', () => {
     expect(isPartial).to.deep.equal([true, true, true, false]);
   });
 
-  it('is partial while a broker runs an older version', () => {
-    const unreachable = [{ brokerId: 2, error: new TidemarkError('UNSUPPORTED_VERSION', 'old') }];
+  it('is partial while a broker does not respond', () => {
+    const unreachable = [{ brokerId: 2, error: new TidemarkError('REQUEST_TIMED_OUT') }];
     expect(clusterActivity({ brokers: [broker([10])], unreachable }).isPartial).to.deep.equal([true]);
   });
 

@@ -69,14 +69,7 @@ describe('job IDs on a broker', () => {
     expect((await add(bob, 'c', ['own'])).error).to.equal(null);
   });
 
-  it('are rejected if they are invalid, and below metadata.version 2', async () => {
+  it('are rejected if they are invalid', async () => {
     expect((await add(ann, 'jobs', [''])).error?.message).to.include('is empty');
-    const old = await SecuredBroker.start({ 'metadata.version.initial': '1' });
-    try {
-      await old.broker.createTopic('jobs');
-      expect((await add(old.admin, 'jobs', ['one'])).error?.message).to.include('tidemark cluster upgrade');
-    } finally {
-      await old.stop();
-    }
   });
 });

@@ -45,9 +45,8 @@ describe('scheduled records on a broker with users', () => {
   let secured: SecuredBroker;
   let [ann, bob, operator] = [] as unknown as [TestCaller, TestCaller, TestCaller];
 
-  async function start(level: number): Promise<void> {
+  async function start(): Promise<void> {
     secured = await SecuredBroker.start({
-      'metadata.version.initial': String(level),
       'schedules.topic.num.partitions': '1',
     });
     await secured.broker.createTopic('jobs', 1, { 'max.message.bytes': '10000' });
@@ -67,98 +66,86 @@ describe('scheduled records on a broker with users', () => {
     return results[0]!.records.find((each) => each.name === name)!;
   };
 
-  describe('at the current metadata.version', () => {
-    before(() => start(2));
-    after(() => secured.stop());
+  before(start);
+  after(() => secured.stop());
 
-    it('can be changed only by their owner, and by a user who may delete', async () => {
-      const offset = await schedule(ann);
-      expect(await cancel(bob, offset + 1)).to.equal(DENIED);
-      const records = [{ ...jobs, offset, deliverAtMs: 0 }];
-      expect(outcomeOf(await bob.call(scheduleService.RescheduleRecords, { records }))).to.equal(DENIED);
-      const { results } = await bob.call(scheduleService.ListScheduledRecords, {
-        partitions: [{ ...jobs, fromOffset: offset }],
-      });
-      expect(results[0]!.records.map(({ owner }) => owner)).to.deep.equal(['User:ann', 'User:ann']);
-      expect([await cancel(ann, offset + 1), await cancel(operator, offset)]).to.deep.equal([
-        'CANCELLED',
-        'CANCELLED',
-      ]);
-      expect([await put(ann, 'report'), await put(bob, 'report'), await put(ann, 'report', 2)]).to.deep.equal(
-        ['ok', DENIED, 'ok'],
-      );
+  it('can be changed only by their owner, and by a user who may delete', async () => {
+    const offset = await schedule(ann);
+    expect(await cancel(bob, offset + 1)).to.equal(DENIED);
+    const records = [{ ...jobs, offset, deliverAtMs: 0 }];
+    expect(outcomeOf(await bob.call(scheduleService.RescheduleRecords, { records }))).to.equal(DENIED);
+    const { results } = await bob.call(scheduleService.ListScheduledRecords, {
+      partitions: [{ ...jobs, fromOffset: offset }],
     });
-
-    it('cannot be read in __schedules with a wildcard', async () => {
-      await cancel(ann, await schedule(ann));
-      const partition = { topic: '__schedules', partition: 0 };
-      const errors = async (): Promise<readonly (string | undefined)[]> => [
-        (await bob.call(logService.Fetch, { partitions: [partition] })).results[0]!.error?.name,
-        (await bob.call(logService.SearchRecords, partition)).error?.name,
-      ];
-      expect(await errors()).to.deep.equal([DENIED, DENIED]);
-      await secured.allow(acl('bob', 'read', '__schedules'));
-      expect(await errors()).to.deep.equal([undefined, undefined]);
-    });
-
-    it('are counted in the list of all topics only for users who may read them', async () => {
-      await cancel(ann, await schedule(ann));
-      await put(ann, 'report');
-      await secured.allow({ ...acl('eve', 'read'), permission: 'deny' });
-      const counts = async (caller: TestCaller, namespace = '') => {
-        const list = await caller.call(scheduleService.ListSchedules, { namespace });
-        return [list.recurringCount, list.waitingCount];
-      };
-      expect(await counts(bob)).to.not.include(0);
-      expect(await counts(bob, 'shop')).to.deep.equal([0, 0]);
-      expect(await counts(await secured.as('eve'))).to.deep.equal([0, 0]);
-    });
-
-    it('do not recur if Produce would reject them', async () => {
-      expect(await put(ann, 'large', 10_000)).to.equal('MESSAGE_TOO_LARGE');
-    });
-
-    it('count against the quota with their size before compression', async () => {
-      const zoe = await secured.as('zoe');
-      await secured.allow(acl('zoe', 'write'));
-      await secured.admin.call(securityService.AlterClientQuotas, {
-        alterations: [{ entity: { user: 'zoe' }, changes: [{ name: 'producer_byte_rate', value: 10_000 }] }],
-      });
-      const builder = new BatchBuilder({ capacityBytes: 1_024 });
-      builder.append(Date.now(), null, Buffer.alloc(1_000_000), [
-        { key: DELAY_HEADER, value: Buffer.from('3600000') },
-      ]);
-      const batches = Buffer.from(builder.build({ compression: 'gzip', codecs: nodeCodecs() }));
-      const { results, throttleMs } = await zoe.call(logService.Produce, {
-        partitions: [{ ...jobs, batches }],
-      });
-      expect(results[0]!.error).to.equal(null);
-      expect(throttleMs).to.be.within(40_000, 100_000);
-    });
-
-    it('do not recur after their user is deleted, even if its ACLs remain', async () => {
-      const eve = await secured.as('eve');
-      await secured.allow(acl('eve', 'write'));
-      await put(eve, 'fee');
-      expect(await listed('fee')).to.include({ owner: 'User:eve', pauseReason: '' });
-      await secured.admin.call(securityService.AlterScramCredentials, {
-        deletions: [{ user: 'eve', mechanism: 'SCRAM-SHA-256' }],
-      });
-      expect((await listed('fee')).pauseReason).to.equal(`${DENIED}: User:eve was deleted`);
-      await secured.createUser('eve', 'another');
-      expect((await listed('fee')).pauseReason).to.equal('');
-    });
+    expect(results[0]!.records.map(({ owner }) => owner)).to.deep.equal(['User:ann', 'User:ann']);
+    expect([await cancel(ann, offset + 1), await cancel(operator, offset)]).to.deep.equal([
+      'CANCELLED',
+      'CANCELLED',
+    ]);
+    expect([await put(ann, 'report'), await put(bob, 'report'), await put(ann, 'report', 2)]).to.deep.equal([
+      'ok',
+      DENIED,
+      'ok',
+    ]);
   });
 
-  describe('at metadata.version 1', () => {
-    before(() => start(1));
-    after(() => secured.stop());
+  it('cannot be read in __schedules with a wildcard', async () => {
+    await cancel(ann, await schedule(ann));
+    const partition = { topic: '__schedules', partition: 0 };
+    const errors = async (): Promise<readonly (string | undefined)[]> => [
+      (await bob.call(logService.Fetch, { partitions: [partition] })).results[0]!.error?.name,
+      (await bob.call(logService.SearchRecords, partition)).error?.name,
+    ];
+    expect(await errors()).to.deep.equal([DENIED, DENIED]);
+    await secured.allow(acl('bob', 'read', '__schedules'));
+    expect(await errors()).to.deep.equal([undefined, undefined]);
+  });
 
-    it('have no owner, so that every writer can change them as before', async () => {
-      const offset = await schedule(ann);
-      expect(await cancel(bob, offset)).to.equal('CANCELLED');
-      expect([await put(ann, 'report'), await put(bob, 'report', 2)]).to.deep.equal(['ok', 'ok']);
-      expect(await listed('report')).to.include({ owner: '', pauseReason: '' });
+  it('are counted in the list of all topics only for users who may read them', async () => {
+    await cancel(ann, await schedule(ann));
+    await put(ann, 'report');
+    await secured.allow({ ...acl('eve', 'read'), permission: 'deny' });
+    const counts = async (caller: TestCaller, namespace = '') => {
+      const list = await caller.call(scheduleService.ListSchedules, { namespace });
+      return [list.recurringCount, list.waitingCount];
+    };
+    expect(await counts(bob)).to.not.include(0);
+    expect(await counts(bob, 'shop')).to.deep.equal([0, 0]);
+    expect(await counts(await secured.as('eve'))).to.deep.equal([0, 0]);
+  });
+
+  it('do not recur if Produce would reject them', async () => {
+    expect(await put(ann, 'large', 10_000)).to.equal('MESSAGE_TOO_LARGE');
+  });
+
+  it('count against the quota with their size before compression', async () => {
+    const zoe = await secured.as('zoe');
+    await secured.allow(acl('zoe', 'write'));
+    await secured.admin.call(securityService.AlterClientQuotas, {
+      alterations: [{ entity: { user: 'zoe' }, changes: [{ name: 'producer_byte_rate', value: 10_000 }] }],
     });
+    const builder = new BatchBuilder({ capacityBytes: 1_024 });
+    builder.append(Date.now(), null, Buffer.alloc(1_000_000), [
+      { key: DELAY_HEADER, value: Buffer.from('3600000') },
+    ]);
+    const batches = Buffer.from(builder.build({ compression: 'gzip', codecs: nodeCodecs() }));
+    const { results, throttleMs } = await zoe.call(logService.Produce, {
+      partitions: [{ ...jobs, batches }],
+    });
+    expect(results[0]!.error).to.equal(null);
+    expect(throttleMs).to.be.within(40_000, 100_000);
+  });
+
+  it('do not recur after their user is deleted, even if its ACLs remain', async () => {
+    const eve = await secured.as('eve');
+    await secured.allow(acl('eve', 'write'));
+    await put(eve, 'fee');
+    expect(await listed('fee')).to.include({ owner: 'User:eve', pauseReason: '' });
+    await secured.admin.call(securityService.AlterScramCredentials, {
+      deletions: [{ user: 'eve', mechanism: 'SCRAM-SHA-256' }],
+    });
+    expect((await listed('fee')).pauseReason).to.equal(`${DENIED}: User:eve was deleted`);
+    await secured.createUser('eve', 'another');
+    expect((await listed('fee')).pauseReason).to.equal('');
   });
 });

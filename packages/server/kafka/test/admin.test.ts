@@ -2,7 +2,7 @@ import { pbkdf2Sync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import type { BrokerContext } from '@tidemark/api';
-import { errorTable } from '@tidemark/core';
+import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL, errorTable } from '@tidemark/core';
 import { scramKeysOf } from '@tidemark/net';
 import { batchOf, type TestBroker } from '../../broker/test/harness.ts';
 import * as apis from '../src/generated/apis.ts';
@@ -192,16 +192,17 @@ describe('the admin requests of the Kafka protocol', () => {
       clientSoftwareVersion: '1',
     });
     const name = 'tidemark.metadata.version';
+    const level = METADATA_VERSION_LEVEL;
     const transactions = 'transaction.version';
     expect(supportedFeatures).to.deep.equal([
-      { name, minVersion: 1, maxVersion: 2 },
+      { name, minVersion: FIRST_METADATA_VERSION_LEVEL, maxVersion: level },
       { name: 'metadata.version', minVersion: 30, maxVersion: 30 },
       { name: 'group.version', minVersion: 1, maxVersion: 1 },
       { name: transactions, minVersion: 2, maxVersion: 2 },
       { name: 'share.version', minVersion: 1, maxVersion: 1 },
     ]);
     expect(finalizedFeatures).to.deep.equal([
-      { name, minVersionLevel: 2, maxVersionLevel: 2 },
+      { name, minVersionLevel: level, maxVersionLevel: level },
       { name: 'metadata.version', minVersionLevel: 30, maxVersionLevel: 30 },
       { name: 'group.version', minVersionLevel: 1, maxVersionLevel: 1 },
       { name: transactions, minVersionLevel: 2, maxVersionLevel: 2 },
@@ -213,16 +214,16 @@ describe('the admin requests of the Kafka protocol', () => {
       allowDowngrade: false,
       upgradeType: 1,
     });
-    const featureUpdates = [change(name, 2), change(name, 1), change('metadata.version', 31)];
+    const featureUpdates = [change(name, level), change(name, 1), change('metadata.version', 31)];
     const { results } = await client.send(apis.updateFeatures, 1, { featureUpdates });
     const invalid = errorTable.INVALID_UPDATE_VERSION.code;
     expect(results!.map(({ errorCode }) => errorCode)).to.deep.equal([invalid, invalid, invalid]);
-    expect(results![1]!.errorMessage).to.include('is at level 2 and cannot change to 1');
+    expect(results![1]!.errorMessage).to.include(`is at level ${level} and cannot change to 1`);
     expect(await client.send(apis.updateFeatures, 2, { featureUpdates })).to.include({ errorCode: invalid });
     const errorFor = async (update: ReturnType<typeof change>) =>
       (await client.send(apis.updateFeatures, 2, { featureUpdates: [update] })).errorCode;
-    expect(await errorFor(change(name, 2))).to.equal(0);
-    expect(await errorFor({ ...change(name, 2), upgradeType: 0 })).to.equal(invalid);
+    expect(await errorFor(change(name, level))).to.equal(0);
+    expect(await errorFor({ ...change(name, level), upgradeType: 0 })).to.equal(invalid);
   });
 
   it('alters configs one by one, or replaces all of them', async () => {

@@ -1,7 +1,7 @@
 // Unusual timestamps that Kafka accepts. Its producers in Go, Python and C can write any 64-bit number.
 
 import { expect } from 'chai';
-import { errorName, errorTable } from '@tidemark/core';
+import { errorName } from '@tidemark/core';
 import { logService } from '@tidemark/grpc';
 import {
   BatchBuilder,
@@ -32,9 +32,9 @@ describe('records with timestamps before 1970', () => {
   let broker: TestBroker;
   afterEach(() => broker.stop());
 
-  async function produceAtLevel(level: number) {
+  async function produceOldRecord() {
     const listeners = 'CLIENT://127.0.0.1:0,KAFKA://127.0.0.1:0';
-    broker = await TestBroker.start({ listeners, 'metadata.version.initial': String(level) });
+    broker = await TestBroker.start({ listeners });
     await broker.createTopic('history');
     const client = await RawClient.connect(broker.broker.ports.get('KAFKA')!);
     const topicData = [
@@ -46,7 +46,7 @@ describe('records with timestamps before 1970', () => {
   }
 
   it("keep their timestamps, also after a restart and for Tidemark's own API", async () => {
-    expect((await produceAtLevel(2)).errorCode).to.equal(0);
+    expect((await produceOldRecord()).errorCode).to.equal(0);
     await broker.stop(true);
     broker = await TestBroker.start({}, broker.folder);
     const { results } = await broker.call(logService.Fetch, {
@@ -57,12 +57,6 @@ describe('records with timestamps before 1970', () => {
       MOON_LANDING,
       MOON_LANDING + 1_000,
     ]);
-  });
-
-  it('are rejected while followers of the previous version could not copy them', async () => {
-    const { errorCode, errorMessage } = await produceAtLevel(1);
-    expect(errorCode).to.equal(errorTable.INVALID_TIMESTAMP.code);
-    expect(errorMessage).to.include('tidemark cluster upgrade');
   });
 });
 

@@ -2,17 +2,20 @@
 // committed records. The caller must delay the response until then.
 
 import type { BrokerConfig } from '@tidemark/config';
-import { failure, invariant } from '@tidemark/core';
+import { failure, invariant, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import type { CommandInput, CommandResult } from './commands/command.ts';
 import { commandSchemaOf, type ControllerCommand, type ResponseTo } from './controller-command.ts';
 import { recordSchemaOf } from './metadata-record.ts';
 import { findUnsupportedFormat, metadataVersionTooLowMessage } from './metadata-version.ts';
 
 export class Controller {
+  /** The highest level of `metadata.version` that this node supports. Tests use one that no release has. */
+  readonly highestLevel: number;
   readonly #config: BrokerConfig;
 
   /** `config` is the controller node's own. Its defaults and limits apply to new topics. */
-  constructor(config: BrokerConfig) {
+  constructor(config: BrokerConfig, highestLevel = METADATA_VERSION_LEVEL) {
+    this.highestLevel = highestLevel;
     this.#config = config;
   }
 
@@ -26,7 +29,11 @@ export class Controller {
     const needed = findUnsupportedFormat(level, schema, command);
     if (needed !== undefined)
       return failure('UNSUPPORTED_VERSION', metadataVersionTooLowMessage('This request', needed, level));
-    const result = schema.handle(command, { ...input, config: this.#config });
+    const result = schema.handle(command, {
+      ...input,
+      config: this.#config,
+      highestLevel: this.highestLevel,
+    });
     for (const record of result.ok ? result.records : []) {
       // Once committed, such a record would stop every node of the previous version.
       const format = findUnsupportedFormat(level, recordSchemaOf(record.type), record);

@@ -5,7 +5,7 @@
 // entry, and the fields are its value.
 
 import { type FieldCodecs, FieldReader, FieldWriter, MalformedRecord } from '@tidemark/codec';
-import { type Failure, type KeyValueEntry, METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
+import { type Failure, type KeyValueEntry } from '@tidemark/core';
 import {
   FrameFields,
   NewerVersion,
@@ -53,13 +53,7 @@ function readRecord(layout: Layout, keys: FieldReader, values: FieldReader): Met
   layout.fields.read(values, record, type);
   expectEndOfFrame(keys);
   expectEndOfFrame(values);
-  const decoded = record as unknown as MetadataRecord;
-  if (decoded.type !== 'featureLevel') return decoded;
-  const { feature, level } = decoded;
-  if (feature === METADATA_VERSION && level > METADATA_VERSION_LEVEL) {
-    throw new NewerVersion(`${METADATA_VERSION} ${level}`);
-  }
-  return decoded;
+  return record as unknown as MetadataRecord;
 }
 
 function layoutOf(code: number): Layout {

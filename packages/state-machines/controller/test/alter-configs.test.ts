@@ -177,15 +177,11 @@ describe('altering configs', () => {
     expect(unknown).to.have.property('message').that.contains('Did you mean retention.ms?');
   });
 
-  it('stores values in a form that all nodes at the level of the cluster can read', () => {
-    const stored = (level: number) => {
-      const cluster = TestCluster.withBrokers(1, { file: `metadata.version.initial=${level}` });
-      cluster.create({ name: 'a', configs: new Map([['retention.bytes', '-2']]) });
-      alter(cluster, topic('a'), { 'flush.ms': '0', 'cleanup.policy': 'compact, compact' });
-      return [...cluster.image.topicConfigs('a').values()].sort();
-    };
-    expect(stored(1)).to.deep.equal(['-1', '1', 'compact']);
-    expect(stored(2)).to.deep.equal(['-2', '0', 'compact']);
+  it('stores values in their plain form', () => {
+    const cluster = TestCluster.withBrokers(1);
+    cluster.create({ name: 'a', configs: new Map([['retention.bytes', '-2']]) });
+    alter(cluster, topic('a'), { 'flush.ms': '0', 'cleanup.policy': 'compact, compact' });
+    expect([...cluster.image.topicConfigs('a').values()].sort()).to.deep.equal(['-2', '0', 'compact']);
   });
 
   it('rejects duplicate resources and keys', () => {

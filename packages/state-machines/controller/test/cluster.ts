@@ -20,7 +20,14 @@ import {
   type NewTopic,
   type ResponseTo,
 } from '@tidemark/controller';
-import { topicIdFromBytes, type BrokerEpoch, type BrokerId, type Offset, type Prng } from '@tidemark/core';
+import {
+  METADATA_VERSION_LEVEL,
+  topicIdFromBytes,
+  type BrokerEpoch,
+  type BrokerId,
+  type Offset,
+  type Prng,
+} from '@tidemark/core';
 
 /** Marsaglia's xorshift32: sufficiently random for tests, and reproducible. */
 export function seededPrng(seed: number): Prng {
@@ -38,6 +45,8 @@ export function seededPrng(seed: number): Prng {
   };
 }
 
+/** A level of `metadata.version` that exists only in tests. */
+export const TEST_LEVEL = METADATA_VERSION_LEVEL + 1;
 export const SESSION_MS = 9000;
 export const CLUSTER_ID = 'test-cluster';
 
@@ -64,7 +73,7 @@ export class TestCluster {
     const resolved = resolveConfig(brokerConfigs, { file });
     if (!resolved.ok) throw new Error(describeProblems(resolved.problems));
     this.config = resolved.config;
-    this.#controller = new Controller(resolved.config);
+    this.#controller = new Controller(resolved.config, TEST_LEVEL);
     this.#prng = seededPrng(seed);
   }
 

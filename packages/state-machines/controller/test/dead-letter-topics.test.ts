@@ -78,14 +78,4 @@ describe('the dead-letter topic of a group', () => {
     alter('ann', SETTING, undefined);
     expect(alter('ann', 'cleanup.policy', 'compact', topic)).equal('ok');
   });
-
-  it('has no owner at metadata.version 1', () => {
-    cluster = TestCluster.withBrokers(1, { file: 'metadata.version.initial=1' });
-    cluster.create({ name: 'dead' });
-    const resources = [{ resource: GROUP, changes: [{ name: SETTING, value: 'dead' }] }];
-    const command = { type: 'alterConfigs', resources, validateOnly: false } as const;
-    expect(cluster.run({ ...command, owner: client('ann') }).ok).equal(false);
-    expect(cluster.must(command).resources[0]!.ok).equal(true);
-    expect(owner()).equal(undefined);
-  });
 });

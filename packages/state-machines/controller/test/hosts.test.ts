@@ -69,12 +69,6 @@ describe('replicas on hosts with several brokers', () => {
     expect(cluster.tryRegister(2)).to.include({ error: 'INVALID_REQUEST' });
     expect(cluster.tryRegister(3)).to.include({ ok: true });
   });
-
-  it('need level 2 of metadata.version', () => {
-    const cluster = TestCluster.withBrokers(0, { file: 'metadata.version.initial=1' });
-    cluster.hostIds.set(1, 'h1');
-    expect(cluster.tryRegister(1)).to.include({ error: 'UNSUPPORTED_VERSION' });
-  });
 });
 
 describe('witnesses on hosts with several brokers', () => {

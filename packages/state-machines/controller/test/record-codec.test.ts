@@ -47,9 +47,6 @@ describe('the encoding of metadata records', () => {
     expect(errorOf(with_(0, 2)).message).to.contain('frame version 2');
     expect(errorOf(with_(1, 99)).message).to.contain('type 99');
     expect(errorOf(with_(18, 1)).message).to.contain('new fields of type removeTopic');
-    const future = encodeMetadataRecord({ type: 'featureLevel', feature: 'metadata.version', level: 99 });
-    expect(errorOf(future)).to.include({ error: 'UNSUPPORTED_VERSION' });
-    expect(errorOf(future).message).to.contain('metadata.version 99');
   });
 
   it('rejects truncated records and surplus bytes', () => {

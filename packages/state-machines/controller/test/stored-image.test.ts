@@ -283,12 +283,10 @@ describe('loading a metadata image', () => {
     const newer = [
       errorOf([...entries, { key: Uint8Array.of(0x69, 99), value: Uint8Array.of(0) }]),
       errorOf(valued(at(8), (value) => value.with(0, 64))),
-      errorOf(valued(at(3), () => Uint8Array.of(0, 99))),
     ];
     for (const { error } of newer) expect(error).to.equal('UNSUPPORTED_VERSION');
     expect(newer[0]!.message).to.contain('type 99');
     expect(newer[1]!.message).to.contain('new fields of type partition');
-    expect(newer[2]!.message).to.contain('metadata.version 99');
   });
 
   it('rejects two topics with the same metric name', () => {

@@ -251,13 +251,6 @@ describe('deleting topics', () => {
         1_000,
       ]);
     });
-
-    it('remembers nothing at metadata.version 1', () => {
-      const cluster = TestCluster.withBrokers(1, { file: 'metadata.version.initial=1' });
-      allocate(cluster);
-      createAndDelete(cluster, 'a');
-      expect(remembered(cluster, 'a')).to.equal(undefined);
-    });
   });
 
   it('rejects a topic that is listed by name and by id', () => {

@@ -14,7 +14,7 @@ export interface CommittedOffset {
   readonly commitTimestampMs: TimestampMs;
   /** Replaces the retention period. Only set if the commit had a retention time. */
   readonly expireTimestampMs?: TimestampMs;
-  /** Id of the topic that the offset belongs to. Missing in records of older versions. */
+  /** Id of the topic that the offset belongs to. Missing in records of value version 3 or lower. */
   readonly topicId?: TopicId | undefined;
   /** The group has read a deleted topic with the same name. Only set for partition 0 (`recreated-topics.ts`). */
   readonly isRecreated?: true;

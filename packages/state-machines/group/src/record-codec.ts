@@ -53,10 +53,7 @@ const offsetValue = new StoredFormat(
     topicIdBytes: tag(0, rest),
     /** Not in Kafka, which ignores unknown tags. The value is empty. */
     recreated: tag(10_000, rest),
-    /**
-     * Kafka uses value version 1 for the expiry time, which has no topic ID. Earlier versions of Tidemark ignore the tag and apply
-     * `offsets.retention.minutes`, as they do to every commit, so it needs no level of `metadata.version`.
-     */
+    /** Not in Kafka, which uses value version 1 for the expiry time. That version has no topic ID. */
     expireTimestampMs: tag(10_001, int64),
     /** The value is empty. Format `groupSeeks`. */
     moved: tag(10_002, rest),

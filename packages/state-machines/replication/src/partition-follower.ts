@@ -33,8 +33,6 @@ export interface FetchedBatches extends LeaderProgress {
   readonly lastEpoch: LeaderEpoch;
   /** False if a length, count or CRC is invalid. Nothing is appended then. */
   readonly isIntact: boolean;
-  /** A lower bound of the first gap in the batches. Only needed if the leader may be of a version that never responds with `copyAgain`. */
-  readonly firstGap?: number | undefined;
 }
 
 export type FollowerFetchResponse =
@@ -112,8 +110,6 @@ export class PartitionFollower {
   #highWatermark: Offset;
   #leader: LeaderProgress | undefined;
   #attempts = 0;
-  /** All records in the log come from this leader. */
-  #beganEmpty = false;
 
   constructor({ leaderEpoch, highWatermark, backoffMs }: PartitionFollowerOptions) {
     this.leaderEpoch = leaderEpoch;
@@ -222,15 +218,7 @@ export class PartitionFollower {
   }
 
   #batches(
-    {
-      baseOffset,
-      firstBatchOffset,
-      lastEpoch,
-      isIntact,
-      firstGap,
-      highWatermark,
-      logStartOffset,
-    }: FetchedBatches,
+    { baseOffset, firstBatchOffset, lastEpoch, isIntact, highWatermark, logStartOffset }: FetchedBatches,
     log: FollowerLog,
     nowMs: number,
   ): FollowerStep {
@@ -239,8 +227,6 @@ export class PartitionFollower {
     if (baseOffset < nextOffset) return NOTHING;
     if (!isIntact || baseOffset > nextOffset || lastEpoch > this.leaderEpoch)
       return this.#wait(nowMs, undefined);
-    // Only committed records are compacted, so this never deletes the log of a replica that is in sync.
-    if (!this.#beganEmpty && (firstGap ?? Infinity) < highWatermark) return this.#copyAgain('purged');
     // DeleteRecords can move the start of the leader's log into a batch. A log that is not empty always ends at a batch boundary.
     const isInside = firstBatchOffset < nextOffset;
     // It can also empty a log during a transaction. The leader assumes that an empty log waits for no marker, and may have purged it.
@@ -314,7 +300,6 @@ export class PartitionFollower {
       highWatermark,
       nextOffset: log.nextOffset,
     });
-    if (log.nextOffset === log.logStartOffset) this.#beganEmpty = true;
     const attempt = ++this.#attempts;
     const { leaderEpoch } = this;
     const position = {

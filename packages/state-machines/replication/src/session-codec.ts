@@ -26,7 +26,7 @@ import {
   type PartitionIndex,
   type TopicId,
 } from '@tidemark/core';
-import type { FullResyncRequired, DivergingEpoch, FetchOutOfRange, FetchRejected } from './fetch-decision.ts';
+import type { DivergingEpoch, FetchOutOfRange, FetchRejected } from './fetch-decision.ts';
 import type {
   FollowerMessage,
   LeaderMessage,
@@ -79,15 +79,6 @@ const outOfRangeCodec = struct<Omit<FetchOutOfRange, 'type' | 'producers'>>({
 });
 const rejectedCodec = struct<Omit<FetchRejected, 'type'>>({ failure: failureCodec });
 
-/** `copyAgain` is sent as a divergence at offset 0 in an epoch that no log has. Followers of every version delete their log for it. */
-const DIVERGED_AT_START = { epoch: MAX_INT32 as LeaderEpoch, endOffset: 0 as Offset };
-
-function readDiverging(reader: FieldReader): FullResyncRequired | DivergingEpoch {
-  const diverging = divergingCodec.read(reader);
-  const isCopyAgain = diverging.epoch === DIVERGED_AT_START.epoch && diverging.endOffset === 0;
-  return isCopyAgain ? { type: 'copyAgain' } : { type: 'diverging', ...diverging };
-}
-
 const response: FieldCodec<SlotResponse> = {
   write: (writer, value) => {
     switch (value.type) {
@@ -107,8 +98,7 @@ const response: FieldCodec<SlotResponse> = {
         divergingCodec.write(writer, value);
         break;
       case 'copyAgain':
-        writer.byte(3);
-        divergingCodec.write(writer, DIVERGED_AT_START);
+        writer.byte(7);
         break;
       case 'outOfRange':
         writer.byte(value.producers === undefined ? 4 : 6);
@@ -130,7 +120,7 @@ const response: FieldCodec<SlotResponse> = {
       case 2:
         return readProgress(reader);
       case 3:
-        return readDiverging(reader);
+        return { type: 'diverging', ...divergingCodec.read(reader) };
       case 4:
         return { type: 'outOfRange', ...outOfRangeCodec.read(reader) };
       case 5:
@@ -142,6 +132,8 @@ const response: FieldCodec<SlotResponse> = {
           ...outOfRangeCodec.read(reader),
           producers: new Uint8Array(byteString.read(reader)),
         };
+      case 7:
+        return { type: 'copyAgain' };
       default:
         throw new MalformedRecord('has a response of an unknown kind');
     }
@@ -209,7 +201,7 @@ function writeFollower(writer: FieldWriter, message: FollowerMessage): void {
     writer.unsigned(endOffset);
   }
   logStartList.write(writer, message.logStarts);
-  // Omitted if empty, because earlier versions reject it.
+  // Omitted if empty, which it usually is.
   const withConsumers = message.subscribed.filter(({ hasConsumers }) => hasConsumers);
   if (withConsumers.length > 0)
     slotList.write(

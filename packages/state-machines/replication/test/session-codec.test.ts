@@ -36,10 +36,7 @@ const response: fc.Arbitrary<SlotResponse> = fc.oneof(
     })
     .map(({ bytes: part, ...fields }) => ({ parts: [part], sizeBytes: part.length, ...fields })),
   fc.record({ type: fc.constant('progress' as const), highWatermark: offset, logStartOffset: offset }),
-  fc
-    .record({ type: fc.constant('diverging' as const), epoch, endOffset: offset })
-    // That epoch is reserved for `copyAgain`.
-    .filter((diverging) => diverging.epoch < 2 ** 31 - 1),
+  fc.record({ type: fc.constant('diverging' as const), epoch, endOffset: offset }),
   fc.constant({ type: 'copyAgain' as const }),
   fc.record(
     {
@@ -101,19 +98,6 @@ describe('encoded fetch session messages', () => {
           message: before,
         });
       }),
-    );
-  });
-
-  it('send copyAgain as a divergence at offset 0, which the first version understands', () => {
-    const encode = (end: SlotResponse): Uint8Array =>
-      encodeWhole({
-        type: 'leader',
-        session: { brokerEpoch: 1 as BrokerEpoch, number: 1 },
-        sequence: 0,
-        responses: [{ slot: 1, response: end }],
-      });
-    expect(encode({ type: 'copyAgain' })).to.deep.equal(
-      encode({ type: 'diverging', epoch: (2 ** 31 - 1) as LeaderEpoch, endOffset: 0 as Offset }),
     );
   });
 

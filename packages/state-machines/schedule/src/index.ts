@@ -12,7 +12,6 @@ export {
 } from './schedule-shard.ts';
 export type { WaitingRecord } from './waiting-records.ts';
 export { CronSchedule, type ParsedCron } from './cron-schedule.ts';
-export { isUnixCron } from './unix-cron.ts';
 export type { RecurringPause, RecurringRecord } from './recurring-records.ts';
 export {
   decodePayload,

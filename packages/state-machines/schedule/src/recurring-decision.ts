@@ -100,7 +100,6 @@ export function endOccurrence(
   state: DestinationState,
   name: string,
   timestampMs: TimestampMs,
-  storesLastRun: boolean,
 ): readonly ScheduleRecord[] {
   const { destination, recurring } = state;
   const { expression, timeZone, dueMs } = recurring.get(name)!;
@@ -113,7 +112,7 @@ export function endOccurrence(
       destination,
       name,
       dueMs: next.dueMs,
-      lastMs: storesLastRun ? timestampMs : undefined,
+      lastMs: timestampMs,
     },
   ];
 }

@@ -119,12 +119,7 @@ function decideFor(
       if (!isCurrent(state, request)) return { records: [], response: OK };
       // The next time of a recurring record must be known first.
       if (state.progress.recurring !== undefined) {
-        const ended = endOccurrence(
-          state,
-          state.progress.recurring,
-          timestampMs,
-          request.storesLastRun === true,
-        );
+        const ended = endOccurrence(state, state.progress.recurring, timestampMs);
         return { records: [...ended, progressOf(state, { recurring: undefined })], response: OK };
       }
       const next = beginDelivery(state, timestampMs, settings);

@@ -79,7 +79,7 @@ export type ScheduleRecord =
   | ({ readonly type: 'recurring' } & OfRecurring & RecurringContents)
   /** A tombstone. */
   | ({ readonly type: 'recurringRemoved' } & OfRecurring)
-  /** The next time of a recurring record. Undefined for a tombstone. `lastMs`: when its last delivery ended; format `lastRuns`. */
+  /** The next time of a recurring record. Undefined for a tombstone. `lastMs`: when its last delivery ended. */
   | ({
       readonly type: 'occurrence';
       readonly dueMs: TimestampMs | undefined;

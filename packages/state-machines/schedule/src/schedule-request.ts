@@ -87,8 +87,8 @@ interface Requests {
   };
   /** Removes everything of a destination whose topic was deleted. Repeat it until it is done. */
   readonly forget: { readonly destination: Destination };
-  /** The records of this delivery are committed in the log of the topic. `storesLastRun`: the format `lastRuns` is allowed. */
-  readonly delivered: { readonly destination: Destination; readonly storesLastRun?: boolean } & DeliveryId;
+  /** The records of this delivery are committed in the log of the topic. */
+  readonly delivered: { readonly destination: Destination } & DeliveryId;
   /** The log of the topic has lost earlier deliveries, and rejects this one with OUT_OF_ORDER_SEQUENCE_NUMBER. */
   readonly restartSequence: { readonly destination: Destination } & DeliveryId;
 }

@@ -56,14 +56,6 @@ describe('recurring records', () => {
     expect(after.shard.listRecurring(orders)[0]!.lastMs).to.equal(undefined);
   });
 
-  it('store no last run before the cluster allows the format', () => {
-    const schedules = new Schedules();
-    schedules.formats = { storesLastRun: false };
-    schedules.repeat('report', '0/10 * * * * ?');
-    schedules.pass(25_000);
-    expect(schedules.failedOver().shard.listRecurring(orders)[0]!.lastMs).to.equal(undefined);
-  });
-
   it('can be replaced and cancelled', () => {
     const schedules = new Schedules();
     schedules.repeat('report', '0/10 * * * * ?');

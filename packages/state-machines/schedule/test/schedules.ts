@@ -92,7 +92,6 @@ export class Schedules {
   nextDeadlineMs = Infinity;
   /** Whether the high watermark advances with each write. */
   commitsAtOnce = true;
-  formats = { storesLastRun: true };
   /** Whether the log rejects writes. */
   isFull = false;
   /** Decides on due recurring records. */
@@ -197,7 +196,7 @@ export class Schedules {
       );
       const type = outcome === 'OUT_OF_ORDER_SEQUENCE_NUMBER' ? 'restartSequence' : 'delivered';
       if (isLost) continue;
-      if (this.send({ type, destination, producerEpoch, baseSequence, ...this.formats })?.ok !== true)
+      if (this.send({ type, destination, producerEpoch, baseSequence })?.ok !== true)
         this.deliveries.push(delivery);
     }
     if (this.commitsAtOnce && this.deliveries.length > 0) this.deliver(isLost);

@@ -13,7 +13,6 @@ import type { Violation } from './checkers/violations.ts';
 import { runBacklogTrial } from './faults/backlog-trial.ts';
 import type { FaultSchedule } from './faults/faults.ts';
 import { HangingDiskTrial } from './faults/hanging-disk-trial.ts';
-import { MetadataVersionUpgrade } from './faults/metadata-version-upgrade.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import {
   ReachabilityTrial,
@@ -107,7 +106,6 @@ const MAX_SAFETY_MS = 120_000;
 export const HEALING_MS = 30_000;
 /** A trial takes about 10,000 events. */
 const TRIAL_ONE_IN = 4;
-const UPGRADE_ONE_IN = 6;
 /** A session, the time a controller needs to notice that heartbeats prove nothing, and an election in between. */
 const REPLACED_WITHIN_MS = 3_000;
 
@@ -227,14 +225,6 @@ class SeedRun {
     clients?.start();
     kafka?.start();
     nemesis.begin(this.#schedule);
-    const upgrade =
-      loads.upgradeAtMs === undefined
-        ? undefined
-        : new MetadataVersionUpgrade(
-            this.#world,
-            loads.upgradeAtMs,
-            new SimPrng(this.#options.seed).fork('upgrade client'),
-          );
     const isDone = (): boolean =>
       this.#hasFailed ||
       clock.monotonicMs() > MAX_SAFETY_MS ||
@@ -257,7 +247,7 @@ class SeedRun {
     clock.trace.note('healing');
     await this.#converge(
       nemesis,
-      { records, groups, replicas, upkeep: cleanup, outages, clients, kafka, upgrade },
+      { records, groups, replicas, upkeep: cleanup, outages, clients, kafka },
       prng.fork('healing'),
     );
     groups.stop();
@@ -278,7 +268,7 @@ class SeedRun {
 
   async #converge(
     nemesis: Nemesis,
-    { records, groups, replicas, upkeep, outages, clients, kafka, upgrade }: Parts,
+    { records, groups, replicas, upkeep, outages, clients, kafka }: Parts,
     prng: SimPrng,
   ): Promise<void> {
     const { clock, violations } = this.#world;
@@ -293,7 +283,6 @@ class SeedRun {
       const others = nemesis.areDisksReplaced
         ? probe.isAcknowledged
           ? (this.#unequal() ??
-            upgrade?.missing ??
             records.missing ??
             groups.missing ??
             outages?.missing ??
@@ -377,7 +366,6 @@ interface Parts {
   readonly outages: OutageLoad | undefined;
   readonly clients: ReturnType<ClientLoadFactory> | undefined;
   readonly kafka: KafkaLoad | undefined;
-  readonly upgrade: MetadataVersionUpgrade | undefined;
 }
 
 const PROBE_TIMEOUT_MS = 1_000;
@@ -438,7 +426,5 @@ export function scenarioForSeed(
     own.fork('loads'),
     untieredProfile(profile) === 'clients' && clients === 'never' ? 'always' : clients,
   );
-  const upgrade = new SimPrng(seed).fork('upgrade');
-  const upgradeAtMs = upgrade.chance(UPGRADE_ONE_IN) ? upgrade.below(schedule.durationMs) : undefined;
-  return { schedule, loads: { ...withProfile(loads, profile, own.fork('profile')), upgradeAtMs } };
+  return { schedule, loads: withProfile(loads, profile, own.fork('profile')) };
 }

@@ -100,13 +100,4 @@ describe('a write-only topic @extended', () => {
       expect(await failureOf(setMode(fixture, '__schedules', 'read-only'))).to.include('internal topic');
     }),
   );
-
-  it('needs metadata.version 2', () =>
-    ClientFixture.run(
-      async ({ admin }) => {
-        const created = admin.topics.create({ name: 'orders', configs: { 'access.mode': 'write-only' } });
-        expect(await failureOf(created)).to.include('tidemark cluster upgrade');
-      },
-      { isLevel1: true },
-    ));
 });

@@ -238,16 +238,4 @@ describe('stored bindings @extended', () => {
       expect(await admin.groups.bind('shop.billing', 'shop.orders', 'a')).to.equal(true);
     }),
   );
-
-  it(
-    'need metadata.version 2',
-    scenario(
-      'share',
-      async (g, { admin }) => {
-        expect(await failureOf(g.bind('a'))).to.contain('tidemark cluster upgrade');
-        expect(await admin.groups.listBindings()).to.deep.equal([]);
-      },
-      { isLevel1: true },
-    ),
-  );
 });

@@ -149,15 +149,6 @@ describe('a backlog limit', () => {
     }),
   );
 
-  it('needs metadata.version 2', () =>
-    ClientFixture.run(
-      async (fixture) => {
-        const altered = fixture.configureGroup('jobs', { 'share.backlog.max.bytes': '1' });
-        expect(await failureOf(altered)).to.contain('needs metadata.version 2');
-      },
-      { isLevel1: true },
-    ));
-
   it('of an operator skips no job of a queue that has no settings yet', () =>
     ClientFixture.run(async (fixture) => {
       const q = new Bounded(fixture, 1);

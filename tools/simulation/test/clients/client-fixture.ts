@@ -16,8 +16,6 @@ export interface FixtureOptions {
   readonly hasCleanup?: boolean;
   /** Transactional IDs and offsets of empty groups expire within a second. */
   readonly hasOutages?: boolean;
-  /** The cluster stays at `metadata.version` 1. */
-  readonly isLevel1?: boolean;
   /** Each broker is in its own rack; see `rackOfNode`. */
   readonly hasRacks?: boolean;
 }
@@ -29,12 +27,7 @@ export class ClientFixture {
   readonly main: ClientProcess;
   readonly admin: Admin;
 
-  private constructor({
-    hasCleanup = false,
-    hasOutages = false,
-    isLevel1 = false,
-    hasRacks = false,
-  }: FixtureOptions) {
+  private constructor({ hasCleanup = false, hasOutages = false, hasRacks = false }: FixtureOptions) {
     const { commands, records, groups } = scenarioForSeed(SEED).loads;
     const variant = clusterVariantOf(SEED, { commands, records, groups });
     const factory = nodeFactoryFor({
@@ -42,7 +35,6 @@ export class ClientFixture {
       hasCleanup,
       hasOutages,
       hasRacks,
-      initialLevel: isLevel1 ? 1 : variant.initialLevel,
     });
     this.#world = new SimWorld({ seed: SEED, voters: 3, observers: 0, factory });
     this.network = new ClientNetwork(this.#world, this.#world.prng.fork('client network'));

@@ -71,21 +71,6 @@ describe('a consumer with its own bindings @extended', () => {
       expect(await failureOf(consumer.poll({ timeoutMs: 5_000 }))).to.include('INVALID_REQUEST');
     }),
   );
-
-  it(
-    'works at metadata.version 1, where filter settings do not apply to consumer groups',
-    scenario(
-      async (fixture, send) => {
-        await fixture.configureGroup('g', { 'share.filter.tags': 'a' });
-        await send('a', 'b');
-        const own = await start(fixture, { bindings: ['b'], config: EARLIEST });
-        const member = await start(fixture, { groupId: 'g', config: EARLIEST });
-        await committed(fixture, 2);
-        expect([own.seen, member.seen]).to.deep.equal([['b@1'], ['a@0', 'b@1']]);
-      },
-      { isLevel1: true },
-    ),
-  );
 });
 
 describe('a consumer group with bindings @extended', () => {

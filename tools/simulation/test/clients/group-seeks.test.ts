@@ -77,17 +77,6 @@ describe('moving a running group', () => {
         await expectSeen([]);
       }));
   }
-
-  it('needs metadata.version 2', () =>
-    ClientFixture.run(
-      async (fixture) => {
-        await fill(fixture);
-        expect(await failureOf(fixture.admin.queues.drain('jobs'))).to.contain('needs metadata.version 2');
-        await fixture.admin.groups.alterOffsets('jobs', [{ topic: 'jobs', partition: 0, offset: 1 }]);
-        expect(await failureOf(seek(fixture, 0))).to.contain('needs metadata.version 2');
-      },
-      { isLevel1: true },
-    ));
 });
 
 describe('draining a queue', () => {

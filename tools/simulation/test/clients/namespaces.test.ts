@@ -229,12 +229,4 @@ describe('a namespace', () => {
       await admin.namespaces.alter('shop', { limits: { maxStorageBytes: 300 } });
       await fixture.until(async () => (await fixture.values('shop.jobs-dead')).length === 1);
     }));
-
-  it('needs metadata.version 2', () =>
-    ClientFixture.run(
-      async (fixture) => {
-        expect(await failureOf(createShop(fixture))).to.include('needs metadata.version 2');
-      },
-      { isLevel1: true },
-    ));
 });

@@ -243,16 +243,4 @@ describe('a topic that forwards unroutable records', () => {
       await expectValues(fixture, 'other', ['us.1']);
     }),
   );
-
-  it('needs metadata.version 2', () =>
-    ClientFixture.run(
-      async ({ admin }) => {
-        await admin.topics.create({ name: 'other' });
-        for (const configs of [FORWARD, REJECT])
-          expect(await failureOf(admin.topics.create({ name: 'orders', configs }))).to.include(
-            'cluster upgrade',
-          );
-      },
-      { isLevel1: true },
-    ));
 });

@@ -1,12 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import {
-  scenarioForSeed,
-  productionNodes,
-  runSeed,
-  type NodeFactory,
-  type Regression,
-} from '@tidemark/simulation';
+import { scenarioForSeed, productionNodes, runSeed, type Regression } from '@tidemark/simulation';
 import { runScenario } from '../../src/cluster/scenarios.ts';
 
 /** `SEED` and `SEEDS` select other seeds or more of them. `make sim` is faster. */
@@ -35,22 +29,6 @@ describe('a simulated cluster of production nodes', () => {
     expect(scenarioForSeed(seed).loads.upkeep).not.to.equal(undefined);
     const { violation } = await runSeed({ seed, factory: productionNodes(seed), minEvents: 5_000 });
     expect(violation).to.equal(undefined);
-  });
-
-  it('raises metadata.version during a run @extended', async () => {
-    const seed = 2;
-    const loads = { ...scenarioForSeed(seed).loads, upgradeAtMs: 1_000 };
-    const schedule = { durationMs: 2_000, faults: [] };
-    const open = productionNodes(seed, loads);
-    const levels = new Set<number>();
-    const factory: NodeFactory = async (env) => {
-      const node = await open(env);
-      for (const afterMs of [800, 1_800]) env.clock.setTimer(afterMs, () => levels.add(node.metadataVersion));
-      return node;
-    };
-    const { violation } = await runSeed({ seed, schedule, loads, factory, minEvents: 3_000 });
-    expect(violation).to.equal(undefined);
-    expect([...levels]).to.include.members([1, 2]);
   });
 
   for (const name of readdirSync(REGRESSIONS).filter((file) => file.endsWith('.json'))) {

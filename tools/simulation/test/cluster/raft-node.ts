@@ -7,7 +7,6 @@ import {
   failure,
   type Failure,
   type KeyValueWrite,
-  METADATA_VERSION_LEVEL,
   type NodeId,
   type Offset,
   type Term,
@@ -154,8 +153,6 @@ export function raftNode(faults: RaftNodeFaults = {}): NodeFactory {
 }
 
 class RaftNode implements SimulatedNode {
-  readonly metadataVersion = METADATA_VERSION_LEVEL;
-  readonly upgrade = () => Promise.resolve({ ok: true } as const);
   readonly holdsRecords = false;
   readonly replicas = undefined;
   readonly producePath = undefined;

@@ -1,7 +1,7 @@
 // Applies the ACLs and quotas of a client to what brokers write for it later. Its Produce requests use the same ones.
 
 import type { Owner } from '@tidemark/codec';
-import { scramCredential, type VersionedFormat } from '@tidemark/controller';
+import { scramCredential } from '@tidemark/controller';
 import { failure, scramMechanisms } from '@tidemark/core';
 import type { OwnerPolicy } from '@tidemark/replica';
 import type { NodeContext } from '../node-context.ts';
@@ -14,13 +14,11 @@ function hasPassword({ image }: NodeContext['metadata'], principal: string): boo
   return scramMechanisms.some((mechanism) => scramCredential(image.access, user, mechanism) !== undefined);
 }
 
-/** The caller as the owner of something that is stored in `format`. Undefined if the cluster does not allow that format yet. */
+/** The caller as the owner of a setting or a record that brokers act on later. */
 export function callerAsOwner(
   { metadata }: Pick<NodeContext, 'metadata'>,
   { principal, host, clientId }: Caller,
-  format: VersionedFormat,
-): Owner | undefined {
-  if (!metadata.image.allows(format)) return undefined;
+): Owner {
   return { principal, host, clientId, hadPassword: hasPassword(metadata, principal) };
 }
 

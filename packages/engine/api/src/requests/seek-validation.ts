@@ -1,16 +1,7 @@
 // Validates a seek, for consumer groups and share groups.
 
-import { metadataVersionTooLowMessage, type MetadataImage } from '@tidemark/controller';
 import { failure, isFailure, type Failure } from '@tidemark/core';
 import { checkOffset } from './partition-validation.ts';
-
-export function checkSeeksSupported(image: MetadataImage): Failure | undefined {
-  if (image.allows('groupSeeks')) return undefined;
-  return failure(
-    'UNSUPPORTED_VERSION',
-    metadataVersionTooLowMessage('Moving a running group', 'groupSeeks', image.metadataVersion),
-  );
-}
 
 export function checkSeek({
   offset,

@@ -38,7 +38,6 @@ export function consumerLag(options: ConsumerLagOptions): ConsumerLag {
   let latest = { lag: 0, metadataOffset: -1, repeats: 0 };
   return async () => {
     const image = options.image();
-    if (!image.allows('consumerLag')) return undefined;
     if (image.offset === latest.metadataOffset && latest.repeats-- > 0) return latest.lag;
     const byLeader = await committedPositions(options);
     if (byLeader === undefined) return undefined;

@@ -33,8 +33,6 @@ import type { RecurringAdmission } from './recurring-admission.ts';
 
 export interface CoordinatedSchedulesOptions {
   readonly settings: ScheduleSettings;
-  /** Whether the format `lastRuns` is allowed. */
-  readonly storesLastRun: () => boolean;
   readonly newProducerId: () => Promise<ProducerId | Failure>;
   readonly producer: Pick<
     InternalProducer,
@@ -180,10 +178,7 @@ export class CoordinatedSchedules extends CoordinatedPartition<ScheduleShardType
     });
     // `forget` removes the records of a deleted topic.
     if (outcome === undefined || outcome === 'gone') return;
-    const storesLastRun = this.#parts.storesLastRun();
-    await this.#submitWithRetry(
-      outcome === 'delivered' ? { type: outcome, ...id, storesLastRun } : { type: outcome, ...id },
-    );
+    await this.#submitWithRetry({ type: outcome, ...id });
   }
 
   /** Repeats the request until the shard has carried it out, or another coordinator takes over. */

@@ -36,7 +36,7 @@ import type { ScheduleCallResponse, ScheduleCallRequest, ScheduleCall } from './
 export interface ScheduleCoordinatorOptions
   extends
     CoordinatorOptions,
-    Omit<CoordinatedSchedulesOptions, 'admission' | 'budget' | 'storesLastRun'>,
+    Omit<CoordinatedSchedulesOptions, 'admission' | 'budget'>,
     Pick<RecurringAdmissionOptions, 'onPaused'> {
   readonly self: BrokerId;
   /** The metadata image that the local partitions have applied. */
@@ -67,13 +67,12 @@ export class ScheduleCoordinator {
   constructor(options: ScheduleCoordinatorOptions) {
     this.#options = options;
     const admission = new RecurringAdmission(options);
-    const storesLastRun = (): boolean => options.image().allows('lastRuns');
     this.#coordinator = new Coordinator({
       ...options,
       topic: SCHEDULES_TOPIC,
       keyName: 'the schedules of',
       open: (partition) =>
-        new CoordinatedSchedules(partition, { ...options, admission, storesLastRun, budget: this.#budget }),
+        new CoordinatedSchedules(partition, { ...options, admission, budget: this.#budget }),
     });
   }
 
@@ -240,17 +239,15 @@ const responses: {
   },
   listRecurring: async (served, { destination, name }) => {
     const all = served.shard?.listRecurring(destination) ?? [];
-    const records = all.filter((record) => record.name === (name ?? record.name));
-    const owners = records.map(({ owner }) => owner?.principal);
-    const reasons = records.map((record) => served.pauseReason(destination, record));
-    const pauseReasons = reasons.map((each) => each && `${each.error}: ${each.message}`);
-    const payload = name === undefined ? undefined : records[0] && (await served.payloadOf(records[0]));
-    return isFailure(payload) ? payload : { records, owners, pauseReasons, payload };
+    const found = all.filter((record) => record.name === (name ?? record.name));
+    const records = found.map((record) => {
+      const pause = served.pauseReason(destination, record);
+      const pauseReason = pause && `${pause.error}: ${pause.message}`;
+      return { ...record, lastMs: record.lastMs, owner: record.owner?.principal, pauseReason };
+    });
+    const payload = name === undefined ? undefined : found[0] && (await served.payloadOf(found[0]));
+    return isFailure(payload) ? payload : { records, payload };
   },
-  lastRuns: ({ shard }, { destination }) =>
-    Promise.resolve({
-      records: shard!.listRecurring(destination).map(({ name, lastMs }) => ({ name, lastMs })),
-    }),
   repeat: async (served, request) => {
     const { destination, name, payload } = request;
     const known = served.shard?.listRecurring(destination).find((each) => each.name === name);

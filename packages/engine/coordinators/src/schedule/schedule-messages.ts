@@ -41,14 +41,17 @@ const offset = integer<Offset>(Number.MAX_SAFE_INTEGER - 1, -1);
 const source = struct<SourcePosition>({ offset, leaderEpoch: integer<LeaderEpoch>(MAX_INT32, -1) });
 const timestamp = integer<TimestampMs>(Number.MAX_SAFE_INTEGER);
 const count = integer<number>(MAX_INT32);
-/** The last field of a message. The first version ignores it, and does not send it: its coordinators enforce the limit themselves. */
-const laterCount: FieldCodec<number> = {
-  ...count,
-  read: (reader) => (reader.left === 0 ? 0 : count.read(reader)),
-};
 /** A waiting record without its content. */
 const waiting = struct({ offset, dueMs: timestamp, sizeBytes: count });
-const recurring = struct({ name: text, expression: text, timeZone: text, dueMs: timestamp });
+const recurring = struct({
+  name: text,
+  expression: text,
+  timeZone: text,
+  dueMs: timestamp,
+  lastMs: optional(timestamp),
+  owner: optional(text),
+  pauseReason: optional(text),
+});
 const requester = trailingOptional(struct<ScheduleChangeRequester>({ caller: ownerCodec, mayDelete: flag }));
 /** The principal for each of the `records` of the message. */
 const owners = trailingOptional(listOf(optional(text)));
@@ -74,11 +77,11 @@ const codecs = {
     }),
     response: struct({
       accepted: source,
-      waitingCount: laterCount,
+      waitingCount: count,
       ownerCounts: trailingOptional(listOf(struct({ owner: text, count }))),
     }),
   },
-  /** Unroutable records of `origin`. Only with the format `unroutableRecords`. */
+  /** Unroutable records of `origin`. */
   forward: {
     request: struct({
       destination,
@@ -97,7 +100,7 @@ const codecs = {
     request: struct({ destination, offset }),
     response: struct({ isWaiting: flag, dueMs: timestamp, payload: byteString }),
   },
-  /** See `ScheduleShard.count`. Only with the format `jobStates`. */
+  /** See `ScheduleShard.count`. */
   count: {
     request: struct({ destination }),
     response: struct({
@@ -112,20 +115,13 @@ const codecs = {
     request: struct({ destination, offset, dueMs: timestamp, requester }),
     response: struct({ result: text }),
   },
-  /** With a `name`, only that record and its `payload`. The first version ignores the name. */
+  /** With a `name`, only that record and its `payload`. */
   listRecurring: {
     request: struct({ destination, name: trailingOptional(text) }),
     response: struct({
       records: listOf(recurring),
-      owners,
-      pauseReasons: trailingOptional(listOf(optional(text))),
       payload: trailingOptional(byteString),
     }),
-  },
-  /** When the recurring records were last delivered. Only with the format `lastRuns`. */
-  lastRuns: {
-    request: struct({ destination }),
-    response: struct({ records: listOf(struct({ name: text, lastMs: optional(timestamp) })) }),
   },
   repeat: {
     request: struct({
@@ -145,7 +141,7 @@ const codecs = {
   },
   /**
    * The records with job IDs that wait or are being delivered. `nextOffset` is -1 after the last page. `accepted`: the offset of the last
-   * control record that was accepted before. Only with the format `jobIds`, like the next one.
+   * control record that was accepted before.
    */
   listJobs: {
     request: struct({ destination, fromOffset: offset }),
@@ -181,7 +177,6 @@ const calls: readonly ScheduleCall[] = [
   'listJobs',
   'areWaiting',
   'forward',
-  'lastRuns',
 ];
 
 /** A request with its type. */

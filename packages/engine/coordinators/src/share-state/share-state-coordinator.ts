@@ -41,9 +41,9 @@ class CoordinatedShareStates extends CoordinatedPartition<ShareStateShardTypes> 
 
   constructor(
     options: CoordinatedPartitionOptions,
-    { image, pageBatches, rateLimit }: ShareStateCoordinatorOptions,
+    { pageBatches, rateLimit }: ShareStateCoordinatorOptions,
   ) {
-    const shard = new ShareStateShard({ pageBatches, isAllowed: () => image().allows('shareStatePages') });
+    const shard = new ShareStateShard({ pageBatches });
     super(options, shard);
     this.#shard = shard;
     this.#rateLimit = rateLimit;

@@ -53,8 +53,7 @@ export class JobMetrics {
   }
 
   async byGroup(): Promise<ReadonlyMap<string, Readonly<GroupJobCounts>>> {
-    const { clock, image, onFatal } = this.#options;
-    if (!image().allows('jobStates')) return this.#latest;
+    const { clock, onFatal } = this.#options;
     const counting = (this.#counting ??= this.#count()
       .catch(onFatal)
       .finally(() => (this.#counting = undefined)));

@@ -1,4 +1,4 @@
-// The control records with which the leader of a dead-letter topic stores that dead letters were resent or discarded (format `jobStates`). Consumers
+// The control records with which the leader of a dead-letter topic stores that dead letters were resent or discarded. Consumers
 // skip them. They follow their dead letters in the same partition, so retention never deletes them earlier.
 //
 // Their batches have a producer ID and no sequence, which distinguishes them from scheduled records. A resend writes its copies with that ID and

@@ -8,7 +8,6 @@
 
 import { Backoff, retry, Sleeper, withTimeout } from '@tidemark/async';
 import { ANONYMOUS } from '@tidemark/config';
-import { metadataVersionTooLowMessage } from '@tidemark/controller';
 import {
   failure,
   isFailure,
@@ -110,13 +109,6 @@ export class JobIds implements JobIdClaims, LeadershipListener {
 
   /** Why these IDs cannot be used in the topic of the partition. */
   checkIds({ topic, settings }: Partition, ids: Iterable<string>): Failure | undefined {
-    const image = this.#options.image();
-    if (!image.allows('jobIds')) {
-      return failure(
-        'POLICY_VIOLATION',
-        metadataVersionTooLowMessage('A job ID', 'jobIds', image.metadataVersion),
-      );
-    }
     if (settings.requiresKeys || isInternalTopic(topic)) {
       const message = `${topic} is compacted, which would remove jobs and their IDs: use a topic with cleanup.policy=delete, or remove the header ${JOB_ID_HEADER}`;
       return failure('INVALID_RECORD', message);
@@ -130,7 +122,6 @@ export class JobIds implements JobIdClaims, LeadershipListener {
 
   /** The records that the share group of the queue must never deliver. The caller must lead the partition. */
   async cancelled(partition: Partition): Promise<readonly StateBatch[] | Failure> {
-    if (!this.#options.image().allows('jobIds')) return [];
     const led = this.#leadership(partition);
     return isFailure(led) ? led : led.state.cancelled();
   }

@@ -57,14 +57,13 @@ export class ShareActivator {
   }
 
   #activateAll(): void {
-    const { self, coordinator, settings } = this.#options;
+    const { coordinator, settings } = this.#options;
     const image = this.#options.image();
     for (const state of coordinator.states()) {
       const { id } = state;
       const topic = id.groupId === JOB_ID_STATE_GROUP ? undefined : image.topicById(id.topicId);
       if (topic === undefined || !hasWork(state, settings(id.groupId), topic)) continue;
-      const canCall = image.allows('shareActivations') || topic.partitions[id.partition]?.leader === self;
-      if (canCall) void this.#calls.callLeader(topic, id.partition, id);
+      void this.#calls.callLeader(topic, id.partition, id);
     }
   }
 }

@@ -38,8 +38,6 @@ const MIB = 1024 * 1024;
 
 /** A new leader gets the pages of a state in one message of about 10 MB. */
 const MAX_STORED_BATCHES = 2_000_000;
-/** With up to 60 bytes per batch, a state without pages fits into a record of 1 MB, also if the locked records divide its batches further. */
-const MAX_UNPAGED_BATCHES = 15_000;
 
 /**
  * For each partition of a group. The indexes hold about 4 million records with an order. An eighth of them is for looking ahead: 500,000 records with
@@ -61,8 +59,7 @@ const NO_RULES: InspectionRules = {
   agingMs: undefined,
 };
 
-/** `hasPages`: whether `metadata.version` allows pages in the stored state. */
-export function shareGroupSettings(config: GroupConfig, hasPages: boolean): ShareGroupSettings {
+export function shareGroupSettings(config: GroupConfig): ShareGroupSettings {
   const deadLetterTopic = config.get('errors.deadletterqueue.topic.name');
   const retries = shareRetryPolicy(config);
   const backlogLimit = backlogLimitOf(config);
@@ -72,7 +69,7 @@ export function shareGroupSettings(config: GroupConfig, hasPages: boolean): Shar
     canRenew: config.get('share.renew.acknowledge.enable'),
     deliveryLimit: config.get('share.delivery.count.limit'),
     maxLocks: config.get('share.partition.max.record.locks'),
-    maxStoredBatches: hasPages ? MAX_STORED_BATCHES : MAX_UNPAGED_BATCHES,
+    maxStoredBatches: MAX_STORED_BATCHES,
     ...MEMORY_LIMITS,
     retryDelayMs: (failures) => retryDelayMs(retries, failures),
     isolationLevel: config.get('share.isolation.level'),

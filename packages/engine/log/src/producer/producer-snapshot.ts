@@ -1,6 +1,6 @@
 // The `.snapshot` file in Kafka's ProducerStateManager format, version 1, with a CRC32C over everything after it. Kafka stores only the
 // latest batch of each producer. The older remembered batches follow in a trailer that Kafka ignores, so that retries of the last five
-// batches are recognized after a restart. The IDs of forgotten producers come last; earlier versions ignore them.
+// batches are recognized after a restart. The IDs of forgotten producers come last; Kafka's snapshots end before them.
 // Contract: a file with an invalid length or CRC is ignored, and an older snapshot is used.
 
 import { crc32c } from '@tidemark/record';
@@ -28,7 +28,7 @@ const RANGE_BYTES = 16;
 
 export interface ProducerSnapshot {
   readonly entries: readonly ProducerEntry[];
-  /** See `ForgottenProducers`. Undefined if any producer may be forgotten, as in snapshots of Kafka and of earlier versions. */
+  /** See `ForgottenProducers`. Undefined if any producer may be forgotten, as in snapshots of Kafka. */
   readonly forgotten: readonly ProducerIdRange[] | undefined;
 }
 

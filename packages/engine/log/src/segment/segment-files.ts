@@ -12,11 +12,7 @@ export const TEMPORARY_SUFFIX = '.tmp';
 export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint';
 export const PARTITION_METADATA_FILE = 'partition.metadata';
 
-/**
- * Versions that do not update the manifest remove all `.tmp` files when they open a log. The suffix therefore ensures that no outdated
- * manifest is left after a rollback.
- */
-export const MANIFEST_FILE = 'manifest.tmp';
+export const MANIFEST_FILE = 'manifest';
 /** Created by an operator to open a log that has lost records. Removed once the log is open. */
 export const ACCEPT_LOSS_FILE = 'accept-data-loss';
 
@@ -42,12 +38,12 @@ const SUFFIXES = [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX, TEMPORARY_SUFFIX]
 /** Whether a log can have a file of this name. */
 export function isFileOfLog(name: string): boolean {
   const suffix = SUFFIXES.find((each) => name.endsWith(each));
-  const stem = suffix === undefined || name === MANIFEST_FILE ? name : name.slice(0, -suffix.length);
+  const stem = suffix === undefined ? name : name.slice(0, -suffix.length);
   return OTHER_FILES.includes(stem) || parseSegmentFile(stem) !== undefined;
 }
 
 /** Whether the file was deleted or never completed, so that it can be removed. */
 export function isLeftoverFile(name: string): boolean {
   const hasSuffix = name.endsWith(DELETED_SUFFIX) || name.endsWith(TEMPORARY_SUFFIX);
-  return hasSuffix && name !== MANIFEST_FILE && isFileOfLog(name);
+  return hasSuffix && isFileOfLog(name);
 }

@@ -169,7 +169,7 @@ export class TransactionIndex {
       this.#persisted = -1;
       this.#isStored = true;
       await persistIndexEntries(disk, this.#path, this.#entries, persisted, count);
-      // To Kafka's tools and to earlier versions, a missing file looks like one without entries.
+      // To Kafka's tools, a missing file looks like one without entries.
       if (isNew) await disk.syncDirectory(this.#directory);
       this.#persisted = count;
       this.#hasLonger = false;

@@ -3,7 +3,7 @@
 
 import { FieldReader, FieldWriter, flag, integer, MalformedRecord, struct } from '@tidemark/codec';
 import { type Clock, type NodeId, TidemarkError } from '@tidemark/core';
-import { requestKinds, type PeerResponse, type PeerRequests } from '@tidemark/quorum';
+import { requestKinds, type PeerRequests } from '@tidemark/quorum';
 
 export interface DiskState {
   /** The longest recent time in which the disk made no progress, in ms. */
@@ -24,8 +24,6 @@ export interface DiskReportsOptions {
 
 const MAX_STALL_MS = 2 ** 31 - 1;
 const diskState = struct<DiskState>({ stallMs: integer<number>(MAX_STALL_MS), isWithdrawn: flag });
-/** A version that does not watch its disk rejects the report and changes nothing. It runs, and that is all it can report. */
-const UNWATCHED: DiskState = { stallMs: 0, isWithdrawn: false };
 
 export class DiskReports {
   readonly #options: DiskReportsOptions;
@@ -62,7 +60,7 @@ export class DiskReports {
     const body = encode(ownState());
     for (const node of to) {
       void requests.call(node, requestKinds.diskHang, body, validMs).then((response) => {
-        const state = stateIn(response);
+        const state = response.ok ? decode(response.body) : undefined;
         if (state === undefined) return;
         this.#responses.set(node, { state, sentMs });
         onResponse();
@@ -73,11 +71,6 @@ export class DiskReports {
   #isValid(sinceMs: number): boolean {
     return this.#options.clock.monotonicMs() - sinceMs < this.#options.validMs;
   }
-}
-
-function stateIn(response: PeerResponse): DiskState | undefined {
-  if (response.ok) return decode(response.body);
-  return response.error === 'UNSUPPORTED_VERSION' ? UNWATCHED : undefined;
 }
 
 function encode({ stallMs, isWithdrawn }: DiskState): Uint8Array {

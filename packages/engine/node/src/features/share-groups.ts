@@ -52,18 +52,13 @@ export type ShareFeatureSettings = Pick<
 
 export function shareFeatureSettings(config: BrokerConfig, limits: CoordinatorLimits): ShareFeatureSettings {
   const writeTimeout = 'share.coordinator.write.timeout.ms';
-  const [paged, unpaged] = [
-    new WeakMap<object, ShareGroupSettings>(),
-    new WeakMap<object, ShareGroupSettings>(),
-  ];
+  const known = new WeakMap<object, ShareGroupSettings>();
   return {
     settings: (image, groupId) => {
       const overrides = image.groupConfigs(groupId);
-      const hasPages = image.allows('shareStatePages');
-      const known = hasPages ? paged : unpaged;
       const before = known.get(overrides);
       if (before !== undefined) return before;
-      const settings = shareGroupSettings(groupConfigOf(config, overrides), hasPages);
+      const settings = shareGroupSettings(groupConfigOf(config, overrides));
       known.set(overrides, settings);
       return settings;
     },

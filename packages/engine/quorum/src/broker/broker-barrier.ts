@@ -29,7 +29,7 @@ export function serveBrokerBarriers(metadata: MetadataNode): void {
   });
 }
 
-/** Returns REQUEST_TIMED_OUT if a broker has not confirmed it in time, or before `call` is over. Needs the format `shareControls`. */
+/** Returns REQUEST_TIMED_OUT if a broker has not confirmed it in time, or before `call` is over. */
 export async function waitForBrokersToApply(
   {
     self,

@@ -158,10 +158,6 @@ export class BrokerRegistration {
     this.#duplicateSince = undefined;
     // A cluster without an id is still being formed and will get one.
     if (cause.error === 'INCONSISTENT_CLUSTER_ID') return metadata.image.clusterId !== '';
-    // It has no metadata.version either, so the controller may have rejected `hostId` too early.
-    if (cause.error === 'UNSUPPORTED_VERSION' && this.#command.hostId !== undefined) {
-      return metadata.image.clusterId !== '' && !metadata.image.allows('hostIds');
-    }
     return !errorTable[cause.error].retriable;
   }
 }

@@ -110,7 +110,6 @@ export class ControllerRequests {
     });
   }
 
-  /** A leader of an earlier version responds with UNSUPPORTED_VERSION. */
   updateVoter(voter: Voter): Promise<{ readonly ok: true } | Failure> {
     return this.#options.leader.call<{ readonly ok: true }>(READ_ATTEMPT_MS, {
       here: (leftMs) => this.#options.changes.changeVoters({ type: 'update', voter }, leftMs),

@@ -36,7 +36,6 @@ export const requestKinds = {
   shareStateWrites: 9,
   shareStateReads: 10,
   shareMembers: 11,
-  deadLetters: 12,
   shareStarts: 13,
   schedules: 14,
   internalWrites: 15,

@@ -2,7 +2,7 @@
 // belongs to another cluster, because the votes of this node may have counted on it.
 
 import type { MetadataImage } from '@tidemark/controller';
-import { failure, TidemarkError } from '@tidemark/core';
+import { failure, FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION, TidemarkError } from '@tidemark/core';
 import { EMPTY_LOG_POSITION } from '@tidemark/raft';
 import type { MetadataNodeOptions } from '../metadata-node-options.ts';
 import { peerChannels, PeerRouter } from '../peer/peer-router.ts';
@@ -76,7 +76,7 @@ export async function openMetadataStorage(
     }
   }
   const opened = await openReplica(store, options.log);
-  checkClusterId(options, opened.image);
+  checkImage(options, opened.image);
   return { store, diskSpace, opened, router, quorumBootstrap, fence, isFirstStart };
 }
 
@@ -91,8 +91,21 @@ async function loadRecoveries(store: MetadataStore, { log }: MetadataNodeOptions
   return NEVER_RECOVERED.recoveries;
 }
 
-/** Throws INCONSISTENT_CLUSTER_ID if the metadata belongs to another cluster. */
-export function checkClusterId({ clusterId }: MetadataNodeOptions, image: MetadataImage): void {
+/** Throws INCONSISTENT_CLUSTER_ID if the metadata belongs to another cluster, and UNSUPPORTED_VERSION if this node cannot use its level. */
+export function checkImage(options: MetadataNodeOptions, image: MetadataImage): void {
+  checkClusterId(options, image);
+  const { highestLevel } = options.controller;
+  const level = image.metadataVersion;
+  if (level === 0 || (level >= FIRST_METADATA_VERSION_LEVEL && level <= highestLevel)) return;
+  const remedy =
+    level > highestLevel
+      ? 'Start this node with a newer version.'
+      : 'The cluster was created by a development build and cannot be upgraded. Create a new cluster.';
+  const message = `The cluster has ${METADATA_VERSION} ${level}, and this version supports ${FIRST_METADATA_VERSION_LEVEL} to ${highestLevel}. ${remedy}`;
+  throw TidemarkError.from(failure('UNSUPPORTED_VERSION', message));
+}
+
+function checkClusterId({ clusterId }: MetadataNodeOptions, image: MetadataImage): void {
   if (image.clusterId === '' || image.clusterId === clusterId) return;
   const message = `The voters belong to cluster ${image.clusterId}, but this node belongs to ${clusterId}. Correct cluster.id or controller.quorum.voters.`;
   throw TidemarkError.from(failure('INCONSISTENT_CLUSTER_ID', message));

@@ -68,8 +68,7 @@ export class RackAwareReader {
   }
 
   get #isEnabled(): boolean {
-    const { settings, image } = this.#context;
-    return settings.readsFromLeaderOnly !== true && image().allows('followerReads');
+    return this.#context.settings.readsFromLeaderOnly !== true;
   }
 
   get #rack(): string {
@@ -107,7 +106,7 @@ export class RackAwareReader {
     const { self, image, isIsolated, observer } = this.#context;
     const topic = findTopicIn(image(), failed.topic, failed.topicId);
     const current = isFailure(topic) ? undefined : topic.partitions[failed.partition];
-    if (current === undefined || this.#rack === '' || !image().allows('followerReads')) return failed;
+    if (current === undefined || this.#rack === '') return failed;
     const { leader, leaderEpoch } = current;
     if (leader === -1 || leader === self) return failed;
     // A consumer with an older epoch must validate its position (KIP-320). One with a newer epoch knows the leader better than this broker.

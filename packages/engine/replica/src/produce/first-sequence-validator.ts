@@ -40,34 +40,22 @@ interface Rejected {
 const REMEMBERED_MS = 120_000;
 /** A producer retries its batches in order. If it only retries a later one, another leader has appended the rejected one. */
 const MAX_RETRIES = 5;
-/** Limits the rejected batches and the deleted topics. Each takes up to 400 bytes. */
+/** Limits the rejected batches. Each takes up to 400 bytes. */
 const MAX_ENTRIES = 10_000;
 
 export class FirstSequenceValidator {
   readonly #clock: Clock;
   readonly #rejected = new Map<string, Rejected>();
   readonly #image: () => MetadataImage;
-  /** The next producer ID at the deletions that this process has seen and that the metadata could not store, at `metadata.version` 1. */
-  readonly #deletedTopics = new Map<TopicName, number>();
 
   constructor(clock: Clock, image: () => MetadataImage) {
     this.#clock = clock;
     this.#image = image;
   }
 
-  imageChanged(image: MetadataImage, previous: MetadataImage): void {
-    if (previous.allows('deletedTopics')) return;
-    for (const { key, after } of image.parts.topics.changedSince(previous.parts.topics)) {
-      const deleted = after === undefined ? previous.topicById(key) : undefined;
-      if (deleted !== undefined) setNewest(this.#deletedTopics, deleted.name, image.nextProducerId);
-    }
-  }
-
   /** Producers with a lower ID may have written to a deleted topic of this name, and continue their sequences. 0 if none is known. */
   formerProducersEnd(topic: TopicName): ProducerId {
-    return (this.#image().deletedTopic(topic)?.nextProducerId ??
-      this.#deletedTopics.get(topic) ??
-      0) as ProducerId;
+    return (this.#image().deletedTopic(topic)?.nextProducerId ?? 0) as ProducerId;
   }
 
   /** Call this in the turn of the append. Returns OUT_OF_ORDER_SEQUENCE_NUMBER if an earlier batch of a producer is missing. */

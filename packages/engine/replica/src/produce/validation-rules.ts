@@ -1,6 +1,5 @@
 // The rules for the batches of a topic, from its settings and the limits of the broker.
 
-import type { MetadataImage } from '@tidemark/controller';
 import { SCHEDULE_HEADER_PREFIX, type Codecs, type HeaderRule, type ValidationRules } from '@tidemark/record';
 import type { TopicSettings } from '../topic-settings.ts';
 
@@ -14,7 +13,6 @@ interface ProduceLimits {
 export interface RulesOptions {
   readonly codecs: Codecs;
   readonly limits: ProduceLimits;
-  readonly image: () => MetadataImage;
 }
 
 interface RulesRequest {
@@ -28,13 +26,11 @@ interface RulesRequest {
 }
 
 export function validationRules(
-  { codecs, limits, image }: RulesOptions,
+  { codecs, limits }: RulesOptions,
   { settings, sizeBytes, addedBytes, nowMs, headerRule }: RulesRequest,
 ): ValidationRules {
   const createTime = settings.timestampType === 'CreateTime';
   const { maxBatchBytes } = settings;
-  // Followers of the previous version reject timestamps outside of their range, also those that were replaced.
-  const acceptNegativeTimestamps = image().allows('negativeTimestamps');
   return {
     // An error names the limit of the topic.
     maxBatchBytes: sizeBytes <= maxBatchBytes + addedBytes ? maxBatchBytes + addedBytes : maxBatchBytes,
@@ -42,8 +38,7 @@ export function validationRules(
     maxBatches: limits.maxBatchesPerPartition,
     codecs,
     requireKeys: settings.requiresKeys,
-    acceptNegativeTimestamps,
-    replacesTimestamps: !createTime && acceptNegativeTimestamps,
+    replacesTimestamps: !createTime,
     earliestTimestampMs: createTime ? nowMs - settings.timestampBeforeMaxMs : undefined,
     latestTimestampMs: createTime ? nowMs + settings.timestampAfterMaxMs : undefined,
     markedHeader: SCHEDULE_HEADER_PREFIX,

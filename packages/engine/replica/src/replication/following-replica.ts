@@ -188,10 +188,6 @@ export class FollowingReplica {
         highWatermark: response.highWatermark,
         logStartOffset: response.logStartOffset,
         isIntact: last !== undefined,
-        firstGap:
-          checked.ok && !context.doLeadersCheckPurges()
-            ? log.firstGap([bytes], response.baseOffset)
-            : undefined,
         firstBatchOffset: checked.ok ? checked.batches[0]!.baseOffset : response.baseOffset,
         lastEpoch: (last?.partitionLeaderEpoch ?? -1) as LeaderEpoch,
       },

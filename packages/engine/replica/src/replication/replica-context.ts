@@ -39,8 +39,6 @@ export interface ReplicaContext {
   readonly quotas: ReplicationQuotas;
   /** Whether the controller has not responded for a whole session timeout. */
   readonly isIsolated: () => boolean;
-  /** Whether every broker has a version that, as the leader, notices a follower that has missed a tombstone or marker. */
-  readonly doLeadersCheckPurges: () => boolean;
   /** Optional. */
   readonly observer: ReplicaObserver | undefined;
   /** Called when a background task failed and will continue, for the process log. */

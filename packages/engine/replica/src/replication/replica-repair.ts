@@ -2,7 +2,7 @@
 // replica has read its whole log without an error. Being in sync is not enough: that replica may be damaged at another place, where this one
 // has the last copy.
 
-import { metadataVersionTooLowMessage, type PartitionImage } from '@tidemark/controller';
+import type { PartitionImage } from '@tidemark/controller';
 import { failure, TidemarkError, type BrokerId, type Failure, type TopicId } from '@tidemark/core';
 import type { PartitionLog } from '@tidemark/log';
 import type { ReplicaContext } from './replica-context.ts';
@@ -67,9 +67,6 @@ export class ReplicaRepair {
   }
 
   get #nextStep(): string {
-    const metadata = this.#options.context.image();
-    if (!metadata.allows('replicaRepair'))
-      return metadataVersionTooLowMessage('The repair', 'replicaRepair', metadata.metadataVersion);
     if (this.#isPostponed) return 'The repair begins when more replicas are in sync.';
     const { source } = this;
     if (source !== undefined) return `Broker ${source} has an intact replica, so this one is copied again.`;
@@ -78,10 +75,10 @@ export class ReplicaRepair {
     return 'No intact replica is in sync, so this one is kept. Start the other replicas, restore the file, or let consumers skip the batch.';
   }
 
-  /** The other in-sync replicas, if they understand the request to verify their logs. */
+  /** The other in-sync replicas. */
   get #others(): readonly BrokerId[] {
     const { context, image } = this.#options;
-    return context.image().allows('replicaRepair') ? image().isr.filter((id) => id !== context.self) : [];
+    return image().isr.filter((id) => id !== context.self);
   }
 
   get #candidates(): readonly BrokerId[] {

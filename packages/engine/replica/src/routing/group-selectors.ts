@@ -29,8 +29,7 @@ export class GroupSelectors {
   /** Valid for records that were read before the call. Undefined if the group gets all of them. */
   of(partition: Partition, groupId: string): RecordSelector | undefined {
     const route = this.#routes.stored(partition, groupId);
-    const filter = this.#image().allows('consumerFilters') ? this.#filterOf(groupId) : undefined;
-    return intersectSelectors(route, filter);
+    return intersectSelectors(route, this.#filterOf(groupId));
   }
 
   isBound({ topicId }: Partition, groupId: string): boolean {

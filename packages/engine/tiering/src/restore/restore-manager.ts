@@ -1,6 +1,6 @@
 // The operator's commands on the bucket, on one broker: restores, and the review of doubtful objects.
 
-import { clusterFolderOf, metadataVersionTooLowMessage } from '@tidemark/controller';
+import { clusterFolderOf } from '@tidemark/controller';
 import {
   failure,
   isInternalTopic,
@@ -69,12 +69,6 @@ export class RestoreManager {
   }
 
   #validate({ sourceCluster, storedTopic, topic }: RestoreRequest): Failure | undefined {
-    const { image } = this.#context.metadata;
-    if (!image.allows('tieredStorage'))
-      return failure(
-        'UNSUPPORTED_VERSION',
-        metadataVersionTooLowMessage('A restore', 'tieredStorage', image.metadataVersion),
-      );
     if (!isTopicName(storedTopic) || !isTopicName(topic) || isInternalTopic(topic))
       return failure('INVALID_TOPIC_EXCEPTION');
     if (isClusterFolder(sourceCluster)) return undefined;

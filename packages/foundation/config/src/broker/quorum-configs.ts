@@ -1,7 +1,7 @@
 // Settings of the metadata quorum, the metadata log, broker sessions and leader election. Names and defaults are those of Kafka's
 // QuorumConfig, KRaftConfigs and ServerConfigs. Settings that Kafka does not have are marked as `own`.
 
-import { METADATA_VERSION_LEVEL } from '@tidemark/core';
+import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { boolean, int, list, long, type ConfigValue } from '../descriptor.ts';
 import { checkBootstrapServers, checkVoters } from './quorum-voters.ts';
 
@@ -51,7 +51,7 @@ const quorumSpecs = {
 
 const metadataLogSpecs = {
   'metadata.version.initial': int(METADATA_VERSION_LEVEL, {
-    min: 1,
+    min: FIRST_METADATA_VERSION_LEVEL,
     max: METADATA_VERSION_LEVEL,
     own: true,
     doc: 'The level of `metadata.version` at which a new cluster starts. Set a lower level on all controllers to create a cluster that an earlier version can join. It has no effect on an existing cluster; raise its level with `tidemark cluster upgrade`.',

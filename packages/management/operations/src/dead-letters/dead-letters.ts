@@ -9,7 +9,7 @@ import { resolveReadRanges } from '../records/record-range.ts';
 export interface DeadLetter {
   /** `TOPIC:PARTITION:OFFSET` of the original record. */
   readonly origin: string;
-  /** The ID of the original record's topic. Empty in dead letters of earlier versions. */
+  /** The ID of the original record's topic. Empty in dead letters that Kafka has written. */
   readonly topicId: string;
   readonly deliveryCount: number;
   readonly reason: string;

@@ -3,7 +3,7 @@ import type { Admin } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
 import { formatPartition, type RecordAddress } from '../partitions/partition-names.ts';
 
-/** Returns undefined if the brokers do not know, for example below `metadata.version` 2. */
+/** Returns undefined if the brokers reject the request, for example without permission. */
 export async function openDeadLetterCheck(
   admin: Admin,
   groupId: string,

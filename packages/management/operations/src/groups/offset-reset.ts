@@ -2,7 +2,6 @@
 import type { OffsetToCommit, TopicPartition } from '@tidemark/client';
 import type { Admin, GroupInfo, PartitionOutcome } from '@tidemark/client/admin';
 import { TidemarkError } from '@tidemark/core';
-import { grpcStatusOf } from '@tidemark/grpc';
 import { OperationError } from '../operation-error.ts';
 import type { OffsetSpec } from '../partitions/offset-spec.ts';
 import { formatPartition } from '../partitions/partition-names.ts';
@@ -156,14 +155,12 @@ export async function findGroup(admin: Admin, groupId: string): Promise<GroupInf
   }
 }
 
-/** A seek without targets only runs the checks of the coordinator. A new group needs none, and older clusters have none. */
+/** A seek without targets only runs the checks of the coordinator. A new group needs none. */
 async function requireNoStandaloneConsumers(admin: Admin, groupId: string): Promise<void> {
   try {
     await admin.groups.seek(groupId, []);
   } catch (error) {
-    const isUnchecked =
-      error instanceof TidemarkError && ['GROUP_ID_NOT_FOUND', 'UNSUPPORTED_VERSION'].includes(error.error);
-    if (!isUnchecked && grpcStatusOf(error) !== 'UNIMPLEMENTED') throw error;
+    if (!(error instanceof TidemarkError) || error.error !== 'GROUP_ID_NOT_FOUND') throw error;
   }
 }
 

@@ -1,7 +1,6 @@
 // Reads a cluster as a manifest, to export it or to compare it with a file.
 import type { Admin } from '@tidemark/client/admin';
 import { isInternalTopic, TidemarkError } from '@tidemark/core';
-import { grpcStatusOf } from '@tidemark/grpc';
 import { listBindings } from '../groups/group-bindings.ts';
 import { replicationFactorOf } from '../moves/reassignment-plan.ts';
 import { OperationError } from '../operation-error.ts';
@@ -65,11 +64,6 @@ async function cronOf({ schedules }: Admin, topics: readonly TopicManifest[]): P
   for (const listed of await schedules.listRecurring(partitions)) {
     const record = await schedules.getRecurring(listed, listed.name);
     if (record === undefined) continue;
-    if (record.content === undefined)
-      throw new TidemarkError(
-        'UNSUPPORTED_VERSION',
-        'the brokers are too old to report the content of cron entries: upgrade them',
-      );
     entries.push(toCronEntry(record, record.content));
   }
   return entries.sort((one, other) => (formatCronTarget(one) < formatCronTarget(other) ? -1 : 1));
@@ -87,12 +81,8 @@ async function namespacesOf(admin: Admin): Promise<readonly NamespaceManifest[]>
     }));
 }
 
-/** The user lacks the permission, or the brokers are too old. */
 const isUnreadable = (error: unknown): error is TidemarkError =>
-  error instanceof TidemarkError &&
-  (error.error === 'UNSUPPORTED_VERSION' ||
-    error.error.endsWith('AUTHORIZATION_FAILED') ||
-    grpcStatusOf(error) === 'UNIMPLEMENTED');
+  error instanceof TidemarkError && error.error.endsWith('AUTHORIZATION_FAILED');
 
 function ignoreUnreadable(error: unknown): undefined {
   if (!isUnreadable(error)) throw error;
@@ -105,7 +95,7 @@ const exported = <T extends GroupManifest>(each: T): T => ({
 
 /**
  * Without names, all topics except internal ones, and everything else. With names, these topics with their bindings, their cron entries and
- * the settings of their groups. A section that the user may not read, or that the brokers are too old for, is left out as a whole,
+ * the settings of their groups. A section that the user may not read is left out as a whole,
  * so that the file does not manage it.
  */
 export async function clusterManifest(

@@ -1,7 +1,6 @@
 // Finds out how far the groups of a topic are with one of its records.
 import type { Admin, GroupListing, ShareRecordInfo, UnreachableBroker } from '@tidemark/client/admin';
 import { localName, TidemarkError } from '@tidemark/core';
-import { grpcStatusOf } from '@tidemark/grpc';
 import { DEAD_LETTER_HEADER_PREFIX, readDeadLetterHeaders } from '@tidemark/record';
 import { deletedTopicCheck } from '../dead-letters/dead-letters.ts';
 import { memberName } from '../groups/group-diagnosis.ts';
@@ -51,7 +50,7 @@ export async function groupProgress(
   onGap: (gap: TraceGap) => void,
 ): Promise<readonly GroupProgress[]> {
   const { admin } = context;
-  const listed = await possibleReaders(context, record.topic);
+  const listed = await admin.groups.listByTopic([record.topic], { timeoutMs: context.brokerTimeoutMs });
   for (const each of listed.incomplete) onGap({ type: 'groups', broker: each });
   const found: GroupProgress[] = [];
   const describe = async ({
@@ -76,14 +75,6 @@ export async function groupProgress(
     found.push(...described.filter((each) => each !== undefined));
   }
   return found.sort((one, other) => (one.groupId < other.groupId ? -1 : 1));
-}
-
-/** Brokers of the previous version can only list all groups. */
-async function possibleReaders({ admin, brokerTimeoutMs: timeoutMs }: OperationContext, topic: string) {
-  const listed = await admin.groups.listByTopic([topic], { timeoutMs });
-  return listed.incomplete.some(({ error }) => grpcStatusOf(error) === 'UNIMPLEMENTED')
-    ? admin.groups.list([], { timeoutMs })
-    : listed;
 }
 
 async function consumerProgress(

@@ -18,12 +18,7 @@ export async function requireRecurring(
       'RESOURCE_NOT_FOUND',
       `${formatPartition(id)} has no recurring record ${id.name}`,
     );
-  if (record.content === undefined)
-    throw new TidemarkError(
-      'UNSUPPORTED_VERSION',
-      `a broker is too old to return the content of ${id.name}: upgrade all brokers`,
-    );
-  return { ...record, content: record.content };
+  return record;
 }
 
 /** Keeps the content, and by default the time zone. The caller becomes the owner. Returns the next time, in ms since the Unix epoch. */

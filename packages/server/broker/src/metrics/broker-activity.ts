@@ -21,7 +21,7 @@ export function recordActivity(
     async backlog() {
       const [consumerLag = -1, waitingJobs = -1] = await Promise.all([
         broker.consumerLag(),
-        metadata.image.allows('jobStates') ? broker.jobs.waiting.count() : undefined,
+        broker.jobs.waiting.count(),
       ]);
       return { consumerLag, waitingJobs };
     },

@@ -83,7 +83,7 @@ const records: readonly IntendedDifference[] = [
     matches: [match(`${PRODUCED}.logAppendTimeMs`, '1700000000000', '-1', /^Produce\/idempotent duplicate/)],
   },
   {
-    text: 'Record timestamps range from -2^52 to 2^53 - 1, and those before 1970 need `metadata.version` 2. From that level on, topics with LogAppendTime accept any timestamp. Other 64-bit numbers, such as committed offsets, are limited to 2^53 - 1.',
+    text: 'Record timestamps range from -2^52 to 2^53 - 1. Topics with LogAppendTime accept any timestamp. Other 64-bit numbers, such as committed offsets, are limited to 2^53 - 1.',
   },
   {
     text: 'ListOffsets for the largest timestamp considers only records that exist and have a timestamp. Kafka can return the offset of a deleted record.',

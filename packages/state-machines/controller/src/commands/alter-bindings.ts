@@ -41,7 +41,6 @@ function selected(image: MetadataImage, { topicId, groupId, ids }: Selection) {
 export const addBindings = defineCommand({
   type: 'addBindings',
   code: 50,
-  format: 'bindings',
   fields: {
     ...boundGroup,
     requestId: text,
@@ -80,7 +79,6 @@ export const addBindings = defineCommand({
 export const removeBindings = defineCommand({
   type: 'removeBindings',
   code: 51,
-  format: 'bindings',
   fields: { ...selection, requestId: text },
   response: {},
   handle: (command, { image }) =>
@@ -96,7 +94,6 @@ export const removeBindings = defineCommand({
 export const endBindings = defineCommand({
   type: 'endBindings',
   code: 52,
-  format: 'bindings',
   fields: { ...selection, until: topicPositionCodec },
   response: {},
   handle: (command, { image }) =>
@@ -112,7 +109,6 @@ export const endBindings = defineCommand({
 export const pruneBindings = defineCommand({
   type: 'pruneBindings',
   code: 53,
-  format: 'bindings',
   fields: selection,
   response: {},
   handle: (command, { image }) => {
@@ -130,7 +126,6 @@ export const pruneBindings = defineCommand({
 export const deleteGroupBindings = defineCommand({
   type: 'deleteGroupBindings',
   code: 54,
-  format: 'bindings',
   fields: { groupId: text },
   response: {},
   handle: ({ groupId }, { image }) =>

@@ -3,6 +3,7 @@
 
 import { flag, listOf, ownerCodec, struct, text, type Owner, type CodecValue } from '@tidemark/codec';
 import {
+  plainConfigText,
   brokerConfigs,
   checkBrokerOverrides,
   checkGroupOverrides,
@@ -19,13 +20,11 @@ import {
   UNROUTABLE_TOPIC_CONFIG,
 } from '@tidemark/config';
 import { failure, isFailure, type BrokerId, type Failure } from '@tidemark/core';
-import { checkConfigMetadataVersion } from '../config-metadata-versions.ts';
 import { checkCleanupPolicy, deadLetterOwnerRecords } from '../dead-letter-topics.ts';
 import { resultCodec, enumOf } from '../field-codecs.ts';
 import { checkGroupFilter } from '../group-filter.ts';
 import { applyRecords } from '../image/image-builder.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
-import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { ConfiguredGroupQuota } from '../namespaces/configured-group-quota.ts';
 import { checkDeleteDelay, checkReferences } from '../namespaces/namespace-rules.ts';
@@ -79,7 +78,6 @@ export const alterConfigs = defineCommand({
     replaced: listOf(configResource),
     owner: ownerCodec,
   },
-  fieldFormats: { owner: 'deadLetterOwners' },
   response: { resources: listOf(resourceResult) },
   handle: ({ resources, validateOnly, listChanges = [], replaced = [], owner }, context) => {
     const { image } = context;
@@ -121,7 +119,7 @@ export const alterConfigs = defineCommand({
       const altered =
         checkReferences(image, resource.name, values) ??
         checkDeleteDelay(image, resource.name, values) ??
-        alter(image, target, all);
+        alter(target, all);
       if (!altered.ok) return { ...altered, resource };
       const owners = deadLetterRecords(image, resource, all, altered.records, owner);
       if (isFailure(owners)) return { ...owners, resource };
@@ -282,7 +280,6 @@ function unnamed({ table, current }: Target, changes: readonly ConfigChange[]): 
 }
 
 function alter(
-  image: MetadataImage,
   { table, current, check, complete, record }: Target,
   changes: readonly ConfigChange[],
 ):
@@ -293,14 +290,12 @@ function alter(
   for (const { name, value } of changes) {
     if (names.has(name)) return failure('INVALID_REQUEST', `The request changes ${name} more than once.`);
     names.add(name);
-    const text = value === undefined ? undefined : storedConfigText(image, table, name, value);
+    const text = value === undefined ? undefined : plainConfigText(specOf(table, name), value);
     if (text === current.get(name)) continue;
-    const tooNew = text === undefined ? undefined : checkConfigMetadataVersion(image, name, text);
-    if (tooNew !== undefined) return tooNew;
     if (text === undefined) next.delete(name);
     else next.set(name, text);
   }
-  // Ignore invalid values that an older version accepted and this request does not change.
+  // A request is not rejected for stored values that it does not change.
   const problems = check(next).filter(({ name }) => names.has(name));
   if (problems.length > 0) return failure('INVALID_CONFIG', describeProblems(problems));
   const overrides = complete?.(next) ?? next;

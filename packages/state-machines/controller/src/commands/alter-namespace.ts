@@ -1,6 +1,8 @@
 // AlterNamespace: creates a namespace or changes it, atomically with its users.
 import { type CodecValue, flag, listOf, optional, struct, text } from '@tidemark/codec';
 import {
+  plainConfigText,
+  specOf,
   checkGroupOverrides,
   checkTopicOverrides,
   type ConfigOverrides,
@@ -12,12 +14,10 @@ import {
 import { failure, type Failure, isFailure, validateNamespaceName } from '@tidemark/core';
 import { isValidName, MAX_PRINCIPAL_LENGTH, tooManyEntriesFailure } from '../access-names.ts';
 import { checkBindingTarget } from '../bindings/binding-rules.ts';
-import { checkConfigMetadataVersion } from '../config-metadata-versions.ts';
 import { signedVarint } from '../field-codecs.ts';
 import { checkGroupFilter } from '../group-filter.ts';
 import { applyRecord } from '../image/image-builder.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
-import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import {
   checkReferences,
@@ -40,7 +40,6 @@ const defaultChanges = listOf(struct({ name: text, value: optional(text) }));
 export const alterNamespace = defineCommand({
   type: 'alterNamespace',
   code: 70,
-  format: 'namespaces',
   fields: {
     name: text,
     create: flag,
@@ -59,9 +58,9 @@ export const alterNamespace = defineCommand({
     const current = image.access.namespaces.get(name);
     const limits = changedLimits(current?.limits, command.limits);
     if (isFailure(limits)) return limits;
-    const topicDefaults = changedDefaults(image, 'topic', current?.topicDefaults, command.topicDefaults);
+    const topicDefaults = changedDefaults('topic', current?.topicDefaults, command.topicDefaults);
     if (isFailure(topicDefaults)) return topicDefaults;
-    const groupDefaults = changedDefaults(image, 'group', current?.groupDefaults, command.groupDefaults);
+    const groupDefaults = changedDefaults('group', current?.groupDefaults, command.groupDefaults);
     if (isFailure(groupDefaults)) return groupDefaults;
     const users = userRecords(image, name, command.addPrincipals, command.removePrincipals);
     if (isFailure(users)) return users;
@@ -130,7 +129,6 @@ function changedLimits(
 }
 
 function changedDefaults(
-  image: MetadataImage,
   type: 'topic' | 'group',
   current: ConfigOverrides | undefined,
   changes: CodecValue<typeof defaultChanges>,
@@ -147,9 +145,7 @@ function changedDefaults(
         `${name} cannot have a default, because it names a topic or group. Set it for each ${type}.`,
       );
     }
-    const tooNew = checkConfigMetadataVersion(image, name, value);
-    if (tooNew !== undefined) return tooNew;
-    next.set(name, storedConfigText(image, type === 'topic' ? topicConfigs : groupConfigs, name, value));
+    next.set(name, plainConfigText(specOf(type === 'topic' ? topicConfigs : groupConfigs, name), value));
   }
   const problems =
     type === 'topic' ? checkTopicOverrides(next) : [...checkGroupOverrides(next), ...checkGroupFilter(next)];

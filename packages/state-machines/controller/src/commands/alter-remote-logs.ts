@@ -31,7 +31,6 @@ export type RemoteLogChange = CodecValue<typeof change>;
 export const alterRemoteLogs = defineCommand({
   type: 'alterRemoteLogs',
   code: 80,
-  format: 'tieredStorage',
   fields: { changes: listOf(change) },
   response: { results: listOf(plainResultCodec) },
   handle: ({ changes }, { image }) => {
@@ -79,7 +78,6 @@ function startingAt(state: RemoteLogState, startOffset: number): RemoteLogState 
 export const forgetRetiredPrefix = defineCommand({
   type: 'forgetRetiredPrefix',
   code: 81,
-  format: 'tieredStorage',
   fields: { prefix: text },
   response: {},
   handle: ({ prefix }, { image }) =>

@@ -29,6 +29,8 @@ export interface CommandInput {
 export interface CommandContext extends CommandInput {
   /** The controller's own config: defaults and limits for new topics. */
   readonly config: BrokerConfig;
+  /** The highest level of `metadata.version` that this controller supports. */
+  readonly highestLevel: number;
 }
 
 export type CommandResult<R> =

@@ -3,6 +3,8 @@
 
 import { flag, listOf, optional, struct, text, uuid, type CodecValue, ownerCodec } from '@tidemark/codec';
 import {
+  plainConfigText,
+  specOf,
   checkTopicOverrides,
   defaultReplicationFactor,
   describeProblems,
@@ -21,11 +23,9 @@ import {
   type TopicId,
   type TopicName,
 } from '@tidemark/core';
-import { checkConfigMetadataVersion } from '../config-metadata-versions.ts';
 import { deadLetterRecreationRecords } from '../dead-letter-topics.ts';
 import { int32, resultCodec, signedVarint, textMap } from '../field-codecs.ts';
 import { topicCollisionKey, type MetadataImage, type TopicImage } from '../image/metadata-image.ts';
-import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 import { checkDeleteDelay, checkReferences, checkReservedPrefix } from '../namespaces/namespace-rules.ts';
 import { PartitionQuota } from '../partitions/partition-quota.ts';
@@ -89,7 +89,6 @@ export const createTopics = defineCommand({
   },
   /** `creator`: the principal of the client. `owner`: the client, if it sets `unroutable.topic.name`. */
   optional: { creator: text, owner: ownerCodec },
-  fieldFormats: { creator: 'deadLetterOwners', owner: 'unroutableRecords' },
   response: { topics: listOf(topicResult) },
   handle: ({ topics, validateOnly, creator, owner }, context) => {
     const quota = new PartitionQuota(context);
@@ -123,10 +122,6 @@ export const createTopics = defineCommand({
       const replicationFactor = replicas[0]!.length;
       const problems = checkTopicOverrides(topic.configs);
       if (problems.length > 0) return { ...failure('INVALID_CONFIG', describeProblems(problems)), name };
-      for (const [key, value] of topic.configs) {
-        const tooNew = checkConfigMetadataVersion(context.image, key, value);
-        if (tooNew !== undefined) return { ...tooNew, name };
-      }
       const invalid =
         checkTiering(context, name, topic.configs) ??
         unroutable.set(name, topic.configs.get(UNROUTABLE_TOPIC_CONFIG));
@@ -144,7 +139,7 @@ export const createTopics = defineCommand({
       created.set(name, topicId);
       records.push({ type: 'topic', topicId, name: name as TopicName });
       for (const [key, value] of topic.configs) {
-        const plain = storedConfigText(context.image, topicConfigs, key, value);
+        const plain = plainConfigText(specOf(topicConfigs, key), value);
         records.push({ type: 'topicConfig', topicId, name: key, value: plain });
       }
       replicas.forEach((ids, index) => records.push(partitionRecord(context.image, topicId, index, ids)));

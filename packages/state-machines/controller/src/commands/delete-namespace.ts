@@ -20,7 +20,6 @@ const MAX_PER_STEP = 200;
 export const closeNamespace = defineCommand({
   type: 'closeNamespace',
   code: 71,
-  format: 'namespaces',
   fields: { name: text },
   response: {},
   handle: ({ name }, { image, config }) => {
@@ -39,7 +38,6 @@ export const closeNamespace = defineCommand({
 export const purgeNamespace = defineCommand({
   type: 'purgeNamespace',
   code: 72,
-  format: 'namespaces',
   fields: { name: text },
   response: { isDone: flag },
   handle: ({ name }, context) => {
@@ -70,7 +68,6 @@ export const purgeNamespace = defineCommand({
 export const unlockUser = defineCommand({
   type: 'unlockUser',
   code: 73,
-  format: 'namespaces',
   fields: { principal: text },
   response: {},
   handle: ({ principal }, { image }) =>

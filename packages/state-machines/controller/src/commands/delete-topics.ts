@@ -53,7 +53,7 @@ export const topicDeletionRecords = (
 /** The records that remember these deletions, and forget the oldest ones beyond the limit. */
 function rememberDeleted(names: ReadonlySet<TopicName>, image: MetadataImage): readonly MetadataRecord[] {
   const { nextProducerId, offset: imageOffset } = image;
-  if (names.size === 0 || nextProducerId === 0 || !image.allows('deletedTopics')) return [];
+  if (names.size === 0 || nextProducerId === 0) return [];
   const others = [...deletedTopicTable.of(image.parts).values()].filter(({ name }) => !names.has(name));
   const excess = others.length + names.size - MAX_DELETED_TOPICS;
   const oldest = excess > 0 ? others.sort((a, b) => a.imageOffset - b.imageOffset).slice(0, excess) : [];

@@ -1,12 +1,12 @@
 // RaiseMetadataVersion: lets all nodes use the formats of a higher level (KIP-778). The level never decreases.
 
 import { flag, listOf, struct } from '@tidemark/codec';
-import { failure, METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
+import { failure, METADATA_VERSION } from '@tidemark/core';
 import { brokerIncarnation, int32 } from '../field-codecs.ts';
 import { defineCommand, commandResult } from './command.ts';
 
 /**
- * The sender has confirmed that every node supports `level`, so this command never reaches a controller that does not know it. Idempotent.
+ * The sender has confirmed that every node supports `level`. Idempotent.
  * Errors: INVALID_UPDATE_VERSION; FEATURE_UPDATE_FAILED if a broker has registered since the confirmation, possibly with another version.
  */
 export const raiseMetadataVersion = defineCommand({
@@ -19,7 +19,7 @@ export const raiseMetadataVersion = defineCommand({
     validateOnly: flag,
   },
   response: { previousLevel: int32() },
-  handle: ({ level, brokers, validateOnly }, { image }) => {
+  handle: ({ level, brokers, validateOnly }, { image, highestLevel }) => {
     const previousLevel = image.metadataVersion;
     if (level === previousLevel) return commandResult({ previousLevel });
     if (level < previousLevel) {
@@ -28,10 +28,10 @@ export const raiseMetadataVersion = defineCommand({
         `${METADATA_VERSION} is at level ${previousLevel} and cannot be lowered to ${level}, because nodes may have stored data in its formats.`,
       );
     }
-    if (level > METADATA_VERSION_LEVEL) {
+    if (level > highestLevel) {
       return failure(
         'INVALID_UPDATE_VERSION',
-        `The active controller supports ${METADATA_VERSION} up to ${METADATA_VERSION_LEVEL}, not ${level}. Upgrade all nodes first.`,
+        `The active controller supports ${METADATA_VERSION} up to ${highestLevel}, not ${level}. Upgrade all nodes first.`,
       );
     }
     const confirmed = new Map(brokers.map(({ brokerId, brokerEpoch }) => [brokerId, brokerEpoch]));

@@ -50,7 +50,6 @@ export const registerBroker = defineCommand({
   code: 2,
   fields,
   optional,
-  fieldFormats: { hostId: 'hostIds' },
   response: { brokerEpoch: int64<BrokerEpoch>() },
   handle: (registration, context) => {
     const { brokerId, incarnationId, directoryId, endpoints, rack, hostId, previousBrokerEpoch } =

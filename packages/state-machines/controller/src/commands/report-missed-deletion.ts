@@ -8,7 +8,6 @@ import { commandResult, defineCommand, type CommandOf } from './command.ts';
 export const reportMissedDeletion = defineCommand({
   type: 'reportMissedDeletion',
   code: 90,
-  format: 'followerReads',
   fields: { ...partitionId, leaderEpoch: int32<LeaderEpoch>(), beforeOffset: int64<Offset>() },
   response: {},
   handle: ({ topicId, partition, leaderEpoch, beforeOffset }, { image }) => {

@@ -29,7 +29,6 @@ export const reportOfflineReplicas = defineCommand({
   /** Deleted partitions, and those without a replica on the broker, are ignored. */
   fields: { ...brokerIncarnation, partitions: listOf(offlineReplica) },
   optional: { damaged: listOf(damagedReplica) },
-  fieldFormats: { damaged: 'replicaRepair' },
   /** Number of changed partitions. */
   response: { changed: int32() },
   handle: ({ brokerId, brokerEpoch, partitions, damaged = [] }, { image, config }) => {

@@ -18,13 +18,10 @@ import { newRemoteTopicRecord } from '../tiering/tiering-rules.ts';
 import { commandResult, defineCommand } from './command.ts';
 import { createTopics } from './create-topics.ts';
 
-const format = 'tieredStorage';
-
 /** Creates a tiered topic whose remote logs begin with the manifests of the source. Has the errors of `createTopics`. */
 export const restoreTopic = defineCommand({
   type: 'restoreTopic',
   code: 82,
-  format,
   fields: {
     name: text,
     replicationFactor: signedVarint,
@@ -72,7 +69,6 @@ export const restoreTopic = defineCommand({
 export const takeOverSource = defineCommand({
   type: 'takeOverSource',
   code: 83,
-  format,
   fields: { topicId: uuid<TopicId>(), validateOnly: flag },
   response: {},
   handle: ({ topicId, validateOnly }, { image }) => {
@@ -91,7 +87,6 @@ export const takeOverSource = defineCommand({
 export const detachRemoteTopic = defineCommand({
   type: 'detachRemoteTopic',
   code: 84,
-  format,
   fields: { topicId: uuid<TopicId>(), prefix: text, fingerprint: int64<number>() },
   response: {},
   handle: ({ topicId, prefix, fingerprint }, context) => {

@@ -259,7 +259,7 @@ export class MetadataImage {
     );
   }
 
-  /** Undefined if the group has no dead-letter topic, or got it before `metadata.version` 2. */
+  /** Undefined if the group has no dead-letter topic. */
   deadLetterOwner(groupId: string): DeadLetterOwner | undefined {
     return deadLetterOwnerTable.of(this.parts).get(groupId);
   }

@@ -2,15 +2,8 @@
 // no surviving copy has, and brokers and clients may have acted on them. Therefore every counter jumps over the values that they can have
 // used: metadata offsets and with them broker epochs, leader and partition epochs, and producer ids.
 
-import {
-  METADATA_VERSION,
-  type BrokerId,
-  type LeaderEpoch,
-  type PartitionEpoch,
-  type ProducerId,
-} from '@tidemark/core';
+import { type BrokerId, type LeaderEpoch, type PartitionEpoch, type ProducerId } from '@tidemark/core';
 import { NO_LEADER } from '../field-codecs.ts';
-import { formatLevels } from '../metadata-version.ts';
 import { MetadataImage } from './metadata-image.ts';
 import type { PartitionImage } from './partition-image.ts';
 
@@ -39,11 +32,9 @@ export function recoveredImage(
     const partitions = topic.partitions.map((partition) => recoveredPartition(partition, survivors, seconds));
     topics = topics.set(topic.id, { ...topic, partitions });
   }
-  const level = Math.max(image.metadataVersion, formatLevels.quorumRecovery);
   return new MetadataImage({
     ...parts,
     offset: Math.max(parts.offset + OFFSET_GAP, seconds * 1e4),
-    features: new Map(parts.features).set(METADATA_VERSION, level),
     brokers: new Map([...parts.brokers].map(([id, broker]) => [id, { ...broker, fenced: true }])),
     topics,
     nextProducerId: Math.max(parts.nextProducerId + PRODUCER_ID_GAP, seconds * 1e5) as ProducerId,

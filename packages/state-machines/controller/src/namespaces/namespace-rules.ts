@@ -1,9 +1,14 @@
 // Rules that keep topics and groups within their namespace. They apply to operators, too.
-import { type ConfigOverrides, referencedNames, topicConfigs } from '@tidemark/config';
+import {
+  plainConfigText,
+  specOf,
+  type ConfigOverrides,
+  referencedNames,
+  topicConfigs,
+} from '@tidemark/config';
 import { failure, type Failure, isInNamespace, scramMechanisms } from '@tidemark/core';
 import { scramCredential } from '../access.ts';
 import { type MetadataImage, topicCollisionKey, type TopicImage } from '../image/metadata-image.ts';
-import { storedConfigText } from '../image/stored-config.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
 
 const DELETE_DELAY_CONFIG = 'file.delete.delay.ms';
@@ -49,7 +54,7 @@ export function checkDeleteDelay(
   const namespace = image.namespaceOf(topic);
   const value = configs.get(DELETE_DELAY_CONFIG);
   if (namespace === undefined || value === undefined) return undefined;
-  const delayMs = Number(storedConfigText(image, topicConfigs, DELETE_DELAY_CONFIG, value));
+  const delayMs = Number(plainConfigText(specOf(topicConfigs, DELETE_DELAY_CONFIG), value));
   const limitMs = Math.max(
     MAX_DELETE_DELAY_MS,
     Number(namespace.topicDefaults.get(DELETE_DELAY_CONFIG) ?? 0),

@@ -16,7 +16,6 @@ const changes = <V extends object>(
 export const binding = defineRecord({
   type: 'binding',
   code: 50,
-  format: 'bindings',
   key: { ...boundGroup, id: text },
   fields: { value: storedBindingCodec },
   apply: ({ parts }, record) => changeGroupBindings(parts, record, (all) => all.set(record.id, record.value)),
@@ -33,7 +32,6 @@ export const binding = defineRecord({
 export const removeBinding = defineRecord({
   type: 'removeBinding',
   code: 51,
-  format: 'bindings',
   key: { ...boundGroup, id: text },
   fields: {},
   apply: ({ parts }, record) => changeGroupBindings(parts, record, (all) => all.delete(record.id)),
@@ -43,7 +41,6 @@ export const removeBinding = defineRecord({
 export const removeGroupBindings = defineRecord({
   type: 'removeGroupBindings',
   code: 52,
-  format: 'bindings',
   key: boundGroup,
   fields: {},
   apply: ({ parts }, record) => changeGroupBindings(parts, record, () => PersistentMap.empty()),

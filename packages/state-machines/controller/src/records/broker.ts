@@ -30,7 +30,6 @@ export const registerBroker = defineRecord({
     controlledShutdownOffset: int64(),
     hostId: text,
   },
-  fieldFormats: { hostId: 'hostIds' },
   apply: (draft: ImageDraft, { type: _, brokerId, brokerEpoch, controlledShutdownOffset, ...rest }) => {
     const inControlledShutdown = controlledShutdownOffset !== undefined;
     const shutdown = { inControlledShutdown, controlledShutdownOffset: controlledShutdownOffset ?? -1 };

@@ -30,7 +30,6 @@ export const groupConfig = defineRecord({
 export const deadLetterOwner = defineRecord({
   type: 'deadLetterOwner',
   code: 44,
-  format: 'deadLetterOwners',
   key: { groupId: text },
   fields: { owner: ownerCodec, topicId: uuid<TopicId>() },
   apply: ({ parts }, { groupId, owner, topicId }) =>
@@ -42,7 +41,6 @@ export const deadLetterOwner = defineRecord({
 export const removeDeadLetterOwner = defineRecord({
   type: 'removeDeadLetterOwner',
   code: 45,
-  format: 'deadLetterOwners',
   key: { groupId: text },
   fields: {},
   apply: ({ parts }, { groupId }) => deadLetterOwnerTable.delete(parts, groupId),

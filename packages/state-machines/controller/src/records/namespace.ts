@@ -6,7 +6,6 @@ import { defineRecord } from './record.ts';
 export const namespace = defineRecord({
   type: 'namespace',
   code: 70,
-  format: 'namespaces',
   key: { name: text },
   fields: namespaceFields,
   apply: ({ parts }, { type: _, ...value }) => namespaceTable.put(parts, value),
@@ -16,7 +15,6 @@ export const namespace = defineRecord({
 export const removeNamespace = defineRecord({
   type: 'removeNamespace',
   code: 71,
-  format: 'namespaces',
   key: { name: text },
   fields: {},
   apply: ({ parts }, { name }) => namespaceTable.delete(parts, name),
@@ -25,7 +23,6 @@ export const removeNamespace = defineRecord({
 export const namespaceUser = defineRecord({
   type: 'namespaceUser',
   code: 72,
-  format: 'namespaces',
   key: { principal: text },
   fields: { namespace: nullable(text) },
   apply: ({ parts }, { type: _, ...user }) => namespaceUserTable.put(parts, user),
@@ -35,7 +32,6 @@ export const namespaceUser = defineRecord({
 export const removeNamespaceUser = defineRecord({
   type: 'removeNamespaceUser',
   code: 73,
-  format: 'namespaces',
   key: { principal: text },
   fields: {},
   apply: ({ parts }, { principal }) => namespaceUserTable.delete(parts, principal),

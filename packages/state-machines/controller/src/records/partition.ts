@@ -122,7 +122,6 @@ export const partitionChange = defineRecord({
 export const missedDeletion = defineRecord({
   type: 'missedDeletion',
   code: 90,
-  format: 'followerReads',
   key,
   fields: { beforeOffset: int64<Offset>() },
   apply: ({ parts }, { topicId, partition: index, beforeOffset }) =>

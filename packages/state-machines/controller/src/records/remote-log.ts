@@ -14,12 +14,9 @@ import {
 } from '../tiering/remote-tables.ts';
 import { defineRecord } from './record.ts';
 
-const format = 'tieredStorage';
-
 export const remoteTopic = defineRecord({
   type: 'remoteTopic',
   code: 80,
-  format,
   key: { topicId: uuid<TopicId>() },
   fields: { prefix: text, adoptedPrefixes: listOf(text), source: optional(restoreSourceCodec) },
   apply: ({ parts }, { topicId, prefix, adoptedPrefixes, source }) =>
@@ -32,7 +29,6 @@ export const remoteTopic = defineRecord({
 export const removeRemoteTopic = defineRecord({
   type: 'removeRemoteTopic',
   code: 81,
-  format,
   key: { topicId: uuid<TopicId>() },
   fields: {},
   apply: (draft, { topicId }) => {
@@ -45,7 +41,6 @@ export const removeRemoteTopic = defineRecord({
 export const remoteLog = defineRecord({
   type: 'remoteLog',
   code: 85,
-  format,
   key: partitionId,
   fields: { state: remoteLogStateCodec },
   apply: ({ parts }, { topicId, partition, state }) =>
@@ -59,7 +54,6 @@ export const remoteLog = defineRecord({
 export const retiredPrefix = defineRecord({
   type: 'retiredPrefix',
   code: 86,
-  format,
   key: { prefix: text },
   fields: { adoptedPrefixes: listOf(text), lastCommits: listOf(remoteCommitCodec) },
   apply: ({ parts }, { prefix, adoptedPrefixes, lastCommits }) =>
@@ -71,7 +65,6 @@ export const retiredPrefix = defineRecord({
 export const removeRetiredPrefix = defineRecord({
   type: 'removeRetiredPrefix',
   code: 84,
-  format,
   key: { prefix: text },
   fields: {},
   apply: ({ parts }, { prefix }) => retiredPrefixTable.delete(parts, prefix),

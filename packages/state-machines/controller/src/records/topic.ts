@@ -62,7 +62,6 @@ export const removeTopic = defineRecord({
 export const deletedTopic = defineRecord({
   type: 'deletedTopic',
   code: 24,
-  format: 'deletedTopics',
   key: { name: topicName },
   fields: { nextProducerId: int64<ProducerId>(), imageOffset: int64<number>() },
   apply: ({ parts }, { name, nextProducerId, imageOffset }) =>
@@ -74,7 +73,6 @@ export const deletedTopic = defineRecord({
 export const removeDeletedTopic = defineRecord({
   type: 'removeDeletedTopic',
   code: 25,
-  format: 'deletedTopics',
   key: { name: topicName },
   fields: {},
   apply: ({ parts }, { name }) => deletedTopicTable.delete(parts, name),
@@ -83,7 +81,6 @@ export const removeDeletedTopic = defineRecord({
 export const unroutableTarget = defineRecord({
   type: 'unroutableTarget',
   code: 58,
-  format: 'unroutableRecords',
   key,
   fields: { targetId: uuid<TopicId>(), owner: optional(ownerCodec) },
   apply: ({ parts }, { topicId, targetId, owner }) =>
@@ -95,7 +92,6 @@ export const unroutableTarget = defineRecord({
 export const removeUnroutableTarget = defineRecord({
   type: 'removeUnroutableTarget',
   code: 59,
-  format: 'unroutableRecords',
   key,
   fields: {},
   apply: ({ parts }, { topicId }) => unroutableTargetTable.delete(parts, topicId),

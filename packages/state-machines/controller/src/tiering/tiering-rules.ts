@@ -19,7 +19,6 @@ import {
 import type { CommandContext } from '../commands/command.ts';
 import type { MetadataImage } from '../image/metadata-image.ts';
 import type { MetadataRecord } from '../metadata-record.ts';
-import { metadataVersionTooLowMessage } from '../metadata-version.ts';
 import { EMPTY_REMOTE_LOG, type RestoreSource } from './remote-tables.ts';
 
 type Overrides = ReadonlyMap<string, string>;
@@ -45,8 +44,6 @@ function tieringProblem(context: CommandContext, name: string, overrides: Overri
     return `Without ${REMOTE_STORAGE_CONFIG}=true, ${name} loses the records that are only in the object store. To delete them, also set remote.log.delete.on.disable=true. To keep them and stop the uploads, set remote.log.copy.disable=true instead.`;
   }
   const setting = `${REMOTE_STORAGE_CONFIG}=true`;
-  if (!image.allows('tieredStorage'))
-    return metadataVersionTooLowMessage(setting, 'tieredStorage', image.metadataVersion);
   if (isInternalTopic(name)) return `${setting} does not apply to the internal topic ${name}. Remove it.`;
   const config = configOf(context, overrides);
   if (config.get('cleanup.policy').includes('compact'))

@@ -43,8 +43,6 @@ export interface ShareStateShardTypes {
 export type ShareStateOutput = ShardOutput<ShareStateShardTypes>;
 
 export interface PagingOptions {
-  /** Whether `metadata.version` allows pages. */
-  readonly isAllowed: () => boolean;
   /** A page has up to this number of batches. Those of a snapshot are moved to pages when it has more than half as many. */
   readonly pageBatches: number;
 }
@@ -241,8 +239,7 @@ export class ShareStateShard implements Shard<ShareStateShardTypes> {
   }
 
   #needsPaging(key: string): boolean {
-    const { pageBatches, isAllowed } = this.#paging;
-    return 2 * (this.#latest(key)?.batches.length ?? 0) > pageBatches && isAllowed();
+    return 2 * (this.#latest(key)?.batches.length ?? 0) > this.#paging.pageBatches;
   }
 
   #hasObsoletePages(key: string): boolean {

@@ -40,7 +40,7 @@ class Coordinator {
   }
 
   restart(): void {
-    const shard = new ShareStateShard({ pageBatches: this.#pageBatches, isAllowed: () => true });
+    const shard = new ShareStateShard({ pageBatches: this.#pageBatches });
     for (const { key, value } of this.log.values()) {
       const decoded = shard.decode(key, value);
       if (!decoded.ok) throw new Error(decoded.message);

@@ -23,7 +23,7 @@ type Unnumbered<R> = R extends unknown ? Omit<R, 'requestId' | 'id'> : never;
 
 /** A coordinator whose writes are committed at once. */
 class Coordinator {
-  shard = new ShareStateShard({ pageBatches: 256, isAllowed: () => false });
+  shard = new ShareStateShard({ pageBatches: Infinity });
   readonly log: ShareStateRecord[] = [];
 
   constructor(records: readonly ShareStateRecord[] = []) {

@@ -37,8 +37,6 @@ export interface Workloads {
   readonly hasRacks?: boolean | undefined;
   /** The run ends with `runBacklogTrial`. */
   readonly hasBacklogTrial?: boolean | undefined;
-  /** The cluster starts at `metadata.version` 1, and `MetadataVersionUpgrade` begins at this time. Undefined: it starts at the highest level. */
-  readonly upgradeAtMs?: number | undefined;
 }
 
 /** Work of production clients that a run can be limited to. `all`: the first three at the same time. */

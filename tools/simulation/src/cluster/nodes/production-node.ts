@@ -4,19 +4,17 @@ import type { Listener } from '@tidemark/config';
 import type { ImageDigester, TopicImage } from '@tidemark/controller';
 import type { GroupCoordinator } from '@tidemark/coordinators';
 import {
-  type Clock,
   DiskError,
   failure,
   type Failure,
   invariant,
   isFailure,
-  METADATA_VERSION_LEVEL,
   ObjectStoreError,
   TidemarkError,
 } from '@tidemark/core';
 import { DEFAULT_INLINE_BYTES } from '@tidemark/log';
 import { type FatalErrorHandler, type NodeLogger, openNode, StartupError } from '@tidemark/node';
-import { type MetadataNode, upgradeMetadata } from '@tidemark/quorum';
+import type { MetadataNode } from '@tidemark/quorum';
 import type { ProducePath, ReplicaManager } from '@tidemark/replica';
 import { SimBatchWorker } from '../../ports/sim-batch-worker.ts';
 import { simCodecs as codecs } from '../../ports/sim-codecs.ts';
@@ -79,7 +77,7 @@ function open(env: NodeEnv, variant: ClusterVariant): Promise<SimulatedNode> {
         },
         onMetadata: (metadata) => {
           metadata.onImage((image) => env.onImage(new ProductionImageView(image, variant.digester)));
-          node = new ProductionNode(metadata, clock, variant.digester);
+          node = new ProductionNode(metadata, variant.digester);
           join(node);
         },
         onBroker: ({ replicas, producePath, groups }) => {
@@ -179,25 +177,19 @@ const partitionStatesOfTopic = new WeakMap<TopicImage, readonly PartitionMetadat
 class ProductionNode implements SimulatedNode {
   readonly holdsRecords = true;
   readonly #node: MetadataNode;
-  readonly #clock: Clock;
   readonly #digester: ImageDigester;
   replicas: ReplicaManager | undefined;
   producePath: ProducePath | undefined;
   groups: GroupCoordinator | undefined;
   serving: ServingBroker | undefined;
 
-  constructor(node: MetadataNode, clock: Clock, digester: ImageDigester) {
+  constructor(node: MetadataNode, digester: ImageDigester) {
     this.#node = node;
-    this.#clock = clock;
     this.#digester = digester;
   }
 
   get image(): ImageView {
     return new ProductionImageView(this.#node.image, this.#digester);
-  }
-
-  get metadataVersion(): number {
-    return this.#node.image.metadataVersion;
   }
 
   partitionsOf(name: string): readonly PartitionMetadata[] {
@@ -284,12 +276,6 @@ class ProductionNode implements SimulatedNode {
 
   readonly transferLeadership: SimulatedNode['transferLeadership'] = (to, timeoutMs) =>
     this.#node.transferLeadership(to, timeoutMs);
-
-  async upgrade(timeoutMs: number): Promise<{ ok: true } | Failure> {
-    const request = { level: METADATA_VERSION_LEVEL, validateOnly: false, timeoutMs };
-    const response = await upgradeMetadata(this.#node, this.#clock, request);
-    return isFailure(response) ? response : { ok: true };
-  }
 
   async close(onStopping: () => void): Promise<void> {
     // A server process that is still starting exits without closing anything.

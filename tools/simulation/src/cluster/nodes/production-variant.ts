@@ -3,7 +3,7 @@
 
 import { type BrokerConfig, NO_LIMIT } from '@tidemark/config';
 import { ImageDigester } from '@tidemark/controller';
-import { METADATA_VERSION_LEVEL, type NodeId } from '@tidemark/core';
+import type { NodeId } from '@tidemark/core';
 import type { LogConfig } from '@tidemark/log';
 import { metadataLogConfig } from '@tidemark/quorum';
 import { defaultRaftLimits, type RaftLimits } from '@tidemark/raft';
@@ -51,8 +51,6 @@ export interface ClusterVariant {
   readonly later: ScheduleLoadOptions | undefined;
   /** Undefined: the nodes have no object store. */
   readonly tiering: TieringLoadOptions | undefined;
-  /** `metadata.version.initial` */
-  readonly initialLevel: number;
   /** Topic settings by their overrides as JSON. */
   readonly settings: Map<string, TopicSettings>;
   /** The configuration of each node. */
@@ -114,7 +112,6 @@ export function clusterVariantOf(seed: number, loads: Workloads): ClusterVariant
     hasOutages: loads.outages !== undefined,
     hasRacks: loads.hasRacks === true,
     hasKafkaListener: loads.kafka !== undefined,
-    initialLevel: loads.upgradeAtMs === undefined ? METADATA_VERSION_LEVEL : 1,
     settings: new Map(),
     configs: new Map(),
   };

@@ -124,8 +124,6 @@ export interface SimulatedNode {
   readonly serving?: ServingBroker | undefined;
   readonly image: ImageView;
   readonly status: NodeStatus;
-  /** The level of `metadata.version` according to this node's metadata. */
-  readonly metadataVersion: number;
   /** Whether the node also stores records, not only metadata. */
   readonly holdsRecords: boolean;
   /** The node's partitions. Undefined until its broker has registered and opened them. */
@@ -166,8 +164,6 @@ export interface SimulatedNode {
     timeoutMs: number,
   ): Promise<{ readonly ok: true } | Failure>;
   transferLeadership(to: NodeId | undefined, timeoutMs: number): Promise<{ readonly ok: true } | Failure>;
-  /** Raises `metadata.version` to the highest level. */
-  upgrade(timeoutMs: number): Promise<{ readonly ok: true } | Failure>;
   /** Shuts down cleanly: hands over leaderships and closes. Calls `onStopping` when the node rejects new requests. */
   close(onStopping: () => void): Promise<void>;
 }

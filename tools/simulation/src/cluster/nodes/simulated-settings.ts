@@ -129,7 +129,7 @@ export function simulatedSettings(env: NodeEnv, variant: ClusterVariant): NodeSe
 /** Enforces ACLs. Resources without ACLs are open to everyone. */
 function configOf(
   { self, initialVoters }: NodeEnv,
-  { unreachableMs, initialLevel, configs, later, hasRacks, tiering }: ClusterVariant,
+  { unreachableMs, configs, later, hasRacks, tiering }: ClusterVariant,
 ): BrokerConfig {
   let config = configs.get(self.nodeId);
   if (config !== undefined) return config;
@@ -139,7 +139,6 @@ function configOf(
     'cluster.id=simulated',
     `controller.quorum.voters=${voters.join(',')}`,
     `broker.unreachable.timeout.ms=${unreachableMs}`,
-    `metadata.version.initial=${initialLevel}`,
     'authorizer.class.name=StandardAuthorizer',
     'allow.everyone.if.no.acl.found=true',
     'offsets.topic.num.partitions=2',

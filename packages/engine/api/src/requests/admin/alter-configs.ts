@@ -50,8 +50,8 @@ const ADMISSION_CONFIGS: ReadonlySet<string> = new Set([
   UNROUTABLE_TOPIC_CONFIG,
 ]);
 
-const changesAdmission = ({ metadata }: NodeContext, { changes }: AlterConfigsResourceOutput): boolean =>
-  metadata.image.allows('accessModes') && changes.some(({ name }) => ADMISSION_CONFIGS.has(name));
+const changesAdmission = ({ changes }: AlterConfigsResourceOutput): boolean =>
+  changes.some(({ name }) => ADMISSION_CONFIGS.has(name));
 
 const unroutableTopicIn = (
   changes: readonly { readonly name: string; readonly value?: string | undefined }[],
@@ -131,16 +131,15 @@ export const alterConfigs = defineRequest({
     const owner = accepted.some(
       ({ resource, changes }) => resource.type === 'group' || unroutableTopicIn(changes) !== undefined,
     )
-      ? callerAsOwner(context, call.caller, 'deadLetterOwners')
+      ? callerAsOwner(context, call.caller)
       : undefined;
     const command = {
       type: 'alterConfigs',
       resources: accepted.map(({ resource, changes }) => ({ resource, changes })),
       validateOnly: request.validateOnly,
-      // Controllers of earlier versions reject these fields.
-      ...(listChanges.length > 0 && { listChanges }),
-      ...(replaced.length > 0 && { replaced }),
-      ...(owner && { owner }),
+      listChanges,
+      replaced,
+      owner,
     } as const;
     const response = await submitToController(context, call, command, 0);
     const results = resultsInRequestOrder(
@@ -151,7 +150,7 @@ export const alterConfigs = defineRequest({
       (each, at) =>
         !request.validateOnly &&
         !isFailure(results[at]) &&
-        (restrictsDeliveries(each) || setsBacklogLimit(each.changes) || changesAdmission(context, each)),
+        (restrictsDeliveries(each) || setsBacklogLimit(each.changes) || changesAdmission(each)),
     );
     const unconfirmed = awaited.includes(true) ? await waitForBrokersToApply(context, call) : undefined;
     return {

@@ -43,7 +43,7 @@ export function checkBacklogLimit(
   const { image } = context.metadata;
   const isAffected =
     setsBacklogLimit(changes) || changes.some(({ name }) => name === BACKLOG_OVERFLOW_CONFIG);
-  if (!isAffected || !image.allows('backlogLimits')) return undefined;
+  if (!isAffected) return undefined;
   const overrides = new Map(image.groupConfigs(groupId));
   for (const { name, value } of changes) {
     if (value === undefined) overrides.delete(name);

@@ -94,9 +94,9 @@ async function create(
 ): Promise<CreateTopicsResponse> {
   if (topics.length === 0) return { results: [] };
   const created = await withRequestTimeout(context.clock, timeoutMs, async () => {
-    const creator = callerAsOwner(context, call.caller, 'deadLetterOwners')?.principal;
+    const creator = call.caller.principal;
     const owner = topics.some(({ configs }) => UNROUTABLE_TOPIC_CONFIG in configs)
-      ? callerAsOwner(context, call.caller, 'unroutableRecords')
+      ? callerAsOwner(context, call.caller)
       : undefined;
     const command = {
       type: 'createTopics',

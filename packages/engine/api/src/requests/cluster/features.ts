@@ -1,7 +1,7 @@
 // The features of the cluster, which Kafka's ApiVersions lists and UpdateFeatures changes (KIP-584).
 
 import type { MetadataImage } from '@tidemark/controller';
-import { METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
+import { FIRST_METADATA_VERSION_LEVEL, METADATA_VERSION, METADATA_VERSION_LEVEL } from '@tidemark/core';
 import { errorDetail } from '@tidemark/messages';
 import { onCluster } from '../../access/access-rule.ts';
 import type { NodeContext } from '../../node-context.ts';
@@ -20,7 +20,7 @@ const KAFKA_METADATA_LEVEL = 30;
 export const featuresOf = (image: MetadataImage) => [
   {
     name: METADATA_FEATURE,
-    lowest: 1,
+    lowest: FIRST_METADATA_VERSION_LEVEL,
     highest: METADATA_VERSION_LEVEL,
     level: image.metadataVersion,
   },

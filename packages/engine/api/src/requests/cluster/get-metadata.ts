@@ -5,7 +5,6 @@ import { CLUSTER_RESOURCE } from '@tidemark/controller';
 import { isFailure, isInternalTopic, isTopicName } from '@tidemark/core';
 import type { GetMetadataRequestOutput, GetMetadataResponse } from '@tidemark/messages';
 import { checkedByHandler } from '../../access/access-rule.ts';
-import { callerAsOwner } from '../../access/owner-policy.ts';
 import { topicPermission } from '../../access/topic-permission.ts';
 import type { NodeContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
@@ -58,7 +57,7 @@ async function createMissing(
     assignments: [],
     configs: new Map<string, string>(),
   }));
-  const creator = callerAsOwner(context, caller, 'deadLetterOwners')?.principal;
+  const creator = caller.principal;
   const created = await submitToController(
     context,
     call,

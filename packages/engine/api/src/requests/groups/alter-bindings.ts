@@ -1,6 +1,5 @@
 // GroupService.AlterBindings. It needs the permissions of a member, which could also skip any record of the group.
 
-import { metadataVersionTooLowMessage } from '@tidemark/controller';
 import { encodeUtf8, errorTable, failure, type Failure, isFailure } from '@tidemark/core';
 import {
   failureDetail,
@@ -34,7 +33,7 @@ export const alterBindings = defineRequest({
     call: ApiCall,
   ): Promise<AlterBindingsResponse> {
     const { groupId, topic, requestId } = request;
-    const bindings = checkRequest(context, request) ?? requestedBindings(request.bindings);
+    const bindings = checkRequest(request) ?? requestedBindings(request.bindings);
     if (isFailure(bindings)) return { error: failureDetail(bindings) };
     const change = {
       operation: request.remove ? 'remove' : 'add',
@@ -66,15 +65,7 @@ const errorResponse = (error: Failure): AlterBindingsResponse => ({
   error: failureDetail(asCoordinatorError(error)),
 });
 
-function checkRequest(
-  { metadata: { image } }: BrokerContext,
-  { groupId, topic, requestId }: AlterBindingsRequestOutput,
-): Failure | undefined {
-  if (!image.allows('bindings'))
-    return failure(
-      'UNSUPPORTED_VERSION',
-      metadataVersionTooLowMessage('A binding', 'bindings', image.metadataVersion),
-    );
+function checkRequest({ groupId, topic, requestId }: AlterBindingsRequestOutput): Failure | undefined {
   return (
     checkSize('group_id', groupId) ??
     checkSize('request_id', requestId) ??

@@ -11,12 +11,7 @@ export function checkFilterSupport(
   { groupId, supportsFilters = false }: { readonly groupId: string; readonly supportsFilters?: boolean },
   error: ErrorName,
 ): Failure | undefined {
-  if (
-    supportsFilters ||
-    !replicas.image.allows('consumerFilters') ||
-    replicas.groupSelectors.getsAllNewRecords(groupId)
-  )
-    return undefined;
+  if (supportsFilters || replicas.groupSelectors.getsAllNewRecords(groupId)) return undefined;
   return failure(
     error,
     `group ${groupId} has bindings or a filter, but this consumer would get all records: use a share consumer, the current Tidemark client, or another group; or remove the filter and add a fanout binding`,

@@ -6,7 +6,7 @@ import { failureDetail, type SeekGroupRequestOutput, type SeekGroupResponse } fr
 import { allOf, onGroup, onTopics } from '../../access/access-rule.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
-import { checkSeek, checkSeeksSupported } from '../seek-validation.ts';
+import { checkSeek } from '../seek-validation.ts';
 import {
   callGroupCoordinator,
   checkDistinctPartitions,
@@ -25,7 +25,6 @@ export const seekGroup = defineRequest({
     call: ApiCall,
   ): Promise<SeekGroupResponse> {
     const error =
-      checkSeeksSupported(context.metadata.image) ??
       checkDistinctPartitions(partitions) ??
       partitions.map(checkSeek).find(isFailure) ??
       checkNoStandaloneConsumers(context, groupId);

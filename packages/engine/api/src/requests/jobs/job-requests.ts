@@ -1,7 +1,6 @@
 // What the requests about jobs and dead letters have in common. Each names a group and one partition, whose leader responds.
 
 import { exceedsMaxStringBytes, MAX_STRING_BYTES } from '@tidemark/codec';
-import { metadataVersionTooLowMessage } from '@tidemark/controller';
 import { failure, isFailure, type AclOperation, type Failure } from '@tidemark/core';
 import type { DeadLetterIndex } from '@tidemark/delivery';
 import type { PartitionAddress } from '@tidemark/replica';
@@ -30,12 +29,7 @@ export function checkJobRequest(
   if (request.groupId === '' || exceedsMaxStringBytes(request.groupId)) {
     return failure('INVALID_GROUP_ID', `a group ID has 1 to ${MAX_STRING_BYTES} bytes`);
   }
-  const { image } = context.metadata;
-  if (image.allows('jobStates')) return checkTopicNotRecreated(context, address) ?? address;
-  return failure(
-    'UNSUPPORTED_VERSION',
-    metadataVersionTooLowMessage('Working with the states of jobs', 'jobStates', image.metadataVersion),
-  );
+  return checkTopicNotRecreated(context, address) ?? address;
 }
 
 /** The client may have seen the dead-letter topic in metadata that this broker does not have yet. */

@@ -79,8 +79,8 @@ async function checkCreation(
   const { image } = context.metadata;
   const isNew =
     validateNamespaceName(namespace) === undefined && image.access.namespaces.get(namespace) === undefined;
-  // The controller rejects these.
-  if (!isNew || !image.allows('namespaces')) return undefined;
+  // The controller rejects an invalid name.
+  if (!isNew) return undefined;
   const open = allowAnonymous ? [] : anonymousListeners(context, namespace);
   if (open.length > 0) {
     return failure(

@@ -47,25 +47,20 @@ export const listRecurringRecords = defineRequest({
           { records: [] },
         );
         if (isFailure(listed)) return listed;
-        const none = { records: [] };
-        const hasRuns = listed.records.length > 0 && context.metadata.image.allows('lastRuns');
-        const runs = hasRuns
-          ? await callScheduleCoordinator(context, 'lastRuns', { destination }, none)
-          : none;
-        if (isFailure(runs)) return runs;
-        const lastRuns = new Map(runs.records.map(({ name, lastMs }) => [name, lastMs]));
         quota?.use('consumer_byte_rate', listed.payload?.length ?? 0);
-        const records = listed.records.map(({ name, expression, timeZone, dueMs }, at) => ({
-          name,
-          cron: expression,
-          timeZone,
-          nextAtMs: dueMs,
-          lastAtMs: lastRuns.get(name) ?? 0,
-          owner: listed.owners?.[at] ?? '',
-          pauseReason: listed.pauseReasons?.[at] ?? '',
-          content: listed.payload === undefined ? null : decodeScheduleContent(listed.payload),
-        }));
-        return { records: records.filter(({ name }) => name === (wanted || name)) };
+        const records = listed.records.map(
+          ({ name, expression, timeZone, dueMs, lastMs, owner, pauseReason }) => ({
+            name,
+            cron: expression,
+            timeZone,
+            nextAtMs: dueMs,
+            lastAtMs: lastMs ?? 0,
+            owner: owner ?? '',
+            pauseReason: pauseReason ?? '',
+            content: listed.payload === undefined ? null : decodeScheduleContent(listed.payload),
+          }),
+        );
+        return { records };
       },
     );
     return { results };

@@ -1,10 +1,9 @@
 // ScheduleService.PutRecurringRecords.
 
-import { metadataVersionTooLowMessage } from '@tidemark/controller';
 import { validateRecurring } from '@tidemark/coordinators';
 import { failure, isFailure } from '@tidemark/core';
 import type { PutRecurringRecordsRequestOutput, PutRecurringRecordsResponse } from '@tidemark/messages';
-import { checkScheduledSize, CronSchedule, isUnixCron } from '@tidemark/schedule';
+import { checkScheduledSize, CronSchedule } from '@tidemark/schedule';
 import { onTopics } from '../../access/access-rule.ts';
 import { callerAsOwner } from '../../access/owner-policy.ts';
 import { replyPermission } from '../../access/reply-permission.ts';
@@ -42,11 +41,6 @@ export const putRecurringRecords = defineRequest({
           const message = `the name of a recurring record has ${name.length} characters: use 1 to ${MAX_RECURRING_NAME_LENGTH}`;
           return failure('INVALID_REQUEST', message);
         }
-        const { image } = context.metadata;
-        if (!image.allows('unixCron') && isUnixCron(expression)) {
-          const message = metadataVersionTooLowMessage('Unix cron', 'unixCron', image.metadataVersion);
-          return failure('INVALID_REQUEST', `${message}. Until then, use the six fields of Quartz`);
-        }
         for (const { key, value = null } of content?.headers ?? []) {
           const fault = replyPermission(context, call.caller)?.check({ key, value });
           if (fault !== undefined) return failure(fault.error, `The record ${fault.text}`);
@@ -66,7 +60,7 @@ export const putRecurringRecords = defineRequest({
         });
         if (isFailure(valid)) return valid;
         const requester = requesterOf(context, caller, topic);
-        const owner = callerAsOwner(context, caller, 'scheduleOwners');
+        const owner = callerAsOwner(context, caller);
         const request = {
           destination,
           name,

@@ -50,8 +50,7 @@ export const alterClientQuotas = defineRequest({
       type: 'alterClientQuotas',
       alterations,
       validateOnly: request.validateOnly,
-      // Controllers of earlier versions reject this field.
-      ...(ips.some((ip) => ip !== null) && { ips }),
+      ips,
     } as const;
     const response = await submitToController(context, call, command, 0);
     const results = resultsInRequestOrder(wanted, response);

@@ -50,7 +50,6 @@ export const alterScramCredentials = defineRequest({
     const rotations = request.rotations.map(rotationOf);
     const discards = request.discardPrevious.map(known);
     const results: (ScramResult | Failure)[] = [];
-    // Uses two commands, because controllers of earlier versions only support the first.
     if (upsertions.length + deletions.length > 0) {
       const wanted = { upsertions: accepted(upsertions), deletions: accepted(deletions) };
       const response = await submitToController(

@@ -1,7 +1,7 @@
 // LogService.ShareSeek: an operator moves a share group that may have members, or skips some of its records.
 
 import { errorTable, failure, type Failure } from '@tidemark/core';
-import { failureDetail, type ShareSeekRequestOutput, type ShareSeekResponse } from '@tidemark/messages';
+import { type ShareSeekRequestOutput, type ShareSeekResponse } from '@tidemark/messages';
 import type { ShareSeek } from '@tidemark/queue';
 import type { PartitionAddress } from '@tidemark/replica';
 import { onGroup } from '../../access/access-rule.ts';
@@ -9,7 +9,7 @@ import { topicPermission } from '../../access/topic-permission.ts';
 import type { BrokerContext } from '../../node-context.ts';
 import { defineRequest, type ApiCall } from '../../request.ts';
 import { checkPartitionCount, handlePartitions } from '../partition-validation.ts';
-import { checkSeek, checkSeeksSupported } from '../seek-validation.ts';
+import { checkSeek } from '../seek-validation.ts';
 import { checkTopicNotRecreated } from './share-redeliver.ts';
 import { toSharePartitionResponse } from './share-requests.ts';
 
@@ -23,8 +23,6 @@ export const shareSeek = defineRequest({
   ): Promise<ShareSeekResponse> {
     const { groupId, keepsLocked } = request;
     checkPartitionCount(context.config, request);
-    const unsupported = checkSeeksSupported(context.metadata.image);
-    if (unsupported !== undefined) return { error: failureDetail(unsupported) };
     const permission = topicPermission(context, call.caller, 'read');
     const results = await handlePartitions(
       request.partitions,

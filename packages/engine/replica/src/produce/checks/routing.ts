@@ -1,7 +1,6 @@
 // Rejects unroutable records, and decides what the log gets: duplicate jobs are dropped, and scheduled and forwarded records are staged.
 // Bindings can change during a wait, so every pass decides again. It sets `stored`, and leaves the records in `sent` as they are.
 
-import type { MetadataImage } from '@tidemark/controller';
 import { isFailure } from '@tidemark/core';
 import type { Codecs } from '@tidemark/record';
 import { withoutRecords } from '../job-batches.ts';
@@ -12,12 +11,11 @@ import type { WriteCheck } from '../write-intent.ts';
 
 interface RoutingOptions {
   readonly codecs: Codecs;
-  readonly image: () => MetadataImage;
   readonly unroutable: UnroutableRecords;
   readonly checkForwarding: WriteCheck;
 }
 
-export function routingCheck({ codecs, image, unroutable, checkForwarding }: RoutingOptions): AppendCheck {
+export function routingCheck({ codecs, unroutable, checkForwarding }: RoutingOptions): AppendCheck {
   return (append) => {
     const { request, partition, sent, jobs, nowMs } = append;
     const forwarding = unroutable.decide(partition, sent, checkForwarding);
@@ -27,8 +25,14 @@ export function routingCheck({ codecs, image, unroutable, checkForwarding }: Rou
       duplicates === undefined || duplicates.length === 0 ? sent : withoutRecords(sent, duplicates, codecs);
     if (!stored.ok) return stored;
     if (forwarding !== undefined || append.contains.schedules) {
-      const owner = image().allows('scheduleOwners') ? request.principal : undefined;
-      stored = stageScheduledBatches(stored.bytes, stored.batches, nowMs, codecs, owner, forwarding);
+      stored = stageScheduledBatches(
+        stored.bytes,
+        stored.batches,
+        nowMs,
+        codecs,
+        request.principal,
+        forwarding,
+      );
       if (!stored.ok) return stored;
     }
     append.stored = stored;

@@ -1,6 +1,5 @@
 // Enforces the limits on scheduled and forwarded records. Near a limit, the append waits until the waiting records are counted.
 
-import type { MetadataImage } from '@tidemark/controller';
 import type { Failure } from '@tidemark/core';
 import type { ValidatedBatch } from '@tidemark/record';
 import type { Partition } from '../../partition.ts';
@@ -26,13 +25,10 @@ export interface ScheduleLimit {
 
 export function countSchedules({
   schedules,
-  image,
 }: {
   readonly schedules: ScheduleLimit;
-  readonly image: () => MetadataImage;
 }): AppendPreparation<void> {
-  const owner = (principal: string | undefined, count: number) =>
-    count > 0 && image().allows('scheduleOwners') ? principal : undefined;
+  const owner = (principal: string | undefined, count: number) => (count > 0 ? principal : undefined);
   return {
     // Without a promise, the records fit.
     prepare: ({ request, partition, sent, stored: { scheduledCount = 0 } }) =>

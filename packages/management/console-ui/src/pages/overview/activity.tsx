@@ -40,10 +40,7 @@ const NoSamples = ({ intervalMs }: History) =>
 
 function Charts({ series, unreachable, timestampsMs, isPartial }: History) {
   const times = { timestampsMs, isPartial };
-  const missing = unreachable.map(
-    ({ brokerId, error }) =>
-      `Broker ${brokerId} ${error.code === 'UNSUPPORTED_VERSION' ? 'needs an upgrade' : 'does not respond'}.`,
-  );
+  const missing = unreachable.map(({ brokerId }) => `Broker ${brokerId} does not respond.`);
   return (
     <>
       <div class="charts">
