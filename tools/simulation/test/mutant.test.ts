@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { mutants, applyMutant, type Mutant } from '@tidemark/simulation';
+import { INVARIANTS_OFF, mutants, applyMutant, type Mutant } from '@tidemark/simulation';
 
 describe('mutants', () => {
   const mutant: Mutant = {
@@ -28,7 +28,7 @@ describe('mutants', () => {
   });
 
   it('match the current source code', () => {
-    for (const each of mutants) {
+    for (const each of [...mutants, INVARIANTS_OFF]) {
       applyMutant(
         each,
         readFileSync(new URL(`../../../node_modules/@tidemark/${each.file}`, import.meta.url), 'utf8'),

@@ -5,6 +5,7 @@ import {
   type Clock,
   failure,
   type Failure,
+  invariant,
   isFailure,
   isInternalTopic,
   type Offset,
@@ -202,7 +203,12 @@ async function deleteOnLeader(
   before: Offset,
   tier: RemoteTier | undefined,
 ): Promise<Failure | undefined> {
-  const { localLog, topicId, index, leaderEpoch } = partition;
+  const { localLog, topicId, index, leaderEpoch, highWatermark } = partition;
+  invariant(
+    partition.isLeader && before <= highWatermark,
+    'DeleteRecords removes only committed records, on the leader',
+    { name: localLog.name, before, highWatermark },
+  );
   const deleteRemote = () => tier?.deleteRecordsBefore({ topicId, partition: index }, leaderEpoch, before);
   // The remote tier first, so that a failure leaves no gap between the tiers.
   if (partition.settings.tiering !== undefined) {

@@ -462,6 +462,11 @@ export class Partition implements WatchablePartition {
     const { leader, leaderEpoch } = this.#image;
     const { self } = this.#context;
     if (this.#closedBy !== undefined || leader === -1) return;
+    invariant(
+      this.#role === undefined && !this.localLog.isTruncating,
+      'a role begins after the previous one and its truncation have ended',
+      { name: this.log.name, leaderEpoch },
+    );
     if (leader === self && this.log.conflictsWithRemote(this.#image.leaderRecoveryState === 'recovering')) {
       this.#restartAtRemoteEnd();
       return;

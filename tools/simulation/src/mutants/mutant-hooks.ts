@@ -1,15 +1,18 @@
 // Module hooks that apply the mutant from the environment to its file. See plant.ts.
 
 import { type LoadHook } from 'node:module';
-import { MUTANT_VARIABLE, applyMutant, type Mutant } from './mutant.ts';
+import { INVARIANTS_OFF, MUTANT_VARIABLE, applyMutant, type Mutant } from './mutant.ts';
 
 export const load: LoadHook = async (url, context, nextLoad) => {
   const loaded = await nextLoad(url, context);
   const text = process.env[MUTANT_VARIABLE];
   if (text === undefined) return loaded;
   const mutant = JSON.parse(text) as Mutant;
-  if (!url.endsWith(`/${mutant.file}`)) return loaded;
-  return { ...loaded, source: applyMutant(mutant, sourceText(loaded.source)) };
+  const changes = mutant.withoutInvariants === true ? [mutant, INVARIANTS_OFF] : [mutant];
+  const change = changes.find(({ file }) => url.endsWith(`/${file}`));
+  return change === undefined
+    ? loaded
+    : { ...loaded, source: applyMutant(change, sourceText(loaded.source)) };
 };
 
 function sourceText(source: string | ArrayBuffer | NodeJS.TypedArray | undefined): string {

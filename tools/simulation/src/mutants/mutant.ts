@@ -13,6 +13,8 @@ export interface Mutant {
   readonly replace: string;
   /** Further changes in the same file, for a mistake that one safeguard alone would hide. */
   readonly also?: readonly { readonly find: string; readonly replace: string }[];
+  /** For the test of a checker, if an invariant would end the node before the checker sees the mistake. */
+  readonly withoutInvariants?: boolean;
   /** Any of these checkers may report the mutant first. */
   readonly expected: readonly CheckerName[];
   /** Number of seeds, from 1, that find the mutant reliably: about three times the first seed that finds it. Default: `DEFAULT_SEEDS`. */
@@ -28,6 +30,15 @@ export const DEFAULT_SEEDS = 100;
 
 /** Passes the mutant to the process that loads the code. */
 export const MUTANT_VARIABLE = 'TIDEMARK_MUTANT';
+
+/** The change that `withoutInvariants` makes. */
+export const INVARIANTS_OFF: Mutant = {
+  name: 'invariants are not checked',
+  file: 'core/dist/invariant.js',
+  find: 'if (!condition)',
+  replace: 'if (false)',
+  expected: [],
+};
 
 /** Returns the source with the mistake. Throws RangeError for a stale mutant. */
 export function applyMutant({ name, file, find, replace, also = [] }: Mutant, source: string): string {

@@ -9,6 +9,7 @@ import { fileMutants } from './file-mutants.ts';
 import { followerReadMutants } from './follower-read-mutants.ts';
 import { groupMutants } from './group-mutants.ts';
 import { hangingDiskMutants } from './hanging-disk-mutants.ts';
+import { invariantMutants } from './invariant-mutants.ts';
 import { kafkaMutants } from './kafka-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { outageMutants } from './outage-mutants.ts';
@@ -146,4 +147,5 @@ export const mutants: readonly Mutant[] = [
   ...scheduleMutants,
   ...tieringMutants,
   ...restoreMutants,
+  ...invariantMutants,
 ];

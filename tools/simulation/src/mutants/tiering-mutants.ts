@@ -11,6 +11,7 @@ const LOCAL_RETENTION = 'replica/dist/local-retention.js';
 const mistakes: readonly Mutant[] = [
   {
     name: 'tiering 1: open transactions are uploaded',
+    withoutInvariants: true,
     file: WRITER,
     find: 'this.#uploadedEnd, partition.lastStableOffset)',
     replace: 'this.#uploadedEnd, partition.highWatermark)',
@@ -75,6 +76,7 @@ const mistakes: readonly Mutant[] = [
   },
   {
     name: 'tiering 4: the segments of a round overlap',
+    withoutInvariants: true,
     file: WRITER,
     find: 'putSegment(this.#uploadedEnd,',
     replace: 'putSegment(partition.log.remoteEndOffset,',
@@ -82,6 +84,7 @@ const mistakes: readonly Mutant[] = [
   },
   {
     name: 'tiering 4: a retry skips the first segment of its round',
+    withoutInvariants: true,
     file: WRITER,
     find: 'this.#checked = undefined;',
     replace: 'this.#checked = undefined; this.#uploaded.shift();',
@@ -89,6 +92,7 @@ const mistakes: readonly Mutant[] = [
   },
   {
     name: 'tiering 5: a sweep deletes objects of the next version',
+    withoutInvariants: true,
     file: COLLECTOR,
     find: '.version <= state.version ||',
     replace: '.version <= state.version + 1 ||',
@@ -103,6 +107,7 @@ const mistakes: readonly Mutant[] = [
   },
   {
     name: 'tiering 5: dropped objects are deleted before the commit',
+    withoutInvariants: true,
     file: WRITER,
     find: 'async #commit({ change, droppedKeys }) {',
     replace: 'async #commit({ change, droppedKeys }) { this.collector.deleteLater(droppedKeys);',

@@ -7,6 +7,7 @@ import {
   failure,
   type IsolationLevel,
   type Offset,
+  invariant,
   partitionName,
   TidemarkError,
 } from '@tidemark/core';
@@ -133,6 +134,11 @@ export function readPartition(partition: Partition, range: ReadRange): FetchOutc
     if (!read.ok) return fetchFailure(named, partition.repair.readError(read), partition);
     if ('download' in read) return { ...empty, download: read.download };
     const { parts, sizeBytes, nextOffset } = read;
+    invariant(sizeBytes === 0 || nextOffset <= endOffset, 'a read returns only committed records', {
+      name: log.name,
+      nextOffset,
+      endOffset,
+    });
     const aborted = isCommitted && 'aborted' in read ? read.aborted : NONE_ABORTED;
     return { ...empty, parts, sizeBytes, nextOffset, aborted };
   };

@@ -3,7 +3,7 @@
 // Contract: batches are appended at the end of a pass through all stages in which none has waited, so every check holds in the turn of the
 // append. Unless a preparation waits, that happens during the call and without a promise. A producer's requests are appended in call order.
 
-import { isFailure, type Failure, type TimestampMs } from '@tidemark/core';
+import { invariant, isFailure, type Failure, type TimestampMs } from '@tidemark/core';
 import type { Partition } from '../partition.ts';
 import type { ProduceStage, ReplicaObserver } from '../replica-observer.ts';
 import type {
@@ -144,6 +144,11 @@ export class ProducePath {
     const { request, entry, partition, sent, stored, jobs } = append;
     const { acks, trace, traffic, charge } = request;
     const { bytes, batches, shift, scheduledCount, scheduledBytes = 0 } = stored;
+    const last = batches.at(-1);
+    invariant(
+      last !== undefined && last.at + last.sizeBytes === bytes.length,
+      'all appended bytes belong to validated batches',
+    );
     const startedMs = this.#options.clock.monotonicMs();
     const appended = partition.append(bytes, batches, { scheduledCount });
     if (!appended.ok) return this.#reject(append, appended);

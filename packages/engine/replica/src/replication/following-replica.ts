@@ -6,6 +6,7 @@ import {
   type BrokerId,
   type Failure,
   failure,
+  invariant,
   joinBytes,
   type LeaderEpoch,
   type Offset,
@@ -268,6 +269,12 @@ export class FollowingReplica {
     const isUnnoted = log.durableLogStartOffset < log.logStartOffset && this.state !== 'truncating';
     const before = this.#machine.deletableBefore(log) ?? (isUnnoted ? log.logStartOffset : undefined);
     if (before === undefined || this.#isDeleting || this.#isClosed) return;
+    const { highWatermark } = this;
+    invariant(
+      before <= Math.max(highWatermark, log.logStartOffset),
+      'a follower deletes only committed records',
+      { name: log.name, before, highWatermark },
+    );
     this.#isDeleting = true;
     log.deleteRecordsBefore(before).then(
       (deleted) => {
@@ -428,6 +435,13 @@ export class FollowingReplica {
     failed = (): void => undefined,
   ): void {
     const { log, context } = this.#options;
+    const { state, highWatermark } = this;
+    // A checkpoint could otherwise save a high watermark above the offsets that get other records.
+    invariant(
+      state === 'truncating' && highWatermark <= to,
+      'a follower stops fetching and lowers its high watermark before it truncates',
+      { name: log.name, state, highWatermark, to },
+    );
     this.#end.unsubscribe(this);
     this.#interrupt();
     if (losesCommitted) {

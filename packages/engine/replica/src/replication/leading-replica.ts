@@ -6,6 +6,7 @@ import {
   type BufferLease,
   type Failure,
   failure,
+  invariant,
   type LeaderEpoch,
   type Offset,
   type PartitionIndex,
@@ -318,8 +319,15 @@ export class LeadingReplica implements IsrProposer, Tickable {
     this.#isShort = shortfall !== undefined;
     if (shortfall !== undefined && !wasShort) this.#onShortfall(shortfall);
     const from = this.#reportedHighWatermark;
-    if (this.#machine.highWatermark === from) return;
-    this.#reportedHighWatermark = this.#machine.highWatermark;
+    const { highWatermark } = this.#machine;
+    if (highWatermark === from) return;
+    const { name, acknowledgeableEndOffset } = this.#log;
+    invariant(
+      from < highWatermark && highWatermark <= acknowledgeableEndOffset,
+      'the high watermark of a leader rises, and only over records that it has stored',
+      { name, from, highWatermark, acknowledgeableEndOffset },
+    );
+    this.#reportedHighWatermark = highWatermark;
     this.#notifyFollowers();
     this.#onHighWatermark(from);
   }

@@ -1,6 +1,7 @@
 // The next manifest of a remote log: the committed one with new segments, and without deleted ones. Methods reject with ObjectStoreError.
 
 import type { RemoteLogState } from '@tidemark/controller';
+import { invariant } from '@tidemark/core';
 import { LeaderEpochCache } from '@tidemark/log';
 import { findPageRun, joinRanges, totalBytes } from '../format/extents.ts';
 import { encodeObject, pageCodec, type Extent, type Manifest } from '../format/object-formats.ts';
@@ -20,6 +21,16 @@ export class ManifestDraft {
   hasDroppedPages = false;
 
   constructor(state: RemoteLogState, committed: readonly Extent[], uploaded: readonly UploadedSegment[]) {
+    let { endOffset } = state;
+    for (const { extent } of uploaded) {
+      // DeleteRecords may have passed the previous segment.
+      invariant(
+        extent.baseOffset === endOffset || endOffset <= state.startOffset,
+        'a new segment begins where the previous one ends',
+        { key: extent.key, endOffset },
+      );
+      ({ endOffset } = extent);
+    }
     this.#extents = [...committed, ...uploaded.map(({ extent }) => extent)];
     this.#epochs = new LeaderEpochCache([...state.epochs, ...uploaded.flatMap(({ epochs }) => epochs)]);
     // The owner of borrowed objects may have deleted them all.

@@ -4,6 +4,7 @@
 // lacks an object of the same or an earlier version, all later ones of this cluster do. `Ownership` rules out those of other clusters.
 
 import { borrowedPrefixesOf, ownedPrefixesOf, type RemoteLogState } from '@tidemark/controller';
+import { invariant } from '@tidemark/core';
 import { storedBytes } from '../format/extents.ts';
 import type { Extent } from '../format/object-formats.ts';
 import { folderOf, isBelow, OBJECT_KINDS, parseObjectKey, type ObjectName } from '../format/object-keys.ts';
@@ -139,6 +140,10 @@ export class ObjectCollector {
     const nowMs = clock.monotonicMs();
     if (nowMs >= this.#ownership.deletableFromMs) await this.#ownership.check();
     if (nowMs < this.#ownership.deletableFromMs) return false;
+    const committed = this.#leadership.isCurrent ? this.#leadership.state.manifest?.key : undefined;
+    invariant(committed === undefined || !keys.includes(committed), 'the committed manifest is not deleted', {
+      committed,
+    });
     await deleteObjects(store, keys);
     return true;
   }

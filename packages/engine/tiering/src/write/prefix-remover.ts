@@ -3,7 +3,7 @@
 // Contract: it deletes all objects of a topic or none. The controller keeps the topic's prefixes until then, also through a restart.
 
 import { checkNotOwned, ownedPrefixesOf, type RemoteCommit, type RetiredTopic } from '@tidemark/controller';
-import { isFailure, TidemarkError, type BrokerId } from '@tidemark/core';
+import { invariant, isFailure, TidemarkError, type BrokerId } from '@tidemark/core';
 import { findRival, listMarkers, markerKey, putMarker, takeOverCommits } from '../commit-markers.ts';
 import { folderOf, OBJECT_KINDS, parseObjectKey } from '../format/object-keys.ts';
 import { listManifests } from '../read/stored-manifests.ts';
@@ -100,6 +100,11 @@ export class PrefixRemover {
   /** A search for copies with another name would read a manifest of every topic in the bucket. */
   async #removeUnlessBorrowed(prefix: string, folders: readonly PartitionFolder[]): Promise<void> {
     const { image, store } = this.#context;
+    const user = [...image().topics()].find(({ id }) => image().remoteTopic(id)?.prefix === prefix);
+    invariant(user === undefined, 'no topic writes below a prefix that is removed', {
+      prefix,
+      topic: user?.name,
+    });
     const isOwn = (other: string): boolean => checkNotOwned(image(), [other]) !== undefined;
     const users = await findPrefixUsers(
       new BucketScanner(store),

@@ -7,7 +7,7 @@ import {
   type RemoteLogState,
   type RemoteTopic,
 } from '@tidemark/controller';
-import { ObjectStoreError, TidemarkError, type Offset } from '@tidemark/core';
+import { invariant, ObjectStoreError, TidemarkError, type Offset } from '@tidemark/core';
 import { isExpired } from '@tidemark/log';
 import type { Partition, TopicSettings } from '@tidemark/replica';
 import { remoteLogStateOf } from '../format/extents.ts';
@@ -191,6 +191,13 @@ export class RemoteLogWriter {
     while (this.#uploaded.length < SEGMENTS_PER_ROUND && this.#isUploadDue()) {
       const segment = await this.#uploader.putSegment(this.#uploadedEnd, partition.lastStableOffset);
       if (segment === undefined) break;
+      const { key, endOffset } = segment.extent;
+      // The last stable offset can fall only after the leadership has ended.
+      invariant(
+        endOffset <= partition.lastStableOffset || !this.#leadership.isCurrent,
+        'only stable records are uploaded',
+        { key },
+      );
       this.#uploaded.push(segment);
     }
 
@@ -300,6 +307,11 @@ export class RemoteLogWriter {
   }
 
   async #propose(manifest: Manifest, droppedKeys: readonly string[]): Promise<Proposal> {
+    const dropped = new Set(droppedKeys.filter((key) => key.startsWith(this.#leadership.prefix)));
+    const listed = manifest.extents.find(({ key }) => dropped.has(key));
+    invariant(listed === undefined, 'a commit deletes no object that its manifest lists', {
+      key: listed?.key,
+    });
     const previous = this.#state.manifest?.key;
     const bytes = encodeObject(manifestCodec, manifest);
     const stored = { key: await this.#uploader.put('manifests', bytes), sizeBytes: bytes.length };

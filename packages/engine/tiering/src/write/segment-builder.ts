@@ -1,10 +1,11 @@
 // Collects consecutive reads of the local log into a segment. Each read becomes a block.
 
 import type { RemoteLogState } from '@tidemark/controller';
-import { joinBytes } from '@tidemark/core';
+import { invariant, joinBytes } from '@tidemark/core';
 import type { CommittedBatches } from '@tidemark/log';
 import {
   batchBaseOffset,
+  batchLastOffset,
   batchLeaderEpoch,
   batchMaxTimestamp,
   batchRecordCount,
@@ -47,8 +48,10 @@ export class SegmentBuilder {
     aborted,
   }: Pick<CommittedBatches, 'aborted' | 'nextOffset' | 'parts' | 'sizeBytes'>): void {
     let maxTimestampMs = -1;
+    let lastOffset = -1;
     for (const part of parts) {
       for (let at = 0; at < part.length; at += batchSizeBytes(part, at)) {
+        lastOffset = batchLastOffset(part, at);
         const epoch = batchLeaderEpoch(part, at);
         if (epoch > (this.#epochs.at(-1)?.epoch ?? -1))
           this.#epochs.push({ epoch, startOffset: batchBaseOffset(part, at) });
@@ -59,8 +62,14 @@ export class SegmentBuilder {
         maxTimestampMs = Math.max(maxTimestampMs, timestampMs);
       }
     }
+    const { endOffset } = this;
+    invariant(
+      endOffset <= lastOffset && lastOffset + 1 === nextOffset,
+      'a block follows the previous one, and ends with its last batch',
+      { endOffset, lastOffset, nextOffset },
+    );
     const stored = parts.length > MAX_PARTS ? [joinBytes(parts, sizeBytes)] : parts;
-    const range = { baseOffset: this.endOffset, endOffset: nextOffset, sizeBytes, maxTimestampMs };
+    const range = { baseOffset: endOffset, endOffset: nextOffset, sizeBytes, maxTimestampMs };
     this.#blocks.push({ ...range, position: this.sizeBytes, crc: crc32cOfParts(stored), aborted });
     this.#parts.push(...stored);
     this.endOffset = nextOffset;
